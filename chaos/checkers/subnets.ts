@@ -2,7 +2,7 @@
  * I57: no subnet of the cluster network belongs to two agents. At rest every member has exactly the registry's routes, the same label key,
  * and the current public key of every member.
  */
-import { subnetText } from "../../src/core/model/cluster-network.ts";
+import { subnetText } from "../../src/core/model/network/cluster-network.ts";
 import type { Evidence } from "./evidence.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 

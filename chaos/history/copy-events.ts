@@ -1,5 +1,5 @@
 /** The events that a run records about volumes with standby copies. A volume set is named by the label of its reservation. */
-import type { CopyInstruction, SetState } from "../../src/core/model/copy-tasks.ts";
+import type { CopyInstruction, SetState } from "../../src/core/model/volumes/copy-tasks.ts";
 
 /** A task writes when it starts, at this interval, and when it ends. */
 export const WRITE_MS = 250;

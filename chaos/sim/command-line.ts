@@ -17,7 +17,7 @@ import { ResourceCommands } from "./resource-commands.ts";
 import type { SimStoreServer } from "./store.ts";
 import { SimProcess } from "./virtual-time.ts";
 import type { OperatorsWorld } from "./watchers.ts";
-import { DEFAULT_VXLAN_PORT } from "../../src/core/model/cluster-network.ts";
+import { DEFAULT_VXLAN_PORT } from "../../src/core/model/network/cluster-network.ts";
 
 type Outcome = "ok" | "fail" | "unknown";
 type Request = NonNullable<OperatorRequest["call"]>;

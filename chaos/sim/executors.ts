@@ -3,7 +3,7 @@
  * They obey every event without deduplication, so a task that is delivered twice runs twice.
  */
 import type { ExecutorSessions, Peer } from "../../src/api/executor-sessions.ts";
-import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
 import { Call, Call_Type as CallType, type Event, Event_Type as EventType } from "../../src/wire/gen/mesos/v1/executor/executor.ts";
 import { type TaskInfo, TaskState, TaskStatus, TaskStatus_Source as Source } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Chance } from "./chance.ts";

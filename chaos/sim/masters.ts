@@ -1,7 +1,7 @@
 /** Masters: the product's own, over the simulated store and network. */
 import type { AgentSessions, AgentStreamHandle } from "../../src/api/agent-sessions.ts";
 import { SchedulerStream } from "../../src/api/grpc/scheduler-stream.ts";
-import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
 import { defaultMasterOptions, type MasterOptions } from "../../src/master/options.ts";
 import { Master } from "../../src/master/master.ts";
 import { encoded } from "../../src/wire/encoded.ts";

@@ -1,5 +1,5 @@
 /** The operators' door of a master: calls with one answer each, and the stream of events, to whoever reads it how fast. */
-import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
 import { Outbox } from "../../src/util/async/outbox.ts";
 import { type ErrorCode, MesarchError, toMesarchError } from "../../src/util/base/errors.ts";
 import type { Master } from "../../src/master/master.ts";

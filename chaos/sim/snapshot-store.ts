@@ -1,7 +1,7 @@
 /** The volume sets of one host, in memory. Their live files are those of a `MemoryVolumes`. They outlive agents and reboots. */
 import type { SetKey, SnapshotStore, StoredSet } from "../../src/core/interfaces/snapshot-store.ts";
-import type { SetState, SnapshotId } from "../../src/core/model/copy-tasks.ts";
-import type { VolumeSpec } from "../../src/core/model/volume-spec.ts";
+import type { SetState, SnapshotId } from "../../src/core/model/volumes/copy-tasks.ts";
+import type { VolumeSpec } from "../../src/core/model/volumes/volume-spec.ts";
 import { MesarchError } from "../../src/util/base/errors.ts";
 import type { MemoryVolumes, StoredVolume } from "../twins/memory-volumes.ts";
 

@@ -2,7 +2,7 @@
  * Subscribers to the leader's Mesos operator API: a long-lived one, and new ones whose snapshot must equal the state that the long-lived
  * one built from events (13.15). They run inside the leader's process, because only there can two streams be compared at the same point.
  */
-import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
 import type { Master } from "../../src/master/master.ts";
 import { type Event, Event_Type as EventType } from "../../src/wire/gen/mesos/v1/master/master.ts";
 import { MesosSubscriber } from "../../test/support/mesos-subscriber.ts";

@@ -1,7 +1,7 @@
 /** The persistent volumes of a simulated host. They outlive its agents and its reboots. Each task that starts on one adds a file to it. */
 import type { TaskVolumes } from "../../src/core/interfaces/task-volumes.ts";
 import type { Volumes } from "../../src/core/interfaces/volumes.ts";
-import type { VolumeSpec } from "../../src/core/model/volume-spec.ts";
+import type { VolumeSpec } from "../../src/core/model/volumes/volume-spec.ts";
 import { MesarchError } from "../../src/util/base/errors.ts";
 import type { Unrecorded } from "../history/event.ts";
 import { MemoryVolumes } from "../twins/memory-volumes.ts";

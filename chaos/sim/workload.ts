@@ -14,7 +14,7 @@ import {
 } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Chance } from "./chance.ts";
 import { healthOf } from "./checks.ts";
-import type { Priority } from "../../src/core/model/priority.ts";
+import type { Priority } from "../../src/core/model/offers/priority.ts";
 
 export interface WorkloadPlan {
   readonly name: string;

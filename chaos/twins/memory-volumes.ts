@@ -1,5 +1,5 @@
 import type { Volumes } from "../../src/core/interfaces/volumes.ts";
-import { volumeKey, type VolumeSpec } from "../../src/core/model/volume-spec.ts";
+import { volumeKey, type VolumeSpec } from "../../src/core/model/volumes/volume-spec.ts";
 
 export interface StoredVolume {
   spec: VolumeSpec;

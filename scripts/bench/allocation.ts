@@ -6,7 +6,7 @@ import { MasterMachine } from "../../src/core/master/machine.ts";
 import type { Input } from "../../src/core/master/step/input.ts";
 import type { Output } from "../../src/core/master/step/output.ts";
 import { defaultMasterSettings } from "../../src/core/master/step/settings.ts";
-import { plainCaller } from "../../src/core/model/caller.ts";
+import { plainCaller } from "../../src/core/model/access/caller.ts";
 import { Digest } from "../../src/core/model/digest.ts";
 import { Resources } from "../../src/core/model/resources/resources.ts";
 import { Tables } from "../../src/core/registry/tables.ts";

@@ -7,7 +7,7 @@ import { Authority } from "../../src/security/authority.ts";
 import { makeRequest } from "../../src/security/certificates.ts";
 import { saveIdentity } from "../../src/security/identity-file.ts";
 import { StoredIdentity } from "../../src/security/stored-identity.ts";
-import type { Grant } from "../../src/core/model/caller.ts";
+import type { Grant } from "../../src/core/model/access/caller.ts";
 
 const grants = {
   master: { kind: "master", principal: "masters" },

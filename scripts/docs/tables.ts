@@ -13,7 +13,7 @@ import { ingressOptions } from "../../src/cli/config/ingress-options.ts";
 import { cronOptions } from "../../src/cli/config/cron-options.ts";
 import { servicesOptions } from "../../src/cli/config/services-options.ts";
 import { type Rule, rules, type Scope } from "../../src/core/authorization/rules.ts";
-import { KINDS } from "../../src/core/model/caller.ts";
+import { KINDS } from "../../src/core/model/access/caller.ts";
 import { agentMetrics, daemonMetrics, type Declaration, frameworkMetrics, ingressMetrics, masterMetrics, taskStates } from "../../src/telemetry/metrics/instruments.ts";
 import { prometheusName } from "../../src/telemetry/metrics/prometheus.ts";
 import { spanKinds } from "../../src/telemetry/traces/spans.ts";

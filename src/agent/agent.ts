@@ -2,7 +2,7 @@
  * The agent's shell: inputs from masters, processes and the clock go through one mailbox to the machine; what it writes
  * becomes durable; then what it wants is done. Stopping it, or its death, ends no task.
  */
-import { describeDisk, type DiskSpace, fillingDisks, isFull } from "../core/model/disk-space.ts";
+import { describeDisk, type DiskSpace, fillingDisks, isFull } from "../core/model/volumes/disk-space.ts";
 import { ExecutorSessions } from "../api/executor-sessions.ts";
 import type { Clock } from "../util/async/clock.ts";
 import { retryWithBackoff } from "./util/retry-with-backoff.ts";
@@ -21,11 +21,11 @@ import { graceOf } from "../core/agent/launches.ts";
 import type { Output } from "../core/agent/output.ts";
 import type { AgentSettings } from "../core/agent/settings.ts";
 import { type AgentState, executorKey, hasProcess, isExecutor, livingIn, latestUpdate, type Run, runIdOf } from "../core/agent/state.ts";
-import { containerInGroup, sharesGroupIpc } from "../core/model/group-container.ts";
-import { NAMES_OF_LABEL, STABLE_ADDRESSES_LABEL } from "../core/model/group-table.ts";
+import { containerInGroup, sharesGroupIpc } from "../core/model/containers/group-container.ts";
+import { NAMES_OF_LABEL, STABLE_ADDRESSES_LABEL } from "../core/model/network/group-table.ts";
 import { IMAGE_LABEL, labelOf } from "../core/model/labels.ts";
 import { instanceOf, isServiceInstance } from "../core/model/task-name.ts";
-import { limits } from "../core/model/limits.ts";
+import { limits } from "../core/model/bounds/limits.ts";
 import type { Checkpoint, Storage } from "../core/interfaces/checkpoint.ts";
 import type { Checks, ProbeResult } from "../core/interfaces/checks.ts";
 import type { Containers, RunState, RunUsage } from "../core/interfaces/containers.ts";

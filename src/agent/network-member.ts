@@ -1,8 +1,8 @@
 /** Applies the leader's updates of the cluster network to the host, one at a time, and reports what the host has (19.5). */
 import { completeUpdate, membershipAfter, routesDigest } from "../core/agent/cluster-network.ts";
 import type { Membership, NetworkHost } from "../core/interfaces/network-host.ts";
-import { RANGE_FULL, settingsError, subnetText } from "../core/model/cluster-network.ts";
-import { lacksProtection } from "../core/model/network-protection.ts";
+import { RANGE_FULL, settingsError, subnetText } from "../core/model/network/cluster-network.ts";
+import { lacksProtection } from "../core/model/network/network-protection.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { delay } from "../util/async/abort.ts";
 import type { Clock } from "../util/async/clock.ts";

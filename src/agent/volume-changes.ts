@@ -1,7 +1,7 @@
 /** Makes the changes on disk that a journaled operation needs (15.4). */
 import type { VolumeChanges } from "../core/agent/reservations.ts";
 import type { Volumes } from "../core/interfaces/volumes.ts";
-import type { VolumeSpec } from "../core/model/volume-spec.ts";
+import type { VolumeSpec } from "../core/model/volumes/volume-spec.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import { toMesarchError } from "../util/base/errors.ts";
 import { type RetryOptions, retryWithBackoff } from "./util/retry-with-backoff.ts";

@@ -3,8 +3,8 @@
  * so the watch polls instead of subscribing to each of them.
  */
 import { backgroundClock, type Clock, untilTick } from "../util/async/clock.ts";
-import type { AccessCheck, AccessError } from "../core/model/access.ts";
-import type { EdgeCaller } from "../core/model/caller.ts";
+import type { AccessCheck, AccessError } from "../core/model/access/access.ts";
+import type { EdgeCaller } from "../core/model/access/caller.ts";
 
 const INTERVAL_MS = 1_000;
 /** A sweep yields to the event loop after this long, because a master has a stream for each agent. */

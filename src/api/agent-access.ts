@@ -2,11 +2,11 @@
 import { MesarchError } from "../util/base/errors.ts";
 import { ENDPOINTS } from "../core/authorization/acls.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
-import type { Caller } from "../core/model/caller.ts";
+import type { Caller } from "../core/model/access/caller.ts";
 import type { AgentFacts } from "./agent-operator.ts";
 import { requirePermission, throwIfDenied } from "./permission.ts";
 import { PermittedAgent } from "./permitted-agent.ts";
-import { PATHS_ENDPOINT } from "../core/model/cluster-network.ts";
+import { PATHS_ENDPOINT } from "../core/model/network/cluster-network.ts";
 
 export interface AgentAccessOptions {
   readonly policy: Policy;

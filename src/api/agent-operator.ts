@@ -3,7 +3,7 @@ import { errorTable, toMesarchError } from "../util/base/errors.ts";
 import type { ExecutorOnAgent, TaskCategory } from "../core/agent/executors.ts";
 import type { ActionTarget } from "../core/authorization/policy.ts";
 import { agentCallError } from "../core/validation/agent-call.ts";
-import { containerIdOf } from "../core/model/container-ids.ts";
+import { containerIdOf } from "../core/model/containers/container-ids.ts";
 import type { Images } from "../core/interfaces/images.ts";
 import type { LaunchedContainers } from "../core/interfaces/launched-containers.ts";
 import {

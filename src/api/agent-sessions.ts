@@ -2,7 +2,7 @@
  * Agent streams, whatever carries them. An agent keeps one to every master; only the leader's says `lead`. Each
  * leadership gives each stream a new session number, so that words of an older one are dropped (12.1, 12.2).
  */
-import { fillingDisks } from "../core/model/disk-space.ts";
+import { fillingDisks } from "../core/model/volumes/disk-space.ts";
 import { idError } from "../core/model/ids.ts";
 import { printable } from "../util/base/printable.ts";
 import { MAX_FAILURE_LENGTH } from "../core/model/problems/telemetry.ts";
@@ -10,9 +10,9 @@ import { type Clock, systemClock } from "../util/async/clock.ts";
 import type { Input, SessionId } from "../core/master/step/input.ts";
 import type { Output } from "../core/master/step/output.ts";
 import type { Policy } from "../core/authorization/policy.ts";
-import { type EdgeCaller, plainCaller } from "../core/model/caller.ts";
-import { isPublicKey } from "../core/model/cluster-network.ts";
-import { limits } from "../core/model/limits.ts";
+import { type EdgeCaller, plainCaller } from "../core/model/access/caller.ts";
+import { isPublicKey } from "../core/model/network/cluster-network.ts";
+import { limits } from "../core/model/bounds/limits.ts";
 import { acceptOrigin } from "./call-traces.ts";
 import type { AgentMessage, LeftoverTasks, Greeting, MasterBatch, MasterList, MasterMessage } from "../wire/gen/mesarch/v1/agents.ts";
 import type { ServiceDns, ServicesInstances } from "../wire/gen/mesarch/v1/service_dns.ts";

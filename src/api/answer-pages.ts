@@ -2,7 +2,7 @@
 import type { Clock } from "../util/async/clock.ts";
 import { inTurns } from "../util/async/in-turns.ts";
 import { HiddenProperty } from "../util/base/hidden-property.ts";
-import { limits } from "../core/model/limits.ts";
+import { limits } from "../core/model/bounds/limits.ts";
 import { encoded, type Encoder } from "../wire/encoded.ts";
 import {
   AgentView,

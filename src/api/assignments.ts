@@ -1,7 +1,7 @@
 /** Answers whether an agent needs the image or snapshot that it has requested from another daemon (21.1, 23.6). */
 import { delegateDenial } from "../core/authorization/delegation.ts";
 import type { Policy } from "../core/authorization/policy.ts";
-import type { Caller } from "../core/model/caller.ts";
+import type { Caller } from "../core/model/access/caller.ts";
 import type { Assignments } from "../core/views/assignments.ts";
 import { MesarchError } from "../util/base/errors.ts";
 import type { CheckAssignmentRequest, CheckAssignmentResponse } from "../wire/gen/mesarch/v1/delegation.ts";

@@ -3,8 +3,8 @@
  * only a lookup until the next summary. The feed continues when this master gains or loses the leadership.
  */
 import { toMesarchError } from "../util/base/errors.ts";
-import { type ChangeKind, CHANGE_KINDS, type ChangeSummary } from "../core/model/browser-api.ts";
-import type { Caller } from "../core/model/caller.ts";
+import { type ChangeKind, CHANGE_KINDS, type ChangeSummary } from "../core/model/browser/browser-api.ts";
+import type { Caller } from "../core/model/access/caller.ts";
 import type { OperatorEvent } from "../wire/gen/mesarch/v1/operator.ts";
 import type { OperatorCalls } from "./operator-calls.ts";
 

@@ -3,7 +3,7 @@ import { onAbort, withDeadline } from "../util/async/abort.ts";
 import { type Clock, systemClock } from "../util/async/clock.ts";
 import { type ErrorCode, errorTable, MesarchError, toMesarchError } from "../util/base/errors.ts";
 import { containerCall, type ContainerCall } from "../core/validation/container-call.ts";
-import { containerName } from "../core/model/container-ids.ts";
+import { containerName } from "../core/model/containers/container-ids.ts";
 import type { ContainerInput, ContainerLaunchRequest, LaunchedContainers } from "../core/interfaces/launched-containers.ts";
 import type { RunOutput } from "../core/interfaces/interactive-runs.ts";
 import {

@@ -4,9 +4,9 @@ import { defaultUserOf, delegateDenial, launcherFor, recordedRights, roleDenial 
 import { denial, nameOf, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import { authorizeRun, memoryLimitDenial } from "../core/authorization/run-grant.ts";
-import { AUTHENTICATION_REQUIRED } from "../core/model/authentication-required.ts";
-import { type EdgeCaller, type Grant, grantText, ITSELF } from "../core/model/caller.ts";
-import { limits } from "../core/model/limits.ts";
+import { AUTHENTICATION_REQUIRED } from "../core/model/access/authentication-required.ts";
+import { type EdgeCaller, type Grant, grantText, ITSELF } from "../core/model/access/caller.ts";
+import { limits } from "../core/model/bounds/limits.ts";
 import { Resources } from "../core/model/resources/resources.ts";
 import {
   type AuthorizeRequest,

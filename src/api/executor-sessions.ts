@@ -7,13 +7,13 @@ import type { Input } from "../core/agent/input.ts";
 import type { Output } from "../core/agent/output.ts";
 import type { ConnectionId } from "../core/agent/state.ts";
 import { executorCallError } from "../core/validation/executor-call.ts";
-import type { Caller } from "../core/model/caller.ts";
+import type { Caller } from "../core/model/access/caller.ts";
 import { type Call, Call_Type as CallType, type Event } from "../wire/gen/mesos/v1/executor/executor.ts";
 import type { Status } from "./status.ts";
 import { Shares } from "../util/base/shares.ts";
-import { consumerOf } from "../core/model/consumer.ts";
-import { limits } from "../core/model/limits.ts";
-import { pools } from "../core/model/pools.ts";
+import { consumerOf } from "../core/model/bounds/consumer.ts";
+import { limits } from "../core/model/bounds/limits.ts";
+import { pools } from "../core/model/bounds/pools.ts";
 
 export interface ExecutorSink {
   event(event: Event): void;

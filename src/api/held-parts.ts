@@ -1,4 +1,4 @@
-import { limits } from "../core/model/limits.ts";
+import { limits } from "../core/model/bounds/limits.ts";
 import type { HeldPart, HeldTask, Report } from "../wire/gen/mesarch/v1/agents.ts";
 
 /** Puts the list of an agent that came in parts (9.3) together again. */

@@ -1,5 +1,5 @@
 /** Sends the confirmed agents the hosts that may reach private ports, at a bounded rate (19.6). */
-import { parseHostPort } from "../core/model/host-port.ts";
+import { parseHostPort } from "../core/model/network/host-port.ts";
 import type { Clock } from "../util/async/clock.ts";
 import type { MasterList } from "../wire/gen/mesarch/v1/agents.ts";
 import type { HostAccess } from "../wire/gen/mesarch/v1/network.ts";

@@ -2,7 +2,7 @@
 import type { Clock } from "../util/async/clock.ts";
 import { compareEpochs, NO_EPOCH } from "../util/base/epoch.ts";
 import type { Policy } from "../core/authorization/policy.ts";
-import type { Caller } from "../core/model/caller.ts";
+import type { Caller } from "../core/model/access/caller.ts";
 import type { LeaderView, MasterAddress } from "../wire/gen/mesarch/v1/cluster.ts";
 import type { LeaderHint } from "./leadership.ts";
 import { admit } from "./permission.ts";

@@ -5,7 +5,7 @@
 import { onAbort } from "../util/async/abort.ts";
 import type { Clock } from "../util/async/clock.ts";
 import { MesarchError } from "../util/base/errors.ts";
-import { limits } from "../core/model/limits.ts";
+import { limits } from "../core/model/bounds/limits.ts";
 import { Groups } from "../util/base/groups.ts";
 import { type Consumer, Shares } from "../util/base/shares.ts";
 import { startTimeout } from "../util/async/timeout.ts";

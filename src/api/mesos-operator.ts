@@ -7,8 +7,8 @@ import type { Output } from "../core/master/step/output.ts";
 import type { ClusterQuery, Row } from "../core/views/mesos/queries.ts";
 import { canView } from "../core/views/view-filter.ts";
 import { operatorCallError } from "../core/validation/operator-call.ts";
-import { type Caller, type EdgeCaller, plainCaller } from "../core/model/caller.ts";
-import { limits } from "../core/model/limits.ts";
+import { type Caller, type EdgeCaller, plainCaller } from "../core/model/access/caller.ts";
+import { limits } from "../core/model/bounds/limits.ts";
 import {
   type Call,
   Call_Type as CallType,
@@ -30,7 +30,7 @@ import { type QueryKind, responseOf } from "./mesos-responses.ts";
 import { status, type StatusOutcome } from "./status.ts";
 import { Groups } from "../util/base/groups.ts";
 import { type Consumer, Shares } from "../util/base/shares.ts";
-import { consumerOf } from "../core/model/consumer.ts";
+import { consumerOf } from "../core/model/bounds/consumer.ts";
 
 export type { ListOf, ClusterQuery as Question, RoleRow, Row, TaskCounts } from "../core/views/mesos/queries.ts";
 

@@ -7,8 +7,8 @@ import type { Output } from "../core/master/step/output.ts";
 import { isCommand, type RefusalCode, type SnapshotCursor } from "../core/views/queries.ts";
 import { canView } from "../core/views/view-filter.ts";
 import type { Token } from "../core/master/step/input.ts";
-import { type Caller, type EdgeCaller, plainCaller } from "../core/model/caller.ts";
-import { limits } from "../core/model/limits.ts";
+import { type Caller, type EdgeCaller, plainCaller } from "../core/model/access/caller.ts";
+import { limits } from "../core/model/bounds/limits.ts";
 import type { DrillFaults } from "../core/interfaces/drill-faults.ts";
 import type { OperatorEvent, OperatorRequest, OperatorResponse } from "../wire/gen/mesarch/v1/operator.ts";
 import { failCall, type Telemetry } from "../telemetry/telemetry.ts";
@@ -18,8 +18,8 @@ import { beginCall, NO_ORIGIN } from "./call-traces.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
 import { ShareQueue } from "../util/async/share-queue.ts";
 import { type Consumer, Shares } from "../util/base/shares.ts";
-import { consumerOf } from "../core/model/consumer.ts";
-import { pools } from "../core/model/pools.ts";
+import { consumerOf } from "../core/model/bounds/consumer.ts";
+import { pools } from "../core/model/bounds/pools.ts";
 
 export interface OperatorEventSink {
   /** Skips an event before it is authorized and redacted. If absent, the sink wants all events. */

@@ -5,8 +5,8 @@ import { type ActionTarget, denial, type Policy } from "../core/authorization/po
 import type { Action } from "../core/authorization/rules.ts";
 import { withVisibleResources } from "../core/views/visible-resources.ts";
 import { withoutSecrets } from "../core/views/without-secrets.ts";
-import type { Caller, EdgeCaller } from "../core/model/caller.ts";
-import { AUTHENTICATION_REQUIRED } from "../core/model/authentication-required.ts";
+import type { Caller, EdgeCaller } from "../core/model/access/caller.ts";
+import { AUTHENTICATION_REQUIRED } from "../core/model/access/authentication-required.ts";
 
 /** The caller lacks a permission. */
 export class Denied extends MesarchError {

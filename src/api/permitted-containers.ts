@@ -2,10 +2,10 @@
 import { MesarchError } from "../util/base/errors.ts";
 import { type ActionTarget, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
-import type { Caller } from "../core/model/caller.ts";
-import { consumerOf } from "../core/model/consumer.ts";
+import type { Caller } from "../core/model/access/caller.ts";
+import { consumerOf } from "../core/model/bounds/consumer.ts";
 import type { TaskChannel } from "../core/interfaces/task-channels.ts";
-import { isTenantUser } from "../core/model/tenant-user.ts";
+import { isTenantUser } from "../core/model/access/tenant-user.ts";
 import type {
   ContainerExit,
   ContainerInput,

@@ -1,7 +1,7 @@
 /** A master's view of the committed revocations, which it passes on to each connected agent as a difference (1.9). */
 import type { Clock } from "../util/async/clock.ts";
 import { sameContent } from "../util/base/same-content.ts";
-import { NO_REVOCATIONS, type Revocations, updateFor } from "../core/model/revocations.ts";
+import { NO_REVOCATIONS, type Revocations, updateFor } from "../core/model/access/revocations.ts";
 import type { EndedSessions, RevocationUpdate, RevocationVersion } from "../wire/gen/mesarch/v1/credentials.ts";
 import type { MetaRecord } from "../wire/gen/mesarch/v1/registry.ts";
 

@@ -7,9 +7,9 @@ import { compareEpochs, type Epoch, epochText } from "../util/base/epoch.ts";
 import type { Random } from "../util/base/random.ts";
 import type { SubscriptionId, Token } from "../core/master/step/input.ts";
 import type { Output } from "../core/master/step/output.ts";
-import { type EdgeCaller, plainCaller } from "../core/model/caller.ts";
-import { limits } from "../core/model/limits.ts";
-import type { RateLimits } from "../core/model/rate-limits.ts";
+import { type EdgeCaller, plainCaller } from "../core/model/access/caller.ts";
+import { limits } from "../core/model/bounds/limits.ts";
+import type { RateLimits } from "../core/model/bounds/rate-limits.ts";
 import { endCall, failure, type Span, type Telemetry } from "../telemetry/telemetry.ts";
 import type { BatchMark } from "../wire/gen/mesarch/v1/registry.ts";
 import type { Instance, InstanceStatus, StoreCall, StoreResult } from "../wire/gen/mesarch/v1/store.ts";
@@ -19,7 +19,7 @@ import { acceptOrigin, beginCall, type Origin } from "./call-traces.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
 import { Throttle } from "./throttle.ts";
 import { type Consumer, Shares } from "../util/base/shares.ts";
-import { consumerOf } from "../core/model/consumer.ts";
+import { consumerOf } from "../core/model/bounds/consumer.ts";
 import { startTimeout } from "../util/async/timeout.ts";
 
 /** Where the events of a subscription go. They come once `subscribe` has returned what names it; its end may come before. */

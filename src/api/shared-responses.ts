@@ -12,12 +12,12 @@ import type { Output } from "../core/master/step/output.ts";
 import type { ClusterQuery, Row } from "../core/views/mesos/queries.ts";
 import { redactFor } from "./permission.ts";
 import { viewFilterKey } from "../core/views/view-filter.ts";
-import { type Caller, plainCaller } from "../core/model/caller.ts";
-import { limits } from "../core/model/limits.ts";
+import { type Caller, plainCaller } from "../core/model/access/caller.ts";
+import { limits } from "../core/model/bounds/limits.ts";
 import type { LeadershipAccess, Numbers } from "./leadership.ts";
 import { type Consumer, Shares } from "../util/base/shares.ts";
-import { consumerOf } from "../core/model/consumer.ts";
-import { pools } from "../core/model/pools.ts";
+import { consumerOf } from "../core/model/bounds/consumer.ts";
+import { pools } from "../core/model/bounds/pools.ts";
 import { startTimeout } from "../util/async/timeout.ts";
 
 interface Part {

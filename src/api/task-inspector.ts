@@ -1,8 +1,8 @@
 /** Gives one caller the logs, files, usage and terminals of an agent's tasks, by launch id. `facts` applies the caller's permissions. */
 import { MesarchError } from "../util/base/errors.ts";
 import type { Random } from "../util/base/random.ts";
-import type { Caller } from "../core/model/caller.ts";
-import type { FileEntry, FilePart, StreamRecord, UsageSample } from "../core/model/task-relay.ts";
+import type { Caller } from "../core/model/access/caller.ts";
+import type { FileEntry, FilePart, StreamRecord, UsageSample } from "../core/model/browser/task-relay.ts";
 import type { WindowSize } from "../core/interfaces/containers.ts";
 import type { LaunchedContainers } from "../core/interfaces/launched-containers.ts";
 import type { TaskLogs } from "../core/interfaces/task-logs.ts";

@@ -2,8 +2,8 @@
 import { MesarchError } from "../util/base/errors.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
-import type { Caller, EdgeCaller } from "../core/model/caller.ts";
-import type { TaskDenials, TaskOperation } from "../core/model/task-relay.ts";
+import type { Caller, EdgeCaller } from "../core/model/access/caller.ts";
+import type { TaskDenials, TaskOperation } from "../core/model/browser/task-relay.ts";
 import type { AgentEndpoint, TaskSite } from "../core/views/task-site.ts";
 import { requirePermission } from "./permission.ts";
 

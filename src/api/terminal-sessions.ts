@@ -5,8 +5,8 @@
 import { abortable } from "../util/async/abort.ts";
 import type { Clock } from "../util/async/clock.ts";
 import { MesarchError } from "../util/base/errors.ts";
-import type { Caller } from "../core/model/caller.ts";
-import { TERMINAL_GRACE_MS } from "../core/model/task-relay.ts";
+import type { Caller } from "../core/model/access/caller.ts";
+import { TERMINAL_GRACE_MS } from "../core/model/browser/task-relay.ts";
 
 export interface TerminalChunk {
   readonly offset: number;

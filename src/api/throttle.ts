@@ -5,8 +5,8 @@
 import type { Clock } from "../util/async/clock.ts";
 import { FairQueue } from "../util/base/fair-queue.ts";
 import { printable } from "../util/base/printable.ts";
-import { limits } from "../core/model/limits.ts";
-import type { Rate, RateLimits } from "../core/model/rate-limits.ts";
+import { limits } from "../core/model/bounds/limits.ts";
+import type { Rate, RateLimits } from "../core/model/bounds/rate-limits.ts";
 import { type Consumer, Shares } from "../util/base/shares.ts";
 
 interface QueuedCall {

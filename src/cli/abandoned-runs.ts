@@ -11,7 +11,7 @@ import { forwarderAddresses } from "../agent/names/addresses.ts";
 import { removeLocalAddress } from "../agent/names/container-path.ts";
 import { killOwnDaemon } from "../agent/util/own-daemon.ts";
 import { openNetworks } from "../agent/networks/networks.ts";
-import { DEFAULT_PLUGINS } from "../core/model/networks.ts";
+import { DEFAULT_PLUGINS } from "../core/model/network/networks.ts";
 
 /** As agents make their control groups when nothing else is said. */
 const CONTROL_GROUP = "mesarch";

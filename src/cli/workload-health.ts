@@ -2,7 +2,7 @@
 import type { HealthReadings } from "../core/model/problems/list.ts";
 import { type Problem, VOLUME_KINDS, type Workload } from "../core/model/problems/problem.ts";
 import { type HealthReading, workloadProblems } from "../core/model/problems/workloads.ts";
-import type { ProtectionReport } from "../core/model/volume-protection.ts";
+import type { ProtectionReport } from "../core/model/volumes/volume-protection.ts";
 import { byUrgency, HEALTH_STATES, type HealthReport, isUnhealthy, unhealthyCount, type WorkloadHealth } from "../core/model/workload-health.ts";
 import { toMesarchError } from "../util/base/errors.ts";
 import { printable } from "../util/base/printable.ts";

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { hostOf } from "../core/model/host-port.ts";
+import { hostOf } from "../core/model/network/host-port.ts";
 import type { AgentView, OperatorClient } from "../sdk/index.ts";
 import { replaceFile } from "../util/files/replace-file.ts";
 import { TABLE_FILE } from "./stored-table.ts";

@@ -9,7 +9,7 @@
  *     public port 5432     frontend port-5432             → tcp-5432 → its servers
  *     pool of /blog/proxy  passthrough.map: blog.example  → tls-2 → its servers
  */
-import { hostPort } from "../core/model/host-port.ts";
+import { hostPort } from "../core/model/network/host-port.ts";
 import { type Backend, type HttpRoute, isProtected, passesTls, type Pool, type RoutingTable } from "../frameworks/routing/table.ts";
 import { memoized } from "../util/base/memoized.ts";
 import { type AccessList, type AccessLists, addressList } from "./access-lists.ts";

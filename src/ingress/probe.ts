@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
-import { type HostPort, hostPort } from "../core/model/host-port.ts";
+import { type HostPort, hostPort } from "../core/model/network/host-port.ts";
 import { withDeadline } from "../util/async/abort.ts";
 
 /** "refused" may come from the instance's host or from a firewall. "blocked" means that the network has reported another error. */

@@ -2,8 +2,8 @@
  * Decides whether an ingress should get traffic, apart from its ports. One instance that responds is enough, so neither a broken
  * service nor the loss of the masters can take the working services off the ingress.
  */
-import { type AddressRange, addressText, contains, parseAddress, parseRange, SUBNET_SIZE } from "../core/model/cluster-network.ts";
-import type { HostPort } from "../core/model/host-port.ts";
+import { type AddressRange, addressText, contains, parseAddress, parseRange, SUBNET_SIZE } from "../core/model/network/cluster-network.ts";
+import type { HostPort } from "../core/model/network/host-port.ts";
 import type { Backend, RoutingTable } from "../frameworks/routing/table.ts";
 import type { HostFacts } from "./host-facts.ts";
 import type { ProbeResult } from "./probe.ts";

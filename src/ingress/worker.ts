@@ -1,5 +1,5 @@
 /** The current HAProxy worker, which is changed without a reload. */
-import { parseHostPort } from "../core/model/host-port.ts";
+import { parseHostPort } from "../core/model/network/host-port.ts";
 import { AccessMap } from "./access-lists.ts";
 import { type Command, commandsBetween, serversOnlyIn } from "./haproxy/commands.ts";
 import { type Control, MAX_SEPARATE_QUERIES, type StatRow } from "./haproxy/control.ts";

@@ -4,7 +4,7 @@
  * A write is never sent twice, so it fails if its instance closes the connection just as HAProxy reuses it. Some servers do that after
  * every response, without announcing it. So the instances of a pool that has become busy must first pass a probe.
  */
-import type { HostPort } from "../core/model/host-port.ts";
+import type { HostPort } from "../core/model/network/host-port.ts";
 
 export interface Candidate extends HostPort {
   readonly slot: string;

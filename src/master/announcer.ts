@@ -5,7 +5,7 @@ import type { LeaderViews } from "../api/leader-views.ts";
 import type { LeaderHint } from "../api/leadership.ts";
 import type { OperatorCalls } from "../api/operator-calls.ts";
 import type { SchedulerSessions } from "../api/scheduler-sessions.ts";
-import { httpText } from "../core/model/host-port.ts";
+import { httpText } from "../core/model/network/host-port.ts";
 import { epochText } from "../util/base/epoch.ts";
 import type { PeerHeartbeat } from "../wire/gen/mesarch/v1/peers.ts";
 import type { CandidateRecord } from "../wire/gen/mesarch/v1/registry.ts";

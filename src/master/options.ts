@@ -1,8 +1,8 @@
 import type { MasterSettings } from "../core/master/step/settings.ts";
 import { defaultMasterSettings } from "../core/master/step/settings.ts";
 import { defaultSuspicionSettings, type SuspicionSettings } from "../core/election/suspicion.ts";
-import type { DiskSpace } from "../core/model/disk-space.ts";
-import type { RateLimits } from "../core/model/rate-limits.ts";
+import type { DiskSpace } from "../core/model/volumes/disk-space.ts";
+import type { RateLimits } from "../core/model/bounds/rate-limits.ts";
 import { type BatchLimitSettings, defaultBatchLimit } from "./leading/batch-limit.ts";
 import { defaultPacing, type PacingSettings } from "./leading/pacer.ts";
 import { STATE_ROWS_FORMAT } from "../core/registry/formats.ts";

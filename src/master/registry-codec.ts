@@ -1,7 +1,7 @@
 /** Encodes, decodes and validates single registry rows. `registry-writer.ts` and `registry-reader.ts` work on whole batches. */
 import { type Change, keyPrefixes, type RecordOf, rowKey, type TableName } from "../core/registry/change.ts";
 import { launchOfStateKey } from "../core/registry/state-rows.ts";
-import { readGrant } from "../core/model/caller.ts";
+import { readGrant } from "../core/model/access/caller.ts";
 import { isLaunchId } from "../core/model/ids.ts";
 import { taskResources } from "../core/model/resources/task-resources.ts";
 import type { RowWrite } from "../core/interfaces/registry.ts";
@@ -25,7 +25,7 @@ import {
   WeightRecord,
 } from "../wire/gen/mesarch/v1/registry.ts";
 import { SCHEDULE_ROW } from "../core/registry/tables/maintenance.ts";
-import { quotaRoleError } from "../core/model/quota.ts";
+import { quotaRoleError } from "../core/model/offers/quota.ts";
 import { QUOTA_ROW } from "../core/registry/tables/quota.ts";
 import { QuotaRecord } from "../wire/gen/mesarch/v1/quota.ts";
 import { MaintenanceRecord } from "../wire/gen/mesarch/v1/maintenance.ts";

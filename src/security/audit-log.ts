@@ -1,5 +1,5 @@
 /** Audits changes and denied requests, as JSON lines in a dedicated file. Denials also go to the daemon's log. */
-import { ANONYMOUS } from "../core/model/caller.ts";
+import { ANONYMOUS } from "../core/model/access/caller.ts";
 import type { ServerSecurity } from "../core/interfaces/server-security.ts";
 import { LogFile } from "../telemetry/logs/log-file.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";

@@ -1,8 +1,8 @@
 /** Identifies a caller from the credentials that it presents: a certificate, a password or a token. */
 import { type Clock, systemClock } from "../util/async/clock.ts";
 import { MesarchError } from "../util/base/errors.ts";
-import { ANONYMOUS, type EdgeCaller, STRANGER } from "../core/model/caller.ts";
-import { type Revocations, revokedReason } from "../core/model/revocations.ts";
+import { ANONYMOUS, type EdgeCaller, STRANGER } from "../core/model/access/caller.ts";
+import { type Revocations, revokedReason } from "../core/model/access/revocations.ts";
 import type { ServerSecurity, PresentedCredentials } from "../core/interfaces/server-security.ts";
 import { CertificateCallers, type CertificateChecks } from "./certificate-callers.ts";
 import { type Credential, passwordCaller } from "./password-callers.ts";

@@ -5,12 +5,12 @@
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { MesarchError } from "../util/base/errors.ts";
 import { certificatesIn } from "../util/base/pem.ts";
-import { type Grant, grantText, type Kind, readGrant } from "../core/model/caller.ts";
+import { type Grant, grantText, type Kind, readGrant } from "../core/model/access/caller.ts";
 import type { Authorities } from "../wire/gen/mesarch/v1/registry.ts";
 import type { Issuer } from "./certificates.ts";
 import { hasKeyIdentifiers } from "./key-identifiers.ts";
 import { seal, unseal } from "./sealed.ts";
-import type { CredentialInfo } from "../core/model/access.ts";
+import type { CredentialInfo } from "../core/model/access/access.ts";
 import { derivedId, type Lineage, lineageUri, readLineage } from "./credential-info.ts";
 import { loadCertificates, loadJose } from "./lazy-modules.ts";
 

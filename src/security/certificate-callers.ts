@@ -1,8 +1,8 @@
 /** Callers that authenticate with a certificate, directly or through a standby, and how they are checked again later (1.7). */
 import { MesarchError } from "../util/base/errors.ts";
 import { memoized } from "../util/base/memoized.ts";
-import type { AccessCheck, AccessError, CredentialInfo } from "../core/model/access.ts";
-import { type EdgeCaller, type Grant, grantText, readGrant } from "../core/model/caller.ts";
+import type { AccessCheck, AccessError, CredentialInfo } from "../core/model/access/access.ts";
+import { type EdgeCaller, type Grant, grantText, readGrant } from "../core/model/access/caller.ts";
 import type { Handshake, PeerCertificate, TlsMaterial } from "../core/interfaces/server-security.ts";
 import { grantOf } from "./certificate-grants.ts";
 import { certificateInfo, lineageUri, readLineage } from "./credential-info.ts";

@@ -1,7 +1,7 @@
 /** Extracts a peer's identity from its certificate. */
 import { checkServerIdentity } from "node:tls";
 import type { PeerCertificate } from "../core/interfaces/server-security.ts";
-import { type Grant, type Kind, KINDS, readGrant, SCHEME } from "../core/model/caller.ts";
+import { type Grant, type Kind, KINDS, readGrant, SCHEME } from "../core/model/access/caller.ts";
 
 /**
  * Certificates of the built-in CA carry the grant as a URI in their subject alternative names. Those of an external CA use the

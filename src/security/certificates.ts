@@ -19,8 +19,8 @@ import {
 } from "@peculiar/x509";
 import { memoized } from "../util/base/memoized.ts";
 import { MesarchError } from "../util/base/errors.ts";
-import { type Grant, grantText } from "../core/model/caller.ts";
-import { isIp } from "../core/model/host-port.ts";
+import { type Grant, grantText } from "../core/model/access/caller.ts";
+import { isIp } from "../core/model/network/host-port.ts";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const DAY_MS = 86_400_000;

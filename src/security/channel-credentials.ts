@@ -4,7 +4,7 @@ import { createSecureContext } from "node:tls";
 import { CallCredentials, ChannelCredentials, Metadata } from "@grpc/grpc-js";
 import { certificateError } from "../util/base/connection-errors.ts";
 import { memoized } from "../util/base/memoized.ts";
-import type { Kind } from "../core/model/caller.ts";
+import type { Kind } from "../core/model/access/caller.ts";
 import { type ConnectorArguments, withoutIpServername } from "../wire/tls-connector.ts";
 import type { AgentTlsProvider, PeerCertificate, TlsMaterial, MasterTlsProvider } from "../core/interfaces/server-security.ts";
 import { expectServer, grantOf } from "./certificate-grants.ts";

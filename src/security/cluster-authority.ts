@@ -7,19 +7,19 @@ import type { Clock } from "../util/async/clock.ts";
 import { MesarchError, toMesarchError } from "../util/base/errors.ts";
 import { delegateDenial } from "../core/authorization/delegation.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
-import { type Caller, type EdgeCaller, type Grant, type Kind, MASTER_TOKEN_LIFE_MS, readGrant, TOKEN_LIFE_MS } from "../core/model/caller.ts";
+import { type Caller, type EdgeCaller, type Grant, type Kind, MASTER_TOKEN_LIFE_MS, readGrant, TOKEN_LIFE_MS } from "../core/model/access/caller.ts";
 import type { Identities } from "../core/interfaces/identities.ts";
 import type { TlsMaterial } from "../core/interfaces/server-security.ts";
 import { ChangeAuthorityRequest_Change as Change, type EnrollResponse, type JoinMasterResponse } from "../wire/gen/mesarch/v1/identity.ts";
 import type { Authorities } from "../wire/gen/mesarch/v1/registry.ts";
 import { Authority, certificatesOf, keyName, tokenInfo, TokenReader } from "./authority.ts";
 import { identityText, isDue, readIdentity } from "./own-identity.ts";
-import { type Revocations, revokedReason } from "../core/model/revocations.ts";
+import { type Revocations, revokedReason } from "../core/model/access/revocations.ts";
 import type { IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
 import { certificateLineage, issuedIdentity, issuedToken, tokenLineage } from "./issuance.ts";
 import { IssuedRecorder } from "./issued-recorder.ts";
 import { Shares } from "../util/base/shares.ts";
-import { consumerOf } from "../core/model/consumer.ts";
+import { consumerOf } from "../core/model/bounds/consumer.ts";
 import { loadCertificates } from "./lazy-modules.ts";
 
 /** Access to the CA's state in the registry. */

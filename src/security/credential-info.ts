@@ -1,6 +1,6 @@
 /** Reads and writes the part of a token or certificate that revocations refer to (1.8). */
 import { createHash, randomBytes } from "node:crypto";
-import type { CredentialInfo } from "../core/model/access.ts";
+import type { CredentialInfo } from "../core/model/access/access.ts";
 import type { PeerCertificate } from "../core/interfaces/server-security.ts";
 import { urisIn } from "./certificate-grants.ts";
 

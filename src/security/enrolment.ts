@@ -6,7 +6,7 @@ import { certificateError, describeMasterError, withoutGrpcText } from "../util/
 import { MesarchError, toMesarchError } from "../util/base/errors.ts";
 import { fromHeaderText } from "../util/base/header-text.ts";
 import { REMEDY_KEY } from "../core/model/metadata-keys.ts";
-import { parseHostPort } from "../core/model/host-port.ts";
+import { parseHostPort } from "../core/model/network/host-port.ts";
 import { openClient } from "../wire/channel.ts";
 import { type EnrollResponse, IdentityServiceService, type JoinMasterResponse } from "../wire/gen/mesarch/v1/identity.ts";
 import { certificatesOf, claimsOf, fingerprint, tokenInfo } from "./authority.ts";

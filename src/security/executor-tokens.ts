@@ -7,7 +7,7 @@ import { readFile } from "node:fs/promises";
 import { MesarchError } from "../util/base/errors.ts";
 import { fileTrouble } from "../util/base/file-errors.ts";
 import { replaceFile } from "../util/files/replace-file.ts";
-import type { Grant } from "../core/model/caller.ts";
+import type { Grant } from "../core/model/access/caller.ts";
 
 export interface ExecutorClaims {
   /** The framework id. */

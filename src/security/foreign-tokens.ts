@@ -5,7 +5,7 @@
 import type { JWTPayload, JWTVerifyOptions, LocalJWKSet } from "jose";
 import type { Clock } from "../util/async/clock.ts";
 import { MesarchError } from "../util/base/errors.ts";
-import type { Grant } from "../core/model/caller.ts";
+import type { Grant } from "../core/model/access/caller.ts";
 import { type ClaimMapping, grantFromClaims } from "./jwt-claims.ts";
 import { loadJose } from "./lazy-modules.ts";
 

@@ -2,7 +2,7 @@
 import { hash, X509Certificate } from "node:crypto";
 import { MesarchError } from "../util/base/errors.ts";
 import { RecentResults } from "../util/base/recent-results.ts";
-import type { EdgeCaller } from "../core/model/caller.ts";
+import type { EdgeCaller } from "../core/model/access/caller.ts";
 import type { PeerCertificate, ServerSecurity } from "../core/interfaces/server-security.ts";
 import type { AuthorizeRequest } from "../wire/gen/mesarch/v1/delegation.ts";
 import { trustAnchor } from "./trust-anchor.ts";

@@ -1,7 +1,7 @@
 /** Guests are callers that the built-in CA does not know. They authenticate with a password or with a token of an external issuer. */
 import { valueLines } from "../util/base/value-lines.ts";
 import { type Checked, refuse } from "../core/model/checked.ts";
-import type { Grant, Kind } from "../core/model/caller.ts";
+import type { Grant, Kind } from "../core/model/access/caller.ts";
 import { readConfigTree, type ConfigNode } from "../core/model/config-node.ts";
 import type { Credential } from "./authentication.ts";
 

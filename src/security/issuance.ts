@@ -1,6 +1,6 @@
 /** Decides the lineage of a new token or certificate, and how it appears in the list of issued credentials (1.8). */
-import type { CredentialInfo } from "../core/model/access.ts";
-import { type EdgeCaller, type Grant, grantText, TOKEN_LIFE_MS } from "../core/model/caller.ts";
+import type { CredentialInfo } from "../core/model/access/access.ts";
+import { type EdgeCaller, type Grant, grantText, TOKEN_LIFE_MS } from "../core/model/access/caller.ts";
 import type { IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
 import { CERTIFICATE_DAYS } from "./authority.ts";
 import { type Lineage, newCredentialId } from "./credential-info.ts";

@@ -1,9 +1,9 @@
 /** Decides who the holder of a verified external JWT is, from the token's claims and the --jwt-… options. */
 import { printable } from "../util/base/printable.ts";
-import type { Grant } from "../core/model/caller.ts";
+import type { Grant } from "../core/model/access/caller.ts";
 import { accept, type Checked, refuse } from "../core/model/checked.ts";
 import { newNameError } from "../core/model/ids.ts";
-import { tenantUser } from "../core/model/tenant-user.ts";
+import { tenantUser } from "../core/model/access/tenant-user.ts";
 import { readConfigTree, type ConfigNode } from "../core/model/config-node.ts";
 import { guest, GUEST_MEMBERS } from "./guests.ts";
 

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import type { TaskSeal } from "../core/interfaces/task-seal.ts";
 import { type StoreEntryRecord, type TaskRecord, TaskSecrets } from "../wire/gen/mesarch/v1/registry.ts";
 import { Credential, type Secret, type TaskInfo } from "../wire/gen/mesos/v1/mesos.ts";
-import { hasSecrets } from "../core/model/secrets.ts";
+import { hasSecrets } from "../core/model/access/secrets.ts";
 import { mapFields } from "../core/model/map-fields.ts";
 import { decrypted, encrypted, deriveKey } from "./sealed.ts";
 import { encodeDefinition, withDefinition, withoutDefinition } from "./task-definition.ts";

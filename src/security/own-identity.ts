@@ -4,7 +4,7 @@
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { certificatesIn } from "../util/base/pem.ts";
-import type { Grant } from "../core/model/caller.ts";
+import type { Grant } from "../core/model/access/caller.ts";
 import { accept, type Checked, refuse } from "../core/model/checked.ts";
 import { grantOf } from "./certificate-grants.ts";
 

@@ -3,8 +3,8 @@ import { createHash, timingSafeEqual } from "node:crypto";
 import { MesarchError } from "../util/base/errors.ts";
 import { printable } from "../util/base/printable.ts";
 import { sameContent } from "../util/base/same-content.ts";
-import type { AccessCheck } from "../core/model/access.ts";
-import type { EdgeCaller, Grant } from "../core/model/caller.ts";
+import type { AccessCheck } from "../core/model/access/access.ts";
+import type { EdgeCaller, Grant } from "../core/model/access/caller.ts";
 
 export interface Credential {
   readonly secret: string;

@@ -1,5 +1,5 @@
 /** Splits a confidential task into the part that is encrypted and the part that every master can read (13.16). */
-import { OWNER_LABEL } from "../core/model/task-owner.ts";
+import { OWNER_LABEL } from "../core/model/access/task-owner.ts";
 import { encoded } from "../wire/encoded.ts";
 import { TaskRecord } from "../wire/gen/mesarch/v1/registry.ts";
 import { type CommandInfo, Environment_Variable_Type, type TaskInfo } from "../wire/gen/mesos/v1/mesos.ts";

@@ -7,10 +7,10 @@ import { ShareQueue } from "../util/async/share-queue.ts";
 import { MesarchError, toMesarchError } from "../util/base/errors.ts";
 import { sameContent } from "../util/base/same-content.ts";
 import { Shares } from "../util/base/shares.ts";
-import type { AccessError } from "../core/model/access.ts";
-import { type EdgeCaller, type Grant, STRANGER } from "../core/model/caller.ts";
-import { consumerOf, withAddress } from "../core/model/consumer.ts";
-import { pools } from "../core/model/pools.ts";
+import type { AccessError } from "../core/model/access/access.ts";
+import { type EdgeCaller, type Grant, STRANGER } from "../core/model/access/caller.ts";
+import { consumerOf, withAddress } from "../core/model/bounds/consumer.ts";
+import { pools } from "../core/model/bounds/pools.ts";
 import { tokenInfo } from "./authority.ts";
 import type { CertificateChecks } from "./certificate-callers.ts";
 

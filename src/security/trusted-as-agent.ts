@@ -1,6 +1,6 @@
 /** Checks that executors would accept the agent's certificate. It performs a real handshake, because TLS has many reasons to reject one. */
 import { connect } from "node:tls";
-import type { HostPort } from "../core/model/host-port.ts";
+import type { HostPort } from "../core/model/network/host-port.ts";
 import { expectServer } from "./certificate-grants.ts";
 import { scaled } from "../util/async/timeout.ts";
 import { startIdleTimeout } from "../util/async/idle-timeout.ts";

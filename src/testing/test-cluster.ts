@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { agentHosts, LOOPBACK } from "../cli/dev/agent-hosts.ts";
 import { agentFlags, masterFlags } from "../cli/dev/daemon-flags.ts";
 import { LocalProcess } from "../cli/dev/local-process.ts";
-import type { Grant } from "../core/model/caller.ts";
+import type { Grant } from "../core/model/access/caller.ts";
 import { OperatorClient } from "../sdk/operator/operator.ts";
 import { accountName } from "../util/files/account-name.ts";
 import { enrolByToken } from "../security/enrolment.ts";

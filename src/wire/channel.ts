@@ -1,8 +1,8 @@
 /** Every gRPC channel is made here, or, where a library makes it, with these options: what they share, and how they differ. */
 import { connect, type Socket } from "node:net";
 import { type ChannelCredentials, type ChannelOptions, Client, connectivityState, credentials } from "@grpc/grpc-js";
-import { parseHostPort } from "../core/model/host-port.ts";
-import { limits } from "../core/model/limits.ts";
+import { parseHostPort } from "../core/model/network/host-port.ts";
+import { limits } from "../core/model/bounds/limits.ts";
 import { limitFirstByte, tcpTimeouts } from "./connect-timeouts.ts";
 import { takeIdentityOnly } from "./uncompressed.ts";
 import { startTimeout } from "../util/async/timeout.ts";

@@ -1,7 +1,7 @@
 /** Adjusts how grpc-js opens TLS connections. */
 import type { Socket } from "node:net";
 import type { ChannelCredentials } from "@grpc/grpc-js";
-import { isIp } from "../core/model/host-port.ts";
+import { isIp } from "../core/model/network/host-port.ts";
 
 /** The grpc-js interface that secures connections. `connect` receives each new socket. */
 interface Connector {

@@ -1,7 +1,7 @@
 import test from "ava";
 import { MemoryVolumes } from "../../chaos/twins/memory-volumes.ts";
 import { changeVolumes, type VolumeChangeOptions } from "../../src/agent/volume-changes.ts";
-import type { VolumeSpec } from "../../src/core/model/volume-spec.ts";
+import type { VolumeSpec } from "../../src/core/model/volumes/volume-spec.ts";
 import { systemClock } from "../../src/util/async/clock.ts";
 import { MesarchError } from "../../src/util/base/errors.ts";
 

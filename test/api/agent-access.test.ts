@@ -12,7 +12,7 @@ import type { Policy } from "../../src/core/authorization/policy.ts";
 import { AttachedFiles } from "../../src/api/host/attached-files.ts";
 import { openAgentDoor } from "../../src/api/grpc/agent-operator-door.ts";
 import { openAgentHttp } from "../../src/api/http/agent-server.ts";
-import { readGrant, STRANGER } from "../../src/core/model/caller.ts";
+import { readGrant, STRANGER } from "../../src/core/model/access/caller.ts";
 import type { Containers } from "../../src/core/interfaces/containers.ts";
 import type { ServerSecurity } from "../../src/core/interfaces/server-security.ts";
 import type { LaunchedContainers } from "../../src/core/interfaces/launched-containers.ts";

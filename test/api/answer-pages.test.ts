@@ -4,7 +4,7 @@ import test from "ava";
 import { systemClock } from "../../src/util/async/clock.ts";
 import { encodeAnswer } from "../../src/api/grpc/encoded-answer.ts";
 import { fitted } from "../../src/api/answer-pages.ts";
-import { limits } from "../../src/core/model/limits.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
 import { OperatorResponse, type OperatorRequest } from "../../src/wire/gen/mesarch/v1/operator.ts";
 
 /** Two fit one answer, three do not. */

@@ -8,7 +8,7 @@ import { SchedulerSessions } from "../../src/api/scheduler-sessions.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { seededRandom } from "../../src/util/base/random.ts";
 import type { Input } from "../../src/core/master/step/input.ts";
-import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { OperatorRequest } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import { Call as Order, Call_Type as OrderType } from "../../src/wire/gen/mesos/v1/master/master.ts";

@@ -1,6 +1,6 @@
 import test from "ava";
 import { ChangeFeed, type ChangeFilter } from "../../src/api/change-feed.ts";
-import { CHANGE_KINDS } from "../../src/core/model/browser-api.ts";
+import { CHANGE_KINDS } from "../../src/core/model/browser/browser-api.ts";
 
 const task = (launchId: string) => ({ event: { $case: "task", value: { record: { launchId, agentId: "a1" } } } });
 const agent = (id: string) => ({ event: { $case: "agent", value: { id } } });

@@ -4,7 +4,7 @@ import { Delegation } from "../../src/api/delegation.ts";
 import { denial } from "../../src/core/authorization/policy.ts";
 import { readAcls } from "../../src/core/authorization/read-acls.ts";
 import { type Action, rules } from "../../src/core/authorization/rules.ts";
-import { type Grant, grantText, readGrant } from "../../src/core/model/caller.ts";
+import { type Grant, grantText, readGrant } from "../../src/core/model/access/caller.ts";
 import { launchRequestOf } from "../../src/frameworks/services/launch/task-info.ts";
 import { type User, Users } from "../../src/sdk/delegation/users.ts";
 import type { AuthorizeRequest } from "../../src/wire/gen/mesarch/v1/delegation.ts";

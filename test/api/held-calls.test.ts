@@ -7,8 +7,8 @@ import type { Epoch } from "../../src/util/base/epoch.ts";
 import type { Input } from "../../src/core/master/step/input.ts";
 import { seededRandom } from "../../src/util/base/random.ts";
 import { SchedulerStream } from "../../src/api/grpc/scheduler-stream.ts";
-import { ANONYMOUS } from "../../src/core/model/caller.ts";
-import { limits } from "../../src/core/model/limits.ts";
+import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 

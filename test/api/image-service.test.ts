@@ -5,7 +5,7 @@ import { AgentAccess } from "../../src/api/agent-access.ts";
 import { openAgentDoor } from "../../src/api/grpc/agent-operator-door.ts";
 import { peerBlobReader } from "../../src/api/grpc/image-client.ts";
 import type { ImageServiceOptions } from "../../src/api/grpc/image-service.ts";
-import { KINDS } from "../../src/core/model/caller.ts";
+import { KINDS } from "../../src/core/model/access/caller.ts";
 import { authentication } from "../../src/security/authentication.ts";
 import { identityCredentials } from "../../src/security/channel-credentials.ts";
 import { Channels } from "../../src/sdk/transport/channels.ts";

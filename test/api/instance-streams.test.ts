@@ -5,7 +5,7 @@ import { SchedulerStream } from "../../src/api/grpc/scheduler-stream.ts";
 import { Numbers } from "../../src/api/leadership.ts";
 import { SchedulerSessions } from "../../src/api/scheduler-sessions.ts";
 import type { Input } from "../../src/core/master/step/input.ts";
-import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { telemetryOff } from "../../src/telemetry/off.ts";
 import { seededRandom } from "../../src/util/base/random.ts";

@@ -4,7 +4,7 @@ import test, { type ExecutionContext } from "ava";
 import { ManualClock } from "../support/manual-clock.ts";
 import { openAgentDoor } from "../../src/api/grpc/agent-operator-door.ts";
 import { LogReaders } from "../../src/api/log-readers.ts";
-import { limits } from "../../src/core/model/limits.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
 import type { TaskLogs } from "../../src/core/interfaces/task-logs.ts";
 import { AgentOperatorServiceService, ReadLogRequest } from "../../src/wire/gen/mesarch/v1/agent_operator.ts";
 import { eventually } from "../support/eventually.ts";

@@ -4,8 +4,8 @@ import { type MesosFacts, MesosOperator } from "../../src/api/mesos-operator.ts"
 import { ManualClock } from "../support/manual-clock.ts";
 import type { Policy } from "../../src/core/authorization/policy.ts";
 import type { Input } from "../../src/core/master/step/input.ts";
-import { ANONYMOUS } from "../../src/core/model/caller.ts";
-import { limits } from "../../src/core/model/limits.ts";
+import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { Event_Type as EventType } from "../../src/wire/gen/mesos/v1/master/master.ts";
 

@@ -2,8 +2,8 @@ import test from "ava";
 import { OperatorCalls } from "../../src/api/operator-calls.ts";
 import type { Clock } from "../../src/util/async/clock.ts";
 import { ManualClock } from "../support/manual-clock.ts";
-import { limits } from "../../src/core/model/limits.ts";
-import { pools } from "../../src/core/model/pools.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
+import { pools } from "../../src/core/model/bounds/pools.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { OperatorRequest, OperatorResponse } from "../../src/wire/gen/mesarch/v1/operator.ts";
 

@@ -4,8 +4,8 @@ import { Numbers } from "../../src/api/leadership.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import type { Input, Token } from "../../src/core/master/step/input.ts";
 import type { Row } from "../../src/core/views/mesos/queries.ts";
-import { ANONYMOUS } from "../../src/core/model/caller.ts";
-import { limits } from "../../src/core/model/limits.ts";
+import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
 
 const query = { about: "tasks" } as const;
 

@@ -1,7 +1,7 @@
 import { PassThrough } from "node:stream";
 import test from "ava";
 import { MAX_LIFE_MS, REPLAY_BYTES, TerminalSessions } from "../../src/api/terminal-sessions.ts";
-import { TERMINAL_GRACE_MS } from "../../src/core/model/task-relay.ts";
+import { TERMINAL_GRACE_MS } from "../../src/core/model/browser/task-relay.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
 const BOB = { kind: "framework", principal: "bob" } as const;

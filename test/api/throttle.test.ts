@@ -6,9 +6,9 @@ import { Throttle } from "../../src/api/throttle.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { seededRandom } from "../../src/util/base/random.ts";
 import type { Input } from "../../src/core/master/step/input.ts";
-import { ANONYMOUS } from "../../src/core/model/caller.ts";
-import { limits } from "../../src/core/model/limits.ts";
-import { type RateLimits, readRateLimits } from "../../src/core/model/rate-limits.ts";
+import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
+import { type RateLimits, readRateLimits } from "../../src/core/model/bounds/rate-limits.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 

@@ -1,7 +1,7 @@
 /** The transports of the operator API behind one interface, so that the same tests run on each. */
 import { type IncomingMessage, request } from "node:http";
 import { buffer } from "node:stream/consumers";
-import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
 import { MesosOperatorItem, MesosOperatorServiceService } from "../../src/wire/gen/mesarch/v1/mesos_operator.ts";
 import { Call, Call_Type, Event, Event_Type, Response } from "../../src/wire/gen/mesos/v1/master/master.ts";
 import { decodeJson, encodeJson } from "../../src/wire/json/index.ts";

@@ -4,8 +4,8 @@ import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import type { SnapshotStore } from "../../src/core/interfaces/snapshot-store.ts";
 import type { Volumes } from "../../src/core/interfaces/volumes.ts";
-import type { SetRole, SetState, SnapshotId } from "../../src/core/model/copy-tasks.ts";
-import type { VolumeSpec } from "../../src/core/model/volume-spec.ts";
+import type { SetRole, SetState, SnapshotId } from "../../src/core/model/volumes/copy-tasks.ts";
+import type { VolumeSpec } from "../../src/core/model/volumes/volume-spec.ts";
 import { volumeSpec } from "./volumes-contract.ts";
 
 export interface SnapshotsWorld {

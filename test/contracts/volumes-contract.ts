@@ -1,7 +1,7 @@
 /** The contract suite for implementations of `Volumes`. */
 import test, { type ExecutionContext } from "ava";
 import type { Volumes } from "../../src/core/interfaces/volumes.ts";
-import type { VolumeDisk, VolumeSpec } from "../../src/core/model/volume-spec.ts";
+import type { VolumeDisk, VolumeSpec } from "../../src/core/model/volumes/volume-spec.ts";
 
 export interface VolumesWorld {
   /** Returns the instance of a new agent process over the same disks. */

@@ -7,8 +7,8 @@ import { requestStreamFormat, responseStreamFormat } from "../../src/api/http/me
 import { Router } from "../../src/api/http/router.ts";
 import { readTarget } from "../../src/api/http/target.ts";
 import { authentication } from "../../src/security/authentication.ts";
-import { readGrant } from "../../src/core/model/caller.ts";
-import { limits } from "../../src/core/model/limits.ts";
+import { readGrant } from "../../src/core/model/access/caller.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
 import { superlinearCost, TEXT_UNITS } from "../support/growth.ts";
 
 const router = new Router("master", [{ path: "/weights" }, { path: "/api/v1" }, { path: "/api/v1/scheduler" }]);

@@ -1,6 +1,6 @@
 /** Every string, list and map of a scheduler call costs the leader linear time, and no call makes a long step (13.7, 13.8). */
 import test from "ava";
-import { limits } from "../../src/core/model/limits.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
 import { type Offer_Operation, Offer_Operation_Type as Operation, type TaskInfo, TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type as CallType } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { decodeJson, decodeJsonInSteps, encodeJson } from "../../src/wire/json/index.ts";

@@ -4,7 +4,7 @@ import { withParameters } from "../../src/agent/runs/docker-parameters.ts";
 import { MesarchError } from "../../src/util/base/errors.ts";
 import { networksOf } from "../../src/core/agent/networks.ts";
 import { readUri } from "../../src/core/model/fetch-uri.ts";
-import { parseReference } from "../../src/core/model/image-reference.ts";
+import { parseReference } from "../../src/core/model/images/image-reference.ts";
 import { uriWithoutSecrets } from "../../src/util/base/uri-secrets.ts";
 import type { RunSpec } from "../../src/core/interfaces/containers.ts";
 import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";

@@ -9,7 +9,7 @@ import { basename, join } from "node:path";
 import { promisify } from "node:util";
 import ava from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { RESTIC_HELPERS } from "../../src/core/model/restic.ts";
+import { RESTIC_HELPERS } from "../../src/core/model/images/restic.ts";
 import { BACKUP_SCRIPTS, EXIT } from "../../src/frameworks/services/features/backups/backup-script.ts";
 import { type BackupJob, backupVariables } from "../../src/frameworks/services/features/backups/backup-task.ts";
 import { Btrfs } from "../support/btrfs.ts";

@@ -1,6 +1,6 @@
 /** What an agent must bear from frameworks and masters. */
 import test from "ava";
-import { limits } from "../../src/core/model/limits.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
 import { AgentMessage, Refusal_Kind as Kind } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { AgentWorld, RUNNING } from "../core/agent/agent-world.ts";
 

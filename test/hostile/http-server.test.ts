@@ -1,7 +1,7 @@
 /** Malformed and abusive HTTP requests. Each gets a response, and the master keeps working. */
 import fc from "fast-check";
 import test from "ava";
-import { limits } from "../../src/core/model/limits.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
 import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { FrameworkRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";

@@ -1,7 +1,7 @@
 /** The gRPC door against frameworks that are broken, greedy or lying: refused clearly, nobody else notices. */
 import test from "ava";
 import { status as Status } from "@grpc/grpc-js";
-import { limits } from "../../src/core/model/limits.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
 import { Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { stateName } from "../../src/core/model/task-state.ts";
 import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";

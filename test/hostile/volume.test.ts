@@ -1,7 +1,7 @@
 /** Clients that read as they should, in a cluster as large as the bounds allow. */
 import test from "ava";
 import type { Change } from "../../src/core/registry/change.ts";
-import { limits } from "../../src/core/model/limits.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
 import { HeadRecord, MetaRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { FrameworkInfo, TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";

@@ -1,6 +1,6 @@
 /** The operators' event stream as a leader tells it: fenced like everything else, and of a revision (3.1, I3, I24). */
 import test from "ava";
-import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
 import type { OperatorEvent } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import { Masters, type Node, SchedulerClient } from "./masters.ts";
 

@@ -1,6 +1,6 @@
 /** Several masters in one process, over the in-memory store and network, on a clock that the test moves. */
 import { SchedulerStream } from "../../src/api/grpc/scheduler-stream.ts";
-import { ANONYMOUS, type EdgeCaller } from "../../src/core/model/caller.ts";
+import { ANONYMOUS, type EdgeCaller } from "../../src/core/model/access/caller.ts";
 import { setImmediate as turn } from "node:timers/promises";
 import { ManualClock } from "../support/manual-clock.ts";
 import { seededRandom } from "../../src/util/base/random.ts";

@@ -6,7 +6,7 @@ import { renderSnapshot } from "../../src/cli/snapshot/summary.ts";
 import { adopt } from "../../src/core/master/agents/settlement/adopt.ts";
 import { type Step, Tx } from "../../src/core/master/step/tx.ts";
 import { retire } from "../../src/core/master/tasks/history.ts";
-import { limits } from "../../src/core/model/limits.ts";
+import { limits } from "../../src/core/model/bounds/limits.ts";
 import { Pipeline } from "../../src/core/pipeline.ts";
 import { fold } from "../../src/core/registry/fold.ts";
 import { NEWEST_FORMAT, STATE_ROWS_FORMAT } from "../../src/core/registry/formats.ts";

@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import test, { type ExecutionContext } from "ava";
 import { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
-import { IMAGE_BLOBS_PATH } from "../../src/core/model/uploaded-images.ts";
+import { IMAGE_BLOBS_PATH } from "../../src/core/model/images/uploaded-images.ts";
 import { STATE_ROWS_FORMAT } from "../../src/core/registry/formats.ts";
 import { ApiClient, OperatorClient } from "../../src/sdk/index.ts";
 import { Btrfs } from "../support/btrfs.ts";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { openAuditLog, logDenials } from "../../src/security/audit-log.ts";
-import { STRANGER } from "../../src/core/model/caller.ts";
+import { STRANGER } from "../../src/core/model/access/caller.ts";
 import { eventually } from "../support/eventually.ts";
 
 test("audit lines are JSON of bounded length, repeated denials are written once, and the file is reopened after rotation", async (t) => {

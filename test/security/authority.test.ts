@@ -6,7 +6,7 @@ import { Authority, certificatesOf, claimsOf, TokenReader } from "../../src/secu
 import { expectServer, grantOf } from "../../src/security/certificate-grants.ts";
 import { makeRequest } from "../../src/security/certificates.ts";
 import { type Identity, identityText, readIdentity } from "../../src/security/own-identity.ts";
-import type { Grant } from "../../src/core/model/caller.ts";
+import type { Grant } from "../../src/core/model/access/caller.ts";
 
 const KEY_FILE = "a file of many random digits";
 const DAY = 86_400_000;

@@ -8,7 +8,7 @@ import { authentication } from "../../src/security/authentication.ts";
 import { Authority } from "../../src/security/authority.ts";
 import { makeRequest } from "../../src/security/certificates.ts";
 import { identityCredentials } from "../../src/security/channel-credentials.ts";
-import type { Kind } from "../../src/core/model/caller.ts";
+import type { Kind } from "../../src/core/model/access/caller.ts";
 import type { TlsMaterial } from "../../src/core/interfaces/server-security.ts";
 import { OperatorClient } from "../../src/sdk/index.ts";
 import { ClusterServiceService } from "../../src/wire/gen/mesarch/v1/cluster.ts";

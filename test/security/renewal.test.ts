@@ -22,7 +22,7 @@ import { enrolByToken, renew } from "../../src/security/enrolment.ts";
 import { loadIdentity, saveIdentity } from "../../src/security/identity-file.ts";
 import { StoredIdentity } from "../../src/security/stored-identity.ts";
 import type { Identity } from "../../src/security/own-identity.ts";
-import { type Grant, ITSELF } from "../../src/core/model/caller.ts";
+import { type Grant, ITSELF } from "../../src/core/model/access/caller.ts";
 import { ChangeAuthorityRequest_Change as Change, IdentityServiceClient } from "../../src/wire/gen/mesarch/v1/identity.ts";
 import type { Authorities } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { Collector } from "../support/collector.ts";

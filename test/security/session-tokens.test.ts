@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { promisify } from "node:util";
 import test from "ava";
-import { SESSION_LIFE_MS } from "../../src/core/model/browser-api.ts";
+import { SESSION_LIFE_MS } from "../../src/core/model/browser/browser-api.ts";
 import { authentication } from "../../src/security/authentication.ts";
 import { CODE_LIFE_MS, SessionTokens, TOKEN_LIFE_MS } from "../../src/security/sessions/session-tokens.ts";
 import { issueCertificate, newAuthority } from "../support/issue-certificate.ts";

@@ -3,7 +3,7 @@ import test from "ava";
 import { systemClock } from "../../src/util/async/clock.ts";
 import type { MesarchError } from "../../src/util/base/errors.ts";
 import { authentication, type ReadToken } from "../../src/security/authentication.ts";
-import { pools } from "../../src/core/model/pools.ts";
+import { pools } from "../../src/core/model/bounds/pools.ts";
 
 test("13.17 invalid tokens from one address delay neither other addresses nor a token that was valid before", async (t) => {
   const slow = Promise.withResolvers<undefined>();

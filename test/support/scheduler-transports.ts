@@ -4,7 +4,7 @@ import type { Answer } from "../../src/api/scheduler-sessions.ts";
 import { LeaderViews } from "../../src/api/leader-views.ts";
 import { systemClock } from "../../src/util/async/clock.ts";
 import { openMasterHttp } from "../../src/api/http/master-server.ts";
-import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
 import { SchedulerCalls, SchedulerEvents, SchedulerServiceService } from "../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { Call, Event } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { decodeJson, encodeJson } from "../../src/wire/json/index.ts";

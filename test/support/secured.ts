@@ -14,7 +14,7 @@ import { makeRequest } from "../../src/security/certificates.ts";
 import { expectServer } from "../../src/security/certificate-grants.ts";
 import { identityCredentials, masterTlsOptions } from "../../src/security/channel-credentials.ts";
 import { ClusterAuthority } from "../../src/security/cluster-authority.ts";
-import { type Grant, KINDS } from "../../src/core/model/caller.ts";
+import { type Grant, KINDS } from "../../src/core/model/access/caller.ts";
 import type { ServerSecurity, TlsMaterial } from "../../src/core/interfaces/server-security.ts";
 import type { DrillFaults } from "../../src/core/interfaces/drill-faults.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";

@@ -1,5 +1,5 @@
 /** I71 and I72: replaced data is neither started nor sent, and neither a write nor the last copy is deleted, without a request. */
-import { generationOf } from "../../../src/core/model/copy-tasks.ts";
+import { generationOf } from "../../../src/core/model/volumes/copy-tasks.ts";
 import type { Data } from "../../history/copy-events.ts";
 import type { EventOf } from "../../history/event.ts";
 import type { Evidence } from "../evidence.ts";

@@ -1,5 +1,5 @@
 /** Decides which volumes a user's request to destroy data covers. */
-import type { SetState } from "../../../src/core/model/copy-tasks.ts";
+import type { SetState } from "../../../src/core/model/volumes/copy-tasks.ts";
 import type { EventOf } from "../../history/event.ts";
 import type { Evidence } from "../evidence.ts";
 

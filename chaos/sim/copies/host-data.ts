@@ -1,6 +1,6 @@
 /** The data of services with copies on one simulated host. It lets their instances write, and records every change of a volume set. */
 import type { SnapshotStore } from "../../../src/core/interfaces/snapshot-store.ts";
-import type { VolumeSpec } from "../../../src/core/model/volume-spec.ts";
+import type { VolumeSpec } from "../../../src/core/model/volumes/volume-spec.ts";
 import { type CopyObservations, type Data, WRITE_MS } from "../../history/copy-events.ts";
 import type { Unrecorded } from "../../history/event.ts";
 import type { MemoryVolumes } from "../../twins/memory-volumes.ts";

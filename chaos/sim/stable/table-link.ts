@@ -1,6 +1,6 @@
 /** Carries the agents' polls to the services framework's own endpoint, in place of HTTP. Until the healing, it delays them. */
 import type { ServicesRequest } from "../../../src/core/interfaces/services-api.ts";
-import type { TablesResponse } from "../../../src/core/model/group-table.ts";
+import type { TablesResponse } from "../../../src/core/model/network/group-table.ts";
 import { groupTables } from "../../../src/frameworks/services/features/names/agent-endpoint.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import { type ApiRequest, MesarchError } from "../../../src/sdk/index.ts";

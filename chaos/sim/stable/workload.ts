@@ -1,6 +1,6 @@
 /** Connects the hosts' tables to the services framework, and records the evidence for I78. `ServicesWorkload` changes the services. */
 import { isDeepStrictEqual } from "node:util";
-import type { GroupTable, TablesResponse } from "../../../src/core/model/group-table.ts";
+import type { GroupTable, TablesResponse } from "../../../src/core/model/network/group-table.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import type { BackendsByName, StableObservations } from "../../history/stable-events.ts";
 import type { AgentHost } from "../agents.ts";

@@ -2,7 +2,7 @@
 import { lstatSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { callEtcd } from "../../../src/cli/dev/call-etcd.ts";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { eventually } from "../../../test/support/eventually.ts";
 import type { Member } from "../../../test/support/process-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "../../../test/support/timeouts.ts";

@@ -1,9 +1,9 @@
 /** The agent's endpoints for `mesarch network isolate` and `mesarch doctor`. Concurrent callers share one examination. */
 import { join } from "node:path";
 import { livingIn, type Run } from "../../core/agent/state.ts";
-import { CLUSTER_NETWORK, type ServicesPath } from "../../core/model/cluster-network.ts";
-import type { NetworkedTask, TaskConnections } from "../../core/model/network-connections.ts";
-import { BRIDGE } from "../../core/model/networks.ts";
+import { CLUSTER_NETWORK, type ServicesPath } from "../../core/model/network/cluster-network.ts";
+import type { NetworkedTask, TaskConnections } from "../../core/model/network/network-connections.ts";
+import { BRIDGE } from "../../core/model/network/networks.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { surveyConnections } from "../networks/connections/survey.ts";
 import type { Subject } from "../../core/interfaces/network-subjects.ts";

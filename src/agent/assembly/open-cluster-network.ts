@@ -1,6 +1,6 @@
 /** Opens the agent's part of the cluster network. It changes nothing on the host unless the cluster has enabled the network. */
-import type { PathResult } from "../../core/model/cluster-network.ts";
-import { isLoopback } from "../../core/model/host-port.ts";
+import type { PathResult } from "../../core/model/network/cluster-network.ts";
+import { isLoopback } from "../../core/model/network/host-port.ts";
 import { NetworkMember } from "../network-member.ts";
 import { bridgeNetwork } from "../networks/bridge.ts";
 import { otherOwner } from "../networks/cluster/host-owner.ts";

@@ -1,6 +1,6 @@
 /** Opens the guard of the daemons' ports. It must precede the agent's servers, because a task may have taken their ports. */
 import type { DaemonPortTaken } from "../../core/agent/input.ts";
-import { isAnyAddress, isIp } from "../../core/model/host-port.ts";
+import { isAnyAddress, isIp } from "../../core/model/network/host-port.ts";
 import { includesPort } from "../../core/validation/port-mappings.ts";
 import { readStoredPort } from "../checkpoint/stored-port.ts";
 import { hasProcfs } from "../containers/host/process-table.ts";

@@ -1,6 +1,6 @@
 /** Connects the filter of private ports to the leader's setting and to the agent's tasks. */
 import type { AgentState, Run } from "../../core/agent/state.ts";
-import { allocatedPortsOf, type PortRange, privatePortsOf } from "../../core/model/private-ports.ts";
+import { allocatedPortsOf, type PortRange, privatePortsOf } from "../../core/model/network/private-ports.ts";
 import type { HostAccess } from "../../wire/gen/mesarch/v1/network.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { PortFilter } from "../networks/firewall/port-filter.ts";

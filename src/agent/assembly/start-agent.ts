@@ -16,7 +16,7 @@ import type { AgentState } from "../../core/agent/state.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { ExecutorTokens } from "../../security/executor-tokens.ts";
 import { FileDiskProbe } from "../checkpoint/file-disk-probe.ts";
-import { hostPort } from "../../core/model/host-port.ts";
+import { hostPort } from "../../core/model/network/host-port.ts";
 import type { Checkpoint } from "../../core/interfaces/checkpoint.ts";
 import type { Containers, InnerCommands } from "../../core/interfaces/containers.ts";
 import type { MasterDialer } from "../../core/interfaces/master-links.ts";

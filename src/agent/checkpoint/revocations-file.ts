@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { backgroundClock, type Clock } from "../../util/async/clock.ts";
 import { replaceFile } from "../../util/files/replace-file.ts";
-import { afterUpdate, type Revocations } from "../../core/model/revocations.ts";
+import { afterUpdate, type Revocations } from "../../core/model/access/revocations.ts";
 import type { RevocationStore } from "../../core/interfaces/revocations.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { RevocationUpdate } from "../../wire/gen/mesarch/v1/credentials.ts";

@@ -1,8 +1,8 @@
 /** Prepares the command that a run's monitor starts: a plain process, a container, or a process inside another run's container. */
 import { MesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
-import { needsNoNewPrivileges } from "../../core/model/privileges.ts";
-import { loginEnvironment } from "../../core/model/run-user.ts";
+import { needsNoNewPrivileges } from "../../core/model/containers/privileges.ts";
+import { loginEnvironment } from "../../core/model/access/run-user.ts";
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import { type Account, findRunAccount, ownLogin } from "./host/account.ts";
 import { withInheritedTelemetry } from "../../core/model/inherited-telemetry.ts";

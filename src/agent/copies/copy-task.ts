@@ -5,10 +5,10 @@ import { ownershipOf } from "../../core/copies/ownership.ts";
 import { historyOf, replacedOf, stateOf, type VolumeSet } from "../../core/copies/set-record.ts";
 import type { Ownership } from "../../core/interfaces/copy-transport.ts";
 import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
-import { reportIn } from "../../core/model/copy-labels.ts";
-import type { CopyInstruction, CopyReport, TransferWait } from "../../core/model/copy-tasks.ts";
-import { DEFAULT_VOLUME_MIB, isGeneratedVolume } from "../../core/model/default-volumes.ts";
-import { type VolumeMount, volumeMountsOf, type VolumeSpec } from "../../core/model/volume-spec.ts";
+import { reportIn } from "../../core/model/volumes/copy-labels.ts";
+import type { CopyInstruction, CopyReport, TransferWait } from "../../core/model/volumes/copy-tasks.ts";
+import { DEFAULT_VOLUME_MIB, isGeneratedVolume } from "../../core/model/volumes/default-volumes.ts";
+import { type VolumeMount, volumeMountsOf, type VolumeSpec } from "../../core/model/volumes/volume-spec.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import type { Lease } from "./lease.ts";
 

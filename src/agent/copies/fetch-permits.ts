@@ -2,7 +2,7 @@
 import { followerId } from "../../core/copies/serving.ts";
 import type { Follower, VolumeSet } from "../../core/copies/set-record.ts";
 import type { CheckFetch, FetchRequest } from "../../core/interfaces/copy-transport.ts";
-import type { CopyProblem } from "../../core/model/copy-tasks.ts";
+import type { CopyProblem } from "../../core/model/volumes/copy-tasks.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import { nameOf, type VolumeSets } from "./volume-sets.ts";

@@ -4,7 +4,7 @@ import { checkOffer } from "../../core/copies/serving.ts";
 import { historyOf } from "../../core/copies/set-record.ts";
 import type { CopyTransport, FetchAnswer, FetchRequest, RenewRequest, SourceSet } from "../../core/interfaces/copy-transport.ts";
 import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
-import type { CopyProblem, SetAddress, SnapshotId } from "../../core/model/copy-tasks.ts";
+import type { CopyProblem, SetAddress, SnapshotId } from "../../core/model/volumes/copy-tasks.ts";
 import { abortable } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { sameContent } from "../../util/base/same-content.ts";

@@ -5,7 +5,7 @@ import { isShort, withReplaced } from "../../core/copies/retention.ts";
 import { ancestryAfter, historyOf, nextSnapshotId, outdated, type SetRecord, type VolumeSet } from "../../core/copies/set-record.ts";
 import type { Ownership } from "../../core/interfaces/copy-transport.ts";
 import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
-import type { SnapshotId } from "../../core/model/copy-tasks.ts";
+import type { SnapshotId } from "../../core/model/volumes/copy-tasks.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { sameContent } from "../../util/base/same-content.ts";

@@ -7,7 +7,7 @@ import type { SetRecord } from "../../core/copies/set-record.ts";
 import type { SnapshotStore } from "../../core/interfaces/snapshot-store.ts";
 import { Resources } from "../../core/model/resources/resources.ts";
 import { encodeInventory, INVENTORY_EXECUTOR, type InventoryPage, SETS_PER_PAGE } from "../../core/model/set-inventory.ts";
-import { volumeMountsOf, volumeSpecOf } from "../../core/model/volume-spec.ts";
+import { volumeMountsOf, volumeSpecOf } from "../../core/model/volumes/volume-spec.ts";
 import type { AgentMessage } from "../../wire/gen/mesarch/v1/agents.ts";
 import { instructionIn } from "../runs/launch-volumes.ts";
 import { nameOf } from "./volume-sets.ts";

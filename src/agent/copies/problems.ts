@@ -1,7 +1,7 @@
 /** Turns failures into the problems of reports. */
 import type { Refusal } from "../../core/copies/set-record.ts";
-import { COPY_LIMITS } from "../../core/model/copy-labels.ts";
-import type { CopyProblem } from "../../core/model/copy-tasks.ts";
+import { COPY_LIMITS } from "../../core/model/volumes/copy-labels.ts";
+import type { CopyProblem } from "../../core/model/volumes/copy-tasks.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { describeError } from "../runs/preparation/pipeline.ts";
 

@@ -1,8 +1,8 @@
 /** Shows a snapshot to the container of a `read` task (21.8). */
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import type { RunVolume } from "../../core/interfaces/run-container.ts";
-import { pathComponents } from "../../core/model/privileges.ts";
-import { badPath, checkContainerPaths } from "../../core/model/volume-paths.ts";
+import { pathComponents } from "../../core/model/containers/privileges.ts";
+import { badPath, checkContainerPaths } from "../../core/model/volumes/volume-paths.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 
 /** Throws `invalid` for paths that cannot be mount points. */

@@ -16,7 +16,7 @@ import type {
   SourceSet,
 } from "../../core/interfaces/copy-transport.ts";
 import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
-import type { CopyProblem, SnapshotId } from "../../core/model/copy-tasks.ts";
+import type { CopyProblem, SnapshotId } from "../../core/model/volumes/copy-tasks.ts";
 import { abortable } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";

@@ -1,7 +1,7 @@
 /** Bounds the transfers of an agent in one direction, and gives each owner and each of its projects a share of them (21.3). */
 import type { FetchRequest } from "../../core/interfaces/copy-transport.ts";
-import type { TransferWait } from "../../core/model/copy-tasks.ts";
-import { groupsOf } from "../../core/model/project-groups.ts";
+import type { TransferWait } from "../../core/model/volumes/copy-tasks.ts";
+import { groupsOf } from "../../core/model/images/project-groups.ts";
 import { onAbort } from "../../util/async/abort.ts";
 import { type Consumer, Shares } from "../../util/base/shares.ts";
 

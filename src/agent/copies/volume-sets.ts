@@ -2,7 +2,7 @@
 import { CHECK_MS, expendableOf, isShort, nextSpaceCheckMs, surplusOf } from "../../core/copies/retention.ts";
 import { nextSnapshotId, type SetRecord, type VolumeSet } from "../../core/copies/set-record.ts";
 import type { SetKey, SnapshotStore } from "../../core/interfaces/snapshot-store.ts";
-import type { SnapshotId } from "../../core/model/copy-tasks.ts";
+import type { SnapshotId } from "../../core/model/volumes/copy-tasks.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import { MesarchError } from "../../util/base/errors.ts";

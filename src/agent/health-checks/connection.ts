@@ -3,7 +3,7 @@ import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { connect, type TcpNetConnectOpts } from "node:net";
 import type { Duplex } from "node:stream";
-import { hostOf } from "../../core/model/host-port.ts";
+import { hostOf } from "../../core/model/network/host-port.ts";
 import { abortable } from "../../util/async/abort.ts";
 import type { Connect } from "../../util/net/connect.ts";
 import { rethrowHostError } from "./host-error.ts";

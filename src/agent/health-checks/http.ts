@@ -4,7 +4,7 @@ import { type IncomingMessage, request as requestPlain } from "node:http";
 import { isIP } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { urlToHttpOptions } from "node:url";
-import { hostPort } from "../../core/model/host-port.ts";
+import { hostPort } from "../../core/model/network/host-port.ts";
 import type { ProbeResult } from "../../core/interfaces/checks.ts";
 import type { Connector } from "./connection.ts";
 import { rethrowHostError } from "./host-error.ts";

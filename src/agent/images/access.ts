@@ -10,7 +10,7 @@ import { openArchiveFile } from "./archive-file.ts";
 import { chargeIn } from "./charges.ts";
 import { chainIds, type Descriptor, digestOf } from "./manifest.ts";
 import { isUpload } from "./uploaded.ts";
-import type { Reference } from "../../core/model/image-reference.ts";
+import type { Reference } from "../../core/model/images/image-reference.ts";
 
 type Labels = Readonly<Record<string, string>>;
 

@@ -5,9 +5,9 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { descriptorPath } from "../../util/files/open-path.ts";
 import { ACCESS, requireAccess, walkPath } from "../util/path-walk.ts";
-import { pathComponents } from "../../core/model/privileges.ts";
-import type { UserIds } from "../../core/model/run-user.ts";
-import type { ArchiveReference } from "../../core/model/image-reference.ts";
+import { pathComponents } from "../../core/model/containers/privileges.ts";
+import type { UserIds } from "../../core/model/access/run-user.ts";
+import type { ArchiveReference } from "../../core/model/images/image-reference.ts";
 
 /** Without O_NONBLOCK, opening a pipe would wait for its writer. */
 const READ = constants.O_RDONLY | constants.O_NONBLOCK;

@@ -2,12 +2,12 @@
 import type { FileHandle } from "node:fs/promises";
 import { basename } from "node:path";
 import { MesarchError } from "../../util/base/errors.ts";
-import type { UserIds } from "../../core/model/run-user.ts";
+import type { UserIds } from "../../core/model/access/run-user.ts";
 import { onHostPath } from "../util/host-paths.ts";
 import { type Choice, chooseImage, type IndexEntry, listIndex } from "./archive-choice.ts";
 import { type OpenArchive, openArchive } from "./archive-file.ts";
 import { type Descriptor, digestOf, readConfigFile } from "./manifest.ts";
-import type { ArchiveReference } from "../../core/model/image-reference.ts";
+import type { ArchiveReference } from "../../core/model/images/image-reference.ts";
 import { MAX_DOCUMENT_BYTES, type Source } from "./source.ts";
 import { type Entry, readIndex } from "./tar.ts";
 

@@ -2,7 +2,7 @@
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import { accept, type Checked, refuse } from "../../core/model/checked.ts";
-import { canonicalRegistry, DOCKER_HUB } from "../../core/model/image-reference.ts";
+import { canonicalRegistry, DOCKER_HUB } from "../../core/model/images/image-reference.ts";
 
 export type Credentials =
   | { readonly kind: "password"; readonly username: string; readonly password: string }

@@ -18,7 +18,7 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { certificatesIn } from "../../util/base/pem.ts";
 import type { TlsSettings } from "../../util/net/send-request.ts";
-import { canonicalRegistry } from "../../core/model/image-reference.ts";
+import { canonicalRegistry } from "../../core/model/images/image-reference.ts";
 
 export interface HostEntry {
   /** A URL, or a host with an optional port and path. */

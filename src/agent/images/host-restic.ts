@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { RESTIC_VERSION, RESTIC_HELPERS } from "../../core/model/restic.ts";
+import { RESTIC_VERSION, RESTIC_HELPERS } from "../../core/model/images/restic.ts";
 import { trustedAuthorities } from "../../util/net/host-trust.ts";
 import { runProgram, TOOL_TIMEOUT_MS } from "../../util/programs/run-program.ts";
 import { type Descriptor, digestOf, hostPlatform } from "./manifest.ts";

@@ -4,7 +4,7 @@
  * A restricted owner may hold as much as it leaves free, so a new owner always finds room. Each group that contains a project leaves a
  * tenth of the owner's share to the owner's other groups.
  */
-import { groupsOf } from "../../core/model/project-groups.ts";
+import { groupsOf } from "../../core/model/images/project-groups.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import { reserveFor } from "../../util/base/reserve.ts";

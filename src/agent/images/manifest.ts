@@ -2,10 +2,10 @@
 import { createHash } from "node:crypto";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
-import { checkCommandOf } from "../../core/model/docker-health.ts";
-import { parseSignal } from "../../core/model/signals.ts";
+import { checkCommandOf } from "../../core/model/containers/docker-health.ts";
+import { parseSignal } from "../../core/model/containers/signals.ts";
 import type { ImageConfig } from "../../core/interfaces/images.ts";
-import { isDigest } from "../../core/model/image-reference.ts";
+import { isDigest } from "../../core/model/images/image-reference.ts";
 
 export interface Descriptor {
   readonly mediaType: string;

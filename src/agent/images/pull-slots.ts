@@ -1,5 +1,5 @@
 /** Limits the concurrent pulls of a restricted owner and of its projects (6.14). No slot is shared between owners, so none waits for another. */
-import { groupsOf } from "../../core/model/project-groups.ts";
+import { groupsOf } from "../../core/model/images/project-groups.ts";
 import { abortable } from "../../util/async/abort.ts";
 import { Semaphore } from "../../util/async/semaphore.ts";
 import { printable } from "../../util/base/printable.ts";

@@ -1,8 +1,8 @@
 /** Decides where the requests for an image go, and with which TLS settings: from the agent's options and the `certs.d` directories. */
 import type { TlsSettings } from "../../util/net/send-request.ts";
-import { hostOf, isLoopback } from "../../core/model/host-port.ts";
+import { hostOf, isLoopback } from "../../core/model/network/host-port.ts";
 import { type HostEntry, readHostDirectory } from "./host-directory.ts";
-import { canonicalRegistry, DOCKER_HUB, type RegistryReference } from "../../core/model/image-reference.ts";
+import { canonicalRegistry, DOCKER_HUB, type RegistryReference } from "../../core/model/images/image-reference.ts";
 
 export interface HostOptions {
   /** Registries without TLS, as `host` or `host:port`. */

@@ -3,7 +3,7 @@ import { delay } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { StallError } from "./exchange.ts";
 import { type Descriptor, digestOf, readDocument } from "./manifest.ts";
-import { isDigest, type RegistryReference } from "../../core/model/image-reference.ts";
+import { isDigest, type RegistryReference } from "../../core/model/images/image-reference.ts";
 import { type ClientOptions, RegistryClient } from "./registry-client.ts";
 import type { Endpoint } from "./registry-hosts.ts";
 import { RetryBudget, TemporaryError } from "../util/retries.ts";

@@ -3,7 +3,7 @@ import { open, stat } from "node:fs/promises";
 import { MesarchError } from "../../util/base/errors.ts";
 import { descriptorPath } from "../../util/files/open-path.ts";
 import { ACCESS, requireAccess, walkPath } from "../util/path-walk.ts";
-import type { UserIds } from "../../core/model/run-user.ts";
+import type { UserIds } from "../../core/model/access/run-user.ts";
 import { usableEntries } from "./docker-config.ts";
 
 const FILES = [".docker/config.json", ".dockercfg"];

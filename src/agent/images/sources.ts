@@ -1,14 +1,14 @@
 /** Opens the source of an image: an archive, or a registry with its mirrors and credentials. */
 import { Semaphore } from "../../util/async/semaphore.ts";
 import type { Checked } from "../../core/model/checked.ts";
-import type { UserIds } from "../../core/model/run-user.ts";
+import type { UserIds } from "../../core/model/access/run-user.ts";
 import { onHostPath } from "../util/host-paths.ts";
 import { ArchiveSource } from "./archive.ts";
 import { archiveRevision } from "./archive-file.ts";
 import { runCredentialHelper } from "./credential-helper.ts";
 import { type Credentials, findEntry, findHelper, type HelperCall } from "./docker-config.ts";
 import type { Timeouts } from "./exchange.ts";
-import { DOCKER_HUB, isDigest, parseReference, type Reference, type RegistryReference } from "../../core/model/image-reference.ts";
+import { DOCKER_HUB, isDigest, parseReference, type Reference, type RegistryReference } from "../../core/model/images/image-reference.ts";
 import { HostResticSource } from "./host-restic.ts";
 import { digestOf } from "./manifest.ts";
 import { type RegistryOptions, RegistrySource } from "./registry.ts";
@@ -18,9 +18,9 @@ import { SharedWork } from "../util/shared-work.ts";
 import type { Source } from "./source.ts";
 import { isUpload, uploadDigest, UploadedSource } from "./uploaded.ts";
 import type { ServicesApi } from "../../core/interfaces/services-api.ts";
-import { isUploadedImage } from "../../core/model/uploaded-images.ts";
+import { isUploadedImage } from "../../core/model/images/uploaded-images.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import type { NetworkIdentity } from "../../core/model/network-policy.ts";
+import type { NetworkIdentity } from "../../core/model/network/network-policy.ts";
 import type { TenantConnections } from "../../util/net/connect.ts";
 import { searchPath } from "../../util/programs/environment.ts";
 

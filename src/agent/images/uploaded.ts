@@ -1,7 +1,7 @@
 /** Reads an uploaded image from the instances of the services framework (section 23). */
 import type { ServicesApi } from "../../core/interfaces/services-api.ts";
-import type { Reference } from "../../core/model/image-reference.ts";
-import { IMAGE_BLOBS_PATH, isUploadDigest, UPLOADS_HOST } from "../../core/model/uploaded-images.ts";
+import type { Reference } from "../../core/model/images/image-reference.ts";
+import { IMAGE_BLOBS_PATH, isUploadDigest, UPLOADS_HOST } from "../../core/model/images/uploaded-images.ts";
 import { delay } from "../../util/async/abort.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { untilStalled } from "../../util/async/stalls.ts";

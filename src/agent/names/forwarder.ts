@@ -4,8 +4,8 @@
  * It starts no process and no timer until the cluster has a services framework, and a container or the host's resolver needs it.
  */
 import type { JoinedNetworks } from "../../core/interfaces/networks.ts";
-import { hostPort } from "../../core/model/host-port.ts";
-import { validDnsServer } from "../../core/model/service-dns.ts";
+import { hostPort } from "../../core/model/network/host-port.ts";
+import { validDnsServer } from "../../core/model/network/service-dns.ts";
 import { abortable, delay } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";

@@ -3,7 +3,7 @@ import { isIPv4 } from "node:net";
 import { isDeepStrictEqual } from "node:util";
 import type { GroupTables } from "../../core/interfaces/group-tables.ts";
 import type { GroupNames, JoinedNetworks } from "../../core/interfaces/networks.ts";
-import { isDomainName } from "../../core/model/service-dns.ts";
+import { isDomainName } from "../../core/model/network/service-dns.ts";
 import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import { Semaphore } from "../../util/async/semaphore.ts";
 import { type KnownTable, type Member, readMembers, writeMember } from "../networks/names/members.ts";

@@ -1,8 +1,8 @@
 /** Makes the host's own resolver use the forwarder, but only in ways that leave other names working when the forwarder is not running. */
 import { lookup } from "node:dns/promises";
 import { lstat, open, readFile, stat } from "node:fs/promises";
-import { parseResolver } from "../../core/model/container-dns.ts";
-import { isLoopback } from "../../core/model/host-port.ts";
+import { parseResolver } from "../../core/model/containers/container-dns.ts";
+import { isLoopback } from "../../core/model/network/host-port.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { ForwarderAddresses } from "./addresses.ts";
 import { runTool } from "./container-path.ts";

@@ -1,6 +1,6 @@
 /** Decides which DNS servers of the services framework the forwarder uses. */
 import { lookup } from "node:dns/promises";
-import { parseHostPort } from "../../core/model/host-port.ts";
+import { parseHostPort } from "../../core/model/network/host-port.ts";
 import type { ServiceDnsServer } from "../../wire/gen/mesarch/v1/service_dns.ts";
 
 export interface KnownServer extends ServiceDnsServer {

@@ -2,7 +2,7 @@
  * Keeps lookups fast while the services framework is down. Unbound waits for a current answer before it uses an expired one, and does
  * so for every lookup. Programs that look up a name for each request would stall, so the wait is shortened until the framework is back.
  */
-import { hostPort } from "../../core/model/host-port.ts";
+import { hostPort } from "../../core/model/network/host-port.ts";
 import type { KnownServer } from "./known-servers.ts";
 import { EXPIRED_AFTER_MS } from "./unbound-config.ts";
 import type { Unbound } from "./unbound.ts";

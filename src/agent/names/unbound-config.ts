@@ -1,5 +1,5 @@
 /** Composes Unbound's configuration. */
-import { addressText, contains, parseRange, SUBNET_SIZE } from "../../core/model/cluster-network.ts";
+import { addressText, contains, parseRange, SUBNET_SIZE } from "../../core/model/network/cluster-network.ts";
 import type { ForwarderAddresses } from "./addresses.ts";
 import type { KnownServer } from "./known-servers.ts";
 

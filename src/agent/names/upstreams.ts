@@ -4,7 +4,7 @@
  */
 import { Resolver } from "node:dns/promises";
 import { isIP } from "node:net";
-import { parseResolver } from "../../core/model/container-dns.ts";
+import { parseResolver } from "../../core/model/containers/container-dns.ts";
 import { isForwarderAddress } from "./addresses.ts";
 
 /** The C libraries ignore further servers. */

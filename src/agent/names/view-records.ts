@@ -1,6 +1,6 @@
 /** Turns a group's names into the local data of an Unbound view. Each name has a zone of its own, so that it can be removed alone. */
-import type { GroupTable } from "../../core/model/group-table.ts";
-import { isDomainName } from "../../core/model/service-dns.ts";
+import type { GroupTable } from "../../core/model/network/group-table.ts";
+import { isDomainName } from "../../core/model/network/service-dns.ts";
 
 /** IPv4 addresses by absolute name, such as `app.`. A name without any is denied. All values must have been validated, because nothing is escaped. */
 export type ViewRecords = ReadonlyMap<string, readonly string[]>;

@@ -1,5 +1,5 @@
 /** Selects the names of a table that one container resolves (22.11). */
-import type { GroupTable } from "../../core/model/group-table.ts";
+import type { GroupTable } from "../../core/model/network/group-table.ts";
 
 /** A name that is hidden from `service` has no addresses in the result. A service that the table does not limit gets all names. */
 export function visibleNames({ names, scopes }: GroupTable, service: string | undefined): GroupTable["names"] {

@@ -1,7 +1,7 @@
 /** Divides the containers and sessions that an agent's API may run among its callers (13.17). */
 import { MesarchError } from "../../util/base/errors.ts";
 import { type Consumer, Shares } from "../../util/base/shares.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import type { ContainerRecord } from "./container-record.ts";
 
 export class ContainerShares {

@@ -7,12 +7,12 @@ import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Random } from "../../util/base/random.ts";
 import { excessOf } from "../../core/agent/statuses.ts";
-import { parentName } from "../../core/model/container-ids.ts";
+import { parentName } from "../../core/model/containers/container-ids.ts";
 import { MAX_GRACE_MS } from "../../core/model/kill-grace.ts";
-import { limits } from "../../core/model/limits.ts";
-import { splitUser } from "../../core/model/run-user.ts";
-import { valueOf } from "../../core/model/secrets.ts";
-import { SIGKILL, SIGTERM } from "../../core/model/signals.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
+import { splitUser } from "../../core/model/access/run-user.ts";
+import { valueOf } from "../../core/model/access/secrets.ts";
+import { SIGKILL, SIGTERM } from "../../core/model/containers/signals.ts";
 import type { Containers, RunSpec, RunState } from "../../core/interfaces/containers.ts";
 import type { Fetcher, FetchRequest } from "../../core/interfaces/fetcher.ts";
 import type {

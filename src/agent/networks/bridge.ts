@@ -1,10 +1,10 @@
 /** The built-in network `bridge`, which needs no configuration. It provides private addresses and port mappings from the host. */
 import { MesarchError } from "../../util/base/errors.ts";
-import { BRIDGE } from "../../core/model/networks.ts";
+import { BRIDGE } from "../../core/model/network/networks.ts";
 import type { NetworkConfiguration } from "./configurations.ts";
 import type { Attachment } from "./plugins.ts";
 import { runExclusively, type ExclusiveRunOptions } from "../util/run-exclusively.ts";
-import { parseRange } from "../../core/model/cluster-network.ts";
+import { parseRange } from "../../core/model/network/cluster-network.ts";
 import { defaultRouteDevices, type HostRoute, parseRoutes, readRouteTable, routesInto } from "./host-routes.ts";
 import { runTool } from "./tools.ts";
 

@@ -1,7 +1,7 @@
 /** The IPv4 routes of this host's main table. */
 import { readFile } from "node:fs/promises";
 import { endianness } from "node:os";
-import { type AddressRange, addressText, contains } from "../../core/model/cluster-network.ts";
+import { type AddressRange, addressText, contains } from "../../core/model/network/cluster-network.ts";
 
 export interface HostRoute extends AddressRange {
   readonly device: string;

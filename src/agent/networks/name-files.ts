@@ -2,9 +2,9 @@
 import { readFile } from "node:fs/promises";
 import { hostname as ownHostname } from "node:os";
 import { join } from "node:path";
-import { defaultDnsFor, type DnsDefault, type DnsSettings, parseResolver } from "../../core/model/container-dns.ts";
-import { HOST_GATEWAY } from "../../core/model/docker-networking.ts";
-import { isDomainName } from "../../core/model/service-dns.ts";
+import { defaultDnsFor, type DnsDefault, type DnsSettings, parseResolver } from "../../core/model/containers/container-dns.ts";
+import { HOST_GATEWAY } from "../../core/model/containers/docker-networking.ts";
+import { isDomainName } from "../../core/model/network/service-dns.ts";
 import type { JoinedNetworks, NameFiles, NameFilesRequest } from "../../core/interfaces/networks.ts";
 import { formatResolver, isReachable, mergeDns } from "./name-servers.ts";
 import { permanentNames } from "./names/tables.ts";

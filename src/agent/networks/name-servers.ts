@@ -1,5 +1,5 @@
 /** Combines and writes the settings of a resolv.conf. */
-import type { DnsSettings } from "../../core/model/container-dns.ts";
+import type { DnsSettings } from "../../core/model/containers/container-dns.ts";
 
 export function formatResolver({ nameservers = [], domain, search = [], options = [] }: DnsSettings): string {
   const lines = [

@@ -4,7 +4,7 @@ import { Semaphore } from "../../util/async/semaphore.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { printable } from "../../util/base/printable.ts";
-import { BRIDGE } from "../../core/model/networks.ts";
+import { BRIDGE } from "../../core/model/network/networks.ts";
 import type { JoinedNetworks, Networks, NetworkRequest } from "../../core/interfaces/networks.ts";
 import { bridgeNetwork } from "./bridge.ts";
 import { type Configurations, type NetworkConfiguration, readConfigurations, withMacAddress, withPorts } from "./configurations.ts";
@@ -16,7 +16,7 @@ import { type Attachment, checkPlugins, type PluginsOptions } from "./plugins.ts
 import { namespaceIn, RunNetworks } from "./run-networks.ts";
 import { withPrefixLengths } from "./static-addresses.ts";
 import { PluginVersions } from "./versions.ts";
-import { CLUSTER_NETWORK } from "../../core/model/cluster-network.ts";
+import { CLUSTER_NETWORK } from "../../core/model/network/cluster-network.ts";
 
 export interface NetworksOptions {
   /** Holds the namespace mount and the network state of each run. It is created on first use. */

@@ -2,8 +2,8 @@
  * Creates the bridges of the built-in networks. The CNI plugin would do so, but as a gateway it also sets the global `ip_forward`,
  * which makes the host a router between all its interfaces.
  */
-import { heldMessage } from "../../core/model/address-holds.ts";
-import { addressText, type AddressRange, contains, parseAddress } from "../../core/model/cluster-network.ts";
+import { heldMessage } from "../../core/model/network/address-holds.ts";
+import { addressText, type AddressRange, contains, parseAddress } from "../../core/model/network/cluster-network.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { NetworkConfiguration } from "./configurations.ts";
 import { firewallObstacle, hasNativeFilter } from "./firewall/firewall.ts";

@@ -3,7 +3,7 @@ import { constants } from "node:fs/promises";
 import { join } from "node:path";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
-import type { DnsSettings } from "../../core/model/container-dns.ts";
+import type { DnsSettings } from "../../core/model/containers/container-dns.ts";
 import type { NetworkRequest } from "../../core/interfaces/networks.ts";
 import type { NetworkConfiguration, PluginConfiguration } from "./configurations.ts";
 import { isAccessible } from "./is-accessible.ts";

@@ -1,6 +1,6 @@
 /** The most recently ended tasks, stored for operators to inspect. The history is bounded by count and by size. */
 import type { AgentTask } from "../../core/agent/state.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 
 export class EndedTasks {

@@ -6,13 +6,13 @@ import { type ExecutorOnAgent, executorIdOf, executorsOf } from "../../core/agen
 import { type AgentState, hasProcess, type Run } from "../../core/agent/state.ts";
 import type { Write } from "../../core/agent/step.ts";
 import { agentCapabilities, agentPid } from "../../core/model/agent-info.ts";
-import { hostOf } from "../../core/model/host-port.ts";
+import { hostOf } from "../../core/model/network/host-port.ts";
 import { MESOS_VERSION } from "../../core/model/master-info.ts";
 import type { Containers, RunUsage } from "../../core/interfaces/containers.ts";
 import type { LaunchedContainers } from "../../core/interfaces/launched-containers.ts";
 import type { SandboxOwner } from "../../core/interfaces/sandboxes.ts";
 import type { TaskVolumes } from "../../core/interfaces/task-volumes.ts";
-import { sandboxMebibytes, volumeSpecOf } from "../../core/model/volume-spec.ts";
+import { sandboxMebibytes, volumeSpecOf } from "../../core/model/volumes/volume-spec.ts";
 import { hostLoad } from "../../telemetry/metrics/host.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { Verbosity } from "../../telemetry/logs/verbosity.ts";

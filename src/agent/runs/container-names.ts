@@ -1,8 +1,8 @@
 /** Decides a container's host name, and whether it gets its own `hostname`, `hosts` and `resolv.conf`. */
 import { networksOf } from "../../core/agent/networks.ts";
-import { parameterValues } from "../../core/model/container-requests.ts";
-import { dockerNetworkingOf } from "../../core/model/docker-networking.ts";
-import { DNS_SEARCH_VARIABLE, isDomainName } from "../../core/model/service-dns.ts";
+import { parameterValues } from "../../core/model/containers/container-requests.ts";
+import { dockerNetworkingOf } from "../../core/model/containers/docker-networking.ts";
+import { DNS_SEARCH_VARIABLE, isDomainName } from "../../core/model/network/service-dns.ts";
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import type { JoinedNetworks, NameFiles, NameFilesRequest } from "../../core/interfaces/networks.ts";
 import type { ContainerInfo } from "../../wire/gen/mesos/v1/mesos.ts";

@@ -1,7 +1,7 @@
 /** Applies the parameters of a DockerInfo to a run. `core/validation/docker` parses them. */
 import { MesarchError } from "../../util/base/errors.ts";
 import { parseDockerParameters } from "../../core/validation/docker/parameters.ts";
-import { parameterValues } from "../../core/model/container-requests.ts";
+import { parameterValues } from "../../core/model/containers/container-requests.ts";
 import type { RunCommand, RunSpec } from "../../core/interfaces/containers.ts";
 import type { RunContainer } from "../../core/interfaces/run-container.ts";
 import type { Parameter } from "../../wire/gen/mesos/v1/mesos.ts";

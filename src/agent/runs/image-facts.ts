@@ -1,11 +1,11 @@
 /** Derives the facts that the agent reports about the image of a service's instance. */
 import { posix } from "node:path";
 import type { ImageConfig } from "../../core/interfaces/images.ts";
-import { checkTimingOf } from "../../core/model/docker-health.ts";
-import { guestInstructionOf } from "../../core/model/guest-label.ts";
-import { FACT_LIMITS, type ImageFacts, jsonLabelOf } from "../../core/model/image-facts.ts";
+import { checkTimingOf } from "../../core/model/containers/docker-health.ts";
+import { guestInstructionOf } from "../../core/model/volumes/guest-label.ts";
+import { FACT_LIMITS, type ImageFacts, jsonLabelOf } from "../../core/model/images/image-facts.ts";
 import { IMAGE_HEALTH_CHECK_LABEL } from "../../core/model/labels.ts";
-import { enclosingMount, hasMountAnnotations, isNestedVolume } from "../../core/model/local-mounts.ts";
+import { enclosingMount, hasMountAnnotations, isNestedVolume } from "../../core/model/containers/local-mounts.ts";
 import { parseDockerParameters } from "../../core/validation/docker/parameters.ts";
 import { appliedDockerInfo } from "../../core/validation/ignored-fields.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";

@@ -1,9 +1,9 @@
 /** Turns a task's request for loopback ports into the settings of its container's relay. */
 import type { RunSpec } from "../../core/interfaces/containers.ts";
-import { parseResolver } from "../../core/model/container-dns.ts";
+import { parseResolver } from "../../core/model/containers/container-dns.ts";
 import { labelOf } from "../../core/model/labels.ts";
-import { LOOPBACK_PORTS_LABEL, parseLoopbackPorts } from "../../core/model/loopback-ports.ts";
-import { DNS_SEARCH_VARIABLE } from "../../core/model/service-dns.ts";
+import { LOOPBACK_PORTS_LABEL, parseLoopbackPorts } from "../../core/model/containers/loopback-ports.ts";
+import { DNS_SEARCH_VARIABLE } from "../../core/model/network/service-dns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 

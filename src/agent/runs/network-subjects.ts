@@ -2,9 +2,9 @@
 import { type AgentState, livingIn, type Run } from "../../core/agent/state.ts";
 import type { Subject, Subjects } from "../../core/interfaces/network-subjects.ts";
 import { labelOf } from "../../core/model/labels.ts";
-import { identityOf, INTERNAL_NETWORK_LABEL, MAX_GROUPS, projectGroup } from "../../core/model/network-policy.ts";
-import { DNS_SEARCH_VARIABLE } from "../../core/model/service-dns.ts";
-import { ownerOfTask } from "../../core/model/task-owner.ts";
+import { identityOf, INTERNAL_NETWORK_LABEL, MAX_GROUPS, projectGroup } from "../../core/model/network/network-policy.ts";
+import { DNS_SEARCH_VARIABLE } from "../../core/model/network/service-dns.ts";
+import { ownerOfTask } from "../../core/model/access/task-owner.ts";
 import { commandBehind, containerBehind } from "./run-spec.ts";
 
 const SERVICES_FRAMEWORK = "services";

@@ -2,9 +2,9 @@
 import { hasNetworks, runAddress } from "../../core/agent/networks.ts";
 import type { Output } from "../../core/agent/output.ts";
 import { type CheckKind, runIdOf } from "../../core/agent/state.ts";
-import { hostPort } from "../../core/model/host-port.ts";
-import { allocatedPortsOf } from "../../core/model/private-ports.ts";
-import { valueOf } from "../../core/model/secrets.ts";
+import { hostPort } from "../../core/model/network/host-port.ts";
+import { allocatedPortsOf } from "../../core/model/network/private-ports.ts";
+import { valueOf } from "../../core/model/access/secrets.ts";
 import type { Probe, ProbedTenant } from "../../core/interfaces/checks.ts";
 import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import {

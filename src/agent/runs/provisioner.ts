@@ -1,10 +1,10 @@
 /** Provisions what a run needs before it starts, apart from fetched files: image roots and networks. They outlive the agent process. */
 import { MesarchError } from "../../util/base/errors.ts";
-import { heldMessage } from "../../core/model/address-holds.ts";
+import { heldMessage } from "../../core/model/network/address-holds.ts";
 import { networkInfosOf, networksOf, runAddress } from "../../core/agent/networks.ts";
-import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, mountArguments } from "../../core/model/image-mounts.ts";
-import { DNS_SEARCH_VARIABLE } from "../../core/model/service-dns.ts";
-import { splitUser, type UserIds } from "../../core/model/run-user.ts";
+import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, mountArguments } from "../../core/model/images/image-mounts.ts";
+import { DNS_SEARCH_VARIABLE } from "../../core/model/network/service-dns.ts";
+import { splitUser, type UserIds } from "../../core/model/access/run-user.ts";
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import type { GroupIpc } from "../../core/interfaces/group-ipc.ts";
 import type { GroupTables } from "../../core/interfaces/group-tables.ts";
@@ -12,15 +12,15 @@ import type { ImageRequest, Images, RootFileSystem } from "../../core/interfaces
 import type { NameFiles, Networks, NetworkRequest } from "../../core/interfaces/networks.ts";
 import type { Fills, RunVolumes } from "../../core/interfaces/task-volumes.ts";
 import type { CommandInfo, ContainerInfo, NetworkInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
-import type { ImageFacts } from "../../core/model/image-facts.ts";
+import type { ImageFacts } from "../../core/model/images/image-facts.ts";
 import { imageFactsOf } from "./image-facts.ts";
 import { withLoopbackRelay } from "./loopback-ports.ts";
 import { nameRequestOf, withNames } from "./container-names.ts";
 import type { Preparation } from "./preparation/pipeline.ts";
 import { asContainer, imageOf, imageVolumesOf, isContainer, type Isolation } from "./run-container.ts";
-import { imagePinOf } from "../../core/model/image-pins.ts";
+import { imagePinOf } from "../../core/model/images/image-pins.ts";
 import { labelOf } from "../../core/model/labels.ts";
-import { HOST_RESTIC_LABEL } from "../../core/model/restic.ts";
+import { HOST_RESTIC_LABEL } from "../../core/model/images/restic.ts";
 
 const IMAGES = "container images, for which it must run as root on Linux, with runc and containerd";
 

@@ -7,9 +7,9 @@
 import { hash } from "node:crypto";
 import type { AgentState, AgentTask } from "../../core/agent/state.ts";
 import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
-import { COPY_LIMITS } from "../../core/model/copy-labels.ts";
-import { IMAGE_CREDENTIALS_VARIABLE, type ImagesReport, type StandbyImage } from "../../core/model/copy-tasks.ts";
-import { textOfSecret } from "../../core/model/secrets.ts";
+import { COPY_LIMITS } from "../../core/model/volumes/copy-labels.ts";
+import { IMAGE_CREDENTIALS_VARIABLE, type ImagesReport, type StandbyImage } from "../../core/model/volumes/copy-tasks.ts";
+import { textOfSecret } from "../../core/model/access/secrets.ts";
 import { anySignal, delay } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { KeyedQueue } from "../../util/async/keyed-queue.ts";

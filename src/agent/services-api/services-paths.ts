@@ -1,6 +1,6 @@
 /** Tests whether this agent reaches the instances of the services framework, from which it gets stable addresses and policies. */
 import type { ServicesApi } from "../../core/interfaces/services-api.ts";
-import type { ServicesPath } from "../../core/model/cluster-network.ts";
+import type { ServicesPath } from "../../core/model/network/cluster-network.ts";
 import { withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 

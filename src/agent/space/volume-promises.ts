@@ -1,7 +1,7 @@
 /** Adds up what plain volumes may still write. A volume with a file system of its own is on another device, and has its blocks already. */
 import { stat } from "node:fs/promises";
 import type { TaskVolumes } from "../../core/interfaces/task-volumes.ts";
-import { volumeKey, type VolumeSpec } from "../../core/model/volume-spec.ts";
+import { volumeKey, type VolumeSpec } from "../../core/model/volumes/volume-spec.ts";
 
 /** A volume keeps its space for this long after its last task, which may have crashed on the full disk. */
 const IDLE_MS = 3_600_000;

@@ -4,7 +4,7 @@
  */
 import { constants, type Stats } from "node:fs";
 import { chown, type FileHandle, mkdir, open, readdir } from "node:fs/promises";
-import type { UserIds } from "../../core/model/run-user.ts";
+import type { UserIds } from "../../core/model/access/run-user.ts";
 import { O_PATH, descriptorPath } from "../../util/files/open-path.ts";
 
 export const ACCESS = { read: 4, write: 2, search: 1 } as const;

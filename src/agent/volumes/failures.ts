@@ -1,5 +1,5 @@
 /** The errors of calls on volumes. */
-import type { VolumeSpec } from "../../core/model/volume-spec.ts";
+import type { VolumeSpec } from "../../core/model/volumes/volume-spec.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 
 export function occupied(path: string): MesarchError {

@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { constants, type Stats } from "node:fs";
 import { type FileHandle, lstat, open, opendir, readlink, rename, unlink } from "node:fs/promises";
 import { posix } from "node:path";
-import { MAX_UPDATED_ENTRIES } from "../../core/model/local-mounts.ts";
+import { MAX_UPDATED_ENTRIES } from "../../core/model/containers/local-mounts.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { descriptorPath } from "../../util/files/open-path.ts";
 import { syncDirectory } from "../../util/files/replace-file.ts";

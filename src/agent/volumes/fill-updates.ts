@@ -11,7 +11,7 @@
 import { type FileHandle, rename } from "node:fs/promises";
 import { posix } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { type FillUpdates, isOverwriting, type LeftOutEdits } from "../../core/model/local-mounts.ts";
+import { type FillUpdates, isOverwriting, type LeftOutEdits } from "../../core/model/containers/local-mounts.ts";
 import { BULK_TIMEOUT_MS, runProgram } from "../../util/programs/run-program.ts";
 import { walkPath } from "../util/path-walk.ts";
 import { applyEdits, isEdited, returnDisplaced, type Versions } from "./file-edits.ts";

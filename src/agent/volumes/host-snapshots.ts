@@ -2,8 +2,8 @@
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import type { SetKey, SnapshotStore, Space, StoredSet } from "../../core/interfaces/snapshot-store.ts";
-import type { SetState, SnapshotId } from "../../core/model/copy-tasks.ts";
-import { volumeKey, type VolumeSpec } from "../../core/model/volume-spec.ts";
+import type { SetState, SnapshotId } from "../../core/model/volumes/copy-tasks.ts";
+import { volumeKey, type VolumeSpec } from "../../core/model/volumes/volume-spec.ts";
 import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { findObstacle } from "./btrfs.ts";

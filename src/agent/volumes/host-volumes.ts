@@ -7,7 +7,7 @@ import { existsSync } from "node:fs";
 import { rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Volumes } from "../../core/interfaces/volumes.ts";
-import { volumeKey, type VolumeSpec } from "../../core/model/volume-spec.ts";
+import { volumeKey, type VolumeSpec } from "../../core/model/volumes/volume-spec.ts";
 import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";

@@ -6,7 +6,7 @@
  * Btrfs fills a device from its start, so the allocated part is the one in use. The sparse part is there before it is needed, because
  * no periodic check could keep ahead of a fast writer. It shrinks as the host's disk fills, so that writes fail with ENOSPC and not EIO.
  */
-import { headroomFor } from "../../core/model/copy-tasks.ts";
+import { headroomFor } from "../../core/model/volumes/copy-tasks.ts";
 
 export const MEBIBYTE = 1024 * 1024;
 /** One chunk of data and one of metadata, which Btrfs may begin at any time in a large file system. */

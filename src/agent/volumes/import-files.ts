@@ -1,7 +1,7 @@
 /** Replaces the files of an idle volume with those of a directory. It runs in an operator's command, on the volume's host. */
 import { chmod, chown, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { VolumeSpec } from "../../core/model/volume-spec.ts";
+import type { VolumeSpec } from "../../core/model/volumes/volume-spec.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { mountPoints } from "../../util/files/remove-tree.ts";

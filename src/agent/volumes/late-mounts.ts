@@ -1,7 +1,7 @@
 /** Mounts a volume into a container that is already running, beside the sandboxes of its nested containers. */
 import { rmdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { volumeKey, type VolumeMount } from "../../core/model/volume-spec.ts";
+import { volumeKey, type VolumeMount } from "../../core/model/volumes/volume-spec.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { runDiskScript } from "../containers/disk/disk-tools.ts";
 import type { SharedMounts } from "../containers/oci/nested-sandboxes.ts";

@@ -20,7 +20,7 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { chmod, readdir, rename } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import type { VolumeSpec } from "../../core/model/volume-spec.ts";
+import type { VolumeSpec } from "../../core/model/volumes/volume-spec.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { syncDirectory } from "../../util/files/replace-file.ts";
 import { namedVolumeDirectory } from "../containers/oci/docker-volumes.ts";

@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { readdir, readFile, realpath, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { SetState } from "../../core/model/copy-tasks.ts";
-import type { VolumeSpec } from "../../core/model/volume-spec.ts";
+import type { SetState } from "../../core/model/volumes/copy-tasks.ts";
+import type { VolumeSpec } from "../../core/model/volumes/volume-spec.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { mountPoints } from "../../util/files/remove-tree.ts";

@@ -4,9 +4,9 @@
  */
 import { type FileHandle, open, readlink, rmdir, symlink, unlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { pathComponents } from "../../core/model/privileges.ts";
-import type { UserIds } from "../../core/model/run-user.ts";
-import { badPath } from "../../core/model/volume-paths.ts";
+import { pathComponents } from "../../core/model/containers/privileges.ts";
+import type { UserIds } from "../../core/model/access/run-user.ts";
+import { badPath } from "../../core/model/volumes/volume-paths.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { descriptorPath, O_PATH } from "../../util/files/open-path.ts";

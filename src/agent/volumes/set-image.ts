@@ -14,7 +14,7 @@ import { access, chmod, mkdir, readdir, readFile, rename, rmdir, statfs } from "
 import { dirname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import type { Space } from "../../core/interfaces/snapshot-store.ts";
-import type { SnapshotId } from "../../core/model/copy-tasks.ts";
+import type { SnapshotId } from "../../core/model/volumes/copy-tasks.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { replaceFile, syncDirectory } from "../../util/files/replace-file.ts";

@@ -5,7 +5,7 @@ import type { RunSpec } from "../../core/interfaces/containers.ts";
 import type { RunContainer, RunVolume } from "../../core/interfaces/run-container.ts";
 import type { Fills, RunningRun, RunVolumes, TaskVolumes } from "../../core/interfaces/task-volumes.ts";
 import type { VolumeUsage } from "../../core/model/usage-reports.ts";
-import { mountContaining, type VolumeMount, type VolumeSpec } from "../../core/model/volume-spec.ts";
+import { mountContaining, type VolumeMount, type VolumeSpec } from "../../core/model/volumes/volume-spec.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { type DiskBounds, DiskUse } from "../containers/disk/disk-use.ts";
@@ -22,7 +22,7 @@ import { failure } from "./failures.ts";
 import { type FillRequest, VolumeFiller } from "./fill.ts";
 import type { HostVolumes } from "./host-volumes.ts";
 import { mountInContainer, pathInContainer, unmountInContainer } from "./late-mounts.ts";
-import { checkContainerPaths } from "../../core/model/volume-paths.ts";
+import { checkContainerPaths } from "../../core/model/volumes/volume-paths.ts";
 import { linkInSandbox, unlinkInSandbox } from "./sandbox-entries.ts";
 
 export interface HostTaskVolumesOptions {

@@ -2,9 +2,9 @@
 import { ResponderBuilder, type ServerInterceptor, ServerInterceptingCall, ServerListenerBuilder, type StatusObject } from "@grpc/grpc-js";
 import { MesarchError } from "../../util/base/errors.ts";
 import { type Consumer, POOL_FACTOR, Shares } from "../../util/base/shares.ts";
-import { consumerOf } from "../../core/model/consumer.ts";
-import { limits } from "../../core/model/limits.ts";
-import { pools } from "../../core/model/pools.ts";
+import { consumerOf } from "../../core/model/bounds/consumer.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
+import { pools } from "../../core/model/bounds/pools.ts";
 import { callerOrUnauthenticated, requireCaller } from "./authentication.ts";
 import { methodLimits } from "./limits.ts";
 import { toStatus } from "./status.ts";

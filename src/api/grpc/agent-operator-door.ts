@@ -3,7 +3,7 @@ import { Metadata, type ServerUnaryCall, type ServerWritableStream } from "@grpc
 import type { AgentAccess } from "../agent-access.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import { hostPort } from "../../core/model/host-port.ts";
+import { hostPort } from "../../core/model/network/host-port.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
 import type { DrillFaults } from "../../core/interfaces/drill-faults.ts";
 import type { TaskLogs } from "../../core/interfaces/task-logs.ts";
@@ -13,7 +13,7 @@ import { endWithError } from "./end-stream.ts";
 import { openServer } from "./listen.ts";
 import { LogReaders } from "../log-readers.ts";
 import { toStatus } from "./status.ts";
-import { consumerOf } from "../../core/model/consumer.ts";
+import { consumerOf } from "../../core/model/bounds/consumer.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import type { TaskOperations } from "../../core/interfaces/task-operations.ts";
 import { type CopyServiceOptions, serveCopies } from "./copy-service.ts";

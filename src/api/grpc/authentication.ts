@@ -12,15 +12,15 @@ import {
 import { accessWatch, forRequest } from "../access-watch.ts";
 import { assert } from "../../util/base/assert.ts";
 import { errorTable, MesarchError } from "../../util/base/errors.ts";
-import { AUTHENTICATION_REQUIRED } from "../../core/model/authentication-required.ts";
-import { type Audit, type EdgeCaller, STRANGER } from "../../core/model/caller.ts";
+import { AUTHENTICATION_REQUIRED } from "../../core/model/access/authentication-required.ts";
+import { type Audit, type EdgeCaller, STRANGER } from "../../core/model/access/caller.ts";
 import type { Handshake, PeerCertificate, PresentedCredentials, ServerSecurity } from "../../core/interfaces/server-security.ts";
-import type { AccessError } from "../../core/model/access.ts";
+import type { AccessError } from "../../core/model/access/access.ts";
 import { handshakeOf } from "../transport/handshake.ts";
 import type { SecurePort } from "../transport/secure-port.ts";
 import { endWithError, type EndingStream, http2StreamOf } from "./end-stream.ts";
 import { toStatus } from "./status.ts";
-import { withAddress } from "../../core/model/consumer.ts";
+import { withAddress } from "../../core/model/bounds/consumer.ts";
 
 /** Keyed by metadata, the only object that the interceptor and the handler of a call share. */
 const callers = new WeakMap<Metadata, EdgeCaller>();

@@ -1,6 +1,6 @@
 /** Decoding of what strangers send, within bounds (13.4). */
 import type { Reader } from "../../wire/protobuf/reader.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { CountingReader, ShortKeysReader, TooManyWords } from "../../wire/counting-reader.ts";
 import type { DecodingSteps } from "../transport/decode-turns.ts";
 

@@ -1,7 +1,7 @@
 /** Calls the `CopyService` of other agents. */
 import { type ChannelCredentials, type Client, type ServiceError, status } from "@grpc/grpc-js";
 import type { CopyTransport, FetchAnswer, FetchRequest, Receiver, RenewAnswer, RenewRequest } from "../../core/interfaces/copy-transport.ts";
-import { COPY_MESSAGES } from "../../core/model/copy-labels.ts";
+import { COPY_MESSAGES } from "../../core/model/volumes/copy-labels.ts";
 import { onAbort } from "../../util/async/abort.ts";
 import { backgroundClock } from "../../util/async/clock.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";

@@ -1,8 +1,8 @@
 /** Serves snapshots and renewals of leases to other agents (21.1). */
 import type { Server, ServerUnaryCall, ServerWritableStream } from "@grpc/grpc-js";
 import type { CopySource, FetchAnswer, FetchRequest, RenewAnswer, RenewRequest } from "../../core/interfaces/copy-transport.ts";
-import type { Caller } from "../../core/model/caller.ts";
-import { COPY_MESSAGES } from "../../core/model/copy-labels.ts";
+import type { Caller } from "../../core/model/access/caller.ts";
+import { COPY_MESSAGES } from "../../core/model/volumes/copy-labels.ts";
 import { abortable, withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";

@@ -1,6 +1,6 @@
 /** Decoding of a batch of scheduler calls: one that is too much to read is refused by itself, and the stream goes on. */
 import type { ReceivedCall } from "./scheduler-stream.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { CountingReader, TooManyWords } from "../../wire/counting-reader.ts";
 import { NumberedCall } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import { Call } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";

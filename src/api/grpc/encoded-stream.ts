@@ -3,7 +3,7 @@
  * is put together by copying. A batch is a protobuf message whose repeated field holds the items.
  */
 import { Outbox } from "../../util/async/outbox.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 
 /** `prefix`: the encoded remaining fields of the batch. */
 export function encodeRepeated(field: number, items: readonly Uint8Array[], prefix?: Uint8Array): Buffer {

@@ -1,6 +1,6 @@
 /** Ends a server's stream with an error, also where the other side does not read. */
 import { type Clock, systemClock } from "../../util/async/clock.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { toStatus } from "./status.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
 

@@ -5,7 +5,7 @@ import { isReady, type Readiness } from "../../core/model/readiness.ts";
 import { HealthCheckResponse_ServingStatus as Status, type HealthServer, HealthService } from "../../wire/gen/grpc/health/v1/health.ts";
 import { newestOnly } from "./newest-only.ts";
 import { Shares } from "../../util/base/shares.ts";
-import { consumerOf } from "../../core/model/consumer.ts";
+import { consumerOf } from "../../core/model/bounds/consumer.ts";
 import { callerOrUnauthenticated } from "./authentication.ts";
 
 type Condition = (readiness: Readiness) => boolean | undefined;

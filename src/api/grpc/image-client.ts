@@ -1,7 +1,7 @@
 /** Reads the blobs of images from other agents. */
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import type { ReadPeerBlob } from "../../core/interfaces/images.ts";
-import { parseHostPort } from "../../core/model/host-port.ts";
+import { parseHostPort } from "../../core/model/network/host-port.ts";
 import { onAbort } from "../../util/async/abort.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
 import { MesarchError } from "../../util/base/errors.ts";

@@ -1,9 +1,9 @@
 /** Resolves tags for frameworks, and serves the blobs of images to other agents. */
 import type { Server, ServerUnaryCall, ServerWritableStream } from "@grpc/grpc-js";
 import type { Images } from "../../core/interfaces/images.ts";
-import type { Caller } from "../../core/model/caller.ts";
-import { consumerOf } from "../../core/model/consumer.ts";
-import type { NetworkIdentity } from "../../core/model/network-policy.ts";
+import type { Caller } from "../../core/model/access/caller.ts";
+import { consumerOf } from "../../core/model/bounds/consumer.ts";
+import type { NetworkIdentity } from "../../core/model/network/network-policy.ts";
 import { abortable, withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";

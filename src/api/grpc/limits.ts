@@ -1,8 +1,8 @@
 /** gRPC settings of every server: all bounded, and quick to notice a dead peer. */
 import type { ServerOptions } from "@grpc/grpc-js";
 import type { Tier } from "../../util/base/shares.ts";
-import { limits } from "../../core/model/limits.ts";
-import { pools } from "../../core/model/pools.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
+import { pools } from "../../core/model/bounds/pools.ts";
 
 export interface MethodLimits {
   /** The limits apply to each request message. */

@@ -2,11 +2,11 @@
 import { Server, ServerCredentials, type ServerInterceptor } from "@grpc/grpc-js";
 import { MesarchError } from "../../util/base/errors.ts";
 import { openFileLimit } from "../../util/files/open-files.ts";
-import { ANONYMOUS } from "../../core/model/caller.ts";
-import { splitListenAddress } from "../../core/model/host-port.ts";
+import { ANONYMOUS } from "../../core/model/access/caller.ts";
+import { splitListenAddress } from "../../core/model/network/host-port.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
 import { openSecurePort, type SecurePort } from "../transport/secure-port.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { authenticationInterceptor } from "./authentication.ts";
 import { serverOptions } from "./limits.ts";
 import { systemClock } from "../../util/async/clock.ts";

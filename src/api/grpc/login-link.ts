@@ -1,8 +1,8 @@
 /** Creates the link that `mesarch ui` prints. */
 import { MesarchError } from "../../util/base/errors.ts";
 import type { BrowserSessions } from "../../core/interfaces/browser-sessions.ts";
-import { LOGIN_FRAGMENT } from "../../core/model/browser-api.ts";
-import type { EdgeCaller } from "../../core/model/caller.ts";
+import { LOGIN_FRAGMENT } from "../../core/model/browser/browser-api.ts";
+import type { EdgeCaller } from "../../core/model/access/caller.ts";
 import type { CreateLoginLinkResponse } from "../../wire/gen/mesarch/v1/identity.ts";
 import type { BrowserService } from "../browser-service.ts";
 

@@ -12,7 +12,7 @@ import type { MesosOperator } from "../mesos-operator.ts";
 import type { OperatorCalls } from "../operator-calls.ts";
 import type { SchedulerSessions } from "../scheduler-sessions.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import { ANONYMOUS } from "../../core/model/caller.ts";
+import { ANONYMOUS } from "../../core/model/access/caller.ts";
 import type { Identities } from "../../core/interfaces/identities.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";

@@ -5,7 +5,7 @@ import type { MesosOperator, OperatorOutcome } from "../mesos-operator.ts";
 import { inTurns } from "../transport/decode-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { memoized } from "../../util/base/memoized.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { MesosOperatorItem, MesosOperatorServiceService } from "../../wire/gen/mesarch/v1/mesos_operator.ts";
 import { Call, Call_Type as CallType, type Event } from "../../wire/gen/mesos/v1/master/master.ts";
 import { decodeAdaptively, SteppedReader } from "../../wire/protobuf-steps.ts";

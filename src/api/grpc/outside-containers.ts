@@ -2,7 +2,7 @@
 import { lookup } from "node:dns/promises";
 import type { Socket } from "node:net";
 import type { ChannelCredentials } from "@grpc/grpc-js";
-import { hostOf } from "../../core/model/host-port.ts";
+import { hostOf } from "../../core/model/network/host-port.ts";
 import type { TenantConnections } from "../../util/net/connect.ts";
 import type { ConnectorArguments } from "../../wire/tls-connector.ts";
 

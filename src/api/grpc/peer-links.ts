@@ -3,7 +3,7 @@ import { type ChannelCredentials, type Client, type ClientDuplexStream, type Ser
 import type { Clock } from "../../util/async/clock.ts";
 import { systemRandom } from "../../util/async/system-random.ts";
 import { admit } from "../permission.ts";
-import { parseHostPort } from "../../core/model/host-port.ts";
+import { parseHostPort } from "../../core/model/network/host-port.ts";
 import type { PeerLinks, PeerListener } from "../../core/interfaces/peers.ts";
 import { openClient, probe } from "../../wire/channel.ts";
 import { PeerHeartbeat, PeerServiceService } from "../../wire/gen/mesarch/v1/peers.ts";

@@ -3,7 +3,7 @@
  * that it may have. It knows no gRPC itself, so that the same protocol also runs over simulated connections.
  */
 import type { Answer, EventSink, OpenSubscription, SchedulerSessions } from "../scheduler-sessions.ts";
-import type { EdgeCaller } from "../../core/model/caller.ts";
+import type { EdgeCaller } from "../../core/model/access/caller.ts";
 import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { NumberedCall, SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import { Call_Type, Event_Type } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";

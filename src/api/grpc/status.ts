@@ -2,7 +2,7 @@
 import { Metadata, type StatusObject } from "@grpc/grpc-js";
 import { errorTable, toMesarchError } from "../../util/base/errors.ts";
 import { encodableText, toHeaderText } from "../../util/base/header-text.ts";
-import { parseHostPort } from "../../core/model/host-port.ts";
+import { parseHostPort } from "../../core/model/network/host-port.ts";
 import { CODE_KEY, LEADER_KEY, REMEDY_KEY } from "../../core/model/metadata-keys.ts";
 
 /** Never throws: most of its text is somebody else's. An address that cannot be dialled is no hint. */

@@ -7,7 +7,7 @@ import { type FileHandle, lstat, open, opendir, readFile, readlink, realpath, st
 import { basename, join, relative } from "node:path";
 import { MesarchError } from "../../util/base/errors.ts";
 import { fromMilliseconds } from "../../core/model/duration.ts";
-import { mountContaining } from "../../core/model/volume-spec.ts";
+import { mountContaining } from "../../core/model/volumes/volume-spec.ts";
 import type { FileInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { mountOf, O_PATH, realPathOf, descriptorPath } from "../../util/files/open-path.ts";
 import { crossesForeignMount } from "./foreign-mounts.ts";

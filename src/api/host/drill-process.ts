@@ -1,6 +1,6 @@
 /** Runs a drill in a child process. It reads every task of the cluster, which would stall a master that is about to lead. */
 import { spawn } from "node:child_process";
-import type { DrillLine, DrillOrder } from "../../core/model/drill-stream.ts";
+import type { DrillLine, DrillOrder } from "../../core/model/browser/drill-stream.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { accountName } from "../../util/files/account-name.ts";
 import { userEnvironment } from "../../util/programs/environment.ts";

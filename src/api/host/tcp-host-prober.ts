@@ -2,7 +2,7 @@
 import { lookup as systemLookup } from "node:dns";
 import { connect, isIP, type LookupFunction } from "node:net";
 import type { ConnectOutcome, HostProber } from "../../core/interfaces/host-prober.ts";
-import { parseHostPort } from "../../core/model/host-port.ts";
+import { parseHostPort } from "../../core/model/network/host-port.ts";
 import { onAbort } from "../../util/async/abort.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
 

@@ -1,7 +1,7 @@
 /** The agent's HTTP server and its routes. */
 import { type AgentFacts, AgentOperator } from "../agent-operator.ts";
-import type { Caller } from "../../core/model/caller.ts";
-import type { HostPort } from "../../core/model/host-port.ts";
+import type { Caller } from "../../core/model/access/caller.ts";
+import type { HostPort } from "../../core/model/network/host-port.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { agentCall } from "./endpoints/agent-api.ts";
@@ -14,12 +14,12 @@ import { sendJson } from "./legacy/json.ts";
 import { HttpError } from "./http-error.ts";
 import { type HttpServer, openHttpServer, type Route } from "./server.ts";
 import { AgentTaskEndpoint, type AgentTasks } from "./task-relay/agent-endpoint.ts";
-import { TASKS_PATH } from "../../core/model/task-relay.ts";
+import { TASKS_PATH } from "../../core/model/browser/task-relay.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import { probeRoutes } from "./endpoints/probe-routes.ts";
 import { CHANNEL_PATH } from "../../core/model/task-channel.ts";
 import { taskChannel } from "./endpoints/task-channel.ts";
-import { PROBE_ENDPOINT, type ProbeResult } from "../../core/model/cluster-network.ts";
+import { PROBE_ENDPOINT, type ProbeResult } from "../../core/model/network/cluster-network.ts";
 
 /** The agent's name as an optional path prefix. */
 const DAEMON = "slave(1)";

@@ -4,7 +4,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { createGunzip } from "node:zlib";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import type { MemoryLease } from "../transport/memory-pool.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { headerValue } from "./headers.ts";
 import { HttpError, shareExceeded } from "./http-error.ts";
 import { startTimeout } from "../../util/async/timeout.ts";

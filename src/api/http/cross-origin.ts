@@ -5,7 +5,7 @@
  * - Script inclusion (`jsonp`): another site may not read from a daemon on loopback. Another origin may not read with credentials,
  *   because a browser sends its user's certificate or password on behalf of any page.
  */
-import { foreignHostName, isCrossOriginChange } from "../../core/model/cross-site.ts";
+import { foreignHostName, isCrossOriginChange } from "../../core/model/browser/cross-site.ts";
 import type { Exchange } from "./exchange.ts";
 import { HttpError } from "./http-error.ts";
 

@@ -2,8 +2,8 @@
 import type { LeaderViews } from "../leader-views.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { compareEpochs, NO_EPOCH } from "../../util/base/epoch.ts";
-import { httpText } from "../../core/model/host-port.ts";
-import { limits } from "../../core/model/limits.ts";
+import { httpText } from "../../core/model/network/host-port.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import type { LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
 import type { Exchange } from "./exchange.ts";
 import { HttpError } from "./http-error.ts";

@@ -3,7 +3,7 @@
  * HTTP response and retry in silence, so only the receiver can report them.
  */
 import type { Socket } from "node:net";
-import { hostPort } from "../../core/model/host-port.ts";
+import { hostPort } from "../../core/model/network/host-port.ts";
 import { libprocessWarning } from "../../core/model/client-warnings.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";

@@ -2,7 +2,7 @@
 import type { Reader } from "../../wire/protobuf/reader.ts";
 import { systemClock } from "../../util/async/clock.ts";
 import { type DecodingSteps, DecodeTurns, Undecoded } from "../transport/decode-turns.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { encoded, type Encoder } from "../../wire/encoded.ts";
 import { decodeJsonInSteps, encodeJson, type MessageType } from "../../wire/json/index.ts";
 import { decodeAdaptively, SteppedReader } from "../../wire/protobuf-steps.ts";

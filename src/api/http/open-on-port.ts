@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { HttpServer } from "./server.ts";
-import type { HostPort } from "../../core/model/host-port.ts";
+import type { HostPort } from "../../core/model/network/host-port.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 
 export interface PortRequest {

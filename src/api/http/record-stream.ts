@@ -1,7 +1,7 @@
 /** A streaming response with backpressure. Each record is one HTTP chunk, or two if it is sent in pieces. */
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { Outbox } from "../../util/async/outbox.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
 
 /** The part of `ServerResponse` that a stream needs. */

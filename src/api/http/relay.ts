@@ -5,8 +5,8 @@
 import { connect, type Socket } from "node:net";
 import { pipeline } from "node:stream";
 import { type ConnectionOptions, connect as connectSecurely } from "node:tls";
-import { type EdgeCaller, grantText, KINDS } from "../../core/model/caller.ts";
-import { limits } from "../../core/model/limits.ts";
+import { type EdgeCaller, grantText, KINDS } from "../../core/model/access/caller.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import type { MasterTlsProvider } from "../../core/interfaces/server-security.ts";
 import type { Address } from "../../wire/gen/mesos/v1/mesos.ts";
 import { CALLER_HEADER, type Exchange } from "./exchange.ts";

@@ -4,11 +4,11 @@ import type { Socket } from "node:net";
 import { errorTable, MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { openFileLimit } from "../../util/files/open-files.ts";
 import { deadPeers } from "./dead-peers.ts";
-import { type HostPort, hostPort, isLoopback } from "../../core/model/host-port.ts";
-import { AUTHENTICATION_REQUIRED } from "../../core/model/authentication-required.ts";
-import { limits } from "../../core/model/limits.ts";
+import { type HostPort, hostPort, isLoopback } from "../../core/model/network/host-port.ts";
+import { AUTHENTICATION_REQUIRED } from "../../core/model/access/authentication-required.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { HTTPS_ONLY } from "../../core/model/sdk-http.ts";
-import { ANONYMOUS } from "../../core/model/caller.ts";
+import { ANONYMOUS } from "../../core/model/access/caller.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
 import { openSecurePort, type SecurePort } from "../transport/secure-port.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
@@ -21,7 +21,7 @@ import { answerPreflight, sendJsonError, setBrowserHeaders } from "./browser/cor
 import { type RouteMatch, Router } from "./router.ts";
 import { MemoryPool } from "../transport/memory-pool.ts";
 import { Shares } from "../../util/base/shares.ts";
-import { pools } from "../../core/model/pools.ts";
+import { pools } from "../../core/model/bounds/pools.ts";
 import { balanceConnections } from "../transport/balance-connections.ts";
 
 export interface Route {

@@ -1,6 +1,6 @@
 /** Keeps the facts of a TLS handshake with its socket, so that each request on the connection can check them again. */
 import type { Handshake } from "../../core/interfaces/server-security.ts";
-import { chainOf, type LinkedCertificate } from "../../core/model/certificate-chain.ts";
+import { chainOf, type LinkedCertificate } from "../../core/model/access/certificate-chain.ts";
 
 /** The part of Node's `TLSSocket` that is needed here. */
 interface SecureSocket {

@@ -7,7 +7,7 @@ import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import { PacedQueue } from "./paced-queue.ts";
 import { scaled, startTimeout } from "../../util/async/timeout.ts";
 import { Groups } from "../../util/base/groups.ts";
-import type { HostPort } from "../../core/model/host-port.ts";
+import type { HostPort } from "../../core/model/network/host-port.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
 import { recordHandshake } from "./handshake.ts";
 

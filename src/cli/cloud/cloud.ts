@@ -1,5 +1,5 @@
 /** Completes a daemon's configuration from its cloud's instance metadata, and watches for preemption notices. */
-import { isAnyAddress } from "../../core/model/host-port.ts";
+import { isAnyAddress } from "../../core/model/network/host-port.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { delay, repeat } from "../../util/async/abort.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";

@@ -12,7 +12,7 @@ import { servicesOptions } from "../config/services-options.ts";
 import { ownersOf } from "../config/owners.ts";
 import { unlikelyResources } from "../config/resources.ts";
 import { readClaimRules } from "../../security/jwt-claims.ts";
-import { readRateLimits } from "../../core/model/rate-limits.ts";
+import { readRateLimits } from "../../core/model/bounds/rate-limits.ts";
 import type { Define } from "../commands.ts";
 import { readDockerConfig } from "../daemons/given-docker-config.ts";
 import { readToken } from "../security/join-token.ts";

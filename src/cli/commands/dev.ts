@@ -2,7 +2,7 @@
 import { Option as Flag } from "commander";
 import { delay, onAbort, timeoutSignal } from "../../util/async/abort.ts";
 import { removeTree } from "../../util/files/remove-tree.ts";
-import { UI_PATH } from "../../core/model/browser-api.ts";
+import { UI_PATH } from "../../core/model/browser/browser-api.ts";
 import { integer, onOff, path, text } from "../config/declare.ts";
 import { masterOptions } from "../config/master-options.ts";
 import { leaveFirstPlace } from "../../agent/containers/host/first-process.ts";

@@ -1,5 +1,5 @@
 /** `mesarch join`: adds this host to a cluster, as an agent or also as a master. */
-import { readMaster } from "../../core/model/host-port.ts";
+import { readMaster } from "../../core/model/network/host-port.ts";
 import type { Define } from "../commands.ts";
 import { checkJoin, joinOptions } from "../config/host-options.ts";
 import { UsageError } from "../config/usage-error.ts";

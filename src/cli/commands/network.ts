@@ -1,6 +1,6 @@
 /** `mesarch network`: manages the network that connects containers across hosts, and restricts access to ports. */
-import { DEFAULT_VXLAN_PORT, rangeError } from "../../core/model/cluster-network.ts";
-import { allowedError } from "../../core/model/host-access.ts";
+import { DEFAULT_VXLAN_PORT, rangeError } from "../../core/model/network/cluster-network.ts";
+import { allowedError } from "../../core/model/network/host-access.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { AgentNetwork } from "../../wire/gen/mesarch/v1/network.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";

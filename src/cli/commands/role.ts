@@ -2,7 +2,7 @@
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { roles } from "../output/roles.ts";
-import { isPriority } from "../../core/model/priority.ts";
+import { isPriority } from "../../core/model/offers/priority.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 
 export const define: Define = (command, io) => {

@@ -9,7 +9,7 @@ import { parseCores, parseMebibytes } from "../../util/base/units.ts";
 import { priorityOptions } from "../config/priority-options.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { parseConstraint } from "../run/constraints.ts";
-import { CLUSTER_NETWORK } from "../../core/model/cluster-network.ts";
+import { CLUSTER_NETWORK } from "../../core/model/network/cluster-network.ts";
 import { DETACHED_LABEL } from "../../core/model/labels.ts";
 import { readSnapshot } from "../../frameworks/common/waiting/snapshot.ts";
 import type { ContainerOptions } from "../../sdk/tasks/container.ts";

@@ -1,5 +1,5 @@
 /** `mesarch task`: list, inspect, stats, kill, signal, logs, files, exec, attach. */
-import { parseSignal } from "../../core/model/signals.ts";
+import { parseSignal } from "../../core/model/containers/signals.ts";
 import { connectionOptions } from "../config/client-options.ts";
 import { duration, integer } from "../config/declare.ts";
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";

@@ -3,7 +3,7 @@ import { connectionOptions } from "../config/client-options.ts";
 import { duration, list, path, text } from "../config/declare.ts";
 import type { EtcdConfig } from "../config/etcd-options.ts";
 import { UsageError } from "../config/usage-error.ts";
-import { type Grant, type Kind, KINDS, MASTER_TOKEN_LIFE_MS, TOKEN_LIFE_MS } from "../../core/model/caller.ts";
+import { type Grant, type Kind, KINDS, MASTER_TOKEN_LIFE_MS, TOKEN_LIFE_MS } from "../../core/model/access/caller.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { etcdConfigOf, hostEtcdOptions, hostEtcdSources } from "../host/etcd-options.ts";

@@ -1,6 +1,6 @@
 /** `mesarch ui`: prints the address of the web UI, as a link that logs the user in if the cluster is secured. */
 import { MesarchError } from "../../util/base/errors.ts";
-import { originOfUrl } from "../../core/model/known-origins.ts";
+import { originOfUrl } from "../../core/model/browser/known-origins.ts";
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { openBrowser } from "../open-browser.ts";

@@ -2,8 +2,8 @@
 import { isUtf8 } from "node:buffer";
 import { hash } from "node:crypto";
 import { basename, join, posix, relative } from "node:path";
-import type { FileAccess } from "../../core/model/docker-annotations.ts";
-import { annotationValues, MOUNT_ACCESS_ANNOTATION, mountAccessAnnotation } from "../../core/model/local-mounts.ts";
+import type { FileAccess } from "../../core/model/containers/docker-annotations.ts";
+import { annotationValues, MOUNT_ACCESS_ANNOTATION, mountAccessAnnotation } from "../../core/model/containers/local-mounts.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import type { MountedFile } from "../../frameworks/services/definitions/app.ts";
 import { limits } from "../../frameworks/services/definitions/limits.ts";

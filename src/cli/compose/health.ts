@@ -1,5 +1,5 @@
 /** Reads `healthcheck`. */
-import { checkCommandOf, type CheckCommand, checkTimingOf } from "../../core/model/docker-health.ts";
+import { checkCommandOf, type CheckCommand, checkTimingOf } from "../../core/model/containers/docker-health.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import type { App } from "../../frameworks/services/definitions/app.ts";
 import type { Keys } from "./report.ts";

@@ -1,5 +1,5 @@
 /** The names that Docker Compose gives to the images that it builds. */
-import { parseReference } from "../../core/model/image-reference.ts";
+import { parseReference } from "../../core/model/images/image-reference.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import type { Draft, Project } from "./draft.ts";
 import type { BuiltImage } from "./local-images.ts";

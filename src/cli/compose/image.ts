@@ -1,8 +1,8 @@
 /** Reads the image of a service, and how this machine provides it if no registry does. */
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { parseReference } from "../../core/model/image-reference.ts";
-import { isUploadedImage } from "../../core/model/uploaded-images.ts";
+import { parseReference } from "../../core/model/images/image-reference.ts";
+import { isUploadedImage } from "../../core/model/images/uploaded-images.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { toMesarchError } from "../../util/base/errors.ts";

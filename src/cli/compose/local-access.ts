@@ -1,5 +1,5 @@
 /** Gives the copies of local files the owners and modes that a bind mount would show. */
-import type { FileAccess } from "../../core/model/docker-annotations.ts";
+import type { FileAccess } from "../../core/model/containers/docker-annotations.ts";
 import type { Draft } from "./draft.ts";
 import type { TreeEntry } from "./links.ts";
 import type { Mount } from "./mount.ts";

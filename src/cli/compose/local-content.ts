@@ -1,8 +1,8 @@
 /** Decides which files the volume for a writable local path gets, and how large it is. The agent applies later edits to it (24.9). */
 import { createHash } from "node:crypto";
 import { basename, join, resolve } from "node:path";
-import { DEFAULT_VOLUME_MIB } from "../../core/model/default-volumes.ts";
-import { MAX_UPDATED_ENTRIES } from "../../core/model/local-mounts.ts";
+import { DEFAULT_VOLUME_MIB } from "../../core/model/volumes/default-volumes.ts";
+import { MAX_UPDATED_ENTRIES } from "../../core/model/containers/local-mounts.ts";
 import type { StoredVolume } from "../../frameworks/services/definitions/default-sizes.ts";
 import { listTree, type TreeEntry } from "./links.ts";
 import { type Access, accessOf, warnOfSetIdBits } from "./local-access.ts";

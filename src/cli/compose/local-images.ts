@@ -1,5 +1,5 @@
 /** Images that `apply` makes on this machine and uploads. Until then, definitions name each by a placeholder, or by its name in the file. */
-import { UPLOADS_HOST } from "../../core/model/uploaded-images.ts";
+import { UPLOADS_HOST } from "../../core/model/images/uploaded-images.ts";
 
 export type LocalImage =
   | LocalArchive

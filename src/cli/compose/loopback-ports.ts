@@ -1,5 +1,5 @@
 /** Lets a service on the host's network reach the ports that the other services publish at `localhost`, as it does in Docker. */
-import { isLoopbackAddress, type LoopbackPort, MAX_LOOPBACK_PORTS } from "../../core/model/loopback-ports.ts";
+import { isLoopbackAddress, type LoopbackPort, MAX_LOOPBACK_PORTS } from "../../core/model/containers/loopback-ports.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import type { Route } from "../../frameworks/services/definitions/routes.ts";
 import type { Json } from "../../frameworks/services/definitions/write-app.ts";

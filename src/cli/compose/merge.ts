@@ -2,7 +2,7 @@
  * Merges Compose files. Mappings are merged key by key, lists are joined, and any other value replaces the earlier one. The readers
  * of `volumes`, `secrets` and the like then keep the last entry for each target.
  */
-import { splitAssignment } from "../../core/model/docker-values.ts";
+import { splitAssignment } from "../../core/model/containers/docker-values.ts";
 import type { DocumentNode, Entry } from "../../frameworks/common/documents/document.ts";
 import { isNull } from "./report.ts";
 

@@ -3,10 +3,10 @@
  * deployed has their data in the outer mount, and keeps using it there.
  */
 import { posix } from "node:path";
-import { parameterValues } from "../../core/model/container-requests.ts";
-import { COPY_IMAGE_ANNOTATION } from "../../core/model/docker-annotations.ts";
-import { type DockerMount, MOUNT_PARAMETERS, parseMountParameter } from "../../core/model/docker-mounts.ts";
-import { annotationValues, enclosingMount, NESTED_VOLUMES_ANNOTATION } from "../../core/model/local-mounts.ts";
+import { parameterValues } from "../../core/model/containers/container-requests.ts";
+import { COPY_IMAGE_ANNOTATION } from "../../core/model/containers/docker-annotations.ts";
+import { type DockerMount, MOUNT_PARAMETERS, parseMountParameter } from "../../core/model/containers/docker-mounts.ts";
+import { annotationValues, enclosingMount, NESTED_VOLUMES_ANNOTATION } from "../../core/model/containers/local-mounts.ts";
 import type { App, Image } from "../../frameworks/services/definitions/app.ts";
 import { keptImagePaths } from "../../frameworks/services/definitions/image-volumes.ts";
 import type { Draft } from "./draft.ts";

@@ -1,5 +1,5 @@
 /** Translates the networks of a Compose file into network groups. */
-import { MAX_GROUPS } from "../../core/model/network-policy.ts";
+import { MAX_GROUPS } from "../../core/model/network/network-policy.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import type { Draft } from "./draft.ts";
 import { entriesOf, type Keys, type Report } from "./report.ts";

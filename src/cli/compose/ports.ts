@@ -1,5 +1,5 @@
 /** Parses `ports` and `expose`. */
-import { ipVersion } from "../../core/model/ip-address.ts";
+import { ipVersion } from "../../core/model/network/ip-address.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import type { Keys, Report } from "./report.ts";
 

@@ -1,5 +1,5 @@
 /** Decides which ports of a service get a route in the ingress, and notes the decision for each. */
-import { isLoopback } from "../../core/model/host-port.ts";
+import { isLoopback } from "../../core/model/network/host-port.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { limits } from "../../frameworks/services/definitions/limits.ts";

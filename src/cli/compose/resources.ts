@@ -1,5 +1,5 @@
 /** Reads the reservations and limits of a service, in `deploy.resources` and in their older keys. */
-import { parseDockerSize } from "../../core/model/docker-values.ts";
+import { parseDockerSize } from "../../core/model/containers/docker-values.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import type { Draft } from "./draft.ts";

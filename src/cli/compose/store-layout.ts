@@ -1,13 +1,13 @@
 /** Lays out the volumes of one store: its persistent volumes, its label, and the path of each mount. */
 import { posix } from "node:path";
-import { DEFAULT_VOLUME_MIB } from "../../core/model/default-volumes.ts";
+import { DEFAULT_VOLUME_MIB } from "../../core/model/volumes/default-volumes.ts";
 import {
   annotationValues,
   FILL_UPDATES_ANNOTATION,
   MOUNT_ACCESS_ANNOTATION,
   parseFillUpdates,
   parseMountAccess,
-} from "../../core/model/local-mounts.ts";
+} from "../../core/model/containers/local-mounts.ts";
 import { type PersistentVolume, persistentVolumes } from "../../frameworks/services/definitions/app.ts";
 import { listedVolumesOf, type StoredVolume, VOLUMES_LABEL } from "../../frameworks/services/definitions/default-sizes.ts";
 import { addedVolumeOf, keptImagePaths, pathInAddedVolume } from "../../frameworks/services/definitions/image-volumes.ts";

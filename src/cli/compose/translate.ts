@@ -1,6 +1,6 @@
 /** Translates a Compose project into a group of services. The result depends only on the arguments. */
 import { basename, dirname } from "node:path";
-import { CLUSTER_NETWORK } from "../../core/model/cluster-network.ts";
+import { CLUSTER_NETWORK } from "../../core/model/network/cluster-network.ts";
 import { Field } from "../../frameworks/common/documents/field.ts";
 import type { App } from "../../frameworks/services/definitions/app.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";

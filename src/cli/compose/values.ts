@@ -1,5 +1,5 @@
 /** Readers for the values that several keys of a Compose file share. */
-import { parseDockerSize } from "../../core/model/docker-values.ts";
+import { parseDockerSize } from "../../core/model/containers/docker-values.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import { limits } from "../../frameworks/services/definitions/limits.ts";
 import { parseDuration } from "../../util/base/units.ts";

@@ -1,7 +1,7 @@
 /** Adds the mounts of a service to its definition. storage.ts has decided where their data is. */
 import { posix, relative } from "node:path";
-import { COPY_IMAGE_ANNOTATION } from "../../core/model/docker-annotations.ts";
-import { FILL_UPDATES_ANNOTATION, type FillUpdates, mountAccessAnnotation } from "../../core/model/local-mounts.ts";
+import { COPY_IMAGE_ANNOTATION } from "../../core/model/containers/docker-annotations.ts";
+import { FILL_UPDATES_ANNOTATION, type FillUpdates, mountAccessAnnotation } from "../../core/model/containers/local-mounts.ts";
 import { addedVolumeOf, keptImagePaths } from "../../frameworks/services/definitions/image-volumes.ts";
 import type { Draft } from "./draft.ts";
 import { addLocalFiles } from "./files.ts";

@@ -1,6 +1,6 @@
 /** What options name: addresses, URLs, names. Each is read in the forms that people write, or it is said what is wrong. */
 import { accept, type Checked, refuse } from "../../core/model/checked.ts";
-import { defaultPorts, foreignName, isHost, isIpv6, parseHostPort, readAddress } from "../../core/model/host-port.ts";
+import { defaultPorts, foreignName, isHost, isIpv6, parseHostPort, readAddress } from "../../core/model/network/host-port.ts";
 
 export function checkName(name: string): string | undefined {
   if (/^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$/.test(name)) return undefined;

@@ -1,9 +1,9 @@
 /** What `mesarch agent` can be told. */
-import { DEFAULT_PLUGINS } from "../../core/model/networks.ts";
+import { DEFAULT_PLUGINS } from "../../core/model/network/networks.ts";
 import { relative, resolve } from "node:path";
 import { accept } from "../../core/model/checked.ts";
-import { parseDnsDefaults } from "../../core/model/container-dns.ts";
-import { readMaster } from "../../core/model/host-port.ts";
+import { parseDnsDefaults } from "../../core/model/containers/container-dns.ts";
+import { readMaster } from "../../core/model/network/host-port.ts";
 import { checkHost, readDefaultRegistry, readMirror, readRegistry } from "./addresses.ts";
 import { agentCloudOptions, checkCloud } from "./cloud-options.ts";
 import { detectedAddressOption, domainOption, hostName, logOptions } from "./daemon-options.ts";

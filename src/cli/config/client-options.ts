@@ -1,5 +1,5 @@
 /** What commands that talk to a cluster can be told. */
-import { readMaster } from "../../core/model/host-port.ts";
+import { readMaster } from "../../core/model/network/host-port.ts";
 import { choice, duration, list, path, text, type Values } from "./declare.ts";
 
 const group = "Connection and output";

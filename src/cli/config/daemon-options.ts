@@ -2,7 +2,7 @@
 import { hostname } from "node:os";
 import { type Checked, accept, refuse } from "../../core/model/checked.ts";
 import { domainOf } from "../../core/model/domains.ts";
-import { isIp } from "../../core/model/host-port.ts";
+import { isIp } from "../../core/model/network/host-port.ts";
 import { choice, path, text } from "./declare.ts";
 
 const logs = "Logs";

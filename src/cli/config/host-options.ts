@@ -1,10 +1,10 @@
 /** The options of `mesarch setup`, `mesarch join` and `mesarch host`. */
-import { hostOf, isAnyAddress } from "../../core/model/host-port.ts";
+import { hostOf, isAnyAddress } from "../../core/model/network/host-port.ts";
 import { checkHost, checkName } from "./addresses.ts";
 import { checkCloud, cloudOptions } from "./cloud-options.ts";
 import { choice, duration, fromHome, list, onOff, path, text, type Values } from "./declare.ts";
-import { allowedError } from "../../core/model/host-access.ts";
-import { rangeError } from "../../core/model/cluster-network.ts";
+import { allowedError } from "../../core/model/network/host-access.ts";
+import { rangeError } from "../../core/model/network/cluster-network.ts";
 
 const OPTIONAL_DAEMONS = ["agent", "services", "cron", "ingress"];
 

@@ -1,5 +1,5 @@
 /** The options of `mesarch ingress`. */
-import { isIp, isIpv6, parseHostPort } from "../../core/model/host-port.ts";
+import { isIp, isIpv6, parseHostPort } from "../../core/model/network/host-port.ts";
 import { detectedAddressOption, logOptions } from "./daemon-options.ts";
 import { bytes, duration, integer, list, path, text, type Values } from "./declare.ts";
 import { checkFramework, frameworkOptions, NETWORK_GROUP } from "./framework-options.ts";

@@ -1,5 +1,5 @@
 /** Presents the configuration of a master or agent as Mesos flags: pairs of a name and a string value. */
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { type AgentConfig, agentOptions } from "./agent-options.ts";
 import { type MasterConfig, masterOptions } from "./master-options.ts";
 

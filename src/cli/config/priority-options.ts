@@ -1,5 +1,5 @@
 /** Options that `mesarch run` and `mesarch cron add` share. */
-import { PRIORITIES } from "../../core/model/priority.ts";
+import { PRIORITIES } from "../../core/model/offers/priority.ts";
 import { choice, onOff } from "./declare.ts";
 
 export const priorityOptions = {

@@ -1,5 +1,5 @@
 /** The TLS, authentication and authorization options of masters and agents. */
-import { isLoopback } from "../../core/model/host-port.ts";
+import { isLoopback } from "../../core/model/network/host-port.ts";
 import { newNameError } from "../../core/model/ids.ts";
 import { fromHome, kebab, list, onOff, path, text, type Values } from "./declare.ts";
 

@@ -1,5 +1,5 @@
 /** Turns a file, or the options of `mesarch cron add`, into the jobs to send. */
-import { CLUSTER_NETWORK } from "../../core/model/cluster-network.ts";
+import { CLUSTER_NETWORK } from "../../core/model/network/cluster-network.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { describeProblem, DocumentError, documentOf } from "../../frameworks/common/documents/document.ts";
 import { parseDocument } from "../../frameworks/common/documents/parse.ts";

@@ -1,5 +1,5 @@
 /** The address that an agent or an ingress advertises. It follows the host's address, unless the operator has given one. */
-import { isAnyAddress } from "../../core/model/host-port.ts";
+import { isAnyAddress } from "../../core/model/network/host-port.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { delay } from "../../util/async/abort.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";

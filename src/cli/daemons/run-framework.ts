@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { delay } from "../../util/async/abort.ts";
 import { advertisedHost } from "../../util/net/own-address.ts";
-import { hostPort, isIp, isLoopback } from "../../core/model/host-port.ts";
+import { hostPort, isIp, isLoopback } from "../../core/model/network/host-port.ts";
 import type { HostOptions } from "../../frameworks/common/host.ts";
 import { logDenials, openAuditLog } from "../../security/audit-log.ts";
 import { loadIdentity } from "../../security/identity-file.ts";

@@ -1,6 +1,6 @@
 /** Runs an ingress from its configuration, until it is stopped. */
 import { hostname } from "node:os";
-import { hostPort } from "../../core/model/host-port.ts";
+import { hostPort } from "../../core/model/network/host-port.ts";
 import { connectionCapacity, hostLimits } from "../../ingress/capacity.ts";
 import { bufferBytes } from "../../ingress/haproxy/config.ts";
 import { serveIngress } from "../../ingress/daemon.ts";

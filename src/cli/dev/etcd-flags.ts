@@ -1,5 +1,5 @@
 /** The base flags and environment for a member of a local etcd cluster. Callers may add their own. */
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import type { EtcdBinary } from "./etcd-binary.ts";
 
 export interface EtcdMemberAddress {

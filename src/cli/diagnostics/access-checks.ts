@@ -1,5 +1,5 @@
 /** Checks that only the cluster's hosts can reach the private ports of tasks and the DNS of services. */
-import { hostOf, isLoopback } from "../../core/model/host-port.ts";
+import { hostOf, isLoopback } from "../../core/model/network/host-port.ts";
 import type { HostAccessView } from "../../sdk/index.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";

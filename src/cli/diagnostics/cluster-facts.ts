@@ -1,5 +1,5 @@
 /** Collects what the masters know, and contacts each master and a sample of the agents. */
-import { hostOf, hostPort, parseHostPort } from "../../core/model/host-port.ts";
+import { hostOf, hostPort, parseHostPort } from "../../core/model/network/host-port.ts";
 import type { AgentView, MasterView, Status } from "../../sdk/index.ts";
 import type { DaemonPage } from "../../sdk/operator/daemon-page.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";

@@ -2,7 +2,7 @@
  * Tests the cluster network as containers use it. Each agent first attaches a probe to its bridge. Each probe then sends packets to the
  * probes of the next few agents, and resolves a name. Agents of older releases have no probe, and are left out.
  */
-import { MAX_PATHS, PROBE_ENDPOINT, type ProbeResult } from "../../core/model/cluster-network.ts";
+import { MAX_PATHS, PROBE_ENDPOINT, type ProbeResult } from "../../core/model/network/cluster-network.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { Daemon } from "./cluster-facts.ts";
 import { failure, type Finding, someOf, warning } from "./finding.ts";

@@ -1,5 +1,5 @@
 /** Reads the options of the masters, and of the agents on their hosts. */
-import { parseHostPort } from "../../core/model/host-port.ts";
+import { parseHostPort } from "../../core/model/network/host-port.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { mesosAgentFlags, type MesosFlag, mesosFlags } from "../config/mesos-flags.ts";
 import { type ClusterFacts, type Daemon, daemonsOf, readPage } from "./cluster-facts.ts";

@@ -2,8 +2,8 @@
 import type { MemberReport } from "../../master/etcd/inspect.ts";
 import { doubtsOf, storeCluster } from "../../master/etcd/membership.ts";
 import { hasUnsafeDefragmentation, SAFE_DEFRAGMENTATION_VERSIONS } from "../../master/etcd/versions.ts";
-import { isLoopback } from "../../core/model/host-port.ts";
-import { limits } from "../../core/model/limits.ts";
+import { isLoopback } from "../../core/model/network/host-port.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { ETCD_WARNING_SHARE } from "../../core/model/problems/cluster.ts";
 import { counted, measuredSize } from "../output/render.ts";
 import { failure, type Finding, ok, orElse, someOf, warning } from "./finding.ts";

@@ -1,5 +1,5 @@
 /** Decides which rules a host's own firewall lacks, and writes the commands that add them. */
-import { contains, type AddressRange, parseAddress } from "../../core/model/cluster-network.ts";
+import { contains, type AddressRange, parseAddress } from "../../core/model/network/cluster-network.ts";
 
 /** Both ends are included. */
 export interface NeededPorts {

@@ -1,7 +1,7 @@
 /** Finds what this host cannot do for lack of a program or a privilege. */
 import { findUnbound } from "../../agent/names/unbound.ts";
 import { findPlugin } from "../../agent/networks/plugins.ts";
-import { isRoutable, parseAddress } from "../../core/model/cluster-network.ts";
+import { isRoutable, parseAddress } from "../../core/model/network/cluster-network.ts";
 import { searchPath } from "../../util/programs/environment.ts";
 import type { AgentConfig } from "../config/agent-options.ts";
 import type { ProtectionObstacles } from "../host/protection-obstacles.ts";

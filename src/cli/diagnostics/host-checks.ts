@@ -1,5 +1,5 @@
 /** Judges the facts about this host. */
-import { fullnessOf, isFilling } from "../../core/model/disk-space.ts";
+import { fullnessOf, isFilling } from "../../core/model/volumes/disk-space.ts";
 import { DISK_REMEDY } from "../../core/model/problems/cluster.ts";
 import { measuredSize } from "../output/render.ts";
 import { checkCertificates, failure, type Finding, ok, orElse, skipped, warning } from "./finding.ts";

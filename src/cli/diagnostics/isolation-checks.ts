@@ -1,5 +1,5 @@
 /** Checks that the hosts provide the isolation and the encryption of the cluster network, and that agents can get their policies. */
-import { SERVICES_PATHS_ENDPOINT, type ServicesPath } from "../../core/model/cluster-network.ts";
+import { SERVICES_PATHS_ENDPOINT, type ServicesPath } from "../../core/model/network/cluster-network.ts";
 import type { AgentView } from "../../sdk/index.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { NetworkSettings } from "../../wire/gen/mesarch/v1/network.ts";

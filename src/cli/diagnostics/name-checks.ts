@@ -7,7 +7,7 @@ import { hostResolves, manualRemedy } from "../../agent/names/host-resolver.ts";
 import { INSTALL_UNBOUND } from "../../agent/names/unbound-process.ts";
 import { findUnbound } from "../../agent/names/unbound.ts";
 import { probeZone } from "../../agent/names/upstreams.ts";
-import { hostPort } from "../../core/model/host-port.ts";
+import { hostPort } from "../../core/model/network/host-port.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import type { AgentConfig } from "../config/agent-options.ts";
 import { failure, type Finding, ok, orElse, skipped, someOf, warning } from "./finding.ts";

@@ -1,5 +1,5 @@
 /** Checks the cluster network. The sampled agents each test the tunnel to a few others, and then the path of containers. */
-import { type PathResult, PATHS_ENDPOINT } from "../../core/model/cluster-network.ts";
+import { type PathResult, PATHS_ENDPOINT } from "../../core/model/network/cluster-network.ts";
 import type { AgentView } from "../../sdk/index.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { NetworkSettings } from "../../wire/gen/mesarch/v1/network.ts";

@@ -1,5 +1,5 @@
 /** Describes the volumes that have the copies and backups that they ask for. The others are in the list of problems. */
-import type { ProtectionReport } from "../../core/model/volume-protection.ts";
+import type { ProtectionReport } from "../../core/model/volumes/volume-protection.ts";
 import { describeVolumes, summarizeProtection } from "../output/protection.ts";
 import { type Finding, ok } from "./finding.ts";
 

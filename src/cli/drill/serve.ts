@@ -1,6 +1,6 @@
 /** `mesarch drill serve`: runs one round of a drill for a master, on behalf of a user of the web UI. */
 import { objectives, type DrillReport } from "../../core/model/drill-report.ts";
-import type { DrillLine, DrillOrder } from "../../core/model/drill-stream.ts";
+import type { DrillLine, DrillOrder } from "../../core/model/browser/drill-stream.ts";
 import type { TlsMaterial } from "../../core/interfaces/server-security.ts";
 import { OperatorClient } from "../../sdk/operator/operator.ts";
 import { identityCredentials, tokenCredentials } from "../../security/channel-credentials.ts";

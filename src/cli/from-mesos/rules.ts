@@ -1,5 +1,5 @@
 /** How each flag of Mesos 1.11 translates to options of mesarch. */
-import { readMaster } from "../../core/model/host-port.ts";
+import { readMaster } from "../../core/model/network/host-port.ts";
 import { formatDuration, parseDuration } from "../../util/base/units.ts";
 import { switchOf } from "../config/declare.ts";
 import { readIsolator } from "../config/isolators.ts";

@@ -1,5 +1,5 @@
 /** Finds the facts from which setup and join choose a host's address. */
-import { isIp, isLoopback } from "../../core/model/host-port.ts";
+import { isIp, isLoopback } from "../../core/model/network/host-port.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import {
   currentAddress,

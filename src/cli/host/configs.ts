@@ -1,8 +1,8 @@
 /** The configuration files of a host's daemons. */
 import { isMap, parseDocument } from "yaml";
 import { MesarchError } from "../../util/base/errors.ts";
-import { hostPort, isIpv6 } from "../../core/model/host-port.ts";
-import { limits } from "../../core/model/limits.ts";
+import { hostPort, isIpv6 } from "../../core/model/network/host-port.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { ETCD_PORTS, type HostDaemon, type HostPaths } from "./layout.ts";
 import type { HostRecord } from "./record.ts";
 

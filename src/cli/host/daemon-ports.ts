@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import type { DaemonPort } from "../../agent/daemon-ports/decisions.ts";
-import { isAnyAddress, isIp } from "../../core/model/host-port.ts";
+import { isAnyAddress, isIp } from "../../core/model/network/host-port.ts";
 import { settingsOf } from "../config/compile.ts";
 import { readConfigFile } from "../config/file.ts";
 import { PORT_OPTIONS } from "./configs.ts";

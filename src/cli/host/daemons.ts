@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { workPaths } from "../../agent/checkpoint/paths.ts";
-import type { Grant } from "../../core/model/caller.ts";
+import type { Grant } from "../../core/model/access/caller.ts";
 import { OperatorClient } from "../../sdk/operator/operator.ts";
 import { enrolByToken, isForOtherCa, renew } from "../../security/enrolment.ts";
 import { loadIdentity, saveIdentity } from "../../security/identity-file.ts";

@@ -1,7 +1,7 @@
 /** Lets commands that use etcd directly find it in the master's configuration file. */
 import { existsSync } from "node:fs";
 import type { Command } from "commander";
-import { isIp, isIpv6 } from "../../core/model/host-port.ts";
+import { isIp, isIpv6 } from "../../core/model/network/host-port.ts";
 import { hasAddress } from "../../util/net/host-address.ts";
 import { compile, type Compiled, settingsOf } from "../config/compile.ts";
 import { envName, kebab, path } from "../config/declare.ts";

@@ -1,7 +1,7 @@
 /** The checks before a command moves a host's etcd member, or sets its data or keys aside. They change nothing. */
 import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
-import { hostOf, isAnyAddress, isIp } from "../../core/model/host-port.ts";
+import { hostOf, isAnyAddress, isIp } from "../../core/model/network/host-port.ts";
 import { EtcdAdmin } from "../../master/etcd/admin.ts";
 import { type EtcdAuthority, issueEtcdCertificate, makeEtcdKey } from "../../security/etcd-authority.ts";
 import { MesarchError } from "../../util/base/errors.ts";

@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { formatDuration } from "../../util/base/units.ts";
 import { acceptsConnections } from "../../util/net/ports.ts";
-import { hostPort, isAnyAddress } from "../../core/model/host-port.ts";
+import { hostPort, isAnyAddress } from "../../core/model/network/host-port.ts";
 import { settingsOf } from "../config/compile.ts";
 import { readConfigFile } from "../config/file.ts";
 import { PORT_OPTIONS, type Settings, withSettings } from "./configs.ts";

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { type Grant, readGrant } from "../../core/model/caller.ts";
+import { type Grant, readGrant } from "../../core/model/access/caller.ts";
 import { INGRESS_PRINCIPAL } from "../../frameworks/routing/table.ts";
 import { deleteKeys, stopHaproxy } from "../../ingress/directory.ts";
 import { Haproxy } from "../../ingress/haproxy/process.ts";

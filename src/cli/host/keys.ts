@@ -3,7 +3,7 @@ import { createPrivateKey, randomBytes, X509Certificate } from "node:crypto";
 import { dirname } from "node:path";
 import { isDue } from "../../security/own-identity.ts";
 import { type EtcdAuthority, issueEtcdCertificate, makeEtcdAuthority, makeEtcdKey } from "../../security/etcd-authority.ts";
-import { isIp } from "../../core/model/host-port.ts";
+import { isIp } from "../../core/model/network/host-port.ts";
 import { ownAddresses } from "../../util/net/own-address.ts";
 import { readText, setAside } from "./files.ts";
 import type { Host } from "./host.ts";

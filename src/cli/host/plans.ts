@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { workPaths } from "../../agent/checkpoint/paths.ts";
-import { readGrant } from "../../core/model/caller.ts";
+import { readGrant } from "../../core/model/access/caller.ts";
 import { EtcdAdmin } from "../../master/etcd/admin.ts";
 import { connectForRestore } from "../../master/etcd/restore.ts";
 import { RESTORING_FORMAT } from "../../core/registry/formats.ts";

@@ -6,7 +6,7 @@ import { fileTrouble } from "../../util/base/file-errors.ts";
 import { tryLockFile } from "../../util/files/lock-file.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { isPortFree } from "../../util/net/ports.ts";
-import { hostOf } from "../../core/model/host-port.ts";
+import { hostOf } from "../../core/model/network/host-port.ts";
 import { settingsOf } from "../config/compile.ts";
 import { readConfigFile } from "../config/file.ts";
 import { hostName } from "../config/daemon-options.ts";

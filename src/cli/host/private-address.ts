@@ -1,6 +1,6 @@
 /** Prefers a private address for a new cluster, and explains what a public one exposes. */
-import { contains, parseAddress, parseRange } from "../../core/model/cluster-network.ts";
-import { ipVersion } from "../../core/model/ip-address.ts";
+import { contains, parseAddress, parseRange } from "../../core/model/network/cluster-network.ts";
+import { ipVersion } from "../../core/model/network/ip-address.ts";
 
 export interface DeviceAddress {
   readonly device: string;

@@ -4,7 +4,7 @@
  */
 import { homedir } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
-import type { Grant } from "../../core/model/caller.ts";
+import type { Grant } from "../../core/model/access/caller.ts";
 import { enrolByToken, isForOtherCa } from "../../security/enrolment.ts";
 import { loadIdentity, saveIdentity } from "../../security/identity-file.ts";
 import { type Identity, isDue } from "../../security/own-identity.ts";

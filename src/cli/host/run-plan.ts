@@ -1,6 +1,6 @@
 /** Runs `mesarch setup` and `mesarch join`, and prints their results. */
-import { MASTER_TOKEN_LIFE_MS } from "../../core/model/caller.ts";
-import { defaultPorts, hostPort } from "../../core/model/host-port.ts";
+import { MASTER_TOKEN_LIFE_MS } from "../../core/model/access/caller.ts";
+import { defaultPorts, hostPort } from "../../core/model/network/host-port.ts";
 import { EtcdAdmin } from "../../master/etcd/admin.ts";
 import { DEFAULT_PREFIX } from "../../master/etcd/keys.ts";
 import { primaryAddress } from "../../util/net/host-address.ts";

@@ -2,7 +2,7 @@
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { type Descriptor, digestOf } from "../../agent/images/manifest.ts";
-import { IMAGES_PATH, MAX_PART_BYTES, type MissingResponse, type StoredImage } from "../../core/model/uploaded-images.ts";
+import { IMAGES_PATH, MAX_PART_BYTES, type MissingResponse, type StoredImage } from "../../core/model/images/uploaded-images.ts";
 import type { ApiClient } from "../../sdk/delegation/api-client.ts";
 import { delay } from "../../util/async/abort.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";

@@ -1,7 +1,7 @@
 /** Finds the clients that isolation would keep from their servers: from connections, from definitions, and from groups within a project. */
-import { type AddressRange, contains, parseAddress } from "../../core/model/cluster-network.ts";
-import type { NetworkedTask, TaskConnections } from "../../core/model/network-connections.ts";
-import { identityKey, identityOf, type NetworkIdentity, type NetworkPolicy } from "../../core/model/network-policy.ts";
+import { type AddressRange, contains, parseAddress } from "../../core/model/network/cluster-network.ts";
+import type { NetworkedTask, TaskConnections } from "../../core/model/network/network-connections.ts";
+import { identityKey, identityOf, type NetworkIdentity, type NetworkPolicy } from "../../core/model/network/network-policy.ts";
 import type { JobView } from "../../frameworks/cron/machine/views.ts";
 import { parseTaskId as parseRunId } from "../../frameworks/cron/machine/launches.ts";
 import type { AllowedClient } from "../../frameworks/services/definitions/app.ts";

@@ -1,6 +1,6 @@
 /** `mesarch network isolate`: lists what isolation would block, and turns it on. */
-import { parseRange } from "../../core/model/cluster-network.ts";
-import { CONNECTIONS_ENDPOINT, type TaskConnections } from "../../core/model/network-connections.ts";
+import { parseRange } from "../../core/model/network/cluster-network.ts";
+import { CONNECTIONS_ENDPOINT, type TaskConnections } from "../../core/model/network/network-connections.ts";
 import type { AgentView } from "../../sdk/index.ts";
 import { Semaphore } from "../../util/async/semaphore.ts";
 import { toMesarchError } from "../../util/base/errors.ts";

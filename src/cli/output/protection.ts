@@ -1,5 +1,5 @@
 /** Describes the copies and backups of volumes, for `status`, `service status` and `doctor`. */
-import type { LastSave, ProtectionReport, VolumeProtection } from "../../core/model/volume-protection.ts";
+import type { LastSave, ProtectionReport, VolumeProtection } from "../../core/model/volumes/volume-protection.ts";
 import { age, counted } from "./render.ts";
 
 export function describeSaves({ copy, backup }: VolumeProtection, nowMs: number): string {

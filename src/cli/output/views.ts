@@ -1,5 +1,5 @@
 /** Records of the cluster as rows: the names here are those of `-o json`, and stay. */
-import { offerReasonText } from "../../core/model/offer-reasons.ts";
+import { offerReasonText } from "../../core/model/offers/offer-reasons.ts";
 import { epochText, NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
 import { amounts } from "../../sdk/tasks/tasks.ts";
 import type { LeadershipDetails, AgentView, FrameworkView, MasterView, OfferExplanation } from "../../wire/gen/mesarch/v1/operator.ts";

@@ -4,7 +4,7 @@ import { assign } from "../../core/model/resources/fits.ts";
 import { isVolume, type ResourceEntry, withTraits } from "../../core/model/resources/resource-entries.ts";
 import { isDynamicallyReserved, isRevocable, reservationsOf, UNRESERVED } from "../../core/model/resources/resource-traits.ts";
 import { Resources } from "../../core/model/resources/resources.ts";
-import { isWithin } from "../../core/model/roles.ts";
+import { isWithin } from "../../core/model/offers/roles.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { UsageError } from "../config/usage-error.ts";
 import type { AgentResources } from "./agent-resources.ts";

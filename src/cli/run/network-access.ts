@@ -1,7 +1,7 @@
 /** Lets the task of `mesarch run` join a project, or groups of an isolated network. */
-import { STABLE_ADDRESSES_LABEL } from "../../core/model/group-table.ts";
-import { MAX_GROUPS } from "../../core/model/network-policy.ts";
-import { DNS_SEARCH_VARIABLE } from "../../core/model/service-dns.ts";
+import { STABLE_ADDRESSES_LABEL } from "../../core/model/network/group-table.ts";
+import { MAX_GROUPS } from "../../core/model/network/network-policy.ts";
+import { DNS_SEARCH_VARIABLE } from "../../core/model/network/service-dns.ts";
 import { GROUP_NAME_REMEDY, isGroupName } from "../../frameworks/common/network-groups.ts";
 import { NETWORK_ACCESS_PATH, type ServiceAccess } from "../../frameworks/common/service-access.ts";
 import type { ApiClient, TaskInfo } from "../../sdk/index.ts";

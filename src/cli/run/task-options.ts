@@ -1,6 +1,6 @@
 /** The options of `mesarch run` for ports, secrets, a health check and a CPU limit, and the task that they describe. */
 import { parseCores } from "../../util/base/units.ts";
-import { textOfSecret } from "../../core/model/secrets.ts";
+import { textOfSecret } from "../../core/model/access/secrets.ts";
 import { commandTask, type CommandTaskOptions } from "../../sdk/tasks/tasks.ts";
 import { DIAGNOSE_LABEL } from "../../core/model/labels.ts";
 import type { HealthCheckOptions } from "../../sdk/tasks/health.ts";

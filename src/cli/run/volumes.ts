@@ -1,5 +1,5 @@
 /** The persistent volumes of `mesarch run`. */
-import { pathComponents } from "../../core/model/privileges.ts";
+import { pathComponents } from "../../core/model/containers/privileges.ts";
 import type { Resources } from "../../core/model/resources/resources.ts";
 import type { ClusterSnapshot } from "../../frameworks/common/waiting/snapshot.ts";
 import type { VolumeUse } from "../../sdk/resources/volume-plans.ts";

@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { certificatesIn } from "../../util/base/pem.ts";
-import type { ClientTls } from "../../core/model/client-tls.ts";
+import type { ClientTls } from "../../core/model/access/client-tls.ts";
 
 export interface ClientTlsFiles {
   readonly ca: string | undefined;

@@ -1,5 +1,5 @@
 /** Lets commands authenticate with the deploy token in `MESARCH_TOKEN`, without a login. */
-import { readGrant } from "../../core/model/caller.ts";
+import { readGrant } from "../../core/model/access/caller.ts";
 import type { BearerToken } from "../../sdk/delegation/api-client.ts";
 import type { ClientConfig } from "../config/client-options.ts";
 import type { Environment } from "./user-identity.ts";

@@ -1,5 +1,5 @@
 /** Detects a daemon that accepts unauthenticated commands from other hosts. */
-import { isLoopback } from "../../core/model/host-port.ts";
+import { isLoopback } from "../../core/model/network/host-port.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 

@@ -18,7 +18,7 @@ import { loadExternalAuth } from "./external-auth.ts";
 import { tlsExpiryWarnings, loadTlsFiles } from "./tls-files.ts";
 import { advertisedHost, advertisedIp } from "../../util/net/own-address.ts";
 import type { ReloadContext } from "../daemons/watch-files.ts";
-import type { Revocations } from "../../core/model/revocations.ts";
+import type { Revocations } from "../../core/model/access/revocations.ts";
 import { loadCertificates, loadJose } from "../../security/lazy-modules.ts";
 
 const MIN_KEY_LENGTH = 32;

@@ -1,6 +1,6 @@
 /** Creates a token without a master, from the CA in etcd and the authority key. */
 import { MesarchError } from "../../util/base/errors.ts";
-import type { Grant } from "../../core/model/caller.ts";
+import type { Grant } from "../../core/model/access/caller.ts";
 import type { EtcdOptions } from "../../master/etcd/options.ts";
 import { Authority } from "../../security/authority.ts";
 import { newCredentialId } from "../../security/credential-info.ts";

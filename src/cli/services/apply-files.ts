@@ -1,6 +1,6 @@
 /** Prepares the request of `mesarch service apply`, and prints the result of `mesarch service convert`. */
 import { stringify } from "yaml";
-import { isLoopback, parseHostPort } from "../../core/model/host-port.ts";
+import { isLoopback, parseHostPort } from "../../core/model/network/host-port.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { App } from "../../frameworks/services/definitions/app.ts";
 import { MesarchError } from "../../util/base/errors.ts";

@@ -1,5 +1,5 @@
 /** Prints the recommendations and the state of copies for `mesarch service apply`. */
-import { headroomFor } from "../../core/model/copy-tasks.ts";
+import { headroomFor } from "../../core/model/volumes/copy-tasks.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import { type CopyRecommendation, copyRecommendation, wantsCopy } from "../../frameworks/services/definitions/durability.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";

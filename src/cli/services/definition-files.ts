@@ -1,7 +1,7 @@
 /** Reads the files of `mesarch service apply` and `convert`: a Compose project, or definitions that may have variables. */
 import { existsSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
-import { splitAssignment } from "../../core/model/docker-values.ts";
+import { splitAssignment } from "../../core/model/containers/docker-values.ts";
 import { describeProblem, type DocumentNode, plainValueOf } from "../../frameworks/common/documents/document.ts";
 import { Field } from "../../frameworks/common/documents/field.ts";
 import { parseDocument } from "../../frameworks/common/documents/parse.ts";

@@ -1,5 +1,5 @@
 /** Finds the project that a new deploy token is for. */
-import type { Project } from "../../core/model/caller.ts";
+import type { Project } from "../../core/model/access/caller.ts";
 import { isWithin, resolveId, ROOT } from "../../frameworks/services/definitions/ids.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import { MesarchError } from "../../util/base/errors.ts";

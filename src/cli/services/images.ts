@@ -1,6 +1,6 @@
 /** `mesarch service images`. */
 import type { Command } from "commander";
-import { IMAGES_PATH, UPLOADS_HOST } from "../../core/model/uploaded-images.ts";
+import { IMAGES_PATH, UPLOADS_HOST } from "../../core/model/images/uploaded-images.ts";
 import type { ImageList, ImageView } from "../../frameworks/services/features/images/views.ts";
 import { printable } from "../../util/base/printable.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";

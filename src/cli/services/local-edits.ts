@@ -1,5 +1,5 @@
 /** Ends `apply` of a Compose project by naming the local edits that did not arrive, and the command that sends them. */
-import { hasMountAnnotations, isOverwriting, type LeftOutEdits } from "../../core/model/local-mounts.ts";
+import { hasMountAnnotations, isOverwriting, type LeftOutEdits } from "../../core/model/containers/local-mounts.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";

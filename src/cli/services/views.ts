@@ -1,5 +1,5 @@
 /** How services, their instances and their changes are shown to people. */
-import { shortDigest } from "../../core/model/image-pins.ts";
+import { shortDigest } from "../../core/model/images/image-pins.ts";
 import { describeClient, hasOwnAddress, networkGroupsOf } from "../../frameworks/services/definitions/isolation.ts";
 import { isUnhealthy } from "../../core/model/workload-health.ts";
 import { printable } from "../../util/base/printable.ts";

@@ -2,7 +2,7 @@
 import { join, resolve } from "node:path";
 import type { Command } from "commander";
 import { type ImportPlan, importFiles, planImport } from "../../agent/volumes/import-files.ts";
-import type { VolumeDisk } from "../../core/model/volume-spec.ts";
+import type { VolumeDisk } from "../../core/model/volumes/volume-spec.ts";
 import type { RemovalView, VolumeView } from "../../frameworks/services/views.ts";
 import { delay } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";

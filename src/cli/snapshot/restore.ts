@@ -10,7 +10,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { SnapshotRestorePort } from "../../core/interfaces/registry.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { NEWEST_FORMAT, RESTORING_FORMAT } from "../../core/registry/formats.ts";
 import { MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Progress, Snapshot } from "./snapshot-file.ts";

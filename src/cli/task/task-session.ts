@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { onAbort } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import { hostPort, parseHostPort } from "../../core/model/host-port.ts";
+import { hostPort, parseHostPort } from "../../core/model/network/host-port.ts";
 import { AgentContainers, type InputStream, type OutputPart } from "../../sdk/operator/agent-containers.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { isTerminal, taskStateName } from "../../sdk/tasks/tasks.ts";

@@ -11,7 +11,7 @@ import { writeOn } from "../io.ts";
 import { type Kind, renderList } from "../output/render.ts";
 import { taskLocation, type TaskLocation, type OpenAgent } from "./task-session.ts";
 import { type StatsRow, taskStats } from "../output/views.ts";
-import { hostOf, hostPort } from "../../core/model/host-port.ts";
+import { hostOf, hostPort } from "../../core/model/network/host-port.ts";
 import type { Response_GetContainers_Container as Container } from "../../wire/gen/mesos/v1/agent/agent.ts";
 
 export interface Frame<R> {

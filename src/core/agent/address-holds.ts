@@ -9,11 +9,11 @@ import {
   LAUNCH_FACTS_LABEL,
   MAX_HELD_PORTS,
   mayHoldAddresses,
-} from "../model/address-holds.ts";
+} from "../model/network/address-holds.ts";
 import { labelOf } from "../model/labels.ts";
-import { allocatedPortsOf, type PortRange } from "../model/private-ports.ts";
+import { allocatedPortsOf, type PortRange } from "../model/network/private-ports.ts";
 import { isServiceInstance } from "../model/task-name.ts";
-import { ownerOfTask } from "../model/task-owner.ts";
+import { ownerOfTask } from "../model/access/task-owner.ts";
 import { isTerminal } from "../model/task-state.ts";
 import { networksOf } from "./networks.ts";
 import { type AgentState, type AgentTask, latestUpdate, type Run } from "./state.ts";

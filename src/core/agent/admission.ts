@@ -9,7 +9,7 @@ import type { Launch } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import { taskSupportError } from "../validation/task-support.ts";
-import { heldMessage } from "../model/address-holds.ts";
+import { heldMessage } from "../model/network/address-holds.ts";
 import { heldPort } from "./address-holds.ts";
 import { instructionError } from "./copy-label.ts";
 import { guestRefusalOf } from "./guests.ts";

@@ -1,7 +1,7 @@
 /** Bounds a task's unacknowledged updates, however often its health changes and however many updates its executor sends (13.4). */
 import { contentSize } from "../../util/base/content-size.ts";
 import { memoized } from "../../util/base/memoized.ts";
-import { limits } from "../model/limits.ts";
+import { limits } from "../model/bounds/limits.ts";
 import type { UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 

@@ -4,8 +4,8 @@
  */
 import { sameContent } from "../../util/base/same-content.ts";
 import type { ListeningSocket, ProbeResult } from "../interfaces/checks.ts";
-import { COPY_LABEL } from "../model/copy-tasks.ts";
-import type { ImageFacts } from "../model/image-facts.ts";
+import { COPY_LABEL } from "../model/volumes/copy-tasks.ts";
+import type { ImageFacts } from "../model/images/image-facts.ts";
 import { HELD_LABEL, IMAGE_LABEL, labelOf, LOOPBACK_ONLY_LABEL, START_INTERVAL_LABEL } from "../model/labels.ts";
 import type { ExecutorMessage } from "../../wire/gen/mesarch/v1/agents.ts";
 import { type CheckStatusInfo, type Label, TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";

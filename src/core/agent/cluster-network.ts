@@ -12,7 +12,7 @@ import {
   type Routes,
   SUBNET_SIZE,
   subnetText,
-} from "../model/cluster-network.ts";
+} from "../model/network/cluster-network.ts";
 import { orderKill } from "./launches.ts";
 import { type AgentState, livingIn } from "./state.ts";
 import type { Step } from "./step.ts";

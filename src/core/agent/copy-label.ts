@@ -1,9 +1,9 @@
 /** Which tasks may have a copy instruction, and how their statuses get the agent's report (21.9). */
 import type { TaskInfo, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
-import { copyLabel, instructionOf } from "../model/copy-labels.ts";
-import { COPY_LABEL } from "../model/copy-tasks.ts";
+import { copyLabel, instructionOf } from "../model/volumes/copy-labels.ts";
+import { COPY_LABEL } from "../model/volumes/copy-tasks.ts";
 import { labelOf } from "../model/labels.ts";
-import { volumeMountsOf } from "../model/volume-spec.ts";
+import { volumeMountsOf } from "../model/volumes/volume-spec.ts";
 import { type AgentTask, latestUpdate } from "./state.ts";
 
 /** Returns why the task's instruction is invalid, or undefined. */

@@ -4,7 +4,7 @@
  */
 import type { Acknowledge, ExecutorMessage } from "../../wire/gen/mesarch/v1/agents.ts";
 import { TaskState, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
-import { copyLabel } from "../model/copy-labels.ts";
+import { copyLabel } from "../model/volumes/copy-labels.ts";
 import { parseInventoryRequest } from "../model/set-inventory.ts";
 import { lastReportText } from "./copy-label.ts";
 import type { Input } from "./input.ts";

@@ -3,7 +3,7 @@
  * it is read back, so both agree. `snapshot` is its inverse: the shortest journal with the same meaning (8.3).
  */
 import { assert } from "../../util/base/assert.ts";
-import { limits } from "../model/limits.ts";
+import { limits } from "../model/bounds/limits.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { JournalRecord, KillOrdered, TaskAccepted, UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { type FrameworkInfo, TaskState, TaskStatus_Source as Source } from "../../wire/gen/mesos/v1/mesos.ts";

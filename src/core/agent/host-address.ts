@@ -1,6 +1,6 @@
 /** Corrects the status of a task that keeps running while its host gets another address. */
 import type { TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
-import { hostOf } from "../model/host-port.ts";
+import { hostOf } from "../model/network/host-port.ts";
 import { HOST_ADDRESS_LABEL, HOST_ADDRESS_VARIABLE, labelOf } from "../model/labels.ts";
 import { withLabels } from "./diagnosis.ts";
 import { addressOf, runAddress } from "./networks.ts";

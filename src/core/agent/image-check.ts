@@ -1,6 +1,6 @@
 /** Combines a task's health check with that of its image (7.7). */
 import { type HealthCheck, HealthCheck_Type, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
-import { type ImageFacts, imageFactsIn } from "../model/image-facts.ts";
+import { type ImageFacts, imageFactsIn } from "../model/images/image-facts.ts";
 import { type AgentTask, latestUpdate } from "./state.ts";
 
 /** The largest value of `consecutive_failures`. The framework restarts unhealthy instances. */

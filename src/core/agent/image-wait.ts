@@ -1,6 +1,6 @@
 /** Reports to a task's framework why the task's image is not being pulled yet (6.14). */
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
-import { instructionOf } from "../model/copy-labels.ts";
+import { instructionOf } from "../model/volumes/copy-labels.ts";
 import type { Input } from "./input.ts";
 import { type AgentState, latestUpdate } from "./state.ts";
 import { makeUpdate } from "./status-stream.ts";

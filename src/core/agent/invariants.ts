@@ -1,6 +1,6 @@
 /** What must hold of an agent after every step; checked by tests and the simulation. */
 import { Digest } from "../model/digest.ts";
-import { limits } from "../model/limits.ts";
+import { limits } from "../model/bounds/limits.ts";
 import { Resources } from "../model/resources/resources.ts";
 import { isTerminal } from "../model/task-state.ts";
 import { mustSubscribe } from "./executor/session.ts";

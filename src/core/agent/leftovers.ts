@@ -2,8 +2,8 @@
 import type { EndLeftovers, LeftoverTasks } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { LeftoverRun, RunOrigin } from "../interfaces/leftovers.ts";
-import { limits } from "../model/limits.ts";
-import { allocatedPortsOf } from "../model/private-ports.ts";
+import { limits } from "../model/bounds/limits.ts";
+import { allocatedPortsOf } from "../model/network/private-ports.ts";
 import { coalesce, pairsOf, rangesMeet } from "../model/resources/ranges.ts";
 import type { AgentState, Leader } from "./state.ts";
 import type { Step } from "./step.ts";

@@ -5,8 +5,8 @@
  */
 import type { Label } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { ListeningSocket } from "../interfaces/checks.ts";
-import { hostOf } from "../model/host-port.ts";
-import { ipVersion } from "../model/ip-address.ts";
+import { hostOf } from "../model/network/host-port.ts";
+import { ipVersion } from "../model/network/ip-address.ts";
 import { labelOf, OPEN_PORTS_LABEL, PUBLISHED_PORTS_LABEL } from "../model/labels.ts";
 import { isServiceInstance } from "../model/task-name.ts";
 import { healthCheckOf } from "./image-check.ts";

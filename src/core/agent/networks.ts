@@ -1,7 +1,7 @@
 /** The networks that a container requests, and how its status reports the networks that it joined. */
-import { dockerNetworkingOf } from "../model/docker-networking.ts";
-import { MAX_GROUPS } from "../model/network-policy.ts";
-import { BRIDGE } from "../model/networks.ts";
+import { dockerNetworkingOf } from "../model/containers/docker-networking.ts";
+import { MAX_GROUPS } from "../model/network/network-policy.ts";
+import { BRIDGE } from "../model/network/networks.ts";
 import type { JoinedNetworks, NetworkRequest, PortMappingRequest } from "../interfaces/networks.ts";
 import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { ContainerInfo, NetworkInfo, NetworkInfo_PortMapping as PortMapping } from "../../wire/gen/mesos/v1/mesos.ts";

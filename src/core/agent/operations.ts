@@ -1,7 +1,7 @@
 /** Receives offer operations, and orders their changes on disk: journal first, then the disk, then the report to the leader (15.4). */
 import type { Launch } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { OperationFinished, OperationRecord } from "../../wire/gen/mesarch/v1/operations.ts";
-import { volumeKey, type VolumeSpec, volumeSpecOf } from "../model/volume-spec.ts";
+import { volumeKey, type VolumeSpec, volumeSpecOf } from "../model/volumes/volume-spec.ts";
 import type { AgentState, Leader } from "./state.ts";
 import type { Step } from "./step.ts";
 

@@ -1,6 +1,6 @@
 /** Tasks in the host's network may listen only on their allocated ports, as with the Mesos isolator `network/ports`. */
 import { labelOf } from "../model/labels.ts";
-import { LOOPBACK_PORTS_LABEL, parseLoopbackPorts } from "../model/loopback-ports.ts";
+import { LOOPBACK_PORTS_LABEL, parseLoopbackPorts } from "../model/containers/loopback-ports.ts";
 import { Resources } from "../model/resources/resources.ts";
 import { includesPort } from "../validation/port-mappings.ts";
 import type { DaemonPortTaken } from "./input.ts";

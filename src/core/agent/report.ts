@@ -1,6 +1,6 @@
 /** What an agent says of itself: greeting and report (8.5, 9.2, 9.3). */
 import { type Epoch, compareEpochs } from "../../util/base/epoch.ts";
-import { limits } from "../model/limits.ts";
+import { limits } from "../model/bounds/limits.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { AgentMessage, Greeting, HeldTask, Report } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { EpochId } from "../../wire/gen/mesarch/v1/registry.ts";

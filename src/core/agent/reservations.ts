@@ -3,7 +3,7 @@ import { assert } from "../../util/base/assert.ts";
 import type { OperationFinished, OperationJournal, OperationRecord } from "../../wire/gen/mesarch/v1/operations.ts";
 import { OperationState } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Checked } from "../model/checked.ts";
-import { limits } from "../model/limits.ts";
+import { limits } from "../model/bounds/limits.ts";
 import { conversionOf } from "../model/resources/conversions.ts";
 import {
   operationBytes,
@@ -14,7 +14,7 @@ import {
   writeReservations,
 } from "../model/resources/reservations.ts";
 import { Resources } from "../model/resources/resources.ts";
-import { volumeKey, type VolumeSpec, volumeSpecOf } from "../model/volume-spec.ts";
+import { volumeKey, type VolumeSpec, volumeSpecOf } from "../model/volumes/volume-spec.ts";
 
 export interface VolumeChanges {
   readonly create: readonly VolumeSpec[];

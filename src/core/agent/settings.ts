@@ -1,6 +1,6 @@
 import type { Incarnation } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { AgentInfo } from "../../wire/gen/mesos/v1/mesos.ts";
-import { hostPort } from "../model/host-port.ts";
+import { hostPort } from "../model/network/host-port.ts";
 import type { Resources } from "../model/resources/resources.ts";
 
 /** Who this agent is and how it behaves. Milliseconds unless the name says otherwise. */

@@ -1,6 +1,6 @@
 /** Decides whether an operator's signal may go to the process of a task. */
 import type { ErrorCode } from "../../util/base/errors.ts";
-import { parseSignal } from "../model/signals.ts";
+import { parseSignal } from "../model/containers/signals.ts";
 import type { AgentTask } from "./state.ts";
 
 export function signalRefusal(task: AgentTask | undefined, signal: number): { readonly code: ErrorCode; readonly message: string } | undefined {

@@ -1,6 +1,6 @@
 /** What an agent knows. The durable part is a fold of its journal; the rest is learned anew by each process. */
-import type { CopyReport } from "../model/copy-tasks.ts";
-import type { ImageFacts } from "../model/image-facts.ts";
+import type { CopyReport } from "../model/volumes/copy-tasks.ts";
+import type { ImageFacts } from "../model/images/image-facts.ts";
 import type { Epoch } from "../../util/base/epoch.ts";
 import type { Random } from "../../util/base/random.ts";
 import type { RecentFrameworks } from "../model/recent-frameworks.ts";

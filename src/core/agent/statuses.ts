@@ -1,10 +1,10 @@
 /** The updates an agent makes: what each end, and each sign of life, is called (7.1, 8.9). */
 import type { Random } from "../../util/base/random.ts";
-import { containerIdError, containerName } from "../model/container-ids.ts";
+import { containerIdError, containerName } from "../model/containers/container-ids.ts";
 import { exactMillisecondsOf } from "../model/duration.ts";
-import { PORT_HELD_LABEL } from "../model/address-holds.ts";
+import { PORT_HELD_LABEL } from "../model/network/address-holds.ts";
 import { EXIT_STATUS_LABEL, HELD_LABEL, IMAGE_LABEL, labelOf, LAUNCH_HUNG_LABEL, MEMORY_SHORTAGE_LABEL } from "../model/labels.ts";
-import { HOLDER_GONE_LABEL } from "../model/shared-volumes.ts";
+import { HOLDER_GONE_LABEL } from "../model/volumes/shared-volumes.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { RunState } from "../interfaces/containers.ts";
 import type { CheckInfo, CheckStatusInfo, ContainerID, ContainerStatus, Label, Resource, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";

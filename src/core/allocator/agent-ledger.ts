@@ -4,7 +4,7 @@
  * Shared volumes are outside that equation: they can be offered whether or not they are offered or used already.
  */
 import { assert } from "../../util/base/assert.ts";
-import { type AgentFacts, factsOf } from "../model/offer-constraints.ts";
+import { type AgentFacts, factsOf } from "../model/offers/offer-constraints.ts";
 import { ResourceUse } from "../model/resources/resource-use.ts";
 import { type Conversion, Resources } from "../model/resources/resources.ts";
 import type { Client } from "./share-tree.ts";

@@ -1,7 +1,7 @@
 /** A summary of an agent's free resources during one visit. It lets the allocator skip the roles that could get none of them. */
-import type { Minimum } from "../model/offer-filters.ts";
+import type { Minimum } from "../model/offers/offer-filters.ts";
 import { UNRESERVED, isRevocable } from "../model/resources/resource-traits.ts";
-import { isWithin } from "../model/roles.ts";
+import { isWithin } from "../model/offers/roles.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import { suffices } from "./offer-requirements.ts";
 import type { Client } from "./share-tree.ts";

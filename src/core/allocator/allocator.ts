@@ -7,9 +7,9 @@
  */
 import { assert } from "../../util/base/assert.ts";
 import { type Checked, accept, refuse } from "../model/checked.ts";
-import type { Quotas } from "../model/quota.ts";
+import type { Quotas } from "../model/offers/quota.ts";
 import { type Conversion, Resources } from "../model/resources/resources.ts";
-import type { RoleConsumption } from "../model/role-consumption.ts";
+import type { RoleConsumption } from "../model/offers/role-consumption.ts";
 import { AgentLedger } from "./agent-ledger.ts";
 import { explain } from "./explain.ts";
 import { refusalMs } from "./filters.ts";

@@ -1,7 +1,7 @@
 /** A framework's requirements for offers in one of its roles, and the agents that these exclude. */
 import { sameContent } from "../../util/base/same-content.ts";
-import type { RoleConstraints } from "../model/offer-constraints.ts";
-import type { Minimum } from "../model/offer-filters.ts";
+import type { RoleConstraints } from "../model/offers/offer-constraints.ts";
+import type { Minimum } from "../model/offers/offer-filters.ts";
 import { isRefined, isRevocable } from "../model/resources/resource-traits.ts";
 import type { Resources } from "../model/resources/resources.ts";
 import type { AgentLedger } from "./agent-ledger.ts";

@@ -3,7 +3,7 @@
  * is 0 and its consumption is minus the free unreserved amount, so that headroom is calculated like the room below a limit.
  */
 import { UNRESERVED } from "../model/resources/resource-traits.ts";
-import { countsAgainst } from "../model/role-consumption.ts";
+import { countsAgainst } from "../model/offers/role-consumption.ts";
 import type { QuotaCause } from "./settings.ts";
 
 /** Counts the accounts of one top-level role that have an unmet guarantee. */

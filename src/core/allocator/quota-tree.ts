@@ -2,12 +2,12 @@
  * Applies quota to offers. What tasks and reservations consume comes from the registry, so it includes agents that have not
  * confirmed with this leader yet (16.4). Only outstanding offers and free resources are counted here.
  */
-import { type Quotas, namesIn, quotaParentOf } from "../model/quota.ts";
+import { type Quotas, namesIn, quotaParentOf } from "../model/offers/quota.ts";
 import { type ResourceEntry, type ScalarEntry, UNRESERVED, withValue } from "../model/resources/resource-entries.ts";
 import { Resources } from "../model/resources/resources.ts";
 import { THOUSANDTHS } from "../model/resources/scalars.ts";
-import { RoleConsumption } from "../model/role-consumption.ts";
-import { ancestorsOf, topLevelOf } from "../model/roles.ts";
+import { RoleConsumption } from "../model/offers/role-consumption.ts";
+import { ancestorsOf, topLevelOf } from "../model/offers/roles.ts";
 import { QuotaAccount, type UnmetCount } from "./quota-account.ts";
 import type { QuotaUsage } from "./reservation-quota.ts";
 import type { Violation } from "./settings.ts";

@@ -1,7 +1,7 @@
 /** Applies quota to a reservation that is made without an offer (16.2). */
-import { type Quotas, namesIn, quotaParentOf } from "../model/quota.ts";
+import { type Quotas, namesIn, quotaParentOf } from "../model/offers/quota.ts";
 import type { Conversion } from "../model/resources/resources.ts";
-import { RoleConsumption } from "../model/role-consumption.ts";
+import { RoleConsumption } from "../model/offers/role-consumption.ts";
 
 export interface QuotaUsage {
   readonly quotas: Quotas;

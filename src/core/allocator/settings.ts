@@ -1,6 +1,6 @@
 /** What the allocator is asked and answers. Times are milliseconds of one monotonic clock, chosen by the caller. */
-import type { AgentFacts, RoleConstraints } from "../model/offer-constraints.ts";
-import type { Minimum } from "../model/offer-filters.ts";
+import type { AgentFacts, RoleConstraints } from "../model/offers/offer-constraints.ts";
+import type { Minimum } from "../model/offers/offer-filters.ts";
 import type { Resources } from "../model/resources/resources.ts";
 
 export interface AllocatorSettings {

@@ -3,7 +3,7 @@
  * sub-roles (as in Mesos, so that `eng` and `eng/web` compete fairly), below them one client per framework and role.
  * Siblings are served in the order of dominant share divided by weight. DRF: Ghodsi et al. 2011.
  */
-import { ancestorsOf } from "../model/roles.ts";
+import { ancestorsOf } from "../model/offers/roles.ts";
 import type { Resources } from "../model/resources/resources.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import type { Filter } from "./filters.ts";

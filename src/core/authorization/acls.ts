@@ -1,5 +1,5 @@
 /** The structure and evaluation of a Mesos ACL file (Mesos 20.2). */
-import { isWithin } from "../model/roles.ts";
+import { isWithin } from "../model/offers/roles.ts";
 import type { ActionTarget } from "./policy.ts";
 
 /** The principals or objects that an entry applies to. */

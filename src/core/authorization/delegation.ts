@@ -1,9 +1,9 @@
 /** Decides what a trusted framework may do for one of its users: no more than that user could do directly (6.11). */
 import { printable } from "../../util/base/printable.ts";
-import { type Caller, type Grant, readGrant } from "../model/caller.ts";
+import { type Caller, type Grant, readGrant } from "../model/access/caller.ts";
 import { accept, type Checked, refuse } from "../model/checked.ts";
-import { type Revocations, revokedReason } from "../model/revocations.ts";
-import { effectiveUser, splitUser } from "../model/run-user.ts";
+import { type Revocations, revokedReason } from "../model/access/revocations.ts";
+import { effectiveUser, splitUser } from "../model/access/run-user.ts";
 import type { MetaRecord, OwnerRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type ActionTarget, denial, type Policy, usersOf } from "./policy.ts";

@@ -1,8 +1,8 @@
 /** Decides whether a caller may do something. */
 import { printable } from "../../util/base/printable.ts";
-import type { Caller, Grant } from "../model/caller.ts";
-import { isWithin } from "../model/roles.ts";
-import { tenantUser } from "../model/tenant-user.ts";
+import type { Caller, Grant } from "../model/access/caller.ts";
+import { isWithin } from "../model/offers/roles.ts";
+import { tenantUser } from "../model/access/tenant-user.ts";
 import { accountOf, type Acls, isAllowed } from "./acls.ts";
 import { type Action, type Rule, rules, type Scope } from "./rules.ts";
 import type { TaskPrivileges } from "./task-privileges.ts";

@@ -1,5 +1,5 @@
-import type { Caller } from "../model/caller.ts";
-import { comparePriorities, type Priority, priorityOfRole, storedPriority } from "../model/priority.ts";
+import type { Caller } from "../model/access/caller.ts";
+import { comparePriorities, type Priority, priorityOfRole, storedPriority } from "../model/offers/priority.ts";
 import type { MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { denial, type Policy } from "./policy.ts";
 

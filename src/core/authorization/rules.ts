@@ -2,7 +2,7 @@
  * The permission table. `docs/reference/security.md` shows it, and the tests check every cell. If a Mesos ACL file is configured, the file alone
  * decides the actions that have an ACL name (see `acls.ts`).
  */
-import type { Kind } from "../model/caller.ts";
+import type { Kind } from "../model/access/caller.ts";
 import type { AclName } from "./acls.ts";
 
 /**

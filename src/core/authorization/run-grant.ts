@@ -2,13 +2,13 @@
  * Authorizes the process that a task or executor would start (6.10). A framework that may run as root gains nothing from any privilege,
  * so its runs are unrestricted. The runs of every other framework carry a grant, which the agent enforces.
  */
-import type { Caller } from "../model/caller.ts";
+import type { Caller } from "../model/access/caller.ts";
 import { accept, type Checked, refuse } from "../model/checked.ts";
-import { mountsRequestedBy, privilegesRequestedBy } from "../model/container-requests.ts";
-import { coveringHostPath, describeRequest, isGranted, pathComponents } from "../model/privileges.ts";
+import { mountsRequestedBy, privilegesRequestedBy } from "../model/containers/container-requests.ts";
+import { coveringHostPath, describeRequest, isGranted, pathComponents } from "../model/containers/privileges.ts";
 import type { Resources } from "../model/resources/resources.ts";
 import { THOUSANDTHS } from "../model/resources/scalars.ts";
-import { effectiveUser, splitUser } from "../model/run-user.ts";
+import { effectiveUser, splitUser } from "../model/access/run-user.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { CommandInfo, ContainerInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { denial, nameOf, type Policy, rootDenial, usersOf } from "./policy.ts";

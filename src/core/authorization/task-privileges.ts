@@ -1,7 +1,7 @@
 /** Parses `--task-privileges`: what frameworks that may not run as root are allowed to request from hosts. */
 import { printable } from "../../util/base/printable.ts";
 import type { Checked } from "../model/checked.ts";
-import { capabilityName, isKnownCapability, pathComponents, type Privilege, PRIVILEGES, type Privileges } from "../model/privileges.ts";
+import { capabilityName, isKnownCapability, pathComponents, type Privilege, PRIVILEGES, type Privileges } from "../model/containers/privileges.ts";
 import { readConfigTree, type ConfigNode } from "../model/config-node.ts";
 import type { HostPathGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 

@@ -1,5 +1,5 @@
 /** Compares the instruction of a task with the set that it names (21.2, 21.3, 21.5, 21.8). */
-import type { SetState, SnapshotId, WriteInstruction } from "../model/copy-tasks.ts";
+import type { SetState, SnapshotId, WriteInstruction } from "../model/volumes/copy-tasks.ts";
 import { historyOf, outdated, type Refusal, type VolumeSet } from "./set-record.ts";
 
 type Expected = Pick<SetState, "lineage" | "generation">;

@@ -4,7 +4,7 @@
  * Example: generation 1 took the snapshots 1-10, 1-20 and 1-30. A recovery began generation 2 with 1-20, and a move began generation 3 with
  * 2-50. The ancestry of generation 3 is [1-20, 2-50, all of 3]. It contains 1-10 and 2-40, but not 1-30, whose last writes were left behind.
  */
-import { compareSnapshots, generationOf, type SnapshotId, snapshotId } from "../model/copy-tasks.ts";
+import { compareSnapshots, generationOf, type SnapshotId, snapshotId } from "../model/volumes/copy-tasks.ts";
 
 /** For each generation in one line of descent, the last snapshot that belongs to that line. Oldest first. */
 export type Ancestry = readonly SnapshotId[];

@@ -1,6 +1,6 @@
 /** Describes the sets of an agent for the inventory of a framework (21.7). */
 import type { Ownership } from "../interfaces/copy-transport.ts";
-import type { CopyInstruction } from "../model/copy-tasks.ts";
+import type { CopyInstruction } from "../model/volumes/copy-tasks.ts";
 import type { ListedSet } from "../model/set-inventory.ts";
 import { historyOf, replacedOf, stateOf, type VolumeSet } from "./set-record.ts";
 

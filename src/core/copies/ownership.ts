@@ -2,7 +2,7 @@
 import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { Resource } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Ownership } from "../interfaces/copy-transport.ts";
-import { labelledOwner, ownerOfTask } from "../model/task-owner.ts";
+import { labelledOwner, ownerOfTask } from "../model/access/task-owner.ts";
 
 /** Accepts the old and the new format of reservations. */
 export function ownershipOf({ reservations, reservation, role = "*" }: Resource): Ownership {

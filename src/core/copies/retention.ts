@@ -1,7 +1,7 @@
 /** Decides which snapshots a set keeps, and which it gives up when it is short of space (21.3). */
 import type { SourceSet } from "../interfaces/copy-transport.ts";
 import type { Space } from "../interfaces/snapshot-store.ts";
-import { generationOf, type Retention, type SnapshotId, takenAtOf } from "../model/copy-tasks.ts";
+import { generationOf, type Retention, type SnapshotId, takenAtOf } from "../model/volumes/copy-tasks.ts";
 import { ancestryOfWriter, contains } from "./ancestry.ts";
 import { historyOf, type SetRecord, type VolumeSet } from "./set-record.ts";
 

@@ -1,6 +1,6 @@
 /** Decides what a set gives to another agent, and what that agent accepts (21.1, 21.3, 21.4). */
 import type { FetchAnswer, FetchRequest } from "../interfaces/copy-transport.ts";
-import { compareSnapshots, generationOf, type SetAddress, type SnapshotId } from "../model/copy-tasks.ts";
+import { compareSnapshots, generationOf, type SetAddress, type SnapshotId } from "../model/volumes/copy-tasks.ts";
 import { requireWriter } from "./admission.ts";
 import { type Follower, historyOf, outdated, type Refusal, type SetRecord, type VolumeSet } from "./set-record.ts";
 

@@ -10,7 +10,7 @@ import {
   type SnapshotId,
   snapshotId,
   takenAtOf,
-} from "../model/copy-tasks.ts";
+} from "../model/volumes/copy-tasks.ts";
 import { type Ancestry, ancestryOfWriter, branch, endOfGeneration } from "./ancestry.ts";
 
 /** Far enough below the largest valid id that another agent cannot use up the rest. */

@@ -1,6 +1,6 @@
 /** Issues the tokens of browser sessions. All methods fail with a `MesarchError`. */
-import type { SessionToken } from "../model/browser-api.ts";
-import type { EdgeCaller } from "../model/caller.ts";
+import type { SessionToken } from "../model/browser/browser-api.ts";
+import type { EdgeCaller } from "../model/access/caller.ts";
 
 export interface BrowserSessions {
   readonly isRequired: boolean;

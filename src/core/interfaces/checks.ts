@@ -1,5 +1,5 @@
 /** Runs one check of a running task (7.7). */
-import type { NetworkIdentity } from "../model/network-policy.ts";
+import type { NetworkIdentity } from "../model/network/network-policy.ts";
 import type { InnerCommand } from "./containers.ts";
 
 /** The network namespace from which a check connects. */

@@ -5,7 +5,7 @@
  * A run id is 32 lower-case hex digits, like that of a launch, and used for one run only (rule 1.5).
  */
 
-import type { NetworkIdentity } from "../model/network-policy.ts";
+import type { NetworkIdentity } from "../model/network/network-policy.ts";
 import type { RunContainer } from "./run-container.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { ResourceStatistics } from "../../wire/gen/mesos/v1/mesos.ts";

@@ -1,5 +1,5 @@
 /** How one agent asks another for snapshots and renews its lease (section 21). Implemented with gRPC and, for the simulation, in memory. */
-import type { CopyProblem, SetAddress, SetState, SnapshotId, TransferWait } from "../model/copy-tasks.ts";
+import type { CopyProblem, SetAddress, SetState, SnapshotId, TransferWait } from "../model/volumes/copy-tasks.ts";
 
 /** To whom a volume belongs, according to its reservation (21.1). Absent values are empty. */
 export interface Ownership {

@@ -1,5 +1,5 @@
 /** Issues the cluster's certificates and tokens. All methods reject with a `MesarchError`. */
-import type { Caller, EdgeCaller } from "../model/caller.ts";
+import type { Caller, EdgeCaller } from "../model/access/caller.ts";
 import type { ChangeAuthorityRequest_Change as Change, EnrollResponse, JoinMasterResponse } from "../../wire/gen/mesarch/v1/identity.ts";
 
 export interface Identities {

@@ -1,8 +1,8 @@
 /** Root file systems from container images. An image is pulled and unpacked once, and each run gets its own root on top of it. */
-import type { CheckCommand, DockerCheckSettings } from "../model/docker-health.ts";
-import type { UserIds } from "../model/run-user.ts";
-import type { NetworkIdentity } from "../model/network-policy.ts";
-import type { ImagePin } from "../model/image-pins.ts";
+import type { CheckCommand, DockerCheckSettings } from "../model/containers/docker-health.ts";
+import type { UserIds } from "../model/access/run-user.ts";
+import type { NetworkIdentity } from "../model/network/network-policy.ts";
+import type { ImagePin } from "../model/images/image-pins.ts";
 
 export interface ImageRequest {
   /** For example `nginx`, `user/app:1.2`, `registry:5000/app@sha256:…`, or `file:` with the path of an archive. */

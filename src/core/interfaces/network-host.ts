@@ -1,6 +1,6 @@
 /** A host's part of the cluster network. It keeps working without the agent process (19.5). */
 import type { NetworkSettings } from "../../wire/gen/mesarch/v1/network.ts";
-import type { Routes } from "../model/cluster-network.ts";
+import type { Routes } from "../model/network/cluster-network.ts";
 
 export interface Membership {
   readonly settings: NetworkSettings;

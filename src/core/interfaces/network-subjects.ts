@@ -1,5 +1,5 @@
 /** An agent's runs, as the isolation of the network sees them (25.1). */
-import type { NetworkPolicy } from "../model/network-policy.ts";
+import type { NetworkPolicy } from "../model/network/network-policy.ts";
 
 /** The facts of a run that the isolation uses. */
 export interface Subject {

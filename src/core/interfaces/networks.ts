@@ -1,7 +1,7 @@
 /** Per-run networking. Each run gets a network namespace that does not depend on any mesarch process. */
-import type { DnsSettings } from "../model/container-dns.ts";
-import type { NameSettings } from "../model/docker-networking.ts";
-import type { GroupTable } from "../model/group-table.ts";
+import type { DnsSettings } from "../model/containers/container-dns.ts";
+import type { NameSettings } from "../model/containers/docker-networking.ts";
+import type { GroupTable } from "../model/network/group-table.ts";
 
 export interface PortMappingRequest {
   readonly host: number;

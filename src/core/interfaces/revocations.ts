@@ -1,5 +1,5 @@
 /** An agent's copy of the cluster's revocations. */
-import type { Revocations } from "../model/revocations.ts";
+import type { Revocations } from "../model/access/revocations.ts";
 import type { RevocationUpdate } from "../../wire/gen/mesarch/v1/credentials.ts";
 
 export interface RevocationStore {

@@ -1,9 +1,9 @@
 /** The isolation of a run, apart from resource limits. A run with these settings is a container; without them it is a plain process. */
-import type { FileAccess } from "../model/docker-annotations.ts";
-import type { DeviceMapping, NamedVolume, TmpfsMount } from "../model/docker-mounts.ts";
-import type { FillUpdates } from "../model/local-mounts.ts";
-import type { ResourceOverrides } from "../model/resource-overrides.ts";
-import type { UnknownUser } from "../model/run-user.ts";
+import type { FileAccess } from "../model/containers/docker-annotations.ts";
+import type { DeviceMapping, NamedVolume, TmpfsMount } from "../model/containers/docker-mounts.ts";
+import type { FillUpdates } from "../model/containers/local-mounts.ts";
+import type { ResourceOverrides } from "../model/containers/resource-overrides.ts";
+import type { UnknownUser } from "../model/access/run-user.ts";
 import type { SharedIpc } from "./group-ipc.ts";
 
 /** Mounts are applied in order, each on top of the previous ones. */

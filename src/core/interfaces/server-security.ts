@@ -1,5 +1,5 @@
 /** The TLS identity of a server, and the means to authenticate its callers. */
-import type { Audit, Caller, EdgeCaller } from "../model/caller.ts";
+import type { Audit, Caller, EdgeCaller } from "../model/access/caller.ts";
 
 /** All fields are in PEM. */
 export interface TlsMaterial {

@@ -6,8 +6,8 @@
  * run beside other calls. Calls reject with a `MesarchError`, whose code is `exhausted` if there is no room. A set ends when its
  * volumes are destroyed.
  */
-import type { SetState, SnapshotId } from "../model/copy-tasks.ts";
-import type { VolumeSpec } from "../model/volume-spec.ts";
+import type { SetState, SnapshotId } from "../model/volumes/copy-tasks.ts";
+import type { VolumeSpec } from "../model/volumes/volume-spec.ts";
 
 /** The role of a set, and the id of its first volume. */
 export type SetKey = Pick<VolumeSpec, "role" | "id">;

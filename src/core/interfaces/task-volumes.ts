@@ -1,7 +1,7 @@
 /** Gives runs access to persistent volumes. Every call is idempotent, because a restarted agent repeats it. */
-import type { LeftOutEdits } from "../model/local-mounts.ts";
-import type { GuestMount } from "../model/shared-volumes.ts";
-import type { VolumeMount, VolumeSpec } from "../model/volume-spec.ts";
+import type { LeftOutEdits } from "../model/containers/local-mounts.ts";
+import type { GuestMount } from "../model/volumes/shared-volumes.ts";
+import type { VolumeMount, VolumeSpec } from "../model/volumes/volume-spec.ts";
 import type { RunSpec } from "./containers.ts";
 import type { RootMount } from "./run-container.ts";
 

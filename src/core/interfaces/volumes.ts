@@ -6,7 +6,7 @@
  * Calls for one volume, or for one MOUNT disk, take effect in the order in which they were made.
  * They reject with a `MesarchError` whose message and remedy suit an operator.
  */
-import type { VolumeSpec } from "../model/volume-spec.ts";
+import type { VolumeSpec } from "../model/volumes/volume-spec.ts";
 
 export interface Volumes {
   /**

@@ -4,7 +4,7 @@
  */
 import { resourcesOf } from "../registry/tables/tasks.ts";
 import { Resources } from "../model/resources/resources.ts";
-import { limits } from "../model/limits.ts";
+import { limits } from "../model/bounds/limits.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { AgentRecord, FrameworkRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { isConsumptionCounted } from "../registry/recount-consumption.ts";

@@ -1,6 +1,6 @@
 /** The leadership itself: how it begins, its own record, its clock, and what the store allows it to do. */
 import { compareEpochs } from "../../util/base/epoch.ts";
-import { limits } from "../model/limits.ts";
+import { limits } from "../model/bounds/limits.ts";
 import type { LeaderRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import * as allocation from "./offers/allocation.ts";
 import { drop } from "./agents/disconnection.ts";

@@ -1,6 +1,6 @@
 /** How an agent is described to Mesos clients. */
 import { type AgentInfo_Capability, AgentInfo_Capability_Type as Capability } from "../../wire/gen/mesos/v1/mesos.ts";
-import { hostPort } from "./host-port.ts";
+import { hostPort } from "./network/host-port.ts";
 
 /** The default HTTP port of a Mesos agent. */
 export const AGENT_HTTP_PORT = 5051;

@@ -1,6 +1,6 @@
 /** How long a task that is killed may take to end by itself. */
 import type { KillPolicy, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
-import { parameterValues } from "./container-requests.ts";
+import { parameterValues } from "./containers/container-requests.ts";
 import { millisecondsOf } from "./duration.ts";
 
 /** Longer than any task is waited for: a week. */

@@ -1,5 +1,5 @@
 /** Labels that mesarch gives a meaning. */
-import { COPY_LABEL } from "./copy-tasks.ts";
+import { COPY_LABEL } from "./volumes/copy-tasks.ts";
 
 /** On the framework of a drill: its id. */
 export const DRILL_LABEL = "mesarch.drill";

@@ -2,7 +2,7 @@
  * Which masters an agent or a client knows: those it was told of, and those that masters name. One that is named no more is
  * kept until there are too many: all others may be gone when it comes back.
  */
-import { parseHostPort } from "./host-port.ts";
+import { parseHostPort } from "./network/host-port.ts";
 
 const MAX_LEARNED = 16;
 

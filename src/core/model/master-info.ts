@@ -1,6 +1,6 @@
 /** Builds the MasterInfo that describes a master to Mesos clients, in SUBSCRIBED and other messages. */
 import { type Address, type DomainInfo, type MasterInfo, MasterInfo_Capability_Type as CapabilityType } from "../../wire/gen/mesos/v1/mesos.ts";
-import { parseHostPort } from "./host-port.ts";
+import { parseHostPort } from "./network/host-port.ts";
 
 /** The version of the Mesos API that is implemented. Clients parse it, so it must be three plain integers. */
 export const MESOS_VERSION = "1.11.0";

@@ -2,8 +2,8 @@
  * The messages with which a framework asks an agent for its volume sets (21.7). They are JSON, and travel like the messages between a
  * framework and an executor. So they need no offer, and also reach an agent that is drained or full.
  */
-import { COPY_MESSAGES } from "./copy-labels.ts";
-import type { SetState, SnapshotId } from "./copy-tasks.ts";
+import { COPY_MESSAGES } from "./volumes/copy-labels.ts";
+import type { SetState, SnapshotId } from "./volumes/copy-tasks.ts";
 
 /** The executor id of these messages. A real executor with this id gets them as usual. */
 export const INVENTORY_EXECUTOR = "mesarch.inventory";

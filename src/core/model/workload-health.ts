@@ -1,6 +1,6 @@
 /** The health of a service or job. services/health.ts and cron/health.ts compute it, and everything else only displays it. */
 import type { Problem } from "./problems/problem.ts";
-import type { ProtectionReport } from "./volume-protection.ts";
+import type { ProtectionReport } from "./volumes/volume-protection.ts";
 
 /** Most urgent first. */
 export const HEALTH_STATES = ["down", "failing", "degraded", "waiting", "deploying", "removing", "healthy", "suspended"] as const;

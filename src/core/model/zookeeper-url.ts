@@ -1,7 +1,7 @@
 /** The ZooKeeper location for master discovery, in the format of Mesos: `zk://user:password@host:port,…/path`. */
 import { accept, type Checked, refuse } from "./checked.ts";
-import type { ClientTls } from "./client-tls.ts";
-import { defaultPorts, readAddress } from "./host-port.ts";
+import type { ClientTls } from "./access/client-tls.ts";
+import { defaultPorts, readAddress } from "./network/host-port.ts";
 
 export interface ZooKeeperUrl {
   /** Each server as `host:port`. */

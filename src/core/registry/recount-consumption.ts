@@ -1,5 +1,5 @@
 /** Checks the consumption that the tables maintain incrementally. It reads every row, so it is for invariants only. */
-import { RoleConsumption } from "../model/role-consumption.ts";
+import { RoleConsumption } from "../model/offers/role-consumption.ts";
 import { isTerminal } from "../model/task-state.ts";
 import { totalOf } from "./agent-total.ts";
 import type { Tables } from "./tables.ts";

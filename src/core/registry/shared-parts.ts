@@ -3,7 +3,7 @@
  * third of what rows take in memory. Rows are values, so nobody can tell.
  */
 import { sameBytes, sameContent } from "../../util/base/same-content.ts";
-import { measure } from "../model/message-size.ts";
+import { measure } from "../model/bounds/message-size.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { AgentID, ContainerStatus, NetworkInfo, TaskID, TaskInfo, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";

@@ -10,7 +10,7 @@
 import { sameBytes, sameContent } from "../../util/base/same-content.ts";
 import type { HeadRecord, HistoryRecord, TaskRecord, TaskStateRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { ExecutorID, TaskInfo, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
-import { hasSecrets } from "../model/secrets.ts";
+import { hasSecrets } from "../model/access/secrets.ts";
 import { keyPrefixes } from "./change.ts";
 import { STATE_ROWS_FORMAT } from "./formats.ts";
 

@@ -2,7 +2,7 @@
  * A snapshot of the tables, taken in one step. Rows are immutable, so it only needs references to them. A response about the whole
  * cluster reads from a snapshot, and can therefore span many steps (13.9).
  */
-import { limits } from "../model/limits.ts";
+import { limits } from "../model/bounds/limits.ts";
 import type { AgentRecord, FrameworkRecord, HistoryRecord, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Tables } from "./tables.ts";
 

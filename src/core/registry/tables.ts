@@ -4,7 +4,7 @@
  * digest of what it should hold, and, per framework, its task ids: promotion then computes nothing per task.
  */
 import type { Resources } from "../model/resources/resources.ts";
-import type { RoleConsumption } from "../model/role-consumption.ts";
+import type { RoleConsumption } from "../model/offers/role-consumption.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { HeadRecord, HistoryRecord, LeaderRecord, MetaRecord, OwnerRecord, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Change, RecordOf, TableName } from "./change.ts";

@@ -1,5 +1,5 @@
 /** Shape of scheduler calls: what Mesos answers with 400 before it looks at any state (Mesos 4.6). */
-import { limits } from "../model/limits.ts";
+import { limits } from "../model/bounds/limits.ts";
 import { type Call, Call_Type as CallType } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { subscribeCallError } from "./framework.ts";
 

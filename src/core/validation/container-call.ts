@@ -1,7 +1,7 @@
 /** Validates the container calls of the agent API (Mesos 13.2): the container ids, and what a launch may request. */
-import { containerIdError, containerName } from "../model/container-ids.ts";
-import { limits as bounds } from "../model/limits.ts";
-import { measure, sizeError } from "../model/message-size.ts";
+import { containerIdError, containerName } from "../model/containers/container-ids.ts";
+import { limits as bounds } from "../model/bounds/limits.ts";
+import { measure, sizeError } from "../model/bounds/message-size.ts";
 import { type Call, Call_AttachContainerInput_Type as InputType, Call_Type as CallType } from "../../wire/gen/mesos/v1/agent/agent.ts";
 import type { CommandInfo, ContainerID, ContainerInfo, Resource, Value_Scalar } from "../../wire/gen/mesos/v1/mesos.ts";
 import { unsupportedLaunchField } from "./launched-container.ts";

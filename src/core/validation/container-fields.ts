@@ -1,8 +1,8 @@
 /** Finds fields of a ContainerInfo that are invalid or contradict each other. Those without an effect are in `ignored-fields.ts`. */
 import { printable } from "../../util/base/printable.ts";
-import { capabilityNames } from "../model/container-requests.ts";
-import { dockerNetworkingOf } from "../model/docker-networking.ts";
-import { isKnownCapability } from "../model/privileges.ts";
+import { capabilityNames } from "../model/containers/container-requests.ts";
+import { dockerNetworkingOf } from "../model/containers/docker-networking.ts";
+import { isKnownCapability } from "../model/containers/privileges.ts";
 import {
   type ContainerInfo,
   ContainerInfo_DockerInfo_Network as DockerNetwork,

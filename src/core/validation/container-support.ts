@@ -2,8 +2,8 @@
  * Finds what a ContainerInfo requests and an agent cannot provide, so that the task is rejected before anything is fetched for it.
  * The agent decides this, not the master: agents of several versions can be in one cluster.
  */
-import { dockerNetworkingOf } from "../model/docker-networking.ts";
-import { namespaceOfSysctl } from "../model/sysctls.ts";
+import { dockerNetworkingOf } from "../model/containers/docker-networking.ts";
+import { namespaceOfSysctl } from "../model/containers/sysctls.ts";
 import type { RunContainer } from "../interfaces/run-container.ts";
 import { type ContainerInfo, LinuxInfo_IpcMode as IpcMode } from "../../wire/gen/mesos/v1/mesos.ts";
 import { containerFieldError } from "./container-fields.ts";

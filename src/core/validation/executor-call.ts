@@ -1,5 +1,5 @@
 /** Validates the shape of executor calls (Mesos 11.1). A malformed call is rejected with 400 before the executor is looked up. */
-import { elementsError, measure } from "../model/message-size.ts";
+import { elementsError, measure } from "../model/bounds/message-size.ts";
 import { isTerminal } from "../model/task-state.ts";
 import { type Call, Call_Type as CallType } from "../../wire/gen/mesos/v1/executor/executor.ts";
 import { type TaskStatus, TaskState, TaskStatus_Source as Source } from "../../wire/gen/mesos/v1/mesos.ts";

@@ -1,9 +1,9 @@
 /** Checks on what a framework says about itself, in the order and with the outcome Mesos has (Mesos 4.2, 7.3). */
 import { idError, newNameError } from "../model/ids.ts";
-import { limits } from "../model/limits.ts";
-import { measure, sizeError } from "../model/message-size.ts";
-import { ancestorsOf, roleError } from "../model/roles.ts";
-import { readOfferFilters } from "../model/offer-filters.ts";
+import { limits } from "../model/bounds/limits.ts";
+import { measure, sizeError } from "../model/bounds/message-size.ts";
+import { ancestorsOf, roleError } from "../model/offers/roles.ts";
+import { readOfferFilters } from "../model/offers/offer-filters.ts";
 import type { Call } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { FrameworkInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { capabilitiesOf, rolesOf } from "../model/framework-info.ts";

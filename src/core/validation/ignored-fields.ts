@@ -1,6 +1,6 @@
 /** Schedulers fill in parts of a ContainerInfo that do not apply. Mesos ignores them, so the agent accepts and logs them. */
-import { dockerNetworkingOf, NETWORK_PARAMETERS } from "../model/docker-networking.ts";
-import { dockerParameterName } from "../model/docker-parameter-name.ts";
+import { dockerNetworkingOf, NETWORK_PARAMETERS } from "../model/containers/docker-networking.ts";
+import { dockerParameterName } from "../model/containers/docker-parameter-name.ts";
 import {
   type ContainerInfo,
   ContainerInfo_DockerInfo_Network as DockerNetwork,

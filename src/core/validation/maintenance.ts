@@ -3,7 +3,7 @@ import { printable } from "../../util/base/printable.ts";
 import type { Window } from "../../wire/gen/mesos/v1/maintenance/maintenance.ts";
 import type { MachineID } from "../../wire/gen/mesos/v1/mesos.ts";
 import { isNegative } from "../model/duration.ts";
-import { isIpv6 } from "../model/host-port.ts";
+import { isIpv6 } from "../model/network/host-port.ts";
 import { utf8Length } from "../model/ids.ts";
 import { machineId, machineKey, maintenanceLimits } from "../model/machines.ts";
 

@@ -1,5 +1,5 @@
 /** Validates the shape of calls to the Mesos operator API. A malformed call is rejected with 400 before any state is read (Mesos 12). */
-import { limits } from "../model/limits.ts";
+import { limits } from "../model/bounds/limits.ts";
 import { type Call, Call_Type as CallType } from "../../wire/gen/mesos/v1/master/master.ts";
 import { INVALID, type RequiredFields, shapeError } from "./call-shape.ts";
 

@@ -1,4 +1,4 @@
-import { dockerNetworkingOf } from "../model/docker-networking.ts";
+import { dockerNetworkingOf } from "../model/containers/docker-networking.ts";
 import { coalesce, includesRanges } from "../model/resources/ranges.ts";
 import type { Resources } from "../model/resources/resources.ts";
 import type { ContainerInfo } from "../../wire/gen/mesos/v1/mesos.ts";

@@ -1,5 +1,5 @@
 /** The checks that an agent makes before it accepts a task, as far as they do not depend on its state. */
-import { isEmpty, secretError, valueOf } from "../model/secrets.ts";
+import { isEmpty, secretError, valueOf } from "../model/access/secrets.ts";
 import { type CommandInfo, ExecutorInfo_Type as ExecutorType, type TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { checkError, healthCheckError } from "./checks.ts";
 import { containerSupportError } from "./container-support.ts";

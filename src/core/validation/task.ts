@@ -25,11 +25,11 @@ import {
   Volume_Source_Type as SourceType,
 } from "../../wire/gen/mesos/v1/mesos.ts";
 import { isNegative } from "../model/duration.ts";
-import { limits } from "../model/limits.ts";
-import { secretError, textOfSecret } from "../model/secrets.ts";
+import { limits } from "../model/bounds/limits.ts";
+import { secretError, textOfSecret } from "../model/access/secrets.ts";
 import { checkError, healthCheckError } from "./checks.ts";
 import { portMappingError } from "./port-mappings.ts";
-import { priorityError } from "../model/priority.ts";
+import { priorityError } from "../model/offers/priority.ts";
 
 /** What a task is launched on. */
 export interface Site {

@@ -3,9 +3,9 @@ import type { FetchSnapshotRequest } from "../../wire/gen/mesarch/v1/copies.ts";
 import type { UploadedImages } from "../../wire/gen/mesarch/v1/delegation.ts";
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { isSameOwnership, ownershipOf } from "../copies/ownership.ts";
-import { instructionOf } from "../model/copy-labels.ts";
-import type { CopyInstruction, SetAddress } from "../model/copy-tasks.ts";
-import { ownerOfTask } from "../model/task-owner.ts";
+import { instructionOf } from "../model/volumes/copy-labels.ts";
+import type { CopyInstruction, SetAddress } from "../model/volumes/copy-tasks.ts";
+import { ownerOfTask } from "../model/access/task-owner.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { Tables } from "../registry/tables.ts";
 

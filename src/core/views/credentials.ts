@@ -1,7 +1,7 @@
 /** Pages of the issued tokens and identities. Agents are taken from their own table, so they need no entries in the list. */
-import { readGrant } from "../model/caller.ts";
-import { NONE_ISSUED } from "../model/issued-credentials.ts";
-import { NO_REVOCATIONS, revokedReason } from "../model/revocations.ts";
+import { readGrant } from "../model/access/caller.ts";
+import { NONE_ISSUED } from "../model/access/issued-credentials.ts";
+import { NO_REVOCATIONS, revokedReason } from "../model/access/revocations.ts";
 import type { CredentialPage, CredentialView, IssuedCredential, ListCredentials } from "../../wire/gen/mesarch/v1/credentials.ts";
 import type { MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Tables } from "../registry/tables.ts";

@@ -3,7 +3,7 @@ import { versionOf } from "../registry/tables/agents.ts";
 import type { AgentDetails, FrameworkDetails, LeadershipDetails, TaskDetails, TaskTimes } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { AgentRecord, FrameworkRecord, LeaderRecord, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
-import { withPriority } from "../model/priority.ts";
+import { withPriority } from "../model/offers/priority.ts";
 
 export function taskDetails(row: TaskRecord): TaskDetails {
   const { launchId, frameworkId, agentId, agentTerm, generation, state, latestState, seq, uuid, status } = row;

@@ -1,6 +1,6 @@
 /** The faults of agents and their hosts, for the status. The work and the result are bounded. */
 import type { DiskUse, Faults, ImpairedHost, LeftoverHost, LostHost, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
-import { fullnessOf } from "../model/disk-space.ts";
+import { fullnessOf } from "../model/volumes/disk-space.ts";
 import { hostName, hostStateOf } from "../model/problems/hosts.ts";
 import { drainStateOf } from "../registry/agent-maintenance.ts";
 import type { Tables } from "../registry/tables.ts";

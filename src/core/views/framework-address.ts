@@ -2,7 +2,7 @@
 import { printable } from "../../util/base/printable.ts";
 import type { FrameworkAddress } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { Policy } from "../authorization/policy.ts";
-import type { Caller } from "../model/caller.ts";
+import type { Caller } from "../model/access/caller.ts";
 import { accept, type Checked, refuse } from "../model/checked.ts";
 import type { Tables } from "../registry/tables.ts";
 

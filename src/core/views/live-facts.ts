@@ -1,7 +1,7 @@
 /** What only the leader knows, of streams and offers: views tell it where they are given it, and a standby does without. */
 import type { Epoch } from "../../util/base/epoch.ts";
-import type { DiskSpace } from "../model/disk-space.ts";
-import type { FrameworkConstraints } from "../model/offer-constraints.ts";
+import type { DiskSpace } from "../model/volumes/disk-space.ts";
+import type { FrameworkConstraints } from "../model/offers/offer-constraints.ts";
 import type { Resources } from "../model/resources/resources.ts";
 import type { HostFault, LeftoverTasks } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { InverseOffer } from "../../wire/gen/mesos/v1/mesos.ts";

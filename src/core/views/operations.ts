@@ -1,7 +1,7 @@
 /** Offer operations as frameworks and operators see them. */
 import type { ListOperations, OperationRecord, Operations, OperationView } from "../../wire/gen/mesarch/v1/operations.ts";
 import { type Operation, OperationState } from "../../wire/gen/mesos/v1/mesos.ts";
-import { limits } from "../model/limits.ts";
+import { limits } from "../model/bounds/limits.ts";
 import { operationMessage } from "../model/operation-messages.ts";
 import { conversionOf } from "../model/resources/conversions.ts";
 import { operationBytes } from "../model/resources/reservations.ts";

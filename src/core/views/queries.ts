@@ -4,7 +4,7 @@
  */
 import type { OperatorEvent, OperatorRequest, OperatorResponse, Status } from "../../wire/gen/mesarch/v1/operator.ts";
 import { cleanText } from "../../util/base/clean-text.ts";
-import type { Caller } from "../model/caller.ts";
+import type { Caller } from "../model/access/caller.ts";
 import { assignedUser, denial, type Policy } from "../authorization/policy.ts";
 import type { OrderedRows } from "../registry/tables/rows.ts";
 import { isExecutor, type Tables } from "../registry/tables.ts";

@@ -6,7 +6,7 @@ import type { Tables } from "../registry/tables.ts";
 import { QUOTA_ROW, unitsByName } from "../registry/tables/quota.ts";
 import type { QueryRows, RoleRow } from "./mesos/queries.ts";
 import type { ViewFilter } from "./view-filter.ts";
-import { configuredPriority } from "../model/priority.ts";
+import { configuredPriority } from "../model/offers/priority.ts";
 
 type Units = Readonly<Record<string, number>>;
 

@@ -20,8 +20,8 @@ import { faultsOf } from "./faults.ts";
 import type { LiveFacts } from "./live-facts.ts";
 import { overviewOf, warning } from "./overview.ts";
 import type { AgentNetwork, SubnetRecord } from "../../wire/gen/mesarch/v1/network.ts";
-import { addressText, subnetText } from "../model/cluster-network.ts";
-import { type Protection, protectionProblem } from "../model/network-protection.ts";
+import { addressText, subnetText } from "../model/network/cluster-network.ts";
+import { type Protection, protectionProblem } from "../model/network/network-protection.ts";
 import { networkOf } from "../registry/tables/subnets.ts";
 
 /** Each agent chooses its version string, so their number needs a bound. */

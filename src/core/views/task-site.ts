@@ -1,7 +1,7 @@
 /** Finds the agent of a task, and what permissions about the task are decided by. */
 import type { ActionTarget, Policy } from "../authorization/policy.ts";
-import type { Caller } from "../model/caller.ts";
-import { type HostPort, parseHostPort } from "../model/host-port.ts";
+import type { Caller } from "../model/access/caller.ts";
+import { type HostPort, parseHostPort } from "../model/network/host-port.ts";
 import { isExecutor, type Tables } from "../registry/tables.ts";
 import { canView, taskViewTarget } from "./view-filter.ts";
 

@@ -1,8 +1,8 @@
 /** Decides which objects a caller may see. Hidden objects are omitted from lists, and a lookup by id does not find them. */
 import { type ActionTarget, denial, isIngress, type Policy } from "../authorization/policy.ts";
 import type { Tables } from "../registry/tables.ts";
-import type { Caller } from "../model/caller.ts";
-import { ownerOfTask } from "../model/task-owner.ts";
+import type { Caller } from "../model/access/caller.ts";
+import { ownerOfTask } from "../model/access/task-owner.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 
 /** The subject of a visibility check: a framework, and optionally one of its tasks. As in Mesos, a task is visible only if its framework is. */

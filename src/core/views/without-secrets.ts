@@ -1,5 +1,5 @@
 /** Redacts task fields that may contain secrets, even if they are not meant to: variables, files, URIs, and image credentials. */
-import { dockerParameterName } from "../model/docker-parameter-name.ts";
+import { dockerParameterName } from "../model/containers/docker-parameter-name.ts";
 import { uriWithoutSecrets } from "../../util/base/uri-secrets.ts";
 import { mapFields } from "../model/map-fields.ts";
 import type { CommandInfo_URI, Environment, Parameter } from "../../wire/gen/mesos/v1/mesos.ts";

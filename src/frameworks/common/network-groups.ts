@@ -1,5 +1,5 @@
 /** The names of network groups. A project's group is its path, such as `/shop`. Other groups have plain names, such as `shop_back`. */
-import { MAX_GROUPS } from "../../core/model/network-policy.ts";
+import { MAX_GROUPS } from "../../core/model/network/network-policy.ts";
 import type { Field } from "./documents/field.ts";
 
 const MAX_NAME_LENGTH = 200;

@@ -7,7 +7,7 @@
  * The current request is kept in an `AsyncLocalStorage`, so that routes and commands need not pass it on.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { shareKeyOf } from "../../core/model/share-key.ts";
+import { shareKeyOf } from "../../core/model/bounds/share-key.ts";
 import { type ApiRequest, type ApiResponse, type Clock, MesarchError } from "../../sdk/index.ts";
 import { runToEnd, type Steps, TURN_MS } from "./steps.ts";
 import { WriteBudget } from "./write-budget.ts";

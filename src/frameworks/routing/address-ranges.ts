@@ -1,5 +1,5 @@
 /** The ranges of client addresses that a route allows. */
-import { isIpv6 } from "../../core/model/host-port.ts";
+import { isIpv6 } from "../../core/model/network/host-port.ts";
 
 export interface AddressRange {
   readonly family: 4 | 6;

@@ -1,5 +1,5 @@
 import { type Problem, problemSeries } from "../../core/model/problems/problem.ts";
-import { type LastSave, PROTECTION_WARNINGS, type VolumeProtection } from "../../core/model/volume-protection.ts";
+import { type LastSave, PROTECTION_WARNINGS, type VolumeProtection } from "../../core/model/volumes/volume-protection.ts";
 import { systemClock } from "../../sdk/index.ts";
 import { MAX_MEASURED, measureWorkloads, type Sample } from "../common/workload-metrics.ts";
 import type { Queries } from "./machine/views/queries.ts";

@@ -1,5 +1,5 @@
 /** Decides from a service's view whether its volumes have the copies and backups that it asks for. */
-import type { ProtectionReport, ProtectionWarning, VolumeProtection } from "../../core/model/volume-protection.ts";
+import type { ProtectionReport, ProtectionWarning, VolumeProtection } from "../../core/model/volumes/volume-protection.ts";
 import { systemClock } from "../../sdk/index.ts";
 import { pacer } from "../common/machine-runner.ts";
 import type { IndexBackupsView } from "./backup-views.ts";

@@ -1,5 +1,5 @@
 /** The views and events of the services framework. Times are milliseconds since 1970; versions are ISO 8601 times, as in Marathon. */
-import type { LeftOutEdits } from "../../core/model/local-mounts.ts";
+import type { LeftOutEdits } from "../../core/model/containers/local-mounts.ts";
 import type { Health, HealthState } from "../../core/model/workload-health.ts";
 import type { Owner, Project, Silence, TaskStateName } from "../../sdk/index.ts";
 import type { Cause } from "../common/waiting/explanation.ts";

@@ -1,5 +1,5 @@
 /** The frontends of HAProxy's configuration: its ports, and their access log. */
-import { hostPort } from "../../core/model/host-port.ts";
+import { hostPort } from "../../core/model/network/host-port.ts";
 import type { Plan } from "../plan.ts";
 import { ALL_ADDRESSES, type IngressSettings, ownPorts } from "../settings.ts";
 import { forwardingRules } from "./forwarding-rules.ts";

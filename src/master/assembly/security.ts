@@ -1,5 +1,5 @@
 import type { ClusterAuthority } from "../../security/cluster-authority.ts";
-import type { Revocations } from "../../core/model/revocations.ts";
+import type { Revocations } from "../../core/model/access/revocations.ts";
 import type { ServerSecurity, TlsMaterial } from "../../core/interfaces/server-security.ts";
 import type { BrowserSessions } from "../../core/interfaces/browser-sessions.ts";
 import type { EndedSessions } from "../../wire/gen/mesarch/v1/credentials.ts";

@@ -2,7 +2,7 @@
 import { callLeader } from "../../api/grpc/leader-call.ts";
 import type { ClusterAuthority } from "../../security/cluster-authority.ts";
 import type { Master } from "../../master/master.ts";
-import { ITSELF } from "../../core/model/caller.ts";
+import { ITSELF } from "../../core/model/access/caller.ts";
 
 export function useAuthority(authority: ClusterAuthority, master: Master, credentials?: Parameters<typeof callLeader>[2]): void {
   authority.attach({

@@ -1,6 +1,6 @@
 /** Reads the state and settings of one etcd member, for `mesarch doctor`. It changes nothing. */
 import { scaled } from "../../util/async/timeout.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { ANSWER_MAX_MS, Endpoint } from "./endpoint.ts";
 import { storeError } from "./faults.ts";
 import { HEAD, KeySpace } from "./keys.ts";

@@ -1,5 +1,5 @@
 import { DEFAULT_PREFIX } from "./keys.ts";
-import type { ClientTls } from "../../core/model/client-tls.ts";
+import type { ClientTls } from "../../core/model/access/client-tls.ts";
 import type { StoreUnavailable } from "../../core/interfaces/store-errors.ts";
 
 export type EtcdTls = ClientTls;

@@ -2,7 +2,7 @@
  * Decides how many rows a batch may have (3.19). etcd does not report its limits, each member has its own, and a
  * restart can change them. So the leader tries a large batch when it has one, and lowers the limit if etcd rejects it.
  */
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 
 export interface BatchLimitSettings {
   /** The rows that every etcd must accept in one batch. */

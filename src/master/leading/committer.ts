@@ -4,7 +4,7 @@
  */
 import type { BarrierResult, Batch, BatchResult } from "../../core/interfaces/registry.ts";
 import { MAKE_ROOM, StoreFull } from "../../core/interfaces/store-errors.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { announcement } from "../../core/registry/state-rows.ts";
 import { DurationWindow } from "../../telemetry/metrics/duration-window.ts";
 import { assert } from "../../util/base/assert.ts";

@@ -3,7 +3,7 @@
  * still unanswered. Each standby tries those hosts once, and lists in its own heartbeats the ones that accepted.
  */
 import type { HostProber, ProbeOutcome } from "../../core/interfaces/host-prober.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import type { HostProbeList, PeerHeartbeat } from "../../wire/gen/mesarch/v1/peers.ts";
 

@@ -7,7 +7,7 @@ import type { Input, SessionId, SubscriptionId } from "../../core/master/step/in
 import { Call_Type } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import * as turns from "./turns.ts";
 import { type Consumer, Shares } from "../../util/base/shares.ts";
-import { consumerOf } from "../../core/model/consumer.ts";
+import { consumerOf } from "../../core/model/bounds/consumer.ts";
 import { isCommand } from "../../core/views/queries.ts";
 
 /** Whose inputs they are: an agent's stream, or a subscription. */

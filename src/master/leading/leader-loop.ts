@@ -12,7 +12,7 @@ import { clusterClock } from "../../core/master/state/state.ts";
 import type { Input, SessionId, SubscriptionId } from "../../core/master/step/input.ts";
 import type { Output } from "../../core/master/step/output.ts";
 import type { Step } from "../../core/master/step/tx.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { onAbort } from "../../util/async/abort.ts";
 import { inTurns } from "../../util/async/in-turns.ts";
 import { Timer } from "../../util/async/timer.ts";

@@ -12,7 +12,7 @@ import type { SchedulerSessions } from "../../api/scheduler-sessions.ts";
 import { epochText } from "../../util/base/epoch.ts";
 import { memoized } from "../../util/base/memoized.ts";
 import type { Random } from "../../util/base/random.ts";
-import { ITSELF } from "../../core/model/caller.ts";
+import { ITSELF } from "../../core/model/access/caller.ts";
 import type { Output } from "../../core/master/step/output.ts";
 import type { Compatibility } from "../../core/master/step/settings.ts";
 import { NEWEST_FORMAT } from "../../core/registry/formats.ts";

@@ -9,7 +9,7 @@ import { Pipeline, type PipelineBatch } from "../../core/pipeline.ts";
 import type { Change } from "../../core/registry/change.ts";
 import { effectOfWrite, type EncodedWrite, keyOfWrite } from "../../core/registry/row-encoder.ts";
 import type { Tables } from "../../core/registry/tables.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 
 /** The leader handles no inputs while more than this many steps or bytes are queued. */
 const MAX_STEPS = 5_000;

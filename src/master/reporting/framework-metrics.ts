@@ -2,7 +2,7 @@
 import type { MasterState } from "../../core/master/state/state.ts";
 import { FrameworkTraffic } from "../../core/master/state/traffic.ts";
 import { viewFilterFor } from "../../core/views/view-filter.ts";
-import type { Caller } from "../../core/model/caller.ts";
+import type { Caller } from "../../core/model/access/caller.ts";
 import { rolesOf } from "../../core/model/framework-info.ts";
 import { Offer_Operation_Type as OperationType, TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import { Call_Type as CallType, Event_Type as EventType } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";

@@ -1,5 +1,5 @@
 /** Decides which masters are missing. The registry has no list of masters: a master's candidate key ends with its process. */
-import { hostOf } from "../../core/model/host-port.ts";
+import { hostOf } from "../../core/model/network/host-port.ts";
 import { describeMissingMaster, hostOfEndpoint } from "../../core/model/problems/cluster.ts";
 import type { MissingMasters } from "../../wire/gen/mesarch/v1/operator.ts";
 

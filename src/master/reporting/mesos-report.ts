@@ -4,7 +4,7 @@ import type { MesosFacts } from "../../api/mesos-operator.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { leaderInfo } from "../../core/master/state/state.ts";
-import type { Caller } from "../../core/model/caller.ts";
+import type { Caller } from "../../core/model/access/caller.ts";
 import { MESOS_VERSION } from "../../core/model/master-info.ts";
 import type { VirtualFiles } from "../../core/interfaces/virtual-files.ts";
 import { hostLoad } from "../../telemetry/metrics/host.ts";

@@ -3,8 +3,8 @@ import { connect, type Socket } from "node:net";
 import { connect as connectSecurely } from "node:tls";
 import { onAbort, withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
-import type { ClientTls } from "../../core/model/client-tls.ts";
-import { parseHostPort } from "../../core/model/host-port.ts";
+import type { ClientTls } from "../../core/model/access/client-tls.ts";
+import { parseHostPort } from "../../core/model/network/host-port.ts";
 import { framed, Frames, type JuteReader, Malformed } from "./jute.ts";
 import {
   type ZooKeeperReply,

@@ -2,7 +2,7 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import { TLSSocket } from "node:tls";
 import { MesarchError } from "../../util/base/errors.ts";
-import { chainOf } from "../../core/model/certificate-chain.ts";
+import { chainOf } from "../../core/model/access/certificate-chain.ts";
 import { isFramework } from "../../security/api-connection.ts";
 import type { UserCredentials } from "./users.ts";
 

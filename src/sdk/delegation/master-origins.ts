@@ -1,6 +1,6 @@
 /** The origins of the web UI, which are those of the cluster's masters. A framework's API allows them in CORS. */
 import { type Clock, systemClock } from "../../util/async/clock.ts";
-import { KnownOrigins, originsOf, type Scheme } from "../../core/model/known-origins.ts";
+import { KnownOrigins, originsOf, type Scheme } from "../../core/model/browser/known-origins.ts";
 import type { OperatorClient } from "../operator/operator.ts";
 
 export interface MasterOriginsOptions {

@@ -1,5 +1,5 @@
 /** Names the user that a trusted framework launches a task for. */
-import { OWNER_LABEL } from "../../core/model/task-owner.ts";
+import { OWNER_LABEL } from "../../core/model/access/task-owner.ts";
 import type { CommandInfo, Labels, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 
 /** Store it with a definition. It contains no credentials. */

@@ -1,10 +1,10 @@
 /** Asks the masters who a user of a trusted framework is, and what that user may do. */
 import { createHash } from "node:crypto";
-import type { Project } from "../../core/model/caller.ts";
+import type { Project } from "../../core/model/access/caller.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { errorTable, MesarchError, toMesarchError } from "../../util/base/errors.ts";
-import { AUTHENTICATION_REQUIRED } from "../../core/model/authentication-required.ts";
-import { limits } from "../../core/model/limits.ts";
+import { AUTHENTICATION_REQUIRED } from "../../core/model/access/authentication-required.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import {
   type AuthorizeRequest,
   type AuthorizeResponse,

@@ -9,7 +9,7 @@ import { systemRandom } from "../../util/async/system-random.ts";
 import { compareEpochs, epochText, NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Random } from "../../util/base/random.ts";
-import { parseHostPort } from "../../core/model/host-port.ts";
+import { parseHostPort } from "../../core/model/network/host-port.ts";
 import type { LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
 import { objectOf } from "../arguments.ts";
 import { Channels } from "../transport/channels.ts";

@@ -1,7 +1,7 @@
 /** Parses user-supplied lists of master addresses. */
 import { cleanText } from "../../util/base/clean-text.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import { defaultPorts, readAddress, readMaster } from "../../core/model/host-port.ts";
+import { defaultPorts, readAddress, readMaster } from "../../core/model/network/host-port.ts";
 import type { Checked } from "../../core/model/checked.ts";
 import { invalidArgument, stringsOf } from "../arguments.ts";
 

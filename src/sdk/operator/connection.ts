@@ -4,7 +4,7 @@ import { anySignal, onAbort, withDeadline } from "../../util/async/abort.ts";
 import { systemClock, type Clock } from "../../util/async/clock.ts";
 import { NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import { hostOf } from "../../core/model/host-port.ts";
+import { hostOf } from "../../core/model/network/host-port.ts";
 import { LEADER_KEY } from "../../core/model/metadata-keys.ts";
 import { OperatorServiceClient, OperatorRequest, type OperatorResponse, type TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { invalidArgument, numberOf, objectOf, optionsOf, stringOf } from "../arguments.ts";

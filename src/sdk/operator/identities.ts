@@ -2,8 +2,8 @@
 import { Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import { onAbort } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import type { Grant } from "../../core/model/caller.ts";
-import { grantText } from "../../core/model/caller.ts";
+import type { Grant } from "../../core/model/access/caller.ts";
+import { grantText } from "../../core/model/access/caller.ts";
 import { ChangeAuthorityRequest_Change as Change, IdentityServiceClient } from "../../wire/gen/mesarch/v1/identity.ts";
 import type { Channels } from "../transport/channels.ts";
 import { grpcError } from "../errors.ts";

@@ -1,6 +1,6 @@
 /** The maintenance schedule and the progress of drains, as `OperatorClient.maintenance`. */
 import { fromMilliseconds, millisecondsOf } from "../../core/model/duration.ts";
-import { isIp } from "../../core/model/host-port.ts";
+import { isIp } from "../../core/model/network/host-port.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type {
   AgentMaintenance,

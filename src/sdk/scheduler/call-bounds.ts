@@ -1,6 +1,6 @@
 /** What a master takes in one call: a larger one would only break the stream, again with each repetition. */
 import { MesarchError } from "../../util/base/errors.ts";
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { CountingReader, TooManyWords } from "../../wire/counting-reader.ts";
 import { NumberedCall } from "../../wire/gen/mesarch/v1/scheduler.ts";
 

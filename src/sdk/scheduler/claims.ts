@@ -1,5 +1,5 @@
 /** Plain options for claims, with which a framework asks the master to make room for tasks that no offer fits. */
-import type { Priority } from "../../core/model/priority.ts";
+import type { Priority } from "../../core/model/offers/priority.ts";
 import type { Resource } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Claim as ClaimMessage } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { listOf, numberOf, objectOf } from "../arguments.ts";

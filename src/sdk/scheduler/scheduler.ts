@@ -9,7 +9,7 @@ import { MesarchError } from "../../util/base/errors.ts";
 import type { InverseOffer, Offer, Offer_Operation, OperationStatus, TaskInfo, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import { StoredIdentity } from "../../security/stored-identity.ts";
-import { defaultPorts, hostOf, hostPort } from "../../core/model/host-port.ts";
+import { defaultPorts, hostOf, hostPort } from "../../core/model/network/host-port.ts";
 import { idOf, invalidArgument, listOf, numberOf, objectOf, optionsOf, stringOf, stringsOf } from "../arguments.ts";
 import type { DeepPartial } from "../messages.ts";
 import type { TaskGroup } from "../tasks/executors.ts";

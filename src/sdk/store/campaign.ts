@@ -1,5 +1,5 @@
 /** Runs a framework as one of several instances, of which one is active at a time. */
-import { clusterStoreLimits } from "../../core/model/store-limits.ts";
+import { clusterStoreLimits } from "../../core/model/bounds/store-limits.ts";
 import { delay, onAbort } from "../../util/async/abort.ts";
 import { systemRandom } from "../../util/async/system-random.ts";
 import { MesarchError } from "../../util/base/errors.ts";

@@ -1,5 +1,5 @@
 /** A framework's store in memory, for tests. It has the bounds and the errors of the store in the masters. */
-import { entryBytes, keyError, prefixError, storeLimits, versionError } from "../../core/model/store-limits.ts";
+import { entryBytes, keyError, prefixError, storeLimits, versionError } from "../../core/model/bounds/store-limits.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { stringOf } from "../arguments.ts";
 import {

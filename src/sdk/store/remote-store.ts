@@ -1,5 +1,5 @@
 /** The store in the masters, for one term. */
-import { keyError, prefixError } from "../../core/model/store-limits.ts";
+import { keyError, prefixError } from "../../core/model/bounds/store-limits.ts";
 import type { StoreCall, StoreResult } from "../../wire/gen/mesarch/v1/store.ts";
 import { numberOf, objectOf, stringOf } from "../arguments.ts";
 import {

@@ -1,5 +1,5 @@
 /** A framework's durable key-value store: the interface of the store in the masters and of the one in memory. */
-import { writeError } from "../../core/model/store-limits.ts";
+import { writeError } from "../../core/model/bounds/store-limits.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { invalidArgument, listOf, objectOf, stringOf } from "../arguments.ts";
 

@@ -1,5 +1,5 @@
 /** Ordered writes at a high rate: the changes that queue up while one write is in flight are merged into the next. */
-import { changeBytes, storeLimits } from "../../core/model/store-limits.ts";
+import { changeBytes, storeLimits } from "../../core/model/bounds/store-limits.ts";
 import { Fifo } from "../../util/async/fifo.ts";
 import { listOf } from "../arguments.ts";
 import { encodeChange, type FrameworkStore, type StoreChange } from "./store.ts";

@@ -1,10 +1,10 @@
 /** Runs the checks of masters and agents that need no cluster, so that a framework can refuse a definition before it launches anything. */
 import { readUri } from "../../core/model/fetch-uri.ts";
-import { parseReference } from "../../core/model/image-reference.ts";
-import { limits } from "../../core/model/limits.ts";
-import { measure, sizeError } from "../../core/model/message-size.ts";
+import { parseReference } from "../../core/model/images/image-reference.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
+import { measure, sizeError } from "../../core/model/bounds/message-size.ts";
 import { Resources } from "../../core/model/resources/resources.ts";
-import { checkContainerPaths } from "../../core/model/volume-paths.ts";
+import { checkContainerPaths } from "../../core/model/volumes/volume-paths.ts";
 import { containerSupportError } from "../../core/validation/container-support.ts";
 import { parseDockerParameters } from "../../core/validation/docker/parameters.ts";
 import { portMappingError } from "../../core/validation/port-mappings.ts";

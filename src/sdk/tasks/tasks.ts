@@ -22,7 +22,7 @@ import { type CommandLine, commandLine } from "./command-line.ts";
 import { containerOf, type ContainerOptions, hostPorts } from "./container.ts";
 import { type HealthCheckOptions, healthCheckOf } from "./health.ts";
 import { countFitting } from "./matching.ts";
-import { isPriority, type Priority } from "../../core/model/priority.ts";
+import { isPriority, type Priority } from "../../core/model/offers/priority.ts";
 
 export { isTerminal, stateName as taskStateName } from "../../core/model/task-state.ts";
 

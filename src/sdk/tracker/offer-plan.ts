@@ -1,5 +1,5 @@
 /** Collects the launches on one offer into the operations of one ACCEPT. */
-import { limits } from "../../core/model/limits.ts";
+import { limits } from "../../core/model/bounds/limits.ts";
 import { type Offer, Offer_Operation, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { listOf, objectOf } from "../arguments.ts";
 import { completeMessage } from "../messages.ts";

@@ -2,7 +2,7 @@
 import type { ExecutorInfo, Offer, Offer_Operation, Resource, TaskInfo, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { DeepPartial } from "../messages.ts";
 import type { LaunchOrigin, TaskReference } from "../scheduler/calls.ts";
-import type { Priority } from "../../core/model/priority.ts";
+import type { Priority } from "../../core/model/offers/priority.ts";
 import type { Claim, ClaimTerms } from "../scheduler/claims.ts";
 
 /**

@@ -1,5 +1,5 @@
 /** The tasks that wait for an offer, by agent ("" for any) and owner. The owners take turns on each offer. */
-import { comparePriorities, type Priority } from "../../core/model/priority.ts";
+import { comparePriorities, type Priority } from "../../core/model/offers/priority.ts";
 import { firstOf } from "./claims/selection.ts";
 import type { Demand } from "./demand.ts";
 import type { OfferPlan } from "./offer-plan.ts";

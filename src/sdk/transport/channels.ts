@@ -1,7 +1,7 @@
 /** One gRPC channel per address, shared by all that a client says to it. */
 import { type ChannelCredentials, type Client, credentials, Metadata } from "@grpc/grpc-js";
 import { MesarchError } from "../../util/base/errors.ts";
-import { parseHostPort } from "../../core/model/host-port.ts";
+import { parseHostPort } from "../../core/model/network/host-port.ts";
 import { openClient } from "../../wire/channel.ts";
 import { headersOf, type TraceHeaders } from "../tracing.ts";
 

@@ -5,7 +5,7 @@
 import { validateHeaderValue } from "node:http";
 import { connect, type Socket } from "node:net";
 import { connect as connectSecurely } from "node:tls";
-import { isIp, parseHostPort } from "../../core/model/host-port.ts";
+import { isIp, parseHostPort } from "../../core/model/network/host-port.ts";
 import { type HttpResponse, buildHttpResponse, type HttpClientOptions, defaultHeaders, type HttpRequestOptions, tlsOf } from "./http-client.ts";
 import { startIdleTimeout } from "../../util/async/idle-timeout.ts";
 import { limitConnect, limitTlsHandshake } from "../../wire/connect-timeouts.ts";

@@ -3,7 +3,7 @@ import { connect } from "node:tls";
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import { identityCredentials } from "../../security/channel-credentials.ts";
 import { StoredIdentity } from "../../security/stored-identity.ts";
-import { hostOf, parseHostPort } from "../../core/model/host-port.ts";
+import { hostOf, parseHostPort } from "../../core/model/network/host-port.ts";
 import { FIRST_ATTEMPT_MS } from "../../wire/connect-timeouts.ts";
 import type { HttpClientOptions } from "./http-client.ts";
 import { stringOf } from "../arguments.ts";

@@ -1,5 +1,5 @@
 /** Notifies live queries of changes in the cluster. */
-import type { ChangeKind } from "../../core/model/browser-api.ts";
+import type { ChangeKind } from "../../core/model/browser/browser-api.ts";
 
 export type { ChangeKind };
 

@@ -1,5 +1,5 @@
 /** The operator service, as JSON over HTTP. */
-import { type Json, OPERATOR_PATH } from "../../core/model/browser-api.ts";
+import { type Json, OPERATOR_PATH } from "../../core/model/browser/browser-api.ts";
 import type { OperatorRequest, OperatorResponse } from "../../wire/gen/mesarch/v1/operator.ts";
 import { authHeaders, sessionRejected } from "../login/session.ts";
 import { ApiError, errorOf, isUnavailable } from "./api-error.ts";

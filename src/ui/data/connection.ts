@@ -1,6 +1,6 @@
 /** Follows the event stream of the current master. It drives the live queries, and detects a master that has failed. */
 import { signal } from "@preact/signals";
-import { type ChangeSummary, type MasterOrigin, OPERATOR_PATH } from "../../core/model/browser-api.ts";
+import { type ChangeSummary, type MasterOrigin, OPERATOR_PATH } from "../../core/model/browser/browser-api.ts";
 import { ApiError, isUnavailable } from "./api-error.ts";
 import { refreshAll, reportChanges } from "./changes.ts";
 import { request } from "./client.ts";

@@ -1,5 +1,5 @@
 /** Sends queries straight to the leader while the browser can reach it. A query that a standby relays costs the leader a new connection. */
-import { SESSION_PATH } from "../../core/model/browser-api.ts";
+import { SESSION_PATH } from "../../core/model/browser/browser-api.ts";
 
 export interface LeaderRoute {
   readonly origin: string;

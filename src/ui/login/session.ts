@@ -3,7 +3,7 @@
  * which tabs share and which, unlike a cookie, belongs to one port of a host.
  */
 import { computed, type ReadonlySignal, signal } from "@preact/signals";
-import { LOGIN_FRAGMENT, OPERATOR_PATH, SESSION_PATH, type SessionInfo, type SessionToken } from "../../core/model/browser-api.ts";
+import { LOGIN_FRAGMENT, OPERATOR_PATH, SESSION_PATH, type SessionInfo, type SessionToken } from "../../core/model/browser/browser-api.ts";
 import { ApiError, errorOf } from "../data/api-error.ts";
 import { learnMasters, send } from "../data/masters.ts";
 

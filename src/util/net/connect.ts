@@ -1,6 +1,6 @@
 /** The one way in which a daemon connects to an address that a tenant chose (25.7). */
 import { type Socket, SocketAddress } from "node:net";
-import type { NetworkIdentity } from "../../core/model/network-policy.ts";
+import type { NetworkIdentity } from "../../core/model/network/network-policy.ts";
 
 /** Resolves the name and connects. Rejects with a system error, a `MesarchError` if this host is at fault, or the signal's reason. */
 export type Connect = (host: string, port: number, signal: AbortSignal, localAddress?: string) => Promise<Socket>;

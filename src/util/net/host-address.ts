@@ -3,7 +3,7 @@ import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { BlockList, createServer, isIP } from "node:net";
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
-import { isLoopback, parseHostPort } from "../../core/model/host-port.ts";
+import { isLoopback, parseHostPort } from "../../core/model/network/host-port.ts";
 import { firstAddress } from "./own-address.ts";
 import { acceptsConnections, sourceAddress } from "./ports.ts";
 

@@ -1,6 +1,6 @@
 /** Where others reach this machine. */
 import { networkInterfaces } from "node:os";
-import { hostOf, isAnyAddress, isIp } from "../../core/model/host-port.ts";
+import { hostOf, isAnyAddress, isIp } from "../../core/model/network/host-port.ts";
 
 /** As configured; else where it listens; else, as that is everywhere, the first address that is not local. */
 export function advertisedHost({ ip, advertiseHost }: { readonly ip: string; readonly advertiseHost?: string | undefined }): string {

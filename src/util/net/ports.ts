@@ -4,7 +4,7 @@ import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { connect, createServer, type ListenOptions, type Server } from "node:net";
 import { timeoutSignal } from "../async/abort.ts";
-import { hostOf, type HostPort } from "../../core/model/host-port.ts";
+import { hostOf, type HostPort } from "../../core/model/network/host-port.ts";
 
 const CONNECT_TIMEOUT_MS = 2_000;
 

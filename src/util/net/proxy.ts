@@ -1,7 +1,7 @@
 /** Selects the proxy for a URL from the environment, by the rules that Docker and containerd follow. */
 import { BlockList, isIP } from "node:net";
 import { MesarchError } from "../base/errors.ts";
-import { hostOf, isLoopback, parseHostPort } from "../../core/model/host-port.ts";
+import { hostOf, isLoopback, parseHostPort } from "../../core/model/network/host-port.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

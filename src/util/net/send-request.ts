@@ -4,7 +4,7 @@ import { type ClientRequest, type IncomingMessage, request } from "node:http";
 import { connect, isIP, type Socket } from "node:net";
 import { unescape } from "node:querystring";
 import { connect as connectTls, createSecureContext, type SecureContext } from "node:tls";
-import { hostOf } from "../../core/model/host-port.ts";
+import { hostOf } from "../../core/model/network/host-port.ts";
 import type { Connect } from "./connect.ts";
 import { trustHostAuthorities } from "./host-trust.ts";
 import { portOf, proxyFor } from "./proxy.ts";

@@ -1,6 +1,6 @@
 /** Turns `HostAccess.sources` into IP addresses and ranges. */
 import { lookup } from "node:dns/promises";
-import { MAX_SOURCES, parseIpRange, parseSources } from "../../core/model/host-access.ts";
+import { MAX_SOURCES, parseIpRange, parseSources } from "../../core/model/network/host-access.ts";
 import type { Clock } from "../async/clock.ts";
 
 export interface ResolvedSources {

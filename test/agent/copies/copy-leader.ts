@@ -1,9 +1,9 @@
 /** Plays the leader and the framework for one agent: makes volumes, launches tasks with copy instructions, and collects their statuses. */
 import { randomBytes } from "node:crypto";
-import { copyLabel, reportIn } from "../../../src/core/model/copy-labels.ts";
-import type { CopyInstruction, CopyReport, SetAddress } from "../../../src/core/model/copy-tasks.ts";
+import { copyLabel, reportIn } from "../../../src/core/model/volumes/copy-labels.ts";
+import type { CopyInstruction, CopyReport, SetAddress } from "../../../src/core/model/volumes/copy-tasks.ts";
 import { INSTANCE_LABEL } from "../../../src/core/model/labels.ts";
-import { OWNER_LABEL } from "../../../src/core/model/task-owner.ts";
+import { OWNER_LABEL } from "../../../src/core/model/access/task-owner.ts";
 import { stateName } from "../../../src/core/model/task-state.ts";
 import type { AgentMessage, ExecutorMessage, FrameworkMessage, TaskUpdate } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { OperationRecord } from "../../../src/wire/gen/mesarch/v1/operations.ts";

@@ -13,7 +13,7 @@ import type { LeaseWatchdog } from "../../../src/core/interfaces/lease-watchdog.
 import type { MasterDialer } from "../../../src/core/interfaces/master-links.ts";
 import type { SnapshotStore } from "../../../src/core/interfaces/snapshot-store.ts";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
-import { volumeSpecOf } from "../../../src/core/model/volume-spec.ts";
+import { volumeSpecOf } from "../../../src/core/model/volumes/volume-spec.ts";
 import { createLogger } from "../../../src/telemetry/logs/logger.ts";
 import { telemetryOff } from "../../../src/telemetry/off.ts";
 import { assert } from "../../../src/util/base/assert.ts";

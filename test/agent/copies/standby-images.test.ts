@@ -1,7 +1,7 @@
 /** Tests that an agent pulls and keeps the images of a copy (21.10). */
 import test from "ava";
 import { Provisioner } from "../../../src/agent/runs/provisioner.ts";
-import { IMAGE_CREDENTIALS_VARIABLE } from "../../../src/core/model/copy-tasks.ts";
+import { IMAGE_CREDENTIALS_VARIABLE } from "../../../src/core/model/volumes/copy-tasks.ts";
 import { secretVariable } from "../../../src/frameworks/services/launch/environment.ts";
 import { abortable } from "../../../src/util/async/abort.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";

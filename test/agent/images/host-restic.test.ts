@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import anyTest from "ava";
 import { HostResticSource } from "../../../src/agent/images/host-restic.ts";
-import { RESTIC_HELPERS } from "../../../src/core/model/restic.ts";
+import { RESTIC_HELPERS } from "../../../src/core/model/images/restic.ts";
 import { missingProgram } from "../../support/host-programs.ts";
 import { ImageWorld, missingPrerequisite, randomRunId } from "./image-world.ts";
 

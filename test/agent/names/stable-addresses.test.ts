@@ -1,7 +1,7 @@
 /** Stable addresses and the names of a group, with real network namespaces, iptables and Unbound. */
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
-import type { GroupTable } from "../../../src/core/model/group-table.ts";
+import type { GroupTable } from "../../../src/core/model/network/group-table.ts";
 import { eventually } from "../../support/eventually.ts";
 import { onPrivateHost, PrivateHost } from "./private-host.ts";
 import type * as Host from "./stable-host.ts";

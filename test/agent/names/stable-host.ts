@@ -8,7 +8,7 @@ import { Forwarder } from "../../../src/agent/names/forwarder.ts";
 import { HostGroupTables } from "../../../src/agent/names/group-tables.ts";
 import { findOwnDaemon } from "../../../src/agent/util/own-daemon.ts";
 import type { ServicesRequest } from "../../../src/core/interfaces/services-api.ts";
-import type { GroupTable, TablesRequest, TablesResponse } from "../../../src/core/model/group-table.ts";
+import type { GroupTable, TablesRequest, TablesResponse } from "../../../src/core/model/network/group-table.ts";
 import { systemClock } from "../../../src/util/async/clock.ts";
 import { sh } from "./name-servers.ts";
 

@@ -5,8 +5,8 @@ import { PermittedContainers } from "../../../src/api/permitted-containers.ts";
 import { systemClock } from "../../../src/util/async/clock.ts";
 import { systemRandom } from "../../../src/util/async/system-random.ts";
 import type { MesarchError } from "../../../src/util/base/errors.ts";
-import { ANONYMOUS, type Caller } from "../../../src/core/model/caller.ts";
-import { limits } from "../../../src/core/model/limits.ts";
+import { ANONYMOUS, type Caller } from "../../../src/core/model/access/caller.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import type { RunSpec, RunState } from "../../../src/core/interfaces/containers.ts";
 import { CommandInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 

@@ -4,7 +4,7 @@ import { mkdirSync } from "node:fs";
 import { VxlanHost } from "../../../src/agent/networks/cluster/vxlan-host.ts";
 import { Firewall } from "../../../src/agent/networks/firewall/firewall.ts";
 import { Forwarding } from "../../../src/agent/networks/firewall/forwarding.ts";
-import { parseAddress } from "../../../src/core/model/cluster-network.ts";
+import { parseAddress } from "../../../src/core/model/network/cluster-network.ts";
 import { systemClock as clock } from "../../../src/util/async/clock.ts";
 
 const SETTINGS = { range: "10.208.0.0/12", port: 6051, mtu: 0 };

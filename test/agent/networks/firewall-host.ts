@@ -1,5 +1,5 @@
 /** The agent's part of the firewall tests. It runs in a host's network namespace: see firewall-site.ts. */
-import type { PortRange } from "../../../src/core/model/private-ports.ts";
+import type { PortRange } from "../../../src/core/model/network/private-ports.ts";
 import { Firewall } from "../../../src/agent/networks/firewall/firewall.ts";
 import { Forwarding } from "../../../src/agent/networks/firewall/forwarding.ts";
 import { PortFilter } from "../../../src/agent/networks/firewall/port-filter.ts";

@@ -11,8 +11,8 @@ import { applyIsolated, withIsolation } from "../../../src/agent/networks/isolat
 import { openNetworks } from "../../../src/agent/networks/networks.ts";
 import type { JoinedNetworks, NetworkRequest, Networks } from "../../../src/core/interfaces/networks.ts";
 import type { ServicesRequest } from "../../../src/core/interfaces/services-api.ts";
-import { parseAddress } from "../../../src/core/model/cluster-network.ts";
-import type { NetworkIdentity, NetworkPolicy, PoliciesRequest, PoliciesResponse } from "../../../src/core/model/network-policy.ts";
+import { parseAddress } from "../../../src/core/model/network/cluster-network.ts";
+import type { NetworkIdentity, NetworkPolicy, PoliciesRequest, PoliciesResponse } from "../../../src/core/model/network/network-policy.ts";
 import { abortable } from "../../../src/util/async/abort.ts";
 import { type Clock, systemClock } from "../../../src/util/async/clock.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";

@@ -1,7 +1,7 @@
 /** Two hosts of an isolated cluster network, with real bridges and tunnels. They are network namespaces, joined by a cable. */
 import type { ExecutionContext } from "ava";
 import type { NetworkRequest } from "../../../src/core/interfaces/networks.ts";
-import { identityOf, type NetworkPolicy } from "../../../src/core/model/network-policy.ts";
+import { identityOf, type NetworkPolicy } from "../../../src/core/model/network/network-policy.ts";
 import { type Remote, RemoteModule } from "../../support/remote-module.ts";
 import { untilCarrier } from "./carrier.ts";
 import { PATH } from "./firewall-site.ts";

@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from "ava";
 import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { hostname, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import type { DnsDefault, DnsSettings } from "../../../src/core/model/container-dns.ts";
+import type { DnsDefault, DnsSettings } from "../../../src/core/model/containers/container-dns.ts";
 import { openNameFiles } from "../../../src/agent/networks/name-files.ts";
 import type { JoinedNetworks, NameFilesRequest } from "../../../src/core/interfaces/networks.ts";
 

@@ -4,7 +4,7 @@ import { HostChecks } from "../../../src/agent/health-checks/checks.ts";
 import { Sources } from "../../../src/agent/images/sources.ts";
 import { peerBlobReader } from "../../../src/api/grpc/image-client.ts";
 import { outsideContainers } from "../../../src/api/grpc/outside-containers.ts";
-import type { NetworkIdentity } from "../../../src/core/model/network-policy.ts";
+import type { NetworkIdentity } from "../../../src/core/model/network/network-policy.ts";
 import { systemClock as clock } from "../../../src/util/async/clock.ts";
 import type { TenantConnections } from "../../../src/util/net/connect.ts";
 import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";

@@ -1,7 +1,7 @@
 import test from "ava";
 import { EndedTasks } from "../../../src/agent/reporting/ended-tasks.ts";
 import type { AgentTask } from "../../../src/core/agent/state.ts";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { TaskInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
 const task = (name: string): AgentTask => ({ accepted: { task: TaskInfo.fromPartial({ name }) } }) as AgentTask;

@@ -7,7 +7,7 @@ import { etcdDatabaseIn } from "../../../src/agent/space/allocation.ts";
 import { removeReserves, SpaceGuard } from "../../../src/agent/space/space-guard.ts";
 import { VolumePromises } from "../../../src/agent/space/volume-promises.ts";
 import { checkFreeSpace } from "../../../src/agent/util/free-space.ts";
-import type { VolumeSpec } from "../../../src/core/model/volume-spec.ts";
+import type { VolumeSpec } from "../../../src/core/model/volumes/volume-spec.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
 

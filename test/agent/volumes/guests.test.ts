@@ -4,11 +4,11 @@ import { mkdtempDisposable, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import { COPY_IMAGE_ANNOTATION } from "../../../src/core/model/docker-annotations.ts";
-import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, mountParameter } from "../../../src/core/model/image-mounts.ts";
+import { COPY_IMAGE_ANNOTATION } from "../../../src/core/model/containers/docker-annotations.ts";
+import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, mountParameter } from "../../../src/core/model/images/image-mounts.ts";
 import { labelOf, REQUIRES_VOLUMES_LABEL, INSTANCE_LABEL } from "../../../src/core/model/labels.ts";
-import { GUEST_LABEL, GUEST_PARAMETER, HOLDER_GONE_LABEL } from "../../../src/core/model/shared-volumes.ts";
-import { OWNER_LABEL } from "../../../src/core/model/task-owner.ts";
+import { GUEST_LABEL, GUEST_PARAMETER, HOLDER_GONE_LABEL } from "../../../src/core/model/volumes/shared-volumes.ts";
+import { OWNER_LABEL } from "../../../src/core/model/access/task-owner.ts";
 import { RunGrant } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import {
   ContainerInfo,

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { HostVolumes, type HostVolumesOptions } from "../../../src/agent/volumes/host-volumes.ts";
 import { volumePaths } from "../../../src/agent/volumes/layout.ts";
-import type { VolumeSpec } from "../../../src/core/model/volume-spec.ts";
+import type { VolumeSpec } from "../../../src/core/model/volumes/volume-spec.ts";
 import type { VolumesWorld } from "../../contracts/volumes-contract.ts";
 import { unmountBelow } from "../../../src/cli/dev/unmount-below.ts";
 

@@ -1,7 +1,7 @@
 import test from "ava";
 import { boundedDecode, decodeItems } from "../../../src/api/grpc/bounded-decode.ts";
 import { decodeCalls } from "../../../src/api/grpc/decode-calls.ts";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { AgentBatch, AgentMessage } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { NumberedCall, SchedulerCalls } from "../../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";

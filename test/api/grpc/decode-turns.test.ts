@@ -9,13 +9,13 @@ import { bindServer } from "../../../src/api/grpc/listen.ts";
 import { openMasterDoors } from "../../../src/api/grpc/master-doors.ts";
 import { GrpcPeerLinks } from "../../../src/api/grpc/peer-links.ts";
 import { flowControl } from "../../../src/api/grpc/read-later.ts";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { AgentBatch, AgentMessage, AgentServiceClient, AgentServiceService } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { Arrivals } from "../../support/arrivals.ts";
 import { eventually } from "../../support/eventually.ts";
 import { authenticationInterceptor } from "../../../src/api/grpc/authentication.ts";
-import { ANONYMOUS } from "../../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../../src/core/model/access/caller.ts";
 
 const STREAMS = 10;
 

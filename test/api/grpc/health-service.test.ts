@@ -2,7 +2,7 @@ import { credentials, status } from "@grpc/grpc-js";
 import test from "ava";
 import { serveHealth } from "../../../src/api/grpc/health-service.ts";
 import { openServer } from "../../../src/api/grpc/listen.ts";
-import { STRANGER } from "../../../src/core/model/caller.ts";
+import { STRANGER } from "../../../src/core/model/access/caller.ts";
 import { HealthCheckResponse_ServingStatus as Status, HealthClient } from "../../../src/wire/gen/grpc/health/v1/health.ts";
 import { eventually } from "../../support/eventually.ts";
 

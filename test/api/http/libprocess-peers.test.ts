@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import test from "ava";
 import { LibprocessPeers } from "../../../src/api/http/libprocess-peers.ts";
 import { openHttpServer } from "../../../src/api/http/server.ts";
-import { ANONYMOUS } from "../../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../../src/core/model/access/caller.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const TLS_ONLY = { tls: { material: () => undefined, isOptional: false }, callerOf: () => ANONYMOUS };

@@ -5,7 +5,7 @@ import { NO_FILES } from "../../../src/api/daemon-calls.ts";
 import { LeaderViews } from "../../../src/api/leader-views.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { openMasterHttp } from "../../../src/api/http/master-server.ts";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { Call, Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { Collector } from "../../support/collector.ts";

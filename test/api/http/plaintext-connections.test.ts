@@ -3,7 +3,7 @@ import { request } from "node:http";
 import test from "ava";
 import { openServer } from "../../../src/api/grpc/listen.ts";
 import { openHttpServer } from "../../../src/api/http/server.ts";
-import { ANONYMOUS } from "../../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../../src/core/model/access/caller.ts";
 import { connectScheduler } from "../../../src/sdk/index.ts";
 import { HttpClient, describeHttpError } from "../../../src/sdk/transport/http-client.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";

@@ -12,14 +12,14 @@ import { RecordStream } from "../../../src/api/http/record-stream.ts";
 import type { HttpError } from "../../../src/api/http/http-error.ts";
 import { openHttpServer } from "../../../src/api/http/server.ts";
 import { authentication } from "../../../src/security/authentication.ts";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import type { ServerSecurity } from "../../../src/core/interfaces/server-security.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { Collector } from "../../support/collector.ts";
 import { issueCertificate } from "../../support/issue-certificate.ts";
 import { rawRequest, RawClient } from "./raw-client.ts";
 import { MemoryPool } from "../../../src/api/transport/memory-pool.ts";
-import { pools } from "../../../src/core/model/pools.ts";
+import { pools } from "../../../src/core/model/bounds/pools.ts";
 
 const echo = async (exchange: Exchange): Promise<void> => exchange.answer(200, await exchange.body());
 

@@ -1,6 +1,6 @@
 import test from "ava";
 import type { CopyObservations, Data } from "../../../chaos/history/copy-events.ts";
-import type { SetRole, SetState } from "../../../src/core/model/copy-tasks.ts";
+import type { SetRole, SetState } from "../../../src/core/model/volumes/copy-tasks.ts";
 import { calm, type Story } from "../history-builder.ts";
 import { accepted, excused, exempt, rejected, untested } from "../verdicts.ts";
 

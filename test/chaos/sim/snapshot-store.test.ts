@@ -1,8 +1,8 @@
 import test from "ava";
 import { MemorySnapshots } from "../../../chaos/sim/snapshot-store.ts";
 import { MemoryVolumes } from "../../../chaos/twins/memory-volumes.ts";
-import type { SetRole } from "../../../src/core/model/copy-tasks.ts";
-import type { VolumeSpec } from "../../../src/core/model/volume-spec.ts";
+import type { SetRole } from "../../../src/core/model/volumes/copy-tasks.ts";
+import type { VolumeSpec } from "../../../src/core/model/volumes/volume-spec.ts";
 
 const volume: VolumeSpec = { role: "shop", id: "data", disk: { type: "ROOT" }, bytes: 1024, isShared: false };
 const { signal } = new AbortController();

@@ -1,7 +1,7 @@
 /** Nested mounts, the owners and modes of local files, and edits to writable local paths. */
 import test from "ava";
 import { localEditLines, noteLocalEdits } from "../../../src/cli/services/local-edits.ts";
-import { parseFillUpdates } from "../../../src/core/model/local-mounts.ts";
+import { parseFillUpdates } from "../../../src/core/model/containers/local-mounts.ts";
 import { parametersOf, translate } from "./project.ts";
 
 const FILES = { "src/main.js": "main", "src/node_modules/own.js": "own" };

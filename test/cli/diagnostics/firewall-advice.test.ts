@@ -2,7 +2,7 @@ import test from "ava";
 import { firewallAdvice, type FirewallFacts } from "../../../src/cli/diagnostics/firewall-advice.ts";
 import { judgeConnectionTracking } from "../../../src/cli/diagnostics/firewall-checks.ts";
 import { missingAbilities } from "../../../src/cli/diagnostics/host-abilities.ts";
-import { parseRange } from "../../../src/core/model/cluster-network.ts";
+import { parseRange } from "../../../src/core/model/network/cluster-network.ts";
 
 const FACTS: FirewallFacts = {
   firewalld: "",

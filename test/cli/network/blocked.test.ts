@@ -1,6 +1,6 @@
 import test from "ava";
 import { blockedPaths } from "../../../src/cli/network/blocked.ts";
-import { parseRange } from "../../../src/core/model/cluster-network.ts";
+import { parseRange } from "../../../src/core/model/network/cluster-network.ts";
 
 const range = parseRange("10.208.0.0/12");
 const service = (id: string, owner: string, more = {}, view = {}) => ({

@@ -4,9 +4,9 @@ import { Agent } from "../../../src/agent/agent.ts";
 import { AgentReference } from "../../../src/agent/assembly/agent-reference.ts";
 import { Provisioner } from "../../../src/agent/runs/provisioner.ts";
 import { heldAddresses } from "../../../src/core/agent/address-holds.ts";
-import { FIXED_PORTS_LABEL, holdIn, LAUNCH_FACTS_LABEL, launchFactsIn, PORT_HELD_LABEL } from "../../../src/core/model/address-holds.ts";
+import { FIXED_PORTS_LABEL, holdIn, LAUNCH_FACTS_LABEL, launchFactsIn, PORT_HELD_LABEL } from "../../../src/core/model/network/address-holds.ts";
 import { INSTANCE_LABEL, labelOf } from "../../../src/core/model/labels.ts";
-import { OWNER_LABEL } from "../../../src/core/model/task-owner.ts";
+import { OWNER_LABEL } from "../../../src/core/model/access/task-owner.ts";
 import { ContainerInfo, NetworkInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld, exited, launchId, type LaunchOptions, launchOrder, RUNNING } from "./agent-world.ts";
 

@@ -1,6 +1,6 @@
 import test from "ava";
 import { supersededBy } from "../../../src/core/agent/backlog.ts";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import type { UpdateMade } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import { TaskState, TaskStatus, TaskStatus_Reason as Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 

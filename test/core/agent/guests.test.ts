@@ -1,7 +1,7 @@
 import test from "ava";
 import { labelOf } from "../../../src/core/model/labels.ts";
-import { GUEST_LABEL, GUEST_PARAMETER, HOLDER_GONE_LABEL } from "../../../src/core/model/shared-volumes.ts";
-import { OWNER_LABEL } from "../../../src/core/model/task-owner.ts";
+import { GUEST_LABEL, GUEST_PARAMETER, HOLDER_GONE_LABEL } from "../../../src/core/model/volumes/shared-volumes.ts";
+import { OWNER_LABEL } from "../../../src/core/model/access/task-owner.ts";
 import { stateName } from "../../../src/core/model/task-state.ts";
 import { JournalRecord } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import { OperationRecord } from "../../../src/wire/gen/mesarch/v1/operations.ts";

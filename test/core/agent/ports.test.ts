@@ -1,6 +1,6 @@
 import test from "ava";
 import { isRelayedPort, unallocatedPorts } from "../../../src/core/agent/ports.ts";
-import { LOOPBACK_PORTS_LABEL } from "../../../src/core/model/loopback-ports.ts";
+import { LOOPBACK_PORTS_LABEL } from "../../../src/core/model/containers/loopback-ports.ts";
 import { TaskState, TaskStatus_Reason as Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld, exited, launchId, RUNNING } from "./agent-world.ts";
 

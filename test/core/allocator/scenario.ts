@@ -1,7 +1,7 @@
 import { Allocator } from "../../../src/core/allocator/allocator.ts";
 import type { Allocation, AllocatorFramework } from "../../../src/core/allocator/settings.ts";
 import { domainOf } from "../../../src/core/model/domains.ts";
-import { type AgentFacts, type RoleConstraints, factsOf, readOfferConstraints } from "../../../src/core/model/offer-constraints.ts";
+import { type AgentFacts, type RoleConstraints, factsOf, readOfferConstraints } from "../../../src/core/model/offers/offer-constraints.ts";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { AttributeConstraint_Selector_PseudoattributeType as Pseudoattribute } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 

@@ -4,7 +4,7 @@ import { isAllowed } from "../../../src/core/authorization/acls.ts";
 import { denial } from "../../../src/core/authorization/policy.ts";
 import { readAcls } from "../../../src/core/authorization/read-acls.ts";
 import { rules } from "../../../src/core/authorization/rules.ts";
-import { ANONYMOUS, grantText, ITSELF, type Kind, KINDS, readGrant, STRANGER } from "../../../src/core/model/caller.ts";
+import { ANONYMOUS, grantText, ITSELF, type Kind, KINDS, readGrant, STRANGER } from "../../../src/core/model/access/caller.ts";
 
 const may = (caller: object, action: keyof typeof rules, about = {}) =>
   denial({}, { principal: "ads", ...caller } as never, action, about) === undefined;

@@ -11,7 +11,7 @@ import { ENROLL_PATH } from "../../../src/api/http/endpoints/enroll.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
 import { type Action, type Rule, rules, type Scope } from "../../../src/core/authorization/rules.ts";
 import { makeRequest } from "../../../src/security/certificates.ts";
-import { KINDS } from "../../../src/core/model/caller.ts";
+import { KINDS } from "../../../src/core/model/access/caller.ts";
 import { LEADER_PATH } from "../../../src/core/model/sdk-http.ts";
 import { ClusterServiceService } from "../../../src/wire/gen/mesarch/v1/cluster.ts";
 import {

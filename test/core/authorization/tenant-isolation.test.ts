@@ -3,7 +3,7 @@ import { PermittedContainers } from "../../../src/api/permitted-containers.ts";
 import { defaultUserOf } from "../../../src/core/authorization/delegation.ts";
 import { assignedUser, denial } from "../../../src/core/authorization/policy.ts";
 import { readAcls } from "../../../src/core/authorization/read-acls.ts";
-import { isTenantUser, tenantUser } from "../../../src/core/model/tenant-user.ts";
+import { isTenantUser, tenantUser } from "../../../src/core/model/access/tenant-user.ts";
 import { grantFromClaims } from "../../../src/security/jwt-claims.ts";
 
 const separate = { separatesUsers: true };

@@ -6,8 +6,8 @@ import { expendableAfterFailure, expendableOf, MAX_REPLACED, surplusOf, thinned,
 import { afterRound, checkOffer, MAX_FOLLOWERS, serviceFor } from "../../../src/core/copies/serving.ts";
 import { historyOf, nextSnapshotId, type SetRecord, type VolumeSet } from "../../../src/core/copies/set-record.ts";
 import type { FetchRequest } from "../../../src/core/interfaces/copy-transport.ts";
-import { instructionOf, isSnapshotId, reportIn } from "../../../src/core/model/copy-labels.ts";
-import { compareSnapshots, COPY_LABEL, snapshotId } from "../../../src/core/model/copy-tasks.ts";
+import { instructionOf, isSnapshotId, reportIn } from "../../../src/core/model/volumes/copy-labels.ts";
+import { compareSnapshots, COPY_LABEL, snapshotId } from "../../../src/core/model/volumes/copy-tasks.ts";
 import { runs } from "../../support/property-runs.ts";
 
 const HOUR = 3_600_000;

@@ -1,7 +1,7 @@
 /** Bounds of a leader's books, at their full size. */
 import test from "ava";
 import { violations } from "../../../src/core/master/invariants.ts";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { AgentRecord, FrameworkRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { Scenario } from "./kit/scenario.ts";

@@ -1,7 +1,7 @@
 /** What one message costs grows with its length and no faster, up to its bound; beyond it, it is refused unread (13.7). */
 import test, { type ExecutionContext } from "ava";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { Launch, Report } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { type Call as MasterCall, Call_Type as MasterCall_Type } from "../../../src/wire/gen/mesos/v1/master/master.ts";

@@ -7,7 +7,7 @@ import test, { type ExecutionContext } from "ava";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import type { Input } from "../../../src/core/master/step/input.ts";
 import type { ClusterQuery } from "../../../src/core/views/mesos/queries.ts";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { ListAgents, ListTasks, type OperatorRequest } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { TaskInfo, TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";

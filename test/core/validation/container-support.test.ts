@@ -1,7 +1,7 @@
 import test from "ava";
 import { containerSupportError } from "../../../src/core/validation/container-support.ts";
 import { ignoredFields } from "../../../src/core/validation/ignored-fields.ts";
-import { containerInGroup } from "../../../src/core/model/group-container.ts";
+import { containerInGroup } from "../../../src/core/model/containers/group-container.ts";
 import { stateName } from "../../../src/core/model/task-state.ts";
 import { CapabilityInfo_Capability as Capability, ContainerInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld } from "../agent/agent-world.ts";

@@ -1,7 +1,7 @@
 /** Uploaded images on a secured cluster with two instances of the services framework. */
 import { writeFileSync } from "node:fs";
 import test from "ava";
-import { IMAGE_BLOBS_PATH } from "../../../src/core/model/uploaded-images.ts";
+import { IMAGE_BLOBS_PATH } from "../../../src/core/model/images/uploaded-images.ts";
 import { blobOf } from "../../../src/frameworks/services/features/images/blobs.ts";
 import { PEER_BLOBS_PATH } from "../../../src/frameworks/services/features/images/replica.ts";
 import { ApiClient } from "../../../src/sdk/index.ts";

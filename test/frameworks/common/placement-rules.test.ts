@@ -1,6 +1,6 @@
 import test from "ava";
-import { NO_NETWORK_ATTRIBUTE } from "../../../src/core/model/cluster-network.ts";
-import { factsOf, readOfferConstraints } from "../../../src/core/model/offer-constraints.ts";
+import { NO_NETWORK_ATTRIBUTE } from "../../../src/core/model/network/cluster-network.ts";
+import { factsOf, readOfferConstraints } from "../../../src/core/model/offers/offer-constraints.ts";
 import { ConstraintChecker } from "../../../src/frameworks/common/constraints.ts";
 import { forClaim, forOffers, forTrial } from "../../../src/frameworks/common/placement/rule.ts";
 import { agentRules } from "../../../src/frameworks/common/placement/rules.ts";

@@ -3,7 +3,7 @@
  * this class. The framework's store is a map, so that tests can read it, change it, and interrupt its writes.
  */
 import assert from "node:assert/strict";
-import { grantText } from "../../../src/core/model/caller.ts";
+import { grantText } from "../../../src/core/model/access/caller.ts";
 import type { Change } from "../../../src/core/registry/change.ts";
 import { isTerminal, type Offer, type Offer_Operation, type TaskStatus } from "../../../src/sdk/index.ts";
 import { frameworkInfo, type FrameworkOptions } from "../../../src/sdk/scheduler/framework.ts";

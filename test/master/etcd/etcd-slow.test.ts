@@ -1,7 +1,7 @@
 /** A store that answers late is slow, not away: nothing is given up, reconnected or done twice because of it. */
 import test from "ava";
 import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { inspectMember } from "../../../src/master/etcd/inspect.ts";
 import { eventually } from "../../support/eventually.ts";
 import { follow, loadAll, Master, never, rows } from "../../contracts/store-world.ts";

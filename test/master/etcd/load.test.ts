@@ -1,6 +1,6 @@
 import test from "ava";
 import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
-import { storeLimits } from "../../../src/core/model/store-limits.ts";
+import { storeLimits } from "../../../src/core/model/bounds/store-limits.ts";
 import { bytes, Master, never } from "../../contracts/store-world.ts";
 import { EtcdWorld } from "./etcd-world.ts";
 

@@ -1,6 +1,6 @@
 /** What ends work does not wait for what begins it, on its way through the leader's loop (3.17). */
 import test from "ava";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { TaskUpdate } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { TaskState, type Offer } from "../../../src/wire/gen/mesos/v1/mesos.ts";

@@ -4,7 +4,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { MasterMachine } from "../../../src/core/master/machine.ts";
 import { defaultMasterSettings } from "../../../src/core/master/step/settings.ts";
 import { Tables } from "../../../src/core/registry/tables.ts";
-import type { EdgeCaller, Kind } from "../../../src/core/model/caller.ts";
+import type { EdgeCaller, Kind } from "../../../src/core/model/access/caller.ts";
 import { CandidateRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Call_Type as OperatorCall } from "../../../src/wire/gen/mesos/v1/master/master.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";

@@ -1,6 +1,6 @@
 import test from "ava";
 import { frameworkMetrics } from "../../../src/master/reporting/framework-metrics.ts";
-import { ANONYMOUS } from "../../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../../src/core/model/access/caller.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { task } from "../../core/master/kit/framework-double.ts";
 import { Scenario } from "../../core/master/kit/scenario.ts";

@@ -7,7 +7,7 @@ import { type Clock, systemClock } from "../../../src/util/async/clock.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
-import type { ClientTls } from "../../../src/core/model/client-tls.ts";
+import type { ClientTls } from "../../../src/core/model/access/client-tls.ts";
 import { readZooKeeperUrl, type ZooKeeperAccess } from "../../../src/core/model/zookeeper-url.ts";
 import { createLogger } from "../../../src/telemetry/logs/logger.ts";
 import { Publisher } from "../../../src/master/zookeeper/publisher.ts";

@@ -1,7 +1,7 @@
 /** Calls that no master takes. */
 import test from "ava";
 import { decodeCalls } from "../../../src/api/grpc/decode-calls.ts";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { beyondBounds } from "../../../src/sdk/scheduler/call-bounds.ts";
 import { commandTask, type TaskInfo } from "../../../src/sdk/index.ts";
 import { NumberedCall, SchedulerCalls } from "../../../src/wire/gen/mesarch/v1/scheduler.ts";

@@ -3,7 +3,7 @@ import test from "ava";
 import { openMasterHttp } from "../../../src/api/http/master-server.ts";
 import type { HttpServer } from "../../../src/api/http/server.ts";
 import { authentication } from "../../../src/security/authentication.ts";
-import { parseHostPort } from "../../../src/core/model/host-port.ts";
+import { parseHostPort } from "../../../src/core/model/network/host-port.ts";
 import type { ServerSecurity } from "../../../src/core/interfaces/server-security.ts";
 import type { HttpClientOptions } from "../../../src/sdk/transport/http-client.ts";
 import { HttpTransport } from "../../../src/sdk/transport/http-transport.ts";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { clientUrl } from "../../../src/cli/host/configs.ts";
 import { hostPaths } from "../../../src/cli/host/layout.ts";
-import { hostOf } from "../../../src/core/model/host-port.ts";
+import { hostOf } from "../../../src/core/model/network/host-port.ts";
 import { openEtcd } from "../../../src/master/etcd/endpoint.ts";
 import { ApiClient, OperatorClient } from "../../../src/sdk/index.ts";
 import { callTimeout } from "../../../src/wire/call-timeout.ts";

@@ -1,7 +1,7 @@
 /** Open pages while masters fail, and the pages that cause and explain failovers. */
 import { readFile } from "node:fs/promises";
 import test from "ava";
-import { DRILL_PATH } from "../../../src/core/model/drill-stream.ts";
+import { DRILL_PATH } from "../../../src/core/model/browser/drill-stream.ts";
 import { commandTask } from "../../../src/sdk/index.ts";
 import { eventually } from "../../support/eventually.ts";
 import type { Member } from "../../support/process-cluster.ts";

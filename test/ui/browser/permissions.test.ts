@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from "ava";
 import type { Browser } from "playwright-core";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
-import { DRILL_PATH } from "../../../src/core/model/drill-stream.ts";
+import { DRILL_PATH } from "../../../src/core/model/browser/drill-stream.ts";
 import { commandTask } from "../../../src/sdk/index.ts";
 import { eventually } from "../../support/eventually.ts";
 import { tenantCluster } from "../../support/tenant-cluster.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import { limits } from "../../../src/core/model/limits.ts";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { Groups } from "../../../src/util/base/groups.ts";
 import { type Consumer, POOL_FACTOR, Shares, type Tier } from "../../../src/util/base/shares.ts";
 

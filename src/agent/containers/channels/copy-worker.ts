@@ -13,7 +13,7 @@ import type { FileView } from "../../../util/files/tree/entries.ts";
 import { receiveTree } from "../../../util/files/tree/receive.ts";
 import { encodeTreeRecord, invalidStream, recordReader, type TreeRecord } from "../../../util/files/tree/records.ts";
 import { sendTree } from "../../../util/files/tree/send.ts";
-import type { UserIds } from "../../../core/model/run-user.ts";
+import type { UserIds } from "../../../core/model/access/run-user.ts";
 import type { ChannelRequest } from "../../../core/model/task-channel.ts";
 
 export interface CopyJob {

@@ -4,7 +4,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import { dirname } from "node:path";
 import { MesarchError } from "../../../util/base/errors.ts";
 import type { ChannelTarget } from "../../../core/interfaces/task-channels.ts";
-import type { UserIds } from "../../../core/model/run-user.ts";
+import type { UserIds } from "../../../core/model/access/run-user.ts";
 import { findHostUser, findRunAccount } from "../host/account.ts";
 import { isRunning } from "../host/process-identity.ts";
 import { readLedger } from "../monitor/ledger.ts";

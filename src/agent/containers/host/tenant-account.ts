@@ -1,7 +1,7 @@
 /** Creates the accounts of the users that `--separate-users` assigns to principals. */
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { isTenantUser } from "../../../core/model/tenant-user.ts";
+import { isTenantUser } from "../../../core/model/access/tenant-user.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { printable } from "../../../util/base/printable.ts";
 import { KeyedQueue } from "../../../util/async/keyed-queue.ts";

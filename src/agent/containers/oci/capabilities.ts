@@ -1,6 +1,6 @@
 /** Sets the Linux capabilities of a container. */
 import { MesarchError } from "../../../util/base/errors.ts";
-import { DEFAULT_CAPABILITIES } from "../../../core/model/privileges.ts";
+import { DEFAULT_CAPABILITIES } from "../../../core/model/containers/privileges.ts";
 import type { RunContainer } from "../../../core/interfaces/run-container.ts";
 import type { Isolator } from "./configuration.ts";
 

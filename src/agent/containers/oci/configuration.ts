@@ -1,5 +1,5 @@
 /** Builds the OCI runtime configuration from isolators, each of which handles one aspect. The types declare only the fields in use. */
-import { type Login, loginEnvironment, type UserIds } from "../../../core/model/run-user.ts";
+import { type Login, loginEnvironment, type UserIds } from "../../../core/model/access/run-user.ts";
 import type { RunCommand, RunSpec, WindowSize } from "../../../core/interfaces/containers.ts";
 import type { RunContainer } from "../../../core/interfaces/run-container.ts";
 import type { RunDevices } from "../host/gpus.ts";

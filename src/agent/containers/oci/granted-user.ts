@@ -1,6 +1,6 @@
 /** Resolves the user of a restricted container (6.10). The image's account files belong to the framework, so they decide nothing. */
 import { MesarchError } from "../../../util/base/errors.ts";
-import { splitUser, type UnknownUser } from "../../../core/model/run-user.ts";
+import { splitUser, type UnknownUser } from "../../../core/model/access/run-user.ts";
 import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { findGroupId, findHostUser, refuseRoot } from "../host/account.ts";
 import type { ContainerUser } from "./configuration.ts";

@@ -4,7 +4,7 @@ import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { fileTrouble } from "../../../util/base/file-errors.ts";
-import type { DeviceMapping } from "../../../core/model/docker-mounts.ts";
+import type { DeviceMapping } from "../../../core/model/containers/docker-mounts.ts";
 import type { RunContainer } from "../../../core/interfaces/run-container.ts";
 import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { onHostPath } from "../../util/host-paths.ts";

@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import type { LoopbackRelay } from "../../../core/interfaces/run-container.ts";
-import type { UserIds } from "../../../core/model/run-user.ts";
+import type { UserIds } from "../../../core/model/access/run-user.ts";
 import { HELPER_NODE } from "../host/helper-node.ts";
 import { quote } from "../monitor/launch-script.ts";
 

@@ -9,7 +9,7 @@ import { MesarchError } from "../../../util/base/errors.ts";
 import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
 import { onHostPath } from "../../util/host-paths.ts";
 import { walkPath } from "../../util/path-walk.ts";
-import { pathComponents } from "../../../core/model/privileges.ts";
+import { pathComponents } from "../../../core/model/containers/privileges.ts";
 import type { RunVolume } from "../../../core/interfaces/run-container.ts";
 import { quote } from "../monitor/launch-script.ts";
 import type { ContainerUser, Hook } from "./configuration.ts";

@@ -1,8 +1,8 @@
 /** Shell commands that prepare the inside of mounts before the runtime makes them read-only: directories, owners and mount points. */
 import { dirname, join, relative, resolve } from "node:path";
 import type { RunContainer, RunVolume } from "../../../core/interfaces/run-container.ts";
-import type { FileAccess } from "../../../core/model/docker-annotations.ts";
-import { enclosingMount, isNestedVolume } from "../../../core/model/local-mounts.ts";
+import type { FileAccess } from "../../../core/model/containers/docker-annotations.ts";
+import { enclosingMount, isNestedVolume } from "../../../core/model/containers/local-mounts.ts";
 import { quote } from "../monitor/launch-script.ts";
 import type { ContainerUser } from "./configuration.ts";
 

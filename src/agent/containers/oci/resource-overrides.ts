@@ -1,7 +1,7 @@
 /** Applies the limits that a container sets by Docker parameters, over those that follow from its resources. */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { ResourceOverrides } from "../../../core/model/resource-overrides.ts";
+import type { ResourceOverrides } from "../../../core/model/containers/resource-overrides.ts";
 import type { RunLimits, RunSpec } from "../../../core/interfaces/containers.ts";
 import type { RuntimeGroups } from "../cgroups/control-groups.ts";
 import { PERIOD_US, sharesOf } from "../cgroups/hierarchies.ts";

@@ -1,9 +1,15 @@
 /** Holds a container to the grant of its run (6.10). It checks what the runtime is about to get, however the task expressed it. */
 import { join } from "node:path";
 import { MesarchError } from "../../../util/base/errors.ts";
-import { deviceRequests, flagRequests, hostFileRequests } from "../../../core/model/container-requests.ts";
-import { capabilityRequests, describeRequest, isGranted, needsNoNewPrivileges, type PrivilegeRequest } from "../../../core/model/privileges.ts";
-import { isHarmlessSysctl } from "../../../core/model/sysctls.ts";
+import { deviceRequests, flagRequests, hostFileRequests } from "../../../core/model/containers/container-requests.ts";
+import {
+  capabilityRequests,
+  describeRequest,
+  isGranted,
+  needsNoNewPrivileges,
+  type PrivilegeRequest,
+} from "../../../core/model/containers/privileges.ts";
+import { isHarmlessSysctl } from "../../../core/model/containers/sysctls.ts";
 import type { RunLimits } from "../../../core/interfaces/containers.ts";
 import type { RootMount, RunContainer, RunVolume } from "../../../core/interfaces/run-container.ts";
 import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";

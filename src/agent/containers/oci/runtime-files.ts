@@ -12,7 +12,7 @@ import { statSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { replaceFile } from "../../../util/files/replace-file.ts";
-import { SIGTERM } from "../../../core/model/signals.ts";
+import { SIGTERM } from "../../../core/model/containers/signals.ts";
 import { stopScriptPath } from "../monitor/kill-enforcer.ts";
 import { ledgerPath } from "../monitor/ledger.ts";
 import { stopScript, type StopTarget } from "./stop-script.ts";

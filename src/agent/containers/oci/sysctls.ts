@@ -1,5 +1,5 @@
 /** Sets kernel parameters in the namespaces of a container. The runtime refuses a parameter whose namespace is the host's. */
-import { namespaceOfSysctl } from "../../../core/model/sysctls.ts";
+import { namespaceOfSysctl } from "../../../core/model/containers/sysctls.ts";
 import type { Isolator } from "./configuration.ts";
 
 export const sysctls: Isolator = ({ linux }, { container: { sysctls: wanted = [] } }) => {

@@ -1,6 +1,6 @@
 /** Resolves the user of a container: in the image's account files, and on the host where those lack it. */
 import { MesarchError } from "../../../util/base/errors.ts";
-import { splitUser, type UnknownUser } from "../../../core/model/run-user.ts";
+import { splitUser, type UnknownUser } from "../../../core/model/access/run-user.ts";
 import { findAccount, findGroupId, findHostUser, ownLogin } from "../host/account.ts";
 import type { ContainerUser } from "./configuration.ts";
 import { readImageFile } from "./image-files.ts";

@@ -6,7 +6,7 @@ import { fileTrouble } from "../../../util/base/file-errors.ts";
 import { descriptorPath } from "../../../util/files/open-path.ts";
 import { onHostPath } from "../../util/host-paths.ts";
 import { ACCESS, mayAccess, walkPath } from "../../util/path-walk.ts";
-import { coveringHostPath, pathComponents } from "../../../core/model/privileges.ts";
+import { coveringHostPath, pathComponents } from "../../../core/model/containers/privileges.ts";
 import type { RunVolume } from "../../../core/interfaces/run-container.ts";
 import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { quote } from "../monitor/launch-script.ts";

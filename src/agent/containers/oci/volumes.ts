@@ -7,7 +7,7 @@ import { makeDirectory } from "../../../util/files/make-directory.ts";
 import { replaceFile } from "../../../util/files/replace-file.ts";
 import { onHostPath } from "../../util/host-paths.ts";
 import { isPresent } from "../../util/is-present.ts";
-import { pathComponents } from "../../../core/model/privileges.ts";
+import { pathComponents } from "../../../core/model/containers/privileges.ts";
 import type { RunContainer, RunVolume } from "../../../core/interfaces/run-container.ts";
 import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { quote } from "../monitor/launch-script.ts";

@@ -9,7 +9,7 @@
  * All entries are permanent, so nothing is learned or broadcast. In an encrypted network, the endpoints are those of wireguard.ts.
  */
 import type { Membership } from "../../../core/interfaces/network-host.ts";
-import { addressText, type Routes, subnetText } from "../../../core/model/cluster-network.ts";
+import { addressText, type Routes, subnetText } from "../../../core/model/network/cluster-network.ts";
 import type { NetworkSettings } from "../../../wire/gen/mesarch/v1/network.ts";
 import { type HostRoute, parseRoutes, readRouteTable, routeText } from "../host-routes.ts";
 import { runTool, type VerifiedListings } from "../tools.ts";

@@ -1,6 +1,6 @@
 /** The iptables rules of the cluster network. */
 import type { Membership } from "../../../core/interfaces/network-host.ts";
-import { addressText, type Routes, subnetText } from "../../../core/model/cluster-network.ts";
+import { addressText, type Routes, subnetText } from "../../../core/model/network/cluster-network.ts";
 import type { Tables } from "../firewall/changes.ts";
 import { BRIDGE_DEVICE, TUNNEL_DEVICE } from "./devices.ts";
 import { PROBE_PORT } from "./paths.ts";

@@ -1,6 +1,6 @@
 /** Tests the paths to other agents, and to addresses behind their bridges. The kernels there answer, so no program has to listen. */
 import { createSocket } from "node:dgram";
-import { addressText, MAX_PATHS, type PathResult, subnetText } from "../../../core/model/cluster-network.ts";
+import { addressText, MAX_PATHS, type PathResult, subnetText } from "../../../core/model/network/cluster-network.ts";
 import { delay } from "../../../util/async/abort.ts";
 import type { Clock } from "../../../util/async/clock.ts";
 import { runTool } from "../tools.ts";

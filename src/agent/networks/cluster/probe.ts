@@ -1,6 +1,6 @@
 /** A network namespace that joins the cluster network as a container does, so that `mesarch doctor` can test the paths of containers. */
 import type { JoinedNetworks, Networks } from "../../../core/interfaces/networks.ts";
-import { CLUSTER_NETWORK, type ProbeResult } from "../../../core/model/cluster-network.ts";
+import { CLUSTER_NETWORK, type ProbeResult } from "../../../core/model/network/cluster-network.ts";
 import type { Clock } from "../../../util/async/clock.ts";
 import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
 import { reachedFrom } from "./paths.ts";

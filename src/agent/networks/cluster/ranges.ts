@@ -1,5 +1,5 @@
 /** Keeps the range of the cluster network apart from the networks that a host already uses. */
-import { parseRange } from "../../../core/model/cluster-network.ts";
+import { parseRange } from "../../../core/model/network/cluster-network.ts";
 import { type HostRoute, parseRoutes, routesInto, routeText } from "../host-routes.ts";
 import { BRIDGE_DEVICE, isDiscardRoute, TUNNEL_DEVICE } from "./devices.ts";
 

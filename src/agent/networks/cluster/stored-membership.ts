@@ -1,8 +1,8 @@
 /** The file in which an agent keeps its membership, so that it needs no leader after a restart (19.5). */
 import { readFile, rm } from "node:fs/promises";
 import type { Membership } from "../../../core/interfaces/network-host.ts";
-import { settingsError } from "../../../core/model/cluster-network.ts";
-import { lacksProtection } from "../../../core/model/network-protection.ts";
+import { settingsError } from "../../../core/model/network/cluster-network.ts";
+import { lacksProtection } from "../../../core/model/network/network-protection.ts";
 import { replaceFile } from "../../../util/files/replace-file.ts";
 
 interface StoredMembership extends Omit<Membership, "routes" | "publicKeys"> {

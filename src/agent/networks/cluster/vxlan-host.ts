@@ -11,7 +11,7 @@ import {
   type Routes,
   SUBNET_SIZE,
   subnetText,
-} from "../../../core/model/cluster-network.ts";
+} from "../../../core/model/network/cluster-network.ts";
 import type { Clock } from "../../../util/async/clock.ts";
 import { searchPath } from "../../../util/programs/environment.ts";
 import type { NetworkSettings } from "../../../wire/gen/mesarch/v1/network.ts";

@@ -10,7 +10,7 @@
  */
 import { rm, stat, writeFile } from "node:fs/promises";
 import type { Membership } from "../../../core/interfaces/network-host.ts";
-import { addressText, type Routes } from "../../../core/model/cluster-network.ts";
+import { addressText, type Routes } from "../../../core/model/network/cluster-network.ts";
 import { searchPath } from "../../../util/programs/environment.ts";
 import { isNamespace } from "../namespace.ts";
 import { findPlugin } from "../plugins.ts";

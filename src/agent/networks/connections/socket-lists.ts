@@ -1,6 +1,6 @@
 /** Interprets the output of `ss --no-header --numeric --tcp --udp`. */
-import { isRoutable, parseAddress } from "../../../core/model/cluster-network.ts";
-import type { Connection } from "../../../core/model/network-connections.ts";
+import { isRoutable, parseAddress } from "../../../core/model/network/cluster-network.ts";
+import type { Connection } from "../../../core/model/network/network-connections.ts";
 
 export interface ListedSocket {
   readonly protocol: Connection["protocol"];

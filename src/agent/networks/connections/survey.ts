@@ -1,6 +1,6 @@
 /** Lists the open and recently closed connections of this host's tasks. A closed TCP connection stays visible for a minute, at one of its ends. */
 import { readFile, stat } from "node:fs/promises";
-import type { NetworkedTask, TaskConnections } from "../../../core/model/network-connections.ts";
+import type { NetworkedTask, TaskConnections } from "../../../core/model/network/network-connections.ts";
 import { searchPath } from "../../../util/programs/environment.ts";
 import { runProgram } from "../../../util/programs/run-program.ts";
 import { connectionsOf, type ListedSocket, parseSockets } from "./socket-lists.ts";

@@ -1,5 +1,5 @@
 /** The rules that let only the cluster's hosts reach the private ports of tasks (19.6). */
-import { type PortRange, PROTOCOLS } from "../../../core/model/private-ports.ts";
+import { type PortRange, PROTOCOLS } from "../../../core/model/network/private-ports.ts";
 import { TENANT_IDS } from "../../containers/host/tenant-account.ts";
 import type { Tables } from "./changes.ts";
 

@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import type { Membership } from "../../../core/interfaces/network-host.ts";
 import type { Subjects } from "../../../core/interfaces/network-subjects.ts";
-import { contains, parseAddress, parseRange } from "../../../core/model/cluster-network.ts";
-import type { NetworkIdentity, NetworkPolicy } from "../../../core/model/network-policy.ts";
+import { contains, parseAddress, parseRange } from "../../../core/model/network/cluster-network.ts";
+import type { NetworkIdentity, NetworkPolicy } from "../../../core/model/network/network-policy.ts";
 import { anySignal, abortable, delay } from "../../../util/async/abort.ts";
 import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
 import { MesarchError, toMesarchError } from "../../../util/base/errors.ts";

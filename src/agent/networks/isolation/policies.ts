@@ -1,7 +1,7 @@
 /** Validates the policies of the services framework, and keeps the last one of each run across restarts of the agent (25.5). */
 import { readFile, rm } from "node:fs/promises";
 import type { Subject } from "../../../core/interfaces/network-subjects.ts";
-import { identityOf, MAX_GROUPS, MAX_PEERS, type NetworkIdentity, type NetworkPolicy } from "../../../core/model/network-policy.ts";
+import { identityOf, MAX_GROUPS, MAX_PEERS, type NetworkIdentity, type NetworkPolicy } from "../../../core/model/network/network-policy.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { replaceFile } from "../../../util/files/replace-file.ts";
 

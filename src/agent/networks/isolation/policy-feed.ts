@@ -1,5 +1,5 @@
 /** Follows the policies of the services framework with one long poll (25.5). While no container needs them, it is idle. */
-import { NETWORK_POLICIES_PATH, type NetworkPolicy, type PoliciesRequest } from "../../../core/model/network-policy.ts";
+import { NETWORK_POLICIES_PATH, type NetworkPolicy, type PoliciesRequest } from "../../../core/model/network/network-policy.ts";
 import type { Clock } from "../../../util/async/clock.ts";
 import { Follower, type FollowerOptions } from "../../services-api/follower.ts";
 import { parsePolicies } from "./policies.ts";

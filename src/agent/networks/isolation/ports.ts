@@ -1,5 +1,5 @@
 /** Finds a run's ports on the bridges of the built-in networks, in the results of its CNI plugins. */
-import { parseAddress } from "../../../core/model/cluster-network.ts";
+import { parseAddress } from "../../../core/model/network/cluster-network.ts";
 import type { PortMappingRequest } from "../../../core/interfaces/networks.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { type Attachment, interfaceInfoOf } from "../plugins.ts";

@@ -1,7 +1,7 @@
 /** Knows which Unix users act for which identity on the host's network (25.1). */
 import { readFile, stat } from "node:fs/promises";
 import type { Subjects } from "../../../core/interfaces/network-subjects.ts";
-import type { NetworkIdentity } from "../../../core/model/network-policy.ts";
+import type { NetworkIdentity } from "../../../core/model/network/network-policy.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { replaceFile } from "../../../util/files/replace-file.ts";
 import type { UserClaim } from "./senders.ts";

@@ -1,5 +1,5 @@
 /** Turns policies and the users of tasks into the senders that the rules name (25.1). */
-import { admittedIdentities, identityKey, type NetworkIdentity, type NetworkPolicy } from "../../../core/model/network-policy.ts";
+import { admittedIdentities, identityKey, type NetworkIdentity, type NetworkPolicy } from "../../../core/model/network/network-policy.ts";
 import { ANONYMOUS, type Sender } from "./labels.ts";
 import type { Access } from "./rules.ts";
 

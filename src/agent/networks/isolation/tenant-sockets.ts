@@ -4,8 +4,8 @@
  * The kernel then judges every packet as it does those of the tenant's tasks, wherever a name or a redirect has led.
  */
 import { Socket } from "node:net";
-import { identityKey, type NetworkIdentity } from "../../../core/model/network-policy.ts";
-import { groupsOf } from "../../../core/model/project-groups.ts";
+import { identityKey, type NetworkIdentity } from "../../../core/model/network/network-policy.ts";
+import { groupsOf } from "../../../core/model/images/project-groups.ts";
 import { abortable } from "../../../util/async/abort.ts";
 import type { Clock } from "../../../util/async/clock.ts";
 import { MesarchError } from "../../../util/base/errors.ts";

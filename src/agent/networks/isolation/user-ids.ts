@@ -1,6 +1,6 @@
 /** Finds the uid of a process before it starts, by the same lookups as its start. Each function returns undefined if that start will fail. */
 import type { RunSpec } from "../../../core/interfaces/containers.ts";
-import { splitUser } from "../../../core/model/run-user.ts";
+import { splitUser } from "../../../core/model/access/run-user.ts";
 import { toMesarchError } from "../../../util/base/errors.ts";
 import { findHostUser, findRunAccount } from "../../containers/host/account.ts";
 import { findRunUser } from "../../containers/oci/granted-user.ts";

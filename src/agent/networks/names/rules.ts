@@ -1,6 +1,6 @@
 /** Composes the iptables rules in a container's network namespace. They are in chains of their own, beside the container's own rules. */
 import { crc32 } from "node:zlib";
-import { type GroupTable, STABLE_ADDRESS_RANGE, type StableTarget } from "../../../core/model/group-table.ts";
+import { type GroupTable, STABLE_ADDRESS_RANGE, type StableTarget } from "../../../core/model/network/group-table.ts";
 
 /** Docker's name server, which many configurations of nginx name. */
 export const DOCKER_RESOLVER = "127.0.0.11";

@@ -1,5 +1,5 @@
 /** Follows the tables of the services framework with one long poll. Without containers, it sends nothing and has no timer. */
-import { GROUP_TABLES_PATH, type TablesRequest } from "../../../core/model/group-table.ts";
+import { GROUP_TABLES_PATH, type TablesRequest } from "../../../core/model/network/group-table.ts";
 import { abortable, withDeadline } from "../../../util/async/abort.ts";
 import type { Clock } from "../../../util/async/clock.ts";
 import { Follower, type FollowerOptions } from "../../services-api/follower.ts";

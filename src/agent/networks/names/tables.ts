@@ -1,7 +1,7 @@
 /** Validates the tables of the services framework. Their values enter iptables and Unbound's configuration without escaping. */
-import { contains, parseAddress, parseRange } from "../../../core/model/cluster-network.ts";
-import { type GroupTable, type NameScopes, STABLE_ADDRESS_RANGE, type TablesResponse } from "../../../core/model/group-table.ts";
-import { isDomainName } from "../../../core/model/service-dns.ts";
+import { contains, parseAddress, parseRange } from "../../../core/model/network/cluster-network.ts";
+import { type GroupTable, type NameScopes, STABLE_ADDRESS_RANGE, type TablesResponse } from "../../../core/model/network/group-table.ts";
+import { isDomainName } from "../../../core/model/network/service-dns.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 
 export type ReceivedTable = TablesResponse["tables"][number];

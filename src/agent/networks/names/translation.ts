@@ -1,7 +1,7 @@
 /** Applies a table to the kernel, inside a container's network namespace. It then works without any process of mesarch. */
 import { randomInt } from "node:crypto";
 import { dirname, join } from "node:path";
-import { type GroupTable, STABLE_ADDRESS_RANGE } from "../../../core/model/group-table.ts";
+import { type GroupTable, STABLE_ADDRESS_RANGE } from "../../../core/model/network/group-table.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { printable } from "../../../util/base/printable.ts";
 import { runExclusively } from "../../util/run-exclusively.ts";

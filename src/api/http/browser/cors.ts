@@ -1,6 +1,6 @@
 /** The headers and error responses of the routes that pages use. */
 import { type ErrorCode, errorTable, type MesarchError } from "../../../util/base/errors.ts";
-import type { ErrorBody } from "../../../core/model/browser-api.ts";
+import type { ErrorBody } from "../../../core/model/browser/browser-api.ts";
 import type { Exchange } from "../exchange.ts";
 import { HttpError } from "../http-error.ts";
 

@@ -1,6 +1,6 @@
 /** Runs a drill for the web UI, and streams its progress. Only a standby can: the leader is what the drill stops. */
 import type { Identities } from "../../../core/interfaces/identities.ts";
-import { type DrillOrder, leaderDrillKinds } from "../../../core/model/drill-stream.ts";
+import { type DrillOrder, leaderDrillKinds } from "../../../core/model/browser/drill-stream.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import type { LeaderViews } from "../../leader-views.ts";
 import { endSignal, type Exchange } from "../exchange.ts";

@@ -1,7 +1,7 @@
 /** Serves the operator service as JSON. `OperatorCalls` authorizes, audits and limits each call, as it does for gRPC. */
 import { MesarchError, toMesarchError } from "../../../util/base/errors.ts";
-import { type ChangeKind, CHANGE_KINDS, type ChangeSummary } from "../../../core/model/browser-api.ts";
-import { pools } from "../../../core/model/pools.ts";
+import { type ChangeKind, CHANGE_KINDS, type ChangeSummary } from "../../../core/model/browser/browser-api.ts";
+import { pools } from "../../../core/model/bounds/pools.ts";
 import type { OperatorRequest } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { BrowserService } from "../../browser-service.ts";
 import type { ChangeFilter } from "../../change-feed.ts";

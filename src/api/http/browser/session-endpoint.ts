@@ -1,7 +1,7 @@
 /** Describes the caller, and issues and renews session tokens. Logging out is the operator call `endSession`, because it needs the leader. */
 import { MesarchError } from "../../../util/base/errors.ts";
 import type { BrowserSessions } from "../../../core/interfaces/browser-sessions.ts";
-import type { SessionInfo, SessionToken } from "../../../core/model/browser-api.ts";
+import type { SessionInfo, SessionToken } from "../../../core/model/browser/browser-api.ts";
 import type { BrowserService } from "../../browser-service.ts";
 import type { Exchange } from "../exchange.ts";
 import { HttpError, notAllowed } from "../http-error.ts";

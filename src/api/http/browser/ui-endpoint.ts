@@ -1,6 +1,6 @@
 /** Serves the files of the web UI. They hold no data, so they need no login. */
 import type { UiFile, UiFiles } from "../../../core/interfaces/ui-files.ts";
-import { ASSETS_PATH, UI_PATH } from "../../../core/model/browser-api.ts";
+import { ASSETS_PATH, UI_PATH } from "../../../core/model/browser/browser-api.ts";
 import type { Exchange } from "../exchange.ts";
 import { HttpError } from "../http-error.ts";
 

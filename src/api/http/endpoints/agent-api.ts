@@ -4,7 +4,7 @@ import type { AgentOutcome } from "../../agent-outcome.ts";
 import { type Clock, systemClock } from "../../../util/async/clock.ts";
 import { withHeartbeats } from "../with-heartbeats.ts";
 import { fromMilliseconds } from "../../../core/model/duration.ts";
-import { limits } from "../../../core/model/limits.ts";
+import { limits } from "../../../core/model/bounds/limits.ts";
 import {
   Call,
   Call_Type as CallType,

@@ -1,6 +1,6 @@
 /** Issues certificates over HTTP, for clients without gRPC, such as the Java driver. */
 import type { Identities } from "../../../core/interfaces/identities.ts";
-import { limits } from "../../../core/model/limits.ts";
+import { limits } from "../../../core/model/bounds/limits.ts";
 import { CountingReader } from "../../../wire/counting-reader.ts";
 import { EnrollRequest, EnrollResponse } from "../../../wire/gen/mesarch/v1/identity.ts";
 import { CALLER_HEADER, type Exchange } from "../exchange.ts";

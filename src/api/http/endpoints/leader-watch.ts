@@ -1,6 +1,6 @@
 /** Streams leader changes, so that the SDK discovers a new leader as quickly over HTTP as over gRPC. */
 import type { LeaderViews } from "../../leader-views.ts";
-import { httpText } from "../../../core/model/host-port.ts";
+import { httpText } from "../../../core/model/network/host-port.ts";
 import { LeaderView } from "../../../wire/gen/mesarch/v1/cluster.ts";
 import { encodeRecord } from "../../../wire/recordio.ts";
 import type { Exchange } from "../exchange.ts";

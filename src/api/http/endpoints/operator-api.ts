@@ -18,7 +18,7 @@ import { decodeMessage, encodeRecordOf } from "../messages.ts";
 import type { RecordStream } from "../record-stream.ts";
 import { NotLeading, HttpError } from "../http-error.ts";
 import { JsonSnapshot, ProtobufSnapshot } from "../snapshot.ts";
-import { pools } from "../../../core/model/pools.ts";
+import { pools } from "../../../core/model/bounds/pools.ts";
 
 export async function operatorCall(exchange: Exchange, services: MasterServices): Promise<void> {
   const call = await decodeMessage(exchange, Call, bodyFormat(exchange.header("content-type")), await exchange.body(pools.operatorCallBytes));

@@ -1,7 +1,7 @@
 /** The master's `/api/v1/scheduler` endpoint: the Mesos scheduler API over HTTP (Mesos 4, 5). */
 import type { Answer, OpenSubscription } from "../../scheduler-sessions.ts";
 import { callError } from "../../../core/validation/call.ts";
-import { limits } from "../../../core/model/limits.ts";
+import { limits } from "../../../core/model/bounds/limits.ts";
 import { acceptsAllReasons, withoutNewerReason } from "../../../core/model/older-clients.ts";
 import { CALL_HEADER, REPLY_HEADER } from "../../../core/model/sdk-http.ts";
 import { NumberedCall, Reply } from "../../../wire/gen/mesarch/v1/scheduler.ts";

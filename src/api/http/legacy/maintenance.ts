@@ -1,5 +1,5 @@
 /** The legacy endpoints `/maintenance/*` and `/machine/*`. They translate to the calls of the operator API (Mesos 14.1). */
-import { pools } from "../../../core/model/pools.ts";
+import { pools } from "../../../core/model/bounds/pools.ts";
 import { ClusterStatus, Schedule } from "../../../wire/gen/mesos/v1/maintenance/maintenance.ts";
 import { type Call, Call_StartMaintenance as MachineList, Call_Type as CallType } from "../../../wire/gen/mesos/v1/master/master.ts";
 import { encodeJson } from "../../../wire/json/index.ts";

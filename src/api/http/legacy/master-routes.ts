@@ -7,7 +7,7 @@ import { decodeMessage } from "../messages.ts";
 import { NotLeading, HttpError } from "../http-error.ts";
 import * as maintenance from "./maintenance.ts";
 import * as show from "./master-state.ts";
-import { pools } from "../../../core/model/pools.ts";
+import { pools } from "../../../core/model/bounds/pools.ts";
 import { type OperationPath, operationPaths, readOperationForm } from "./operation-forms.ts";
 import { quotaCall, showQuotas } from "./quota.ts";
 

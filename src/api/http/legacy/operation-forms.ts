@@ -1,5 +1,5 @@
 /** Reads the form bodies of `/reserve`, `/unreserve`, `/create-volumes` and `/destroy-volumes` as calls of the operator API. */
-import { pools } from "../../../core/model/pools.ts";
+import { pools } from "../../../core/model/bounds/pools.ts";
 import { type Call, Call_Type as CallType, Call_UnreserveResources as ResourceList } from "../../../wire/gen/mesos/v1/master/master.ts";
 import type { AgentID, Resource } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Exchange } from "../exchange.ts";

@@ -1,5 +1,5 @@
 /** `/quota`: GET lists the quotas, POST sets the quota of one role, and DELETE of `/quota/<role>` removes it. */
-import { pools } from "../../../core/model/pools.ts";
+import { pools } from "../../../core/model/bounds/pools.ts";
 import { type Call, Call_Type as CallType } from "../../../wire/gen/mesos/v1/master/master.ts";
 import { QuotaRequest, QuotaStatus } from "../../../wire/gen/mesos/v1/quota/quota.ts";
 import { encodeJson } from "../../../wire/json/index.ts";

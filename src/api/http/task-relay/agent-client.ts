@@ -5,9 +5,9 @@
 import { Agent, type IncomingMessage, request as plainRequest } from "node:http";
 import { Agent as SecureAgent, request as secureRequest, type RequestOptions } from "node:https";
 import { type ErrorCode, errorTable, MesarchError } from "../../../util/base/errors.ts";
-import type { EdgeCaller } from "../../../core/model/caller.ts";
-import { hostPort } from "../../../core/model/host-port.ts";
-import { AGENT_HEADER, relayBounds, STREAM_HEARTBEAT_MS, type TaskRequest, taskTarget } from "../../../core/model/task-relay.ts";
+import type { EdgeCaller } from "../../../core/model/access/caller.ts";
+import { hostPort } from "../../../core/model/network/host-port.ts";
+import { AGENT_HEADER, relayBounds, STREAM_HEARTBEAT_MS, type TaskRequest, taskTarget } from "../../../core/model/browser/task-relay.ts";
 import type { AgentTlsProvider } from "../../../core/interfaces/server-security.ts";
 import type { AgentEndpoint } from "../../task-sites.ts";
 import { CALLER_HEADER } from "../exchange.ts";

@@ -1,8 +1,8 @@
 /** The agent's task endpoints, which masters call on behalf of browsers. */
 import { systemClock } from "../../../util/async/clock.ts";
 import { MesarchError, toMesarchError } from "../../../util/base/errors.ts";
-import type { Caller } from "../../../core/model/caller.ts";
-import { AGENT_HEADER, MAX_INPUT_BYTES, relayBounds, STREAM_HEARTBEAT_MS, type StreamRecord } from "../../../core/model/task-relay.ts";
+import type { Caller } from "../../../core/model/access/caller.ts";
+import { AGENT_HEADER, MAX_INPUT_BYTES, relayBounds, STREAM_HEARTBEAT_MS, type StreamRecord } from "../../../core/model/browser/task-relay.ts";
 import type { AgentFacts } from "../../agent-operator.ts";
 import { LogReaders } from "../../log-readers.ts";
 import { logRecords, TaskInspector, type TaskSources } from "../../task-inspector.ts";

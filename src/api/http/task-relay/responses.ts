@@ -1,6 +1,6 @@
 /** Parsing, errors and response headers, shared by the task endpoints of masters and agents. */
 import { errorTable, MesarchError } from "../../../util/base/errors.ts";
-import { readTaskRequest, relayBounds, type TaskRequest } from "../../../core/model/task-relay.ts";
+import { readTaskRequest, relayBounds, type TaskRequest } from "../../../core/model/browser/task-relay.ts";
 import type { Exchange } from "../exchange.ts";
 
 type Headers = Readonly<Record<string, string>>;

@@ -2,7 +2,7 @@
 import { setMaxListeners } from "node:events";
 import type { AddressInfo } from "node:net";
 import type { Command } from "commander";
-import { hostPort, isLoopback } from "../../../core/model/host-port.ts";
+import { hostPort, isLoopback } from "../../../core/model/network/host-port.ts";
 import { abortable, anySignal } from "../../../util/async/abort.ts";
 import type { MesarchError } from "../../../util/base/errors.ts";
 import { type Client, clientCommand, withClient } from "../../client.ts";

@@ -1,7 +1,7 @@
 /** The local end of a forwarded port. */
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
-import { hostPort } from "../../../core/model/host-port.ts";
+import { hostPort } from "../../../core/model/network/host-port.ts";
 import type { TaskChannel } from "../../../core/interfaces/task-channels.ts";
 import { drained } from "../../../util/async/drained.ts";
 import { MesarchError } from "../../../util/base/errors.ts";

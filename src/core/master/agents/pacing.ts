@@ -3,7 +3,7 @@
  * reports from, so that a herd of thousands neither floods the mailbox nor delays the first launches. Principals take turns:
  * one that opens streams without end delays itself.
  */
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import type { AgentStream, MasterState } from "../state/state.ts";
 import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";

@@ -1,7 +1,7 @@
 /** What an agent's row becomes by its report (8.6, 8.7), and which reports make none. */
 import { sameContent } from "../../../util/base/same-content.ts";
 import { agentId as issueAgentId, idError, MAX_ID_BYTES, newNameError, utf8Length } from "../../model/ids.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import { hasTooManyValues } from "../../model/resources/mesos-resources.ts";
 import { isRevocable } from "../../model/resources/resource-traits.ts";
 import { Resources } from "../../model/resources/resources.ts";

@@ -3,9 +3,9 @@
  * can end a large task, and a claim that launches nothing can be repeated.
  */
 import type { AgentForecast } from "../../allocator/forecast.ts";
-import type { Need } from "../../model/claims.ts";
+import type { Need } from "../../model/offers/claims.ts";
 import type { Resources } from "../../model/resources/resources.ts";
-import { ancestorsOf, isWithin } from "../../model/roles.ts";
+import { ancestorsOf, isWithin } from "../../model/offers/roles.ts";
 import type { Claim } from "../state/claims.ts";
 import type { Account, Debit } from "../state/preemption-charges.ts";
 import type { MasterState } from "../state/state.ts";

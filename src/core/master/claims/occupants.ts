@@ -1,6 +1,6 @@
 /** What runs on an agent, in the units in which it can be preempted (20.4). */
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import { claimLimits } from "../../model/claims.ts";
+import { claimLimits } from "../../model/offers/claims.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import { isExecutor } from "../../registry/tables.ts";
 import { isPreemptible, resourcesOf } from "../../registry/tables/tasks.ts";

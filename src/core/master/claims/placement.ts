@@ -4,7 +4,7 @@ import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { Value_Type } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { attributesFromMesos, attributeValueText } from "../../model/attributes.ts";
 import { exactMillisecondsOf, millisecondsOf } from "../../model/duration.ts";
-import { type AgentFacts, factsOf } from "../../model/offer-constraints.ts";
+import { type AgentFacts, factsOf } from "../../model/offers/offer-constraints.ts";
 import { offeredAttributes } from "../../views/mesos/offer.ts";
 import type { Claim } from "../state/claims.ts";
 import { type MasterState, wallClock } from "../state/state.ts";

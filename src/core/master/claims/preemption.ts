@@ -1,8 +1,8 @@
 /** Carries out a plan: stores a firm hold, and kills its victims (20.4, 20.5). */
 import { printable } from "../../../util/base/printable.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import { claimLimits } from "../../model/claims.ts";
-import { ownerOfTask } from "../../model/task-owner.ts";
+import { claimLimits } from "../../model/offers/claims.ts";
+import { ownerOfTask } from "../../model/access/task-owner.ts";
 import { isExecutor } from "../../registry/tables.ts";
 import { frameworkTarget, type ViewTarget } from "../../views/view-filter.ts";
 import * as holds from "../offers/holds.ts";

@@ -1,6 +1,6 @@
 /** The order in which claims are served: by priority, then by fair share, then in turns. */
 import type { Forecast, RoleResources } from "../../allocator/forecast.ts";
-import { comparePriorities } from "../../model/priority.ts";
+import { comparePriorities } from "../../model/offers/priority.ts";
 import { resourcesOf } from "../../registry/tables/tasks.ts";
 import { mayRun } from "../../registry/task-view.ts";
 import type { Claim, Hold } from "../state/claims.ts";

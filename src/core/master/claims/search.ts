@@ -1,7 +1,7 @@
 /** Searches the cluster for the agents on which a claim needs the fewest and youngest victims (20.4). */
 import type { Forecast } from "../../allocator/forecast.ts";
-import { claimLimits, takeFor } from "../../model/claims.ts";
-import { comparePriorities } from "../../model/priority.ts";
+import { claimLimits, takeFor } from "../../model/offers/claims.ts";
+import { comparePriorities } from "../../model/offers/priority.ts";
 import type { Candidate, Claim, Hold, Search } from "../state/claims.ts";
 import { hasConfirmationBacklog } from "../state/confirmation-backlog.ts";
 import { clusterClock, type MasterState } from "../state/state.ts";

@@ -9,7 +9,7 @@
  * service, nothing is held back. Otherwise two cpus are, for 30 seconds, and never again while that database runs.
  */
 import type { AgentForecast, Forecast } from "../../allocator/forecast.ts";
-import { comparePriorities, priorityOfRole } from "../../model/priority.ts";
+import { comparePriorities, priorityOfRole } from "../../model/offers/priority.ts";
 import { movesTasks } from "../../registry/agent-maintenance.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import * as holds from "../offers/holds.ts";

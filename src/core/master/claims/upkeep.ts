@@ -1,6 +1,6 @@
 /** Expires claims and holds, and continues the stored holds after a failover (20.5). */
-import { claimLimits, takeFor } from "../../model/claims.ts";
-import { storedPriority } from "../../model/priority.ts";
+import { claimLimits, takeFor } from "../../model/offers/claims.ts";
+import { storedPriority } from "../../model/offers/priority.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import { request } from "../offers/allocation-request.ts";
 import * as declinedClaims from "../offers/declined-claims.ts";

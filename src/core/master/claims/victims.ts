@@ -7,7 +7,7 @@
  * that is not needed is spared, which matters if a port or a quota is in the way.
  */
 import type { AgentForecast } from "../../allocator/forecast.ts";
-import { type Need, takeFor } from "../../model/claims.ts";
+import { type Need, takeFor } from "../../model/offers/claims.ts";
 import { generalPurpose } from "../../model/resources/fits.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import { resourcesOf } from "../../registry/tables/tasks.ts";

@@ -1,6 +1,6 @@
 /** Messages between frameworks and executors: best effort both ways, as in Mesos. */
 import { type Call_Message, Event_Type as EventType } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import { INVENTORY_EXECUTOR } from "../../model/set-inventory.ts";
 import { inSteps, ITEMS_AT_ONCE } from "../state/in-steps.ts";
 import type { Input } from "../step/input.ts";

@@ -1,6 +1,6 @@
 /** Finds the executor for a task: one that already runs on the agent, or a new one that is launched with the task (6.8). */
 import { sameContent } from "../../../util/base/same-content.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { ExecutorInfo, TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";

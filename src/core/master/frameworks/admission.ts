@@ -1,9 +1,9 @@
 /** Who may subscribe, as whom: everything a SUBSCRIBE is checked against (1.4, 10.1; Mesos 4.2). */
 import { NO_EPOCH } from "../../../util/base/epoch.ts";
 import { frameworkId as makeFrameworkId, issuedWithin, newNameError, parseIssuedId } from "../../model/ids.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import { rolesOf } from "../../model/framework-info.ts";
-import { type FrameworkConstraints, readOfferConstraints } from "../../model/offer-constraints.ts";
+import { type FrameworkConstraints, readOfferConstraints } from "../../model/offers/offer-constraints.ts";
 import type { FrameworkRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { FrameworkInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Input } from "../step/input.ts";

@@ -1,9 +1,9 @@
 /** UPDATE_FRAMEWORK: new info for a subscribed framework, all of it or nothing; 200 when it is durable. */
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import type { Change } from "../../registry/change.ts";
 import type { Call_UpdateFramework } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { capabilitiesOf, rolesOf } from "../../model/framework-info.ts";
-import { readOfferConstraints } from "../../model/offer-constraints.ts";
+import { readOfferConstraints } from "../../model/offers/offer-constraints.ts";
 import * as allocation from "../offers/allocation.ts";
 import * as mesosEvents from "../outbound/mesos-events.ts";
 import * as notices from "../outbound/operator-events.ts";

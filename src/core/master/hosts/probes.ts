@@ -1,6 +1,6 @@
 /** Starts connection attempts to the ports of agents, and draws conclusions from their outcomes (5.8). */
 import type { ProbeOutcome } from "../../interfaces/host-prober.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import { tell } from "../outbound/to-agent.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Input } from "../step/input.ts";

@@ -3,8 +3,8 @@
  * so a new leader resumes every drain by reviewing the agents again (17.6).
  */
 import type { AgentRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import { holdIn } from "../../model/address-holds.ts";
-import { instructionOf } from "../../model/copy-labels.ts";
+import { holdIn } from "../../model/network/address-holds.ts";
+import { instructionOf } from "../../model/volumes/copy-labels.ts";
 import { frameworksOn, isEvicting, responsesOf, runsAnything, stopsLast } from "../../registry/agent-maintenance.ts";
 import { mayRun } from "../../registry/task-view.ts";
 import * as liveness from "../agents/liveness.ts";

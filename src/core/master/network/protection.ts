@@ -1,7 +1,7 @@
 /** Decides whether the network is isolated and encrypted, and which agents cannot follow (19.7). */
 import type { NetworkClaim, NetworkRecord, NetworkUpdate } from "../../../wire/gen/mesarch/v1/network.ts";
-import { isLabelKey, LABEL_KEY_BYTES } from "../../model/cluster-network.ts";
-import { type Protection, protectionProblem } from "../../model/network-protection.ts";
+import { isLabelKey, LABEL_KEY_BYTES } from "../../model/network/cluster-network.ts";
+import { type Protection, protectionProblem } from "../../model/network/network-protection.ts";
 import { networkOf } from "../../registry/tables/subnets.ts";
 import type { MasterState } from "../state/state.ts";
 

@@ -3,7 +3,7 @@
  * The first visit of a session requests the agent's claim. Later visits assign its subnet, and send the routes that have changed.
  */
 import type { NetworkClaim, NetworkRecord } from "../../../wire/gen/mesarch/v1/network.ts";
-import { parseRange, SUBNET_SIZE } from "../../model/cluster-network.ts";
+import { parseRange, SUBNET_SIZE } from "../../model/network/cluster-network.ts";
 import { tell } from "../outbound/to-agent.ts";
 import { hasConfirmationBacklog } from "../state/confirmation-backlog.ts";
 import type { NetworkSession } from "../state/network.ts";

@@ -1,8 +1,8 @@
 /** Decides which subnet an agent has (19.2, 19.3). */
 import { sameContent } from "../../../util/base/same-content.ts";
 import type { NetworkClaim, SubnetRecord } from "../../../wire/gen/mesarch/v1/network.ts";
-import { type AddressRange, contains, isRoutable, isSubnetOf, RANGE_FULL, SUBNET_SIZE } from "../../model/cluster-network.ts";
-import { protectionProblem } from "../../model/network-protection.ts";
+import { type AddressRange, contains, isRoutable, isSubnetOf, RANGE_FULL, SUBNET_SIZE } from "../../model/network/cluster-network.ts";
+import { protectionProblem } from "../../model/network/network-protection.ts";
 import type { Change } from "../../registry/change.ts";
 import * as allocation from "../offers/allocation.ts";
 import * as notices from "../outbound/operator-events.ts";

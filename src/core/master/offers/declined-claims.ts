@@ -1,5 +1,5 @@
 /** Stores the claims that a framework has declined or ignored, but not withdrawn, so that a new leader does not preempt for them (20.2). */
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import type { Hold } from "../state/claims.ts";
 import type { MasterState, Offer } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";

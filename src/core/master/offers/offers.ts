@@ -1,11 +1,11 @@
 /** Outstanding offers: in this leader's memory only (10.2), each an amount the allocator has set aside. */
 import { existingKeys, existingValues } from "../../../util/base/existing.ts";
-import { mayHoldAddresses } from "../../model/address-holds.ts";
-import { limits } from "../../model/limits.ts";
+import { mayHoldAddresses } from "../../model/network/address-holds.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import { offerId } from "../../model/ids.ts";
 import { intersection } from "../../model/resources/fits.ts";
 import { Resources } from "../../model/resources/resources.ts";
-import { topLevelOf } from "../../model/roles.ts";
+import { topLevelOf } from "../../model/offers/roles.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Offer as OfferMessage, OfferID } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { Event_Type as EventType } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";

@@ -4,9 +4,9 @@ import type { OperationRecord } from "../../../wire/gen/mesarch/v1/operations.ts
 import { OperationState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { idError, isLaunchId } from "../../model/ids.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import { readReservations } from "../../model/resources/reservations.ts";
-import { roleError } from "../../model/roles.ts";
+import { roleError } from "../../model/offers/roles.ts";
 import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import { isOpen } from "../../registry/tables/operations.ts";
 import { raiseFormat } from "../state/format.ts";

@@ -2,11 +2,11 @@
 import type { OperationRecord } from "../../../wire/gen/mesarch/v1/operations.ts";
 import { OperationState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { accept, type Checked, refuse } from "../../model/checked.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import { MAX_ENTRIES } from "../../model/resources/mesos-resources.ts";
 import { operationBytes, volumeName, writeReservations } from "../../model/resources/reservations.ts";
 import { Resources } from "../../model/resources/resources.ts";
-import { topLevelOf } from "../../model/roles.ts";
+import { topLevelOf } from "../../model/offers/roles.ts";
 import type { Change } from "../../registry/change.ts";
 import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import type { OperationOwner } from "../../registry/tables/operations.ts";

@@ -2,7 +2,7 @@
 import type { OperationRecord } from "../../../wire/gen/mesarch/v1/operations.ts";
 import { type OperationStatus, OperationState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { type Call_AcknowledgeOperationStatus, Event_Type as EventType } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import type { Change } from "../../registry/change.ts";
 import { isPending } from "../../registry/tables/operations.ts";
 import { operationStatus, uuidBytes } from "../../model/operation-messages.ts";

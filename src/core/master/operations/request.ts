@@ -6,7 +6,7 @@ import type { ActionTarget } from "../../authorization/policy.ts";
 import type { Action } from "../../authorization/rules.ts";
 import { accept, type Checked, refuse } from "../../model/checked.ts";
 import { MAX_ID_BYTES, newNameError, utf8Length } from "../../model/ids.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import { conversionOf } from "../../model/resources/conversions.ts";
 import { operationBytes, withRecordedVolumes } from "../../model/resources/reservations.ts";
 import type { ResourceEntry } from "../../model/resources/resource-entries.ts";

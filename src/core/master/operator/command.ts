@@ -3,7 +3,7 @@ import { cleanText } from "../../../util/base/clean-text.ts";
 import type { Call as MesosCall, Call_Type as MesosCallType } from "../../../wire/gen/mesos/v1/master/master.ts";
 import type { ActionTarget } from "../../authorization/policy.ts";
 import type { Action } from "../../authorization/rules.ts";
-import type { Caller } from "../../model/caller.ts";
+import type { Caller } from "../../model/access/caller.ts";
 import type { Tables } from "../../registry/tables.ts";
 import { EMPTY_ID, type OperatorAnswer, type OperatorCall, type QueryName, type Refusal, type RefusalCode } from "../../views/queries.ts";
 import type { MasterState } from "../state/state.ts";

@@ -1,7 +1,7 @@
 /** Commands that change the revocations and the list of issued credentials in the row `meta` (1.8). */
 import { printable } from "../../../util/base/printable.ts";
-import { readGrant } from "../../model/caller.ts";
-import { NONE_ISSUED, withIssued } from "../../model/issued-credentials.ts";
+import { readGrant } from "../../model/access/caller.ts";
+import { NONE_ISSUED, withIssued } from "../../model/access/issued-credentials.ts";
 import {
   afterAllTokensRevoked,
   CERTIFICATE_RETENTION_MS,
@@ -9,7 +9,7 @@ import {
   NO_REVOCATIONS,
   unexpired,
   withRevocation,
-} from "../../model/revocations.ts";
+} from "../../model/access/revocations.ts";
 import type { RecordIssued, Revocation, Revoke } from "../../../wire/gen/mesarch/v1/credentials.ts";
 import type { Authorities, MetaRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { isUsableToken } from "../../views/credentials.ts";

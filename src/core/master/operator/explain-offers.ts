@@ -4,7 +4,7 @@ import type { ExplainOffers, OfferCount, OfferExplanation, OfferExplanations } f
 import { drainStateOf, unavailabilityOf } from "../../registry/agent-maintenance.ts";
 import type { Explanation } from "../../allocator/settings.ts";
 import { denial } from "../../authorization/policy.ts";
-import type { Caller } from "../../model/caller.ts";
+import type { Caller } from "../../model/access/caller.ts";
 import { MAX_EXAMINED } from "../../views/lists/scan.ts";
 import { frameworkTarget, type ViewFilter, viewFilterFor } from "../../views/view-filter.ts";
 import { findKey } from "../../registry/lookup.ts";

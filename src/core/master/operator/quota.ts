@@ -1,9 +1,9 @@
 /** Validates and stores changes of quota (16.1), and rescinds the offers that they no longer allow (16.5). */
 import type { QuotaRecord, UpdateQuota } from "../../../wire/gen/mesarch/v1/quota.ts";
 import { type Checked, accept, refuse } from "../../model/checked.ts";
-import { type Quota, type Quotas, amountText, quotaNameError, quotasError, totalGuarantees } from "../../model/quota.ts";
+import { type Quota, type Quotas, amountText, quotaNameError, quotasError, totalGuarantees } from "../../model/offers/quota.ts";
 import { thousandthsOf } from "../../model/resources/scalars.ts";
-import type { Quantities } from "../../model/role-consumption.ts";
+import type { Quantities } from "../../model/offers/role-consumption.ts";
 import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import type { Tables } from "../../registry/tables.ts";
 import { QUOTA_ROW, roleQuotaOf } from "../../registry/tables/quota.ts";

@@ -1,6 +1,6 @@
 /** Validates and stores the role weights that operators set. */
 import { idError, newNameError } from "../../model/ids.ts";
-import { roleError, topLevelOf } from "../../model/roles.ts";
+import { roleError, topLevelOf } from "../../model/offers/roles.ts";
 import * as allocation from "../offers/allocation.ts";
 import * as offers from "../offers/offers.ts";
 import { afterwards, inSteps } from "../state/in-steps.ts";

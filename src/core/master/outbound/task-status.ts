@@ -1,7 +1,7 @@
 /** Builds the statuses that only a master says: without uuid, so nobody acknowledges them (Mesos 8.2). */
 import { fromMilliseconds } from "../../model/duration.ts";
 import { RECONCILED_LABELS } from "../../model/labels.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import { stateFor } from "../../model/task-state.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import {

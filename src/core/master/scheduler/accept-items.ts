@@ -1,6 +1,6 @@
 /** Divides an ACCEPT into items, and the items into steps of bounded cost (13.7, 13.8). */
-import { limits } from "../../model/limits.ts";
-import { elementsError, measure, type MessageSize, sizeError } from "../../model/message-size.ts";
+import { limits } from "../../model/bounds/limits.ts";
+import { elementsError, measure, type MessageSize, sizeError } from "../../model/bounds/message-size.ts";
 import { type Offer_Operation, Offer_Operation_Type as OperationType, type TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 
 /** The budget of one step, in ordinary tasks: a few milliseconds. */

@@ -3,7 +3,7 @@ import { sameContent } from "../../../util/base/same-content.ts";
 import { type Offer_Operation, Offer_Operation_Type as OperationType, OperationState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { launcherFor } from "../../authorization/delegation.ts";
 import { type ActionTarget, denial } from "../../authorization/policy.ts";
-import type { Caller } from "../../model/caller.ts";
+import type { Caller } from "../../model/access/caller.ts";
 import { isRefined, isShared } from "../../model/resources/resource-traits.ts";
 import type { Resources } from "../../model/resources/resources.ts";
 import { isOpen } from "../../registry/tables/operations.ts";

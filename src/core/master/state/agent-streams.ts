@@ -1,6 +1,6 @@
 /** Agents' streams to this leader: who is connected, as whom, and when each agent was last heard. */
-import type { Caller } from "../../model/caller.ts";
-import type { DiskSpace } from "../../model/disk-space.ts";
+import type { Caller } from "../../model/access/caller.ts";
+import type { DiskSpace } from "../../model/volumes/disk-space.ts";
 import type { RecentFrameworks } from "../../model/recent-frameworks.ts";
 import type { Greeting, HostFault, LeftoverTasks, Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { SessionId } from "../step/input.ts";

@@ -1,9 +1,9 @@
 /** The leader's memory of claims and holds (20.2). Frameworks repeat their claims to a new leader, and firm holds are in the agents' rows. */
 import type { Claim as ClaimMessage } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { AllocatorHold } from "../../allocator/settings.ts";
-import type { Need } from "../../model/claims.ts";
-import type { RoleConstraints } from "../../model/offer-constraints.ts";
-import type { Priority } from "../../model/priority.ts";
+import type { Need } from "../../model/offers/claims.ts";
+import type { RoleConstraints } from "../../model/offers/offer-constraints.ts";
+import type { Priority } from "../../model/offers/priority.ts";
 import type { SubscriptionId } from "../step/input.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { PreemptionCharges } from "./preemption-charges.ts";

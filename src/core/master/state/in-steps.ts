@@ -4,7 +4,7 @@
  *
  * What is left stays in the machine; the input that goes on with it only names it.
  */
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import type { Continuation } from "../step/input.ts";
 import type { MasterState } from "./state.ts";
 import type { Tx } from "../step/tx.ts";

@@ -1,6 +1,6 @@
 /** The state of each framework's instances that exists only in the leader's memory (18.5). */
 import type { ServiceDns, ServiceDnsServer, ServicesInstance, ServicesInstances } from "../../../wire/gen/mesarch/v1/service_dns.ts";
-import { clusterStoreLimits } from "../../model/store-limits.ts";
+import { clusterStoreLimits } from "../../model/bounds/store-limits.ts";
 import type { SubscriptionId } from "../step/input.ts";
 import type { Newcomers } from "./newcomers.ts";
 

@@ -3,7 +3,7 @@
  * come back at once, meets no bound. Newcomers pay for their rows out of an allowance, everybody's and their principal's own,
  * that fills again with time; one that is used up means: try again. So does too much that is left of frameworks that went.
  */
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import type { MasterState } from "./state.ts";
 
 interface Allowance {

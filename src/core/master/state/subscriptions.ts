@@ -1,6 +1,6 @@
 /** Frameworks that are subscribed: one subscription each. */
-import type { Caller } from "../../model/caller.ts";
-import type { FrameworkConstraints } from "../../model/offer-constraints.ts";
+import type { Caller } from "../../model/access/caller.ts";
+import type { FrameworkConstraints } from "../../model/offers/offer-constraints.ts";
 import type { FrameworkRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { SubscriptionId } from "../step/input.ts";
 

@@ -2,10 +2,10 @@
  * Everything that can happen to a leading master. One machine lives for one leadership: promotion makes it over the
  * folded tables, stepping down throws it away. Inputs are plain data: they can be logged, sent, recorded and replayed.
  */
-import type { DiskSpace } from "../../model/disk-space.ts";
+import type { DiskSpace } from "../../model/volumes/disk-space.ts";
 import type { AssertAssignable, WithoutFunctions } from "../../../util/base/plain-data.ts";
 import type { Greeting, HostFault, LeftoverTasks, Report, TaskUpdate } from "../../../wire/gen/mesarch/v1/agents.ts";
-import type { PlainCaller } from "../../model/caller.ts";
+import type { PlainCaller } from "../../model/access/caller.ts";
 import type { OperatorRequest } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { BatchMark, CallSpan, LeaderRecord, TaskRecord, TraceBaggage } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Instance, StoreCall } from "../../../wire/gen/mesarch/v1/store.ts";

@@ -1,6 +1,6 @@
 /** Timings and policies of a leading master. Milliseconds unless the name says otherwise. */
 import type { Policy } from "../../authorization/policy.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import type { Address, DomainInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 
 export interface MasterSettings {

@@ -3,7 +3,7 @@
  * so that the rest of the step sees them, and are collected with their before-images. Messages are collected in order.
  */
 import { assert } from "../../../util/base/assert.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import type { Atom } from "../../pipeline.ts";
 import { type Change, rowKey } from "../../registry/change.ts";
 import { type EncodedWrite, type RowEncoder, sizeOfWrite } from "../../registry/row-encoder.ts";

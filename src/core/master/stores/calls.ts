@@ -2,7 +2,7 @@
 import type { StoreEntryRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { StoreEntry, StoreList, StoreResult, StoreWrite } from "../../../wire/gen/mesarch/v1/store.ts";
 import { asFramework, denial } from "../../authorization/policy.ts";
-import { entryBytes, keyError, prefixError, storeLimits, versionError, writeError } from "../../model/store-limits.ts";
+import { entryBytes, keyError, prefixError, storeLimits, versionError, writeError } from "../../model/bounds/store-limits.ts";
 import type { Change } from "../../registry/change.ts";
 import { entryId, storedBytes } from "../../registry/tables/stores.ts";
 import type { MasterState } from "../state/state.ts";

@@ -1,5 +1,5 @@
 /** Rewrites the secret values and tasks that are stored unencrypted, or encrypted with the previous key, once all masters have one key (18.3). */
-import { storeLimits } from "../../model/store-limits.ts";
+import { storeLimits } from "../../model/bounds/store-limits.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 import { encryptLaunch, launchesToCheck } from "../tasks/encryption.ts";

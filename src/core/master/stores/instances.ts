@@ -6,7 +6,7 @@ import type { StoreRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Instance } from "../../../wire/gen/mesarch/v1/store.ts";
 import type { Call } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { asFramework, denial } from "../../authorization/policy.ts";
-import { clusterStoreLimits, keyError } from "../../model/store-limits.ts";
+import { clusterStoreLimits, keyError } from "../../model/bounds/store-limits.ts";
 import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import { subscribeCallError } from "../../validation/framework.ts";
 import { type Admission, admit, wasRemoved } from "../frameworks/admission.ts";

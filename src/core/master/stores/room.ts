@@ -1,6 +1,6 @@
 /** How much a store may grow, and how fast it may be written (18.4). */
 import type { StoreUsage } from "../../../wire/gen/mesarch/v1/store.ts";
-import { clusterStoreLimits, storeLimits } from "../../model/store-limits.ts";
+import { clusterStoreLimits, storeLimits } from "../../model/bounds/store-limits.ts";
 import { spend } from "../state/newcomers.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Input } from "../step/input.ts";

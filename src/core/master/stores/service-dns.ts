@@ -1,6 +1,6 @@
 /** Lists the DNS servers and APIs of the framework `services` for agents. The lists are only in the leader's memory. */
-import { DNS_SERVER_LABEL, parseDnsServerLabel } from "../../model/service-dns.ts";
-import { clusterStoreLimits } from "../../model/store-limits.ts";
+import { DNS_SERVER_LABEL, parseDnsServerLabel } from "../../model/network/service-dns.ts";
+import { clusterStoreLimits } from "../../model/bounds/store-limits.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Input, SubscriptionId } from "../step/input.ts";
 

@@ -4,7 +4,7 @@
  */
 import { existingValues } from "../../../util/base/existing.ts";
 import { millisecondsOf } from "../../model/duration.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import { type FrameworkInfo, TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { taskGraceOf } from "../../model/kill-grace.ts";
@@ -17,7 +17,7 @@ import { type AgentStream, type MasterState, confirmedStream } from "../state/st
 import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
 import { versionForLaunch } from "../operations/delivery.ts";
-import { withPriority } from "../../model/priority.ts";
+import { withPriority } from "../../model/offers/priority.ts";
 
 /** Version of the session's messages from which on agents remember the FrameworkInfo of launches (8.14). */
 const REMEMBERS_FRAMEWORKS = 2;

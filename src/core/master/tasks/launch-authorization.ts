@@ -1,6 +1,6 @@
 /** Authorizes a task together with its executor (6.10). */
 import { accept, type Checked, refuse } from "../../model/checked.ts";
-import { containerInGroup } from "../../model/group-container.ts";
+import { containerInGroup } from "../../model/containers/group-container.ts";
 import type { Resources } from "../../model/resources/resources.ts";
 import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { ContainerInfo, TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";

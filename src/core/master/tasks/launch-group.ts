@@ -6,7 +6,7 @@ import {
   type TaskInfo,
   TaskStatus_Reason as Reason,
 } from "../../../wire/gen/mesos/v1/mesos.ts";
-import { labelledOwner, OWNER_LABEL } from "../../model/task-owner.ts";
+import { labelledOwner, OWNER_LABEL } from "../../model/access/task-owner.ts";
 import { groupExecutorError } from "../../validation/executor.ts";
 import { groupTaskError, taskIdError } from "../../validation/task.ts";
 import { place } from "../executors/placement.ts";

@@ -3,7 +3,7 @@
  * is answered, never launched again, so that an ACCEPT repeated after an unknown outcome does no harm.
  */
 import { newNameError } from "../../model/ids.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import { remainderAfter } from "../../model/resources/fits.ts";
 import { hasTooManyValues } from "../../model/resources/mesos-resources.ts";
 import { Resources } from "../../model/resources/resources.ts";
@@ -37,7 +37,7 @@ import { isConfidential } from "./encryption.ts";
 import { inferredType } from "../../validation/checks.ts";
 import { authorizeLaunch } from "./launch-authorization.ts";
 import { mixedRevocableError, taskError, taskIdError } from "../../validation/task.ts";
-import { priorityOfRole } from "../../model/priority.ts";
+import { priorityOfRole } from "../../model/offers/priority.ts";
 
 const NO_UUID = new Uint8Array();
 

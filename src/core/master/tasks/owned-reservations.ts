@@ -1,6 +1,6 @@
 /** A reservation that is labelled with an owner keeps its volumes from the other tenants of its role (6.11). */
 import type { Resource } from "../../../wire/gen/mesos/v1/mesos.ts";
-import { labelledOwner, OWNER_LABEL } from "../../model/task-owner.ts";
+import { labelledOwner, OWNER_LABEL } from "../../model/access/task-owner.ts";
 
 export interface OwnedReservation {
   readonly owner: string;

@@ -1,7 +1,7 @@
 /** Finds the rights by which a launch is judged: those of its framework, or those of the owner that it names (6.11). */
-import type { Caller, Grant } from "../../model/caller.ts";
+import type { Caller, Grant } from "../../model/access/caller.ts";
 import { accept, type Checked, refuse } from "../../model/checked.ts";
-import { labelledOwner, OWNER_LABEL } from "../../model/task-owner.ts";
+import { labelledOwner, OWNER_LABEL } from "../../model/access/task-owner.ts";
 import type { OwnerRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { delegateDenial, launcherFor, ownerRevocation, recordedRights, roleDenial } from "../../authorization/delegation.ts";

@@ -1,7 +1,7 @@
 /** Status updates on their way from agents to frameworks, and acknowledgements on their way back (section 7). */
 import { existingKeys } from "../../../util/base/existing.ts";
-import { limits } from "../../model/limits.ts";
-import { measure } from "../../model/message-size.ts";
+import { limits } from "../../model/bounds/limits.ts";
+import { measure } from "../../model/bounds/message-size.ts";
 import { isTerminal, mayFollow, stateName } from "../../model/task-state.ts";
 import type { TaskUpdate } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";

@@ -4,7 +4,7 @@
  * tombstones. Once a minute all rows are looked through, some in each step, and what is found is worked off.
  */
 import { compareEpochs } from "../../../util/base/epoch.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import { parseIssuedId } from "../../model/ids.ts";
 import type { AgentRecord, FrameworkRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { AgentInfo } from "../../../wire/gen/mesos/v1/mesos.ts";

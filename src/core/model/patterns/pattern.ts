@@ -4,7 +4,7 @@
  */
 import type { CharSet } from "./char-sets.ts";
 import { type Checked, accept, refuse } from "../checked.ts";
-import { limits } from "../limits.ts";
+import { limits } from "../bounds/limits.ts";
 import { type Assertion, type Syntax, PatternError, parsePattern } from "./pattern-syntax.ts";
 
 export interface Pattern {

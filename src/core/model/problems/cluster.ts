@@ -2,8 +2,8 @@
 import type { BackupStatus } from "../../../wire/gen/mesarch/v1/backup.ts";
 import type { MissingMaster, Status } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { DiskUse, EtcdMember, FailedDisk, Warning } from "../../../wire/gen/mesarch/v1/overview.ts";
-import { describeDisk, isFull } from "../disk-space.ts";
-import { hostOf } from "../host-port.ts";
+import { describeDisk, isFull } from "../volumes/disk-space.ts";
+import { hostOf } from "../network/host-port.ts";
 import { failedDiskProblem, hostProblem, impairedHostProblem, otherHostsProblem } from "./hosts.ts";
 import { leftoverProblem } from "./leftovers.ts";
 import { byImportance, command, type Problem } from "./problem.ts";

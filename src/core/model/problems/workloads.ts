@@ -1,5 +1,5 @@
 /** The problems that follow from the health report of the services framework or cron. */
-import type { ProtectionWarning, VolumeProtection } from "../volume-protection.ts";
+import type { ProtectionWarning, VolumeProtection } from "../volumes/volume-protection.ts";
 import { type HealthReport, isUnhealthy, unhealthyCount, type WorkloadHealth } from "../workload-health.ts";
 import { byImportance, command, type Problem, type ProblemKind, type Workload } from "./problem.ts";
 import { telemetryProblem } from "./telemetry.ts";

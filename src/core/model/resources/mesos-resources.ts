@@ -4,7 +4,7 @@ import { Resource_ReservationInfo_Type, Value_Type } from "../../../wire/gen/mes
 import { type Checked, accept, refuse } from "../checked.ts";
 import { rangesFromMesos, rangesToMesos } from "./mesos-values.ts";
 import { itemSetOf } from "./item-sets.ts";
-import { limits } from "../limits.ts";
+import { limits } from "../bounds/limits.ts";
 import { type ReservationFormat, qualifiersFromMesos, writeTraits } from "./mesos-traits.ts";
 import { type ResourceEntry, UNRESERVED, entryError, interned, nameError, withValue } from "./resource-entries.ts";
 import { thousandthsOf, unitsOf } from "./scalars.ts";

@@ -8,7 +8,7 @@ import {
 } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { type Checked, accept, refuse } from "../checked.ts";
 import { MAX_ID_BYTES, utf8Length } from "../ids.ts";
-import { MAX_ROLE_PARTS, isWithin } from "../roles.ts";
+import { MAX_ROLE_PARTS, isWithin } from "../offers/roles.ts";
 import { reservationRoleError } from "./parse-resources.ts";
 import {
   type DiskSource,

@@ -4,7 +4,7 @@ import { parseItemSet } from "./item-sets.ts";
 import { parseRanges } from "./ranges.ts";
 import { type ResourceEntry, UNRESERVED, entryError, identityText, interned, nameError, valueText, withTraits } from "./resource-entries.ts";
 import { pathError } from "./resource-traits.ts";
-import { roleError } from "../roles.ts";
+import { roleError } from "../offers/roles.ts";
 import { parseScalar } from "./scalars.ts";
 
 /** Reads entries separated by `;`. Empty text, and empty parts, are no entries. */

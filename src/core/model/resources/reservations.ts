@@ -5,7 +5,7 @@
 import type { Reservations } from "../../../wire/gen/mesarch/v1/operations.ts";
 import type { Offer_Operation } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { accept, type Checked, refuse } from "../checked.ts";
-import { measure } from "../message-size.ts";
+import { measure } from "../bounds/message-size.ts";
 import { isVolume, type ResourceEntry, type VolumeEntry, withTraits } from "./resource-entries.ts";
 import { type Conversion, Resources } from "./resources.ts";
 

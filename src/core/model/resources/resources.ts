@@ -25,7 +25,7 @@ import {
   without,
 } from "./resource-entries.ts";
 import { isDynamicallyReserved, isShared, reservationsOf } from "./resource-traits.ts";
-import { isWithin } from "../roles.ts";
+import { isWithin } from "../offers/roles.ts";
 
 export type { MesosForm, ResourceEntry, VolumeEntry };
 export { UNRESERVED };

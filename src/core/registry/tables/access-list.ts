@@ -1,9 +1,9 @@
 /** The sources that may reach private ports, as an index over the agents' rows (19.6). */
 import type { HostAccess, HostAccessRecord } from "../../../wire/gen/mesarch/v1/network.ts";
 import type { AgentRecord, MetaRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import { type AddressRange, addressText, contains, parseAddress } from "../../model/cluster-network.ts";
-import { MAX_SOURCES, parseIpRange } from "../../model/host-access.ts";
-import { parseHostPort } from "../../model/host-port.ts";
+import { type AddressRange, addressText, contains, parseAddress } from "../../model/network/cluster-network.ts";
+import { MAX_SOURCES, parseIpRange } from "../../model/network/host-access.ts";
+import { parseHostPort } from "../../model/network/host-port.ts";
 
 export interface SourceList {
   readonly access: HostAccess;

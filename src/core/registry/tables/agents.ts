@@ -1,5 +1,5 @@
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import { RoleConsumption } from "../../model/role-consumption.ts";
+import { RoleConsumption } from "../../model/offers/role-consumption.ts";
 import { totalOf } from "../agent-total.ts";
 import { count, countScalarsApart } from "../count.ts";
 import { AccessList } from "./access-list.ts";

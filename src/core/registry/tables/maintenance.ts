@@ -1,7 +1,7 @@
 import type { MaintenanceRecord, ScheduledMachine } from "../../../wire/gen/mesarch/v1/maintenance.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { MachineID, Unavailability } from "../../../wire/gen/mesos/v1/mesos.ts";
-import { hostOf, isIp } from "../../model/host-port.ts";
+import { hostOf, isIp } from "../../model/network/host-port.ts";
 import { machineKey } from "../../model/machines.ts";
 import { Rows } from "./rows.ts";
 

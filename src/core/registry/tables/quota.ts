@@ -1,7 +1,7 @@
 import type { QuotaRecord, RoleQuota } from "../../../wire/gen/mesarch/v1/quota.ts";
-import type { Quota, Quotas } from "../../model/quota.ts";
+import type { Quota, Quotas } from "../../model/offers/quota.ts";
 import { THOUSANDTHS, unitsOf } from "../../model/resources/scalars.ts";
-import type { Quantities } from "../../model/role-consumption.ts";
+import type { Quantities } from "../../model/offers/role-consumption.ts";
 import { Rows } from "./rows.ts";
 
 /** The id of the table's only row. */

@@ -7,7 +7,7 @@
  * A load brings the rows in any order, so the sizes are kept by store id, whether or not the store's row is known.
  */
 import type { StoreEntryRecord, StoreRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import { entryBytes } from "../../model/store-limits.ts";
+import { entryBytes } from "../../model/bounds/store-limits.ts";
 import { OrderedRows } from "./rows.ts";
 import { SortedRows } from "./sorted-rows.ts";
 

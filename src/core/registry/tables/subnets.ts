@@ -1,7 +1,7 @@
 /** The routing table of the cluster network, as an index over the agents' rows. */
 import type { NetworkAssignment, SubnetRecord } from "../../../wire/gen/mesarch/v1/network.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import { keyHash, routeHash } from "../../model/cluster-network.ts";
+import { keyHash, routeHash } from "../../model/network/cluster-network.ts";
 
 interface Entry {
   readonly subnet: number;

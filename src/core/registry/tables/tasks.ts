@@ -7,7 +7,7 @@ import { Launches } from "../launches.ts";
 import { SharedParts } from "../shared-parts.ts";
 import { OrderedRows } from "./rows.ts";
 import { UploadIndex } from "./upload-index.ts";
-import { priorityOfTask } from "../../model/priority.ts";
+import { priorityOfTask } from "../../model/offers/priority.ts";
 
 export class TaskTable extends OrderedRows<TaskRecord> {
   readonly #parts = new SharedParts();

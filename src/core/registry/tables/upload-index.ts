@@ -1,9 +1,9 @@
 /** The tasks that may have to fetch an uploaded image: those that are starting, and those that keep the images of a copy (23.6). */
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { type ContainerInfo, TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
-import { instructionOf } from "../../model/copy-labels.ts";
-import { FILL_FROM_PARAMETER, mountArguments } from "../../model/image-mounts.ts";
-import { uploadedDigestOf } from "../../model/uploaded-images.ts";
+import { instructionOf } from "../../model/volumes/copy-labels.ts";
+import { FILL_FROM_PARAMETER, mountArguments } from "../../model/images/image-mounts.ts";
+import { uploadedDigestOf } from "../../model/images/uploaded-images.ts";
 
 const NONE: readonly string[] = [];
 

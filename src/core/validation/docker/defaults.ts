@@ -1,5 +1,5 @@
 /** The Docker parameters that are supported only with the value that Docker uses anyway. Schedulers often spell these out. */
-import { parseDockerBoolean } from "../../model/docker-values.ts";
+import { parseDockerBoolean } from "../../model/containers/docker-values.ts";
 import { flag, type ParameterParser, type ParameterTable } from "./settings.ts";
 
 function only(values: readonly string[], otherwise = `only ${values[0]} is supported`): ParameterParser {

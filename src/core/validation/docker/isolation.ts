@@ -1,7 +1,7 @@
 /** The Docker parameters that change how a container is isolated from its host. */
-import { splitAssignment, splitSecurityOption } from "../../model/docker-values.ts";
-import { capabilityName, isKnownCapability } from "../../model/privileges.ts";
-import { namespaceOfSysctl } from "../../model/sysctls.ts";
+import { splitAssignment, splitSecurityOption } from "../../model/containers/docker-values.ts";
+import { capabilityName, isKnownCapability } from "../../model/containers/privileges.ts";
+import { namespaceOfSysctl } from "../../model/containers/sysctls.ts";
 import { choice, flag, isFilePath, type ParameterParser, type ParameterTable } from "./settings.ts";
 
 /** The kernel reads at most one page. */

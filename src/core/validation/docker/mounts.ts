@@ -1,5 +1,5 @@
 /** The Docker parameters that add file systems and devices to a container. */
-import { MOUNT_PARAMETERS, parseDeviceParameter, parseMountParameter } from "../../model/docker-mounts.ts";
+import { MOUNT_PARAMETERS, parseDeviceParameter, parseMountParameter } from "../../model/containers/docker-mounts.ts";
 import type { ParameterParser, ParameterTable } from "./settings.ts";
 
 function mount(name: (typeof MOUNT_PARAMETERS)[number]): ParameterParser {

@@ -1,5 +1,5 @@
 /** Validates the names and networks of a container. Their effect is derived where it is needed, with `dockerNetworkingOf`. */
-import { DockerNetworking, dockerNetworkingOf, MAX_HOSTNAME_BYTES, NETWORK_PARAMETERS } from "../../model/docker-networking.ts";
+import { DockerNetworking, dockerNetworkingOf, MAX_HOSTNAME_BYTES, NETWORK_PARAMETERS } from "../../model/containers/docker-networking.ts";
 import { utf8Length } from "../../model/ids.ts";
 import type { ContainerInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { ParameterTable } from "./settings.ts";

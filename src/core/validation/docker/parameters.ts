@@ -1,10 +1,15 @@
 /** Parses the parameters of a DockerInfo, which are options of `docker run`. An option that is not listed here is rejected. */
 import { printable } from "../../../util/base/printable.ts";
 import { accept, type Checked, refuse } from "../../model/checked.ts";
-import { COPY_IMAGE_ANNOTATION, FILE_ACCESS_ANNOTATION, parseFileAccess, RAISE_OPEN_FILES_ANNOTATION } from "../../model/docker-annotations.ts";
-import { dockerParameterName } from "../../model/docker-parameter-name.ts";
-import { splitAssignment } from "../../model/docker-values.ts";
-import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, parseMountArgument } from "../../model/image-mounts.ts";
+import {
+  COPY_IMAGE_ANNOTATION,
+  FILE_ACCESS_ANNOTATION,
+  parseFileAccess,
+  RAISE_OPEN_FILES_ANNOTATION,
+} from "../../model/containers/docker-annotations.ts";
+import { dockerParameterName } from "../../model/containers/docker-parameter-name.ts";
+import { splitAssignment } from "../../model/containers/docker-values.ts";
+import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, parseMountArgument } from "../../model/images/image-mounts.ts";
 import { parseStopTimeout } from "../../model/kill-grace.ts";
 import {
   FILL_UPDATES_ANNOTATION,
@@ -12,9 +17,9 @@ import {
   NESTED_VOLUMES_ANNOTATION,
   parseFillUpdates,
   parseMountAccess,
-} from "../../model/local-mounts.ts";
-import { GUEST_PARAMETER } from "../../model/shared-volumes.ts";
-import { parseSignal } from "../../model/signals.ts";
+} from "../../model/containers/local-mounts.ts";
+import { GUEST_PARAMETER } from "../../model/volumes/shared-volumes.ts";
+import { parseSignal } from "../../model/containers/signals.ts";
 import type { Parameter } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { DEFAULTS } from "./defaults.ts";
 import { ISOLATION } from "./isolation.ts";

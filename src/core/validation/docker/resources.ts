@@ -1,6 +1,6 @@
 /** The Docker parameters that change a container's limits. Docker reads 0 as "not set", which keeps the task's own limit here. */
-import { parseDockerBoolean, parseDockerInteger, parseDockerSize } from "../../model/docker-values.ts";
-import type { ResourceOverrides } from "../../model/resource-overrides.ts";
+import { parseDockerBoolean, parseDockerInteger, parseDockerSize } from "../../model/containers/docker-values.ts";
+import type { ResourceOverrides } from "../../model/containers/resource-overrides.ts";
 import { RLimitInfo_RLimit_Type as RLimitType } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { ParameterParser, ParameterTable } from "./settings.ts";
 

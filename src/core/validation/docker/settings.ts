@@ -1,6 +1,6 @@
 /** What the parameters of a DockerInfo change about a run. None of it depends on the image or the host. */
-import { parseDockerBoolean } from "../../model/docker-values.ts";
-import { pathComponents } from "../../model/privileges.ts";
+import { parseDockerBoolean } from "../../model/containers/docker-values.ts";
+import { pathComponents } from "../../model/containers/privileges.ts";
 import type { RunContainer } from "../../interfaces/run-container.ts";
 
 type ListName = { [Name in keyof RunContainer]-?: NonNullable<RunContainer[Name]> extends readonly unknown[] ? Name : never }[keyof RunContainer];

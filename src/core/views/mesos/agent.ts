@@ -1,6 +1,6 @@
 /** An agent as the Mesos master API reports it. */
 import { agentPid, capabilitiesAt } from "../../model/agent-info.ts";
-import { hostOf } from "../../model/host-port.ts";
+import { hostOf } from "../../model/network/host-port.ts";
 import { MESOS_VERSION } from "../../model/master-info.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";

@@ -3,7 +3,7 @@ import { compareEpochs } from "../../../util/base/epoch.ts";
 import type { FrameworkRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Response_GetFrameworks_Framework as Framework } from "../../../wire/gen/mesos/v1/master/master.ts";
 import type { InverseOffer, Offer } from "../../../wire/gen/mesos/v1/mesos.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../model/bounds/limits.ts";
 import type { Tables } from "../../registry/tables.ts";
 import type { LiveFacts } from "../live-facts.ts";
 import { allocated, scalars } from "./resources.ts";

@@ -1,12 +1,12 @@
 /** Builds the Mesos message for an offer, for its framework and for operators. */
 import { AGENT_HTTP_PORT } from "../../model/agent-info.ts";
-import { hostOf } from "../../model/host-port.ts";
+import { hostOf } from "../../model/network/host-port.ts";
 import type { MesosForm } from "../../model/resources/resources.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { type Attribute, type ExecutorID, type Offer, type URL, Value_Type } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { executorIdOf, type Tables } from "../../registry/tables.ts";
 import type { LiveOffer } from "../live-facts.ts";
-import { NO_NETWORK_ATTRIBUTE } from "../../model/cluster-network.ts";
+import { NO_NETWORK_ATTRIBUTE } from "../../model/network/cluster-network.ts";
 
 const NO_NETWORK: Attribute = { name: NO_NETWORK_ATTRIBUTE, type: Value_Type.TEXT, text: { value: "true" } };
 

@@ -3,8 +3,8 @@
  * an object that exists throughout appears exactly once (13.9). Rows come in the order in which Mesos lists them.
  */
 import { existingValues } from "../../../util/base/existing.ts";
-import { limits } from "../../model/limits.ts";
-import { ancestorsOf } from "../../model/roles.ts";
+import { limits } from "../../model/bounds/limits.ts";
+import { ancestorsOf } from "../../model/offers/roles.ts";
 import { UNRESERVED } from "../../model/resources/resource-entries.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import type { AgentRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";

@@ -1,5 +1,5 @@
 /** Filters a response down to the rows that the caller may see. */
-import { labelledOwner } from "../../model/task-owner.ts";
+import { labelledOwner } from "../../model/access/task-owner.ts";
 import type { ViewFilter } from "../view-filter.ts";
 import { withVisibleResources } from "../visible-resources.ts";
 import type { QueryRows, Row } from "./queries.ts";

@@ -1,5 +1,5 @@
 /** The placement rules that services and cron share. */
-import { CLUSTER_NETWORK, NO_NETWORK_ATTRIBUTE } from "../../../core/model/cluster-network.ts";
+import { CLUSTER_NETWORK, NO_NETWORK_ATTRIBUTE } from "../../../core/model/network/cluster-network.ts";
 import { type AgentTraits, timeWindowOf } from "../../../sdk/index.ts";
 import { type Constraint, type ConstraintChecker, fieldOf } from "../constraints.ts";
 import { constraintRule, type Siblings } from "./constraint-rule.ts";

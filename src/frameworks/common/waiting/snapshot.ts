@@ -1,5 +1,5 @@
 /** Reads the state of the cluster that decides where a task can run: agents, their use, maintenance and quota. */
-import { NO_NETWORK_ATTRIBUTE } from "../../../core/model/cluster-network.ts";
+import { NO_NETWORK_ATTRIBUTE } from "../../../core/model/network/cluster-network.ts";
 import { Resources } from "../../../core/model/resources/resources.ts";
 import { type AgentView, type Clock, type Offer, type OperatorClient, type QuotaView, type Resource, Value_Type } from "../../../sdk/index.ts";
 import { scaled } from "../../../util/async/timeout.ts";

@@ -2,8 +2,8 @@
 import { isRevocable } from "../../../core/model/resources/resource-traits.ts";
 import type { Resources } from "../../../core/model/resources/resources.ts";
 import { THOUSANDTHS } from "../../../core/model/resources/scalars.ts";
-import { countsAgainst } from "../../../core/model/role-consumption.ts";
-import { ancestorsOf } from "../../../core/model/roles.ts";
+import { countsAgainst } from "../../../core/model/offers/role-consumption.ts";
+import { ancestorsOf } from "../../../core/model/offers/roles.ts";
 import type { QuotaView } from "../../../sdk/index.ts";
 import type { Obstacle } from "./demand.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";

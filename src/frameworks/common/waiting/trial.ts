@@ -9,7 +9,7 @@
  */
 import { assign } from "../../../core/model/resources/fits.ts";
 import { Resources } from "../../../core/model/resources/resources.ts";
-import { ancestorsOf } from "../../../core/model/roles.ts";
+import { ancestorsOf } from "../../../core/model/offers/roles.ts";
 import type { Steps } from "../steps.ts";
 import { type Demand, fit, type Obstacle, wantedBy } from "./demand.ts";
 import type { AgentSnapshot, ClusterSnapshot } from "./snapshot.ts";

@@ -1,5 +1,5 @@
 /** Reads a job from Chronos' format. Every function throws `DocumentError`. */
-import { isDomainName } from "../../../core/model/service-dns.ts";
+import { isDomainName } from "../../../core/model/network/service-dns.ts";
 import { MesarchError } from "../../../sdk/index.ts";
 import { readGroupNames } from "../../common/network-groups.ts";
 import { readConstraints } from "../../common/read-constraints.ts";

@@ -1,6 +1,6 @@
 /** Builds the task of one attempt from its job's definition. */
-import { STABLE_ADDRESSES_LABEL } from "../../../core/model/group-table.ts";
-import { DNS_SEARCH_VARIABLE } from "../../../core/model/service-dns.ts";
+import { STABLE_ADDRESSES_LABEL } from "../../../core/model/network/group-table.ts";
+import { DNS_SEARCH_VARIABLE } from "../../../core/model/network/service-dns.ts";
 import { Environment_Variable_Type, type LaunchRequest, Secret_Type, type TaskInfo, Volume_Mode, Volume_Source_Type } from "../../../sdk/index.ts";
 import type { ServiceAccess } from "../../common/service-access.ts";
 import { containerInfoOf, scalarsOf, urisOf } from "../../common/task-parts.ts";

@@ -1,5 +1,5 @@
 /** The decisions of cron: events, commands and the time in, writes and calls out. It does no I/O and reads no clock. */
-import { isUploadedImage } from "../../../core/model/uploaded-images.ts";
+import { isUploadedImage } from "../../../core/model/images/uploaded-images.ts";
 import type { SchedulerEvent, TrackerCall } from "../../../sdk/index.ts";
 import type { JobImage } from "../../common/service-access.ts";
 import type { Demand } from "../../common/waiting/demand.ts";

@@ -1,5 +1,5 @@
 /** The API as the holder of a deploy token gets it. An endpoint that is not listed here is refused. */
-import { IMAGES_PATH } from "../../../core/model/uploaded-images.ts";
+import { IMAGES_PATH } from "../../../core/model/images/uploaded-images.ts";
 import { type ApiRequest, type ApiResponse, MesarchError, type Project } from "../../../sdk/index.ts";
 import { dispatch, json, type Routes } from "../../common/routes.ts";
 import { isProjectSecret } from "../definitions/privileges.ts";

@@ -1,5 +1,5 @@
 /** The endpoints of `mesarch service`, for what Marathon's API cannot express: reasons, differences, owners and secrets. */
-import type { VolumeProtection } from "../../../core/model/volume-protection.ts";
+import type { VolumeProtection } from "../../../core/model/volumes/volume-protection.ts";
 import { type ApiRequest, type ApiResponse, sameContent, type User } from "../../../sdk/index.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
 import type { Steps } from "../../common/steps.ts";

@@ -1,10 +1,10 @@
 /** Runs one instance of the services framework: the common host, with the services' API and a DNS server. */
-import { GROUP_TABLES_PATH } from "../../../core/model/group-table.ts";
-import { hostPort } from "../../../core/model/host-port.ts";
+import { GROUP_TABLES_PATH } from "../../../core/model/network/group-table.ts";
+import { hostPort } from "../../../core/model/network/host-port.ts";
 import type { OutputStream } from "../../../core/model/last-output.ts";
-import { NETWORK_POLICIES_PATH } from "../../../core/model/network-policy.ts";
+import { NETWORK_POLICIES_PATH } from "../../../core/model/network/network-policy.ts";
 import { channelProblem } from "../../../core/model/problems/workloads.ts";
-import { DNS_SERVER_LABEL } from "../../../core/model/service-dns.ts";
+import { DNS_SERVER_LABEL } from "../../../core/model/network/service-dns.ts";
 import { ApiClient, MesarchError, OperatorClient, type ReadOptions, type Status, systemClock, type TaskView } from "../../../sdk/index.ts";
 import type { Framework } from "../../common/framework.ts";
 import { hostFramework, type HostOptions } from "../../common/host.ts";

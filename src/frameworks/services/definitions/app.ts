@@ -1,7 +1,7 @@
 /** The normalized definition of a service, which Marathon calls an app. It is plain JSON data with all defaults filled in. */
-import type { FileAccess } from "../../../core/model/docker-annotations.ts";
-import type { DockerCheckSettings } from "../../../core/model/docker-health.ts";
-import type { LoopbackPort } from "../../../core/model/loopback-ports.ts";
+import type { FileAccess } from "../../../core/model/containers/docker-annotations.ts";
+import type { DockerCheckSettings } from "../../../core/model/containers/docker-health.ts";
+import type { LoopbackPort } from "../../../core/model/containers/loopback-ports.ts";
 import type { Priority } from "../../../sdk/index.ts";
 import type { Constraint } from "../../common/constraints.ts";
 import type { Artifact } from "../../common/task-parts.ts";

@@ -2,7 +2,7 @@
  * Finds the persistent volumes without a chosen size. A definition does not record that, and a new field would restart every stored
  * service at its next change. So a generated volume counts if it has exactly the default size, or has a part that does.
  */
-import { DEFAULT_VOLUME_MIB, isGeneratedVolume } from "../../../core/model/default-volumes.ts";
+import { DEFAULT_VOLUME_MIB, isGeneratedVolume } from "../../../core/model/volumes/default-volumes.ts";
 import { type App, persistentVolumes } from "./app.ts";
 import { addedVolumeOf } from "./image-volumes.ts";
 

@@ -1,5 +1,5 @@
 /** How the volumes of a service survive the loss of a host, or of the cluster. */
-import type { Retention } from "../../../core/model/copy-tasks.ts";
+import type { Retention } from "../../../core/model/volumes/copy-tasks.ts";
 import { type App, isStateful, persistentVolumes } from "./app.ts";
 import type { Backup } from "./backup.ts";
 

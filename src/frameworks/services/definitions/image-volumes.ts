@@ -6,10 +6,10 @@
  * volume, because the list of those cannot change. A service that has none gets one. A guest gets none, and uses
  * `VOLUME/guests/ID/image/…` in a volume of its holder.
  */
-import { parameterValues } from "../../../core/model/container-requests.ts";
-import { DEFAULT_VOLUME_MIB } from "../../../core/model/default-volumes.ts";
-import { COPY_IMAGE_ANNOTATION } from "../../../core/model/docker-annotations.ts";
-import { MOUNT_PARAMETERS, parseMountParameter } from "../../../core/model/docker-mounts.ts";
+import { parameterValues } from "../../../core/model/containers/container-requests.ts";
+import { DEFAULT_VOLUME_MIB } from "../../../core/model/volumes/default-volumes.ts";
+import { COPY_IMAGE_ANNOTATION } from "../../../core/model/containers/docker-annotations.ts";
+import { MOUNT_PARAMETERS, parseMountParameter } from "../../../core/model/containers/docker-mounts.ts";
 import { type App, type Image, isStep, type PersistentVolume, persistentVolumes, type Volume } from "./app.ts";
 
 const ADDED_VOLUME = "image-volumes";

@@ -1,6 +1,6 @@
 /** Interprets `networkGroups` and `allowFrom`. */
-import { parameterValues } from "../../../core/model/container-requests.ts";
-import { MAX_GROUPS } from "../../../core/model/network-policy.ts";
+import { parameterValues } from "../../../core/model/containers/container-requests.ts";
+import { MAX_GROUPS } from "../../../core/model/network/network-policy.ts";
 import { type AllowedClient, type App, usesHostNetwork } from "./app.ts";
 import { parentOf } from "./ids.ts";
 

@@ -2,12 +2,12 @@
  * Lists what a definition needs beyond an isolated container in its project. A deploy token may use only the privileges that its
  * project has already. Every field, volume and parameter that is not known to be harmless counts as a privilege.
  */
-import { parameterValues } from "../../../core/model/container-requests.ts";
-import { MOUNT_PARAMETERS, parseMountParameter } from "../../../core/model/docker-mounts.ts";
-import { dockerParameterName } from "../../../core/model/docker-parameter-name.ts";
-import { splitAssignment } from "../../../core/model/docker-values.ts";
+import { parameterValues } from "../../../core/model/containers/container-requests.ts";
+import { MOUNT_PARAMETERS, parseMountParameter } from "../../../core/model/containers/docker-mounts.ts";
+import { dockerParameterName } from "../../../core/model/containers/docker-parameter-name.ts";
+import { splitAssignment } from "../../../core/model/containers/docker-values.ts";
 import { serverOf } from "../../../core/model/fetch-uri.ts";
-import { isHarmlessSysctl } from "../../../core/model/sysctls.ts";
+import { isHarmlessSysctl } from "../../../core/model/containers/sysctls.ts";
 import { secretName } from "../machine/records.ts";
 import { type App, type Container, type Image, type Labels, type Port, usesHostNetwork, type Volume } from "./app.ts";
 import { isIdleHolder } from "./idle-holder.ts";

@@ -5,7 +5,7 @@
  * is a route that disappears together with its requests. A token cannot add such a route again (privileges.ts), and the routes that an
  * automatic rollback could add are judged in advance.
  */
-import { CLUSTER_NETWORK } from "../../../core/model/cluster-network.ts";
+import { CLUSTER_NETWORK } from "../../../core/model/network/cluster-network.ts";
 import { sameContent } from "../../../sdk/index.ts";
 import { describeConstraint } from "../../common/constraints.ts";
 import { containsRange } from "../../routing/address-ranges.ts";

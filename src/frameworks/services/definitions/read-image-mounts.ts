@@ -1,6 +1,6 @@
 /** Reads and checks the volumes that take files from another image. */
-import { mountContaining } from "../../../core/model/volume-spec.ts";
-import { pathComponents } from "../../../core/model/privileges.ts";
+import { mountContaining } from "../../../core/model/volumes/volume-spec.ts";
+import { pathComponents } from "../../../core/model/containers/privileges.ts";
 import type { Field, Fields } from "../../common/documents/field.ts";
 import type { Container, Volume } from "./app.ts";
 

@@ -1,5 +1,5 @@
 /** Reads the field `loopbackPorts`. */
-import { isLoopbackAddress, type LoopbackPort, MAX_LOOPBACK_PORTS } from "../../../core/model/loopback-ports.ts";
+import { isLoopbackAddress, type LoopbackPort, MAX_LOOPBACK_PORTS } from "../../../core/model/containers/loopback-ports.ts";
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, usesHostNetwork } from "./app.ts";
 import { readAlias } from "./ids.ts";

@@ -1,7 +1,7 @@
 /** Reads the fields that decide the short names of a service, and those that it resolves. */
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { readGroupName } from "../../common/network-groups.ts";
-import { MAX_GROUPS } from "../../../core/model/network-policy.ts";
+import { MAX_GROUPS } from "../../../core/model/network/network-policy.ts";
 import type { App } from "./app.ts";
 import { parentOf, readAlias, readAliases, readId } from "./ids.ts";
 import { limits } from "./limits.ts";

@@ -1,8 +1,8 @@
 /** Builds the ContainerInfo of an instance. */
-import { fileAccessAnnotation, RAISE_OPEN_FILES_ANNOTATION } from "../../../core/model/docker-annotations.ts";
-import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, mountParameter } from "../../../core/model/image-mounts.ts";
-import { GUEST_PARAMETER } from "../../../core/model/shared-volumes.ts";
-import { SHORT_TCP_TIMEOUTS_LABEL } from "../../../core/model/sysctls.ts";
+import { fileAccessAnnotation, RAISE_OPEN_FILES_ANNOTATION } from "../../../core/model/containers/docker-annotations.ts";
+import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, mountParameter } from "../../../core/model/images/image-mounts.ts";
+import { GUEST_PARAMETER } from "../../../core/model/volumes/shared-volumes.ts";
+import { SHORT_TCP_TIMEOUTS_LABEL } from "../../../core/model/containers/sysctls.ts";
 import { Image_Type, type TaskInfo, Volume_Mode, Volume_Source_Type } from "../../../sdk/index.ts";
 import { type ContainerInfo, containerInfoOf, type NetworkInfo } from "../../common/task-parts.ts";
 import { type Image, type Labels, type MountedFile, usesHostNetwork, type Volume } from "../definitions/app.ts";

@@ -1,6 +1,6 @@
 /** Builds the tasks through which an agent follows, takes over or seals the volumes of an instance. The agent does the work, not the command. */
-import { copyLabel } from "../../../core/model/copy-labels.ts";
-import { type CopyInstruction, IMAGE_CREDENTIALS_VARIABLE } from "../../../core/model/copy-tasks.ts";
+import { copyLabel } from "../../../core/model/volumes/copy-labels.ts";
+import { type CopyInstruction, IMAGE_CREDENTIALS_VARIABLE } from "../../../core/model/volumes/copy-tasks.ts";
 import { INSTANCE_LABEL } from "../../../core/model/labels.ts";
 import { instanceName } from "../../../core/model/task-name.ts";
 import type { TaskInfo } from "../../../sdk/index.ts";

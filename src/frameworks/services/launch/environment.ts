@@ -1,6 +1,6 @@
 /** The variables that Marathon gives every task, and the service's own. */
 import { HOST_ADDRESS_VARIABLE } from "../../../core/model/labels.ts";
-import { DNS_SEARCH_VARIABLE } from "../../../core/model/service-dns.ts";
+import { DNS_SEARCH_VARIABLE } from "../../../core/model/network/service-dns.ts";
 import { Environment_Variable_Type, Secret_Type, type TaskInfo } from "../../../sdk/index.ts";
 import { containerPortOf, type Launch } from "./launch.ts";
 

@@ -1,5 +1,5 @@
 /** Builds the label with which an agent mounts the volumes of a guest's holder. */
-import { GUEST_LABEL, type GuestInstruction, type GuestMount } from "../../../core/model/shared-volumes.ts";
+import { GUEST_LABEL, type GuestInstruction, type GuestMount } from "../../../core/model/volumes/shared-volumes.ts";
 import { type Labels, sharedVolumes } from "../definitions/app.ts";
 import { isKeptMount } from "../definitions/image-volumes.ts";
 import type { Launch } from "./launch.ts";

@@ -1,7 +1,7 @@
 /** The agent reports what an instance's image declares, and on which ports an instance without checks listens. */
-import type { CheckTiming } from "../../../core/model/docker-health.ts";
-import { type ImageFacts, imageFactsIn } from "../../../core/model/image-facts.ts";
-import { digestIn, IMAGE_PIN_LABEL, type ImagePin } from "../../../core/model/image-pins.ts";
+import type { CheckTiming } from "../../../core/model/containers/docker-health.ts";
+import { type ImageFacts, imageFactsIn } from "../../../core/model/images/image-facts.ts";
+import { digestIn, IMAGE_PIN_LABEL, type ImagePin } from "../../../core/model/images/image-pins.ts";
 import { IMAGE_HEALTH_CHECK_LABEL, labelOf, OPEN_PORTS_LABEL, REQUIRES_VOLUMES_LABEL } from "../../../core/model/labels.ts";
 import type { TaskStatus } from "../../../sdk/index.ts";
 import type { App, Image, Labels } from "../definitions/app.ts";

@@ -1,5 +1,5 @@
-import type { LaunchFacts } from "../../../core/model/address-holds.ts";
-import type { CopyInstruction } from "../../../core/model/copy-tasks.ts";
+import type { LaunchFacts } from "../../../core/model/network/address-holds.ts";
+import type { CopyInstruction } from "../../../core/model/volumes/copy-tasks.ts";
 import type { App } from "../definitions/app.ts";
 import type { PeerReference } from "../definitions/templates.ts";
 

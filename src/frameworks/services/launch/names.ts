@@ -1,5 +1,5 @@
 /** The names by which an instance knows itself. */
-import { parameterValues } from "../../../core/model/container-requests.ts";
+import { parameterValues } from "../../../core/model/containers/container-requests.ts";
 import type { App } from "../definitions/app.ts";
 import { segmentsOf } from "../definitions/ids.ts";
 import { isOnHostNetwork } from "../definitions/isolation.ts";

@@ -1,6 +1,6 @@
 /** Builds the task of `mesarch service run` from a service's definition. */
 import { labelOf } from "../../../core/model/labels.ts";
-import { HOLDER_GONE_LABEL } from "../../../core/model/shared-volumes.ts";
+import { HOLDER_GONE_LABEL } from "../../../core/model/volumes/shared-volumes.ts";
 import { MesarchError, type TaskInfo, taskStateName, type TaskStatus } from "../../../sdk/index.ts";
 import { type App, persistentVolumes, sharedVolumes, type Volume } from "../definitions/app.ts";
 import { isKeptMount } from "../definitions/image-volumes.ts";

@@ -1,7 +1,7 @@
 /** Lists the images that definitions need, and builds the request with which the host of a copy pulls them beforehand (21.10). */
-import { COPY_LIMITS } from "../../../core/model/copy-labels.ts";
-import type { StandbyImage } from "../../../core/model/copy-tasks.ts";
-import { digestIn } from "../../../core/model/image-pins.ts";
+import { COPY_LIMITS } from "../../../core/model/volumes/copy-labels.ts";
+import type { StandbyImage } from "../../../core/model/volumes/copy-tasks.ts";
+import { digestIn } from "../../../core/model/images/image-pins.ts";
 import type { App } from "../definitions/app.ts";
 import { pinnedImageOf } from "./image.ts";
 

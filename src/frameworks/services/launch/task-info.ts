@@ -1,12 +1,12 @@
 /** Builds the task of an instance from its service's definition. */
-import { FIXED_PORTS_LABEL, LAUNCH_FACTS_LABEL } from "../../../core/model/address-holds.ts";
-import { COPY_LABEL } from "../../../core/model/copy-tasks.ts";
-import { NAMES_OF_LABEL, STABLE_ADDRESSES_LABEL } from "../../../core/model/group-table.ts";
-import { LOOPBACK_PORTS_LABEL } from "../../../core/model/loopback-ports.ts";
+import { FIXED_PORTS_LABEL, LAUNCH_FACTS_LABEL } from "../../../core/model/network/address-holds.ts";
+import { COPY_LABEL } from "../../../core/model/volumes/copy-tasks.ts";
+import { NAMES_OF_LABEL, STABLE_ADDRESSES_LABEL } from "../../../core/model/network/group-table.ts";
+import { LOOPBACK_PORTS_LABEL } from "../../../core/model/containers/loopback-ports.ts";
 import { HELD_LABEL, INSTANCE_LABEL, START_INTERVAL_LABEL } from "../../../core/model/labels.ts";
 import { STOPS_LAST_LABEL } from "../../../core/model/machines.ts";
-import { INTERNAL_NETWORK_LABEL } from "../../../core/model/network-policy.ts";
-import { GUEST_LABEL } from "../../../core/model/shared-volumes.ts";
+import { INTERNAL_NETWORK_LABEL } from "../../../core/model/network/network-policy.ts";
+import { GUEST_LABEL } from "../../../core/model/volumes/shared-volumes.ts";
 import { instanceName } from "../../../core/model/task-name.ts";
 import { DiscoveryInfo_Visibility, type LaunchRequest, type TaskInfo } from "../../../sdk/index.ts";
 import { scalarsOf, urisOf } from "../../common/task-parts.ts";

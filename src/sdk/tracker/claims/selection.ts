@@ -1,6 +1,6 @@
 /** Chooses the waiting tasks that get one of a framework's limited claims, and describes them. */
-import { claimLimits } from "../../../core/model/claims.ts";
-import { comparePriorities } from "../../../core/model/priority.ts";
+import { claimLimits } from "../../../core/model/offers/claims.ts";
+import { comparePriorities } from "../../../core/model/offers/priority.ts";
 import type { Claim } from "../../scheduler/claims.ts";
 import { isExact } from "../../tasks/matching.ts";
 import { resourcesOf } from "../../tasks/tasks.ts";

@@ -1,6 +1,6 @@
 /** Decides when a tracker makes, repeats and withdraws claims for its waiting tasks. */
-import { claimLimits } from "../../../core/model/claims.ts";
-import { measure } from "../../../core/model/message-size.ts";
+import { claimLimits } from "../../../core/model/offers/claims.ts";
+import { measure } from "../../../core/model/bounds/message-size.ts";
 import { sameContent } from "../../../util/base/same-content.ts";
 import { type Claim, claimMessage } from "../../scheduler/claims.ts";
 import type { Demand } from "../demand.ts";

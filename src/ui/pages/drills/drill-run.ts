@@ -1,7 +1,7 @@
 /** The drill that this tab has started. It outlives the page, so the user may look at other pages meanwhile. */
 import { signal } from "@preact/signals";
 import type { DrillReport } from "../../../core/model/drill-report.ts";
-import { DRILL_PATH, type DrillLine, type LeaderDrillKind } from "../../../core/model/drill-stream.ts";
+import { DRILL_PATH, type DrillLine, type LeaderDrillKind } from "../../../core/model/browser/drill-stream.ts";
 import { request } from "../../data/client.ts";
 import { standbyOrigins } from "../../data/connection.ts";
 import { jsonLines } from "../../data/lines.ts";

@@ -1,6 +1,9 @@
 import type { JSX } from "preact";
 import { objectives } from "../../../core/model/drill-report.ts";
-import { type LeaderDrillKind, leaderDrillKinds } from "../../../core/model/drill-stream.ts";
+import {
+  type LeaderDrillKind,
+  leaderDrillKinds,
+} from "../../../core/model/browser/drill-stream.ts";
 import { Action } from "../../components/action.tsx";
 import { Card, Page } from "../../components/page.tsx";
 import { Empty, Loaded } from "../../components/states.tsx";

@@ -1,6 +1,6 @@
 /** The allocator's reasons for offering each agent to a framework or not, counted by reason. */
 import type { JSX } from "preact";
-import { offerReasonText } from "../../../core/model/offer-reasons.ts";
+import { offerReasonText } from "../../../core/model/offers/offer-reasons.ts";
 import { Badge } from "../../components/badge.tsx";
 import { Card } from "../../components/page.tsx";
 import { Empty, Loaded } from "../../components/states.tsx";

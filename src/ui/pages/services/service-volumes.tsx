@@ -1,7 +1,7 @@
 /** The volumes of a service's instances, with their last copies and backups. */
 import type { JSX } from "preact";
 import { instanceName } from "../../../core/model/task-name.ts";
-import type { LastSave, VolumeProtection } from "../../../core/model/volume-protection.ts";
+import type { LastSave, VolumeProtection } from "../../../core/model/volumes/volume-protection.ts";
 import type { ServiceReport } from "../../../frameworks/services/api/pages.ts";
 import { Badge, Notice } from "../../components/badge.tsx";
 import { Card } from "../../components/page.tsx";

@@ -1,6 +1,6 @@
 /** Browses a task's sandbox. The URL has the directory in `dir`, or the file in `file`. */
 import type { JSX } from "preact";
-import type { FileEntry, FilePart } from "../../../core/model/task-relay.ts";
+import type { FileEntry, FilePart } from "../../../core/model/browser/task-relay.ts";
 import { LocalList } from "../../components/list.tsx";
 import { Card } from "../../components/page.tsx";
 import { Empty, Loaded } from "../../components/states.tsx";

@@ -1,5 +1,5 @@
 /** The endpoints through which the current master relays a task's logs, files, usage and terminal. */
-import { relayBounds, STREAM_HEARTBEAT_MS, type StreamRecord, type TaskRequest, taskTarget } from "../../../core/model/task-relay.ts";
+import { relayBounds, STREAM_HEARTBEAT_MS, type StreamRecord, type TaskRequest, taskTarget } from "../../../core/model/browser/task-relay.ts";
 import { ApiError } from "../../data/api-error.ts";
 import { request } from "../../data/client.ts";
 import { jsonLines } from "../../data/lines.ts";

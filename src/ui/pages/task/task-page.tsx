@@ -1,7 +1,7 @@
 /** One task: why it ended, its timeline and definition, and tabs that reach its agent through the master. */
 import type { JSX } from "preact";
 import { displayName } from "../../../core/model/task-name.ts";
-import { type TaskDenials, TASKS_PATH } from "../../../core/model/task-relay.ts";
+import { type TaskDenials, TASKS_PATH } from "../../../core/model/browser/task-relay.ts";
 import { Badge, Notice } from "../../components/badge.tsx";
 import { Card, Page, Tabs, useTab } from "../../components/page.tsx";
 import { Empty, Loaded } from "../../components/states.tsx";

@@ -1,6 +1,6 @@
 /** Connects a terminal to a shell in a task: one stream of output, and a request for each batch of input. Both are resumed by offset. */
 import type { Terminal } from "@xterm/xterm";
-import { MAX_INPUT_BYTES, type TaskRequest, TERMINAL_GRACE_MS } from "../../../core/model/task-relay.ts";
+import { MAX_INPUT_BYTES, type TaskRequest, TERMINAL_GRACE_MS } from "../../../core/model/browser/task-relay.ts";
 import { ApiError } from "../../data/api-error.ts";
 import { fromBase64, taskRecords, taskRequest } from "./task-api.ts";
 

@@ -1,5 +1,5 @@
 /** Turns an agent's samples into the series of the charts. CPU usage is a rate, so it takes two samples. */
-import type { UsageSample } from "../../../core/model/task-relay.ts";
+import type { UsageSample } from "../../../core/model/browser/task-relay.ts";
 
 export interface UsagePoint extends UsageSample {
   /** CPUs in use since the previous sample. */

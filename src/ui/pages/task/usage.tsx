@@ -1,7 +1,7 @@
 /** Charts of a task's resource usage. No history is stored anywhere, so they begin when the page is opened. */
 import type { JSX } from "preact";
 import { useMemo, useRef } from "preact/hooks";
-import type { UsageSample } from "../../../core/model/task-relay.ts";
+import type { UsageSample } from "../../../core/model/browser/task-relay.ts";
 import { Card } from "../../components/page.tsx";
 import { Empty, Loaded } from "../../components/states.tsx";
 import { TimeChart } from "../../components/time-chart.tsx";

@@ -11,8 +11,8 @@ import ava from "ava";
 import { relayLines } from "../../../../src/agent/containers/oci/loopback-relay.ts";
 import { withLoopbackRelay } from "../../../../src/agent/runs/loopback-ports.ts";
 import { freePorts } from "../../../../src/cli/dev/free-ports.ts";
-import { LOOPBACK_PORTS_LABEL } from "../../../../src/core/model/loopback-ports.ts";
-import { DNS_SEARCH_VARIABLE } from "../../../../src/core/model/service-dns.ts";
+import { LOOPBACK_PORTS_LABEL } from "../../../../src/core/model/containers/loopback-ports.ts";
+import { DNS_SEARCH_VARIABLE } from "../../../../src/core/model/network/service-dns.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { Root } from "../../../support/prerequisites.ts";
 

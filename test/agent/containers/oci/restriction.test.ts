@@ -6,7 +6,7 @@ import { configurationOf } from "../../../../src/agent/containers/oci/configurat
 import { checkGrant, withoutImageDevices } from "../../../../src/agent/containers/oci/restriction.ts";
 import { authorizeRun } from "../../../../src/core/authorization/run-grant.ts";
 import { readTaskPrivileges } from "../../../../src/core/authorization/task-privileges.ts";
-import { DEFAULT_CAPABILITIES, PRIVILEGES } from "../../../../src/core/model/privileges.ts";
+import { DEFAULT_CAPABILITIES, PRIVILEGES } from "../../../../src/core/model/containers/privileges.ts";
 import { CapabilityInfo_Capability as Capability, CommandInfo, ContainerInfo } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { runs } from "../../../support/property-runs.ts";
 

@@ -1,7 +1,7 @@
 import test from "ava";
 import { tunnelMtu } from "../../../../src/agent/networks/cluster/devices.ts";
 import { wireGuardConfiguration } from "../../../../src/agent/networks/cluster/wireguard.ts";
-import { parseAddress } from "../../../../src/core/model/cluster-network.ts";
+import { parseAddress } from "../../../../src/core/model/network/cluster-network.ts";
 
 const settings = { range: "10.208.0.0/12", port: 7_000, mtu: 0, isEncrypted: true };
 

@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { HostVolumes, HostVolumesOptions } from "../../../../src/agent/volumes/host-volumes.ts";
 import { unmountBelow } from "../../../../src/cli/dev/unmount-below.ts";
-import type { SetRole } from "../../../../src/core/model/copy-tasks.ts";
+import type { SetRole } from "../../../../src/core/model/volumes/copy-tasks.ts";
 import { runProgram, TOOL_TIMEOUT_MS } from "../../../../src/util/programs/run-program.ts";
 import { DATA, NEVER, SET, stateOf } from "../../../contracts/snapshot-store-contract.ts";
 import { VolumeHost } from "../volume-host.ts";

@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from "ava";
 import { OperatorEndpoint } from "../../../../src/api/http/browser/operator-endpoint.ts";
 import { Relay } from "../../../../src/api/http/relay.ts";
 import { openHttpServer } from "../../../../src/api/http/server.ts";
-import { OPERATOR_PATH } from "../../../../src/core/model/browser-api.ts";
+import { OPERATOR_PATH } from "../../../../src/core/model/browser/browser-api.ts";
 import { TelemetryRecorder } from "../../../../src/telemetry/recorder.ts";
 import { MesarchError } from "../../../../src/util/base/errors.ts";
 

@@ -15,7 +15,7 @@ import type { HttpServer } from "../../../../src/api/http/server.ts";
 import type { Authority } from "../../../../src/security/authority.ts";
 import { isTrustedAsAgent } from "../../../../src/security/trusted-as-agent.ts";
 import { ExecutorTokens } from "../../../../src/security/executor-tokens.ts";
-import { ANONYMOUS, STRANGER } from "../../../../src/core/model/caller.ts";
+import { ANONYMOUS, STRANGER } from "../../../../src/core/model/access/caller.ts";
 import type { ServerSecurity, TlsMaterial } from "../../../../src/core/interfaces/server-security.ts";
 import { TelemetryRecorder } from "../../../../src/telemetry/recorder.ts";
 import { connectExecutor, TaskState } from "../../../../src/sdk/index.ts";

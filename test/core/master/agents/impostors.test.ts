@@ -1,5 +1,5 @@
 /** Somebody who knows what an operator may see of an agent, or even all that it is, and says to be that agent. */
-import { ANONYMOUS } from "../../../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../../../src/core/model/access/caller.ts";
 import test from "ava";
 import { dumpPage, jsonOf } from "../../../../src/core/views/registry-dump.ts";
 import { read } from "../../../../src/core/views/queries.ts";

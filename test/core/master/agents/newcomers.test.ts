@@ -1,6 +1,6 @@
 /** What those who come and go leave in the registry (13.14). */
 import test from "ava";
-import { limits } from "../../../../src/core/model/limits.ts";
+import { limits } from "../../../../src/core/model/bounds/limits.ts";
 import { Refusal_Kind } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
 import { AgentRecord, FrameworkRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Scenario } from "../kit/scenario.ts";

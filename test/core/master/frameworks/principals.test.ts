@@ -1,7 +1,7 @@
 /** Which principal owns an agent or a framework, during and after a cluster's migration to certificates. */
 import test from "ava";
-import type { Caller } from "../../../../src/core/model/caller.ts";
-import { limits } from "../../../../src/core/model/limits.ts";
+import type { Caller } from "../../../../src/core/model/access/caller.ts";
+import { limits } from "../../../../src/core/model/bounds/limits.ts";
 import { AgentDouble } from "../kit/agent-double.ts";
 import type { FrameworkDouble } from "../kit/framework-double.ts";
 import { Scenario } from "../kit/scenario.ts";

@@ -1,7 +1,7 @@
 import test from "ava";
 import { pingIntervalMs, probeTimeoutMs } from "../../../../src/core/master/hosts/timing.ts";
 import { checkIntervalFor, defaultMasterSettings } from "../../../../src/core/master/step/settings.ts";
-import { limits } from "../../../../src/core/model/limits.ts";
+import { limits } from "../../../../src/core/model/bounds/limits.ts";
 import { agentView, statusView } from "../../../../src/core/views/records.ts";
 import { AWARE } from "../kit/scenes.ts";
 import { World } from "./world.ts";

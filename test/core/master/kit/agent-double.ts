@@ -1,5 +1,5 @@
 /** An agent as the master sees it: it reports truthfully, runs nothing, and says what the test tells it to. */
-import { ANONYMOUS, type Caller } from "../../../../src/core/model/caller.ts";
+import { ANONYMOUS, type Caller } from "../../../../src/core/model/access/caller.ts";
 import { Digest } from "../../../../src/core/model/digest.ts";
 import { Resources } from "../../../../src/core/model/resources/resources.ts";
 import { isTerminal } from "../../../../src/core/model/task-state.ts";

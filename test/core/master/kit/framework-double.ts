@@ -1,5 +1,5 @@
 /** A scheduler as the master sees it: calls go in, events are kept. */
-import type { Caller } from "../../../../src/core/model/caller.ts";
+import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { stateName } from "../../../../src/core/model/task-state.ts";
 import type { FrameworkInfo, Offer, Offer_Operation, TaskInfo, TaskStatus } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Offer_Operation_Type, type TaskState, Value_Type } from "../../../../src/wire/gen/mesos/v1/mesos.ts";

@@ -1,5 +1,5 @@
 /** One instance of a framework with a store, as the master sees it. It subscribes again only when the test says so. */
-import type { Caller } from "../../../../src/core/model/caller.ts";
+import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import type { Instance, InstanceStatus, StoreCall, StoreChange, StoreResult } from "../../../../src/wire/gen/mesarch/v1/store.ts";
 import type { FrameworkInfo } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";

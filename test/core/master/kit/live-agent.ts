@@ -1,8 +1,8 @@
 /** A real agent machine in a `Scenario`. Its messages and its changes on disk wait in queues, so a test decides what happens when. */
 import type { Output } from "../../../../src/core/agent/output.ts";
 import type { AgentState } from "../../../../src/core/agent/state.ts";
-import { ANONYMOUS } from "../../../../src/core/model/caller.ts";
-import { volumeKey } from "../../../../src/core/model/volume-spec.ts";
+import { ANONYMOUS } from "../../../../src/core/model/access/caller.ts";
+import { volumeKey } from "../../../../src/core/model/volumes/volume-spec.ts";
 import type { Input } from "../../../../src/core/master/step/input.ts";
 import { AgentMessage, MasterMessage } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
 import { JournalRecord } from "../../../../src/wire/gen/mesarch/v1/checkpoint.ts";

@@ -1,7 +1,7 @@
 /** A scenario whose agents follow the updates of the cluster network. */
 import { membershipAfter, routesDigest } from "../../../../src/core/agent/cluster-network.ts";
 import type { Membership } from "../../../../src/core/interfaces/network-host.ts";
-import { parseAddress } from "../../../../src/core/model/cluster-network.ts";
+import { parseAddress } from "../../../../src/core/model/network/cluster-network.ts";
 import { AgentDouble } from "./agent-double.ts";
 import { Scenario } from "./scenario.ts";
 

@@ -3,7 +3,7 @@
  * are delivered at once, as if its writes were durable; after every step the invariants are checked.
  */
 import assert from "node:assert/strict";
-import type { Caller } from "../../../../src/core/model/caller.ts";
+import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { type Random, seededRandom } from "../../../../src/util/base/random.ts";
 import type { TaskSeal } from "../../../../src/core/interfaces/task-seal.ts";
 import { Tables, taskIdOf } from "../../../../src/core/registry/tables.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import { copyLabel } from "../../../../src/core/model/copy-labels.ts";
+import { copyLabel } from "../../../../src/core/model/volumes/copy-labels.ts";
 import { fromMilliseconds } from "../../../../src/core/model/duration.ts";
 import { wallClock } from "../../../../src/core/master/state/state.ts";
 import { type Call_DrainAgent, Call_Type as CallType } from "../../../../src/wire/gen/mesos/v1/master/master.ts";

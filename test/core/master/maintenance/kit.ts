@@ -1,6 +1,6 @@
 /** Commands and queries of maintenance, for tests on a `Scenario`. */
 import { responseOf } from "../../../../src/api/mesos-responses.ts";
-import type { Caller } from "../../../../src/core/model/caller.ts";
+import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { fromMilliseconds } from "../../../../src/core/model/duration.ts";
 import { runQuery } from "../../../../src/core/views/mesos/queries.ts";
 import { viewFilterFor } from "../../../../src/core/views/view-filter.ts";

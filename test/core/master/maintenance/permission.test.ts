@@ -1,6 +1,6 @@
 import test from "ava";
 import type { Acl, Acls } from "../../../../src/core/authorization/acls.ts";
-import type { Caller } from "../../../../src/core/model/caller.ts";
+import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { type Call, Call_Type as CallType } from "../../../../src/wire/gen/mesos/v1/master/master.ts";
 import { Scenario } from "../kit/scenario.ts";
 import { HOST, mesos, query, respond, running, schedule, windowOf } from "./kit.ts";

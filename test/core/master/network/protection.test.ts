@@ -1,6 +1,6 @@
 import test from "ava";
 import { membershipAfter } from "../../../../src/core/agent/cluster-network.ts";
-import { isLabelKey } from "../../../../src/core/model/cluster-network.ts";
+import { isLabelKey } from "../../../../src/core/model/network/cluster-network.ts";
 import { Network, withTwoMembers } from "../kit/network-scenario.ts";
 
 const BOTH = { isIsolated: true, isEncrypted: true };

@@ -1,6 +1,6 @@
 import test from "ava";
 import { membershipAfter } from "../../../../src/core/agent/cluster-network.ts";
-import { parseAddress } from "../../../../src/core/model/cluster-network.ts";
+import { parseAddress } from "../../../../src/core/model/network/cluster-network.ts";
 import { Network } from "../kit/network-scenario.ts";
 
 const keyOf = (number: number): string => Buffer.alloc(32, `${number} `).toString("base64");

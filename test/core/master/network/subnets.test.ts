@@ -1,5 +1,5 @@
 import test from "ava";
-import { NO_NETWORK_ATTRIBUTE, RANGE_FULL } from "../../../../src/core/model/cluster-network.ts";
+import { NO_NETWORK_ATTRIBUTE, RANGE_FULL } from "../../../../src/core/model/network/cluster-network.ts";
 import { Network, withTwoMembers } from "../kit/network-scenario.ts";
 
 const TWO_SUBNETS = "10.208.0.0/23";

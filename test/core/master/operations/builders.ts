@@ -1,5 +1,5 @@
 /** Resources, operations and a small cluster for the tests of offer operations. */
-import type { Caller } from "../../../../src/core/model/caller.ts";
+import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { agentTotal } from "../../../../src/core/master/operations/request.ts";
 import type { Output } from "../../../../src/core/master/step/output.ts";
 import { type Change, keyPrefixes, type TableName } from "../../../../src/core/registry/change.ts";

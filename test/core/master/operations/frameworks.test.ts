@@ -1,7 +1,7 @@
 import test from "ava";
 import { readAcls } from "../../../../src/core/authorization/read-acls.ts";
-import type { Caller } from "../../../../src/core/model/caller.ts";
-import { limits } from "../../../../src/core/model/limits.ts";
+import type { Caller } from "../../../../src/core/model/access/caller.ts";
+import { limits } from "../../../../src/core/model/bounds/limits.ts";
 import { type Offer_Operation, OperationState, type Resource } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type as CallType } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { launchOf, scalar } from "../kit/framework-double.ts";

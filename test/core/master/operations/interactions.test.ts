@@ -1,6 +1,6 @@
 /** Offer operations together with quota, draining, restores and agents that have changed. */
 import test from "ava";
-import type { Caller } from "../../../../src/core/model/caller.ts";
+import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { Resources } from "../../../../src/core/model/resources/resources.ts";
 import { type QuotaChange, updateQuotaRequest } from "../../../../src/sdk/operator/quota.ts";
 import { AgentInfo_Capability_Type as Capability, type Resource } from "../../../../src/wire/gen/mesos/v1/mesos.ts";

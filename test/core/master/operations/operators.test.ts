@@ -1,5 +1,5 @@
 import test from "ava";
-import type { Caller } from "../../../../src/core/model/caller.ts";
+import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { type Call, Call_Type as CallType } from "../../../../src/wire/gen/mesos/v1/master/master.ts";
 import { canView } from "../../../../src/core/views/view-filter.ts";
 import { operationMetrics } from "../../../../src/master/reporting/operation-metrics.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import { type Caller, grantText, ITSELF } from "../../../../src/core/model/caller.ts";
+import { type Caller, grantText, ITSELF } from "../../../../src/core/model/access/caller.ts";
 import { forOwner } from "../../../../src/sdk/index.ts";
 import { OwnerRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import type { Resource } from "../../../../src/wire/gen/mesos/v1/mesos.ts";

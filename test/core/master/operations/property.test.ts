@@ -2,7 +2,7 @@ import test from "ava";
 import fc from "fast-check";
 import { agentTotal } from "../../../../src/core/master/operations/request.ts";
 import { Resources } from "../../../../src/core/model/resources/resources.ts";
-import { volumeKey, volumeSpecOf } from "../../../../src/core/model/volume-spec.ts";
+import { volumeKey, volumeSpecOf } from "../../../../src/core/model/volumes/volume-spec.ts";
 import type { Change } from "../../../../src/core/registry/change.ts";
 import { type Offer_Operation, OperationState, type Resource } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type as CallType } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";

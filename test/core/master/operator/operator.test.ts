@@ -1,4 +1,4 @@
-import { ANONYMOUS, type Caller, ITSELF } from "../../../../src/core/model/caller.ts";
+import { ANONYMOUS, type Caller, ITSELF } from "../../../../src/core/model/access/caller.ts";
 import test from "ava";
 import type { OperatorResponse } from "../../../../src/wire/gen/mesarch/v1/operator.ts";
 import { FrameworkInfo_Capability_Type, TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";

@@ -1,6 +1,6 @@
 import test from "ava";
-import { ITSELF } from "../../../../src/core/model/caller.ts";
-import { limits } from "../../../../src/core/model/limits.ts";
+import { ITSELF } from "../../../../src/core/model/access/caller.ts";
+import { limits } from "../../../../src/core/model/bounds/limits.ts";
 import { OwnerRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Scenario } from "../kit/scenario.ts";
 

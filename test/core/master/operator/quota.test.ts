@@ -1,7 +1,7 @@
 import test from "ava";
 import type { Answer } from "../../../../src/core/master/step/output.ts";
 import { readAcls } from "../../../../src/core/authorization/read-acls.ts";
-import type { Caller } from "../../../../src/core/model/caller.ts";
+import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { Resources } from "../../../../src/core/model/resources/resources.ts";
 import type { OperatorAnswer } from "../../../../src/core/views/queries.ts";
 import { type QuotaChange, updateQuotaRequest } from "../../../../src/sdk/operator/quota.ts";

@@ -6,7 +6,7 @@ import type { Change } from "../../../../src/core/registry/change.ts";
 import { effectOfWrite, type EncodedWrite, keyOfWrite } from "../../../../src/core/registry/row-encoder.ts";
 import { RegistryWriter } from "../../../../src/master/registry-writer.ts";
 import { Tables } from "../../../../src/core/registry/tables.ts";
-import { limits } from "../../../../src/core/model/limits.ts";
+import { limits } from "../../../../src/core/model/bounds/limits.ts";
 import { LeaderRecord, TaskRecord, WeightRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import { runs } from "../../../support/property-runs.ts";
 

@@ -1,8 +1,8 @@
 import test from "ava";
 import fc from "fast-check";
-import type { Caller } from "../../../../src/core/model/caller.ts";
-import { limits } from "../../../../src/core/model/limits.ts";
-import { storeLimits } from "../../../../src/core/model/store-limits.ts";
+import type { Caller } from "../../../../src/core/model/access/caller.ts";
+import { limits } from "../../../../src/core/model/bounds/limits.ts";
+import { storeLimits } from "../../../../src/core/model/bounds/store-limits.ts";
 import { decodeRow, encodeChange } from "../../../../src/master/registry-codec.ts";
 import { KeyFileSeal } from "../../../../src/security/key-file-seal.ts";
 import type { StoreChange } from "../../../../src/wire/gen/mesarch/v1/store.ts";

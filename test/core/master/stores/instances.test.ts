@@ -1,6 +1,6 @@
 import test from "ava";
-import type { Caller } from "../../../../src/core/model/caller.ts";
-import { clusterStoreLimits } from "../../../../src/core/model/store-limits.ts";
+import type { Caller } from "../../../../src/core/model/access/caller.ts";
+import { clusterStoreLimits } from "../../../../src/core/model/bounds/store-limits.ts";
 import { bundledFrameworkUrls } from "../../../../src/core/views/framework-address.ts";
 import { Call_Type } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { task } from "../kit/framework-double.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import { DNS_SERVER_LABEL, parseDnsServerLabel } from "../../../../src/core/model/service-dns.ts";
+import { DNS_SERVER_LABEL, parseDnsServerLabel } from "../../../../src/core/model/network/service-dns.ts";
 import { InstanceDouble } from "../kit/instance-double.ts";
 import { Scenario } from "../kit/scenario.ts";
 

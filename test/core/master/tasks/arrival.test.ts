@@ -1,5 +1,5 @@
 import test from "ava";
-import { limits } from "../../../../src/core/model/limits.ts";
+import { limits } from "../../../../src/core/model/bounds/limits.ts";
 import { type Offer, FrameworkInfo_Capability_Type as Capability, TaskState, TaskStatus_Arrival } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { type FrameworkDouble, launchOf, task } from "../kit/framework-double.ts";

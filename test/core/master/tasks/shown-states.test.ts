@@ -1,5 +1,5 @@
 /** 7.1: an end that its framework has not acknowledged its way to is so for operators, wherever they look. */
-import { ANONYMOUS } from "../../../../src/core/model/caller.ts";
+import { ANONYMOUS } from "../../../../src/core/model/access/caller.ts";
 import test from "ava";
 import { finishedTasks } from "../../../../src/core/registry/lookup.ts";
 import { statusView, taskView } from "../../../../src/core/views/records.ts";

@@ -1,6 +1,6 @@
 /** The framework's answer to whether the instances of a drained agent have room elsewhere. */
 import test from "ava";
-import { NO_NETWORK_ATTRIBUTE } from "../../../../src/core/model/cluster-network.ts";
+import { NO_NETWORK_ATTRIBUTE } from "../../../../src/core/model/network/cluster-network.ts";
 import { clientOf } from "./in-process.ts";
 import { SMALL, start } from "./with-master.ts";
 

@@ -1,5 +1,5 @@
 import test from "ava";
-import { grantText } from "../../../../src/core/model/caller.ts";
+import { grantText } from "../../../../src/core/model/access/caller.ts";
 import * as commands from "../../../../src/frameworks/services/machine/commands/commands.ts";
 import { putSecret, removeSecret } from "../../../../src/frameworks/services/machine/secrets/secrets.ts";
 import { OwnerRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import { STABLE_ADDRESSES_LABEL } from "../../../../src/core/model/group-table.ts";
+import { STABLE_ADDRESSES_LABEL } from "../../../../src/core/model/network/group-table.ts";
 import { labelOf } from "../../../../src/core/model/labels.ts";
 import { SERVICE_ACCESS_PATH } from "../../../../src/frameworks/common/service-access.ts";
 import type { JobSpec } from "../../../../src/frameworks/cron/jobs/job.ts";

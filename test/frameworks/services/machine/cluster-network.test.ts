@@ -1,5 +1,5 @@
 import test from "ava";
-import { NO_NETWORK_ATTRIBUTE } from "../../../../src/core/model/cluster-network.ts";
+import { NO_NETWORK_ATTRIBUTE } from "../../../../src/core/model/network/cluster-network.ts";
 import { SimulatedCluster } from "../driver.ts";
 
 test("only services in the cluster network avoid an agent that lacks it", (t) => {

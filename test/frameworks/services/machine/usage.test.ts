@@ -1,5 +1,5 @@
 import test from "ava";
-import { entryBytes } from "../../../../src/core/model/store-limits.ts";
+import { entryBytes } from "../../../../src/core/model/bounds/store-limits.ts";
 import * as commands from "../../../../src/frameworks/services/machine/commands/commands.ts";
 import { putSecret } from "../../../../src/frameworks/services/machine/secrets/secrets.ts";
 import { SimulatedCluster } from "../driver.ts";

@@ -3,10 +3,10 @@
  * agent (4.2).
  */
 import { idError, isLaunchId } from "../../../model/ids.ts";
-import { limits } from "../../../model/limits.ts";
+import { limits } from "../../../model/bounds/limits.ts";
 import { hasTooManyValues } from "../../../model/resources/mesos-resources.ts";
 import { Resources } from "../../../model/resources/resources.ts";
-import { roleError } from "../../../model/roles.ts";
+import { roleError } from "../../../model/offers/roles.ts";
 import { isTerminal, mayFollow, progressOf } from "../../../model/task-state.ts";
 import type { HeldTask } from "../../../../wire/gen/mesarch/v1/agents.ts";
 import type { TaskRecord } from "../../../../wire/gen/mesarch/v1/registry.ts";

@@ -1,6 +1,6 @@
 /** Commands that end a framework or one of its tasks. */
 import { Call_Type as CallType } from "../../../../wire/gen/mesos/v1/master/master.ts";
-import { ownerOfTask } from "../../../model/task-owner.ts";
+import { ownerOfTask } from "../../../model/access/task-owner.ts";
 import { findKey, findTask, type Found, searchTask } from "../../../registry/lookup.ts";
 import { mayRun } from "../../../registry/task-view.ts";
 import { notFound } from "../../../views/queries.ts";

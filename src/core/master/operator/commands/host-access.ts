@@ -1,7 +1,7 @@
 /** The commands that decide which hosts may reach private ports (19.6). */
 import type { HostAccessRecord } from "../../../../wire/gen/mesarch/v1/network.ts";
 import { sameContent } from "../../../../util/base/same-content.ts";
-import { allowedError, isSource, MAX_ALLOWED, MAX_REPORTED_HOSTS } from "../../../model/host-access.ts";
+import { allowedError, isSource, MAX_ALLOWED, MAX_REPORTED_HOSTS } from "../../../model/network/host-access.ts";
 import { type MasterState, wallClock } from "../../state/state.ts";
 import type { Tx } from "../../step/tx.ts";
 import { type CommandEntry, done, refuse } from "../command.ts";

@@ -1,6 +1,6 @@
 /** The command that enables, changes and disables the cluster network (19.1). */
 import { sameContent } from "../../../../util/base/same-content.ts";
-import { parseRange, settingsError, SUBNET_SIZE } from "../../../model/cluster-network.ts";
+import { parseRange, settingsError, SUBNET_SIZE } from "../../../model/network/cluster-network.ts";
 import { protectionObstacles, withProtection } from "../../network/protection.ts";
 import { storeNetwork } from "../../network/rounds.ts";
 import { type CommandEntry, done, refuse } from "../command.ts";

@@ -4,12 +4,12 @@ import type { OperationRecord } from "../../../../wire/gen/mesarch/v1/operations
 import { Call_Type as CallType } from "../../../../wire/gen/mesos/v1/master/master.ts";
 import { type AgentID, type Offer_Operation, Offer_Operation_Type as OperationType, type Resource } from "../../../../wire/gen/mesos/v1/mesos.ts";
 import { denial } from "../../../authorization/policy.ts";
-import type { Caller } from "../../../model/caller.ts";
-import { amountText } from "../../../model/quota.ts";
+import type { Caller } from "../../../model/access/caller.ts";
+import { amountText } from "../../../model/offers/quota.ts";
 import { sharesIdentity, volumeName } from "../../../model/resources/reservations.ts";
 import { identityText } from "../../../model/resources/resource-entries.ts";
 import { Resources } from "../../../model/resources/resources.ts";
-import { ancestorsOf } from "../../../model/roles.ts";
+import { ancestorsOf } from "../../../model/offers/roles.ts";
 import { findKey } from "../../../registry/lookup.ts";
 import type { Tables } from "../../../registry/tables.ts";
 import { operationView } from "../../../views/operations.ts";

@@ -1,7 +1,7 @@
 /** Records the credential that a user has presented to a trusted framework (6.11). */
 import { sameContent } from "../../../../util/base/same-content.ts";
-import { readGrant } from "../../../model/caller.ts";
-import { limits } from "../../../model/limits.ts";
+import { readGrant } from "../../../model/access/caller.ts";
+import { limits } from "../../../model/bounds/limits.ts";
 import type { Change } from "../../../registry/change.ts";
 import { RESOURCES_FORMAT } from "../../../registry/formats.ts";
 import { formatError, raiseFormat } from "../../state/format.ts";

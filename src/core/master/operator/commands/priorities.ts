@@ -1,5 +1,5 @@
 /** The command that sets or removes the priority of a role (20.1). */
-import { priorityError, priorityOfRole } from "../../../model/priority.ts";
+import { priorityError, priorityOfRole } from "../../../model/offers/priority.ts";
 import { type CommandEntry, done, refuse } from "../command.ts";
 import { weightedRoleError } from "../weights.ts";
 

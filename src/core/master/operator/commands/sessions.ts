@@ -1,6 +1,6 @@
 /** Logs a browser out. The registry lists the session until it would have expired, so that every master rejects its tokens. */
-import { SESSION_LIFE_MS } from "../../../model/browser-api.ts";
-import { unexpired } from "../../../model/revocations.ts";
+import { SESSION_LIFE_MS } from "../../../model/browser/browser-api.ts";
+import { unexpired } from "../../../model/access/revocations.ts";
 import { wallClock } from "../../state/state.ts";
 import { type CommandEntry, done, refuse } from "../command.ts";
 import { putMeta } from "../credentials.ts";

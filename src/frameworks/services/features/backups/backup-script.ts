@@ -5,7 +5,7 @@
  * A backup has the host name `SERVICE#INDEX`, and tags for the service and the lineage of the data. Retention sees only one lineage.
  * The tag `restored` marks a lineage that began with a restore, and not with empty volumes.
  */
-import { RESTIC_VERSION } from "../../../../core/model/restic.ts";
+import { RESTIC_VERSION } from "../../../../core/model/images/restic.ts";
 
 export const EXIT = {
   /** Those up to 29 follow a complete backup, and the first three also a check that has passed, if one was due. */

@@ -1,7 +1,7 @@
 /** Builds the tasks that run restic for a service. They have its role, user and network, and of its secrets only those for the backup. */
-import { copyLabel } from "../../../../core/model/copy-labels.ts";
-import type { CopyInstruction } from "../../../../core/model/copy-tasks.ts";
-import { HOST_RESTIC_LABEL } from "../../../../core/model/restic.ts";
+import { copyLabel } from "../../../../core/model/volumes/copy-labels.ts";
+import type { CopyInstruction } from "../../../../core/model/volumes/copy-tasks.ts";
+import { HOST_RESTIC_LABEL } from "../../../../core/model/images/restic.ts";
 import type { TaskInfo } from "../../../../sdk/index.ts";
 import { type App, persistentVolumes, roleOf, type Volume } from "../../definitions/app.ts";
 import { type BackupChoice, backupParameters, isBackupId } from "../../definitions/backup.ts";

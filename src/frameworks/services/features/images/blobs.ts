@@ -1,6 +1,6 @@
 /** Reads the lists of blobs in manifests and requests. */
 import { createHash } from "node:crypto";
-import { isUploadDigest } from "../../../../core/model/uploaded-images.ts";
+import { isUploadDigest } from "../../../../core/model/images/uploaded-images.ts";
 import { MesarchError } from "../../../../sdk/index.ts";
 
 export interface Blob {

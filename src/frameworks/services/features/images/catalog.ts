@@ -1,5 +1,5 @@
 /** The active instance's list of the images on all hosts. It decides what is copied and removed, and does no I/O. */
-import type { StoredImage } from "../../../../core/model/uploaded-images.ts";
+import type { StoredImage } from "../../../../core/model/images/uploaded-images.ts";
 import { imageKey, type ImageUse, type Survey } from "./uses.ts";
 
 export interface ImageId {

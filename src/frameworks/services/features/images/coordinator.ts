@@ -1,6 +1,6 @@
 /** The image store during one term of the active instance: it collects the reports, hands out the plans, and removes unused images. */
 import { randomUUID } from "node:crypto";
-import type { StoredImage } from "../../../../core/model/uploaded-images.ts";
+import type { StoredImage } from "../../../../core/model/images/uploaded-images.ts";
 import { MesarchError } from "../../../../sdk/index.ts";
 import { delay, onAbort } from "../../../../util/async/abort.ts";
 import { Wakeup } from "../../../../util/async/wakeup.ts";

@@ -1,5 +1,5 @@
 /** The endpoints with which users upload and list images. uploaded-images.ts describes the upload. */
-import { IMAGES_PATH } from "../../../../core/model/uploaded-images.ts";
+import { IMAGES_PATH } from "../../../../core/model/images/uploaded-images.ts";
 import { type ApiRequest, MesarchError } from "../../../../sdk/index.ts";
 import type { Field } from "../../../common/documents/field.ts";
 import { json, type Routes } from "../../../common/routes.ts";

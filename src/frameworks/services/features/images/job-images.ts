@@ -2,8 +2,8 @@
  * The images that cron last reported as in use (23.9). They are one record in the framework's store, which earlier releases do not read.
  * A list that is too long loses its largest owners' entries. One that still cannot be stored replaces the outdated one by a marker.
  */
-import { storeLimits } from "../../../../core/model/store-limits.ts";
-import { uploadedDigestOf } from "../../../../core/model/uploaded-images.ts";
+import { storeLimits } from "../../../../core/model/bounds/store-limits.ts";
+import { uploadedDigestOf } from "../../../../core/model/images/uploaded-images.ts";
 import type { Clock, FrameworkStore } from "../../../../sdk/index.ts";
 import { OMITTED, withinShares } from "../../../common/job-image-shares.ts";
 import type { JobImage } from "../../../common/service-access.ts";

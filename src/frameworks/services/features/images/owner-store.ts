@@ -13,7 +13,7 @@ import { createHash, type Hash } from "node:crypto";
 import { constants, createReadStream } from "node:fs";
 import { open, readdir, readFile, rename, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { isUploadDigest } from "../../../../core/model/uploaded-images.ts";
+import { isUploadDigest } from "../../../../core/model/images/uploaded-images.ts";
 import { MesarchError } from "../../../../sdk/index.ts";
 import { KeyedQueue } from "../../../../util/async/keyed-queue.ts";
 import { makeDirectory } from "../../../../util/files/make-directory.ts";

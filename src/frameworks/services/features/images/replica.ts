@@ -1,5 +1,5 @@
 /** The part of the image store that every instance runs: it reports its images, and carries out the plans of the active instance. */
-import { MAX_PART_BYTES } from "../../../../core/model/uploaded-images.ts";
+import { MAX_PART_BYTES } from "../../../../core/model/images/uploaded-images.ts";
 import { type Clock, MesarchError } from "../../../../sdk/index.ts";
 import { untilStalled } from "../../../../util/async/stalls.ts";
 import { Wakeup } from "../../../../util/async/wakeup.ts";

@@ -1,6 +1,6 @@
 /** Resolves the tags of a change before the machine carries it out. */
-import { shortDigest } from "../../../../core/model/image-pins.ts";
-import { shareKeyOf } from "../../../../core/model/share-key.ts";
+import { shortDigest } from "../../../../core/model/images/image-pins.ts";
+import { shareKeyOf } from "../../../../core/model/bounds/share-key.ts";
 import { type ApiRequest, systemClock, type User } from "../../../../sdk/index.ts";
 import { withDeadline } from "../../../../util/async/abort.ts";
 import { printable } from "../../../../util/base/printable.ts";

@@ -1,5 +1,5 @@
 /** The endpoints of the image store that every instance has, for agents and for the other instances. */
-import { IMAGE_BLOBS_PATH, isUploadDigest } from "../../../../core/model/uploaded-images.ts";
+import { IMAGE_BLOBS_PATH, isUploadDigest } from "../../../../core/model/images/uploaded-images.ts";
 import { type ApiRequest, type ApiResponse, MesarchError } from "../../../../sdk/index.ts";
 import type { AgentEndpoint, PeerEndpoint } from "../../../common/framework.ts";
 import { dispatch, json, type Routes } from "../../../common/routes.ts";

@@ -1,5 +1,5 @@
 /** Asks agents for the digest of a tag. Only they have the credentials, mirrors, certificates and route for an image registry. */
-import { isDigest } from "../../../../core/model/image-reference.ts";
+import { isDigest } from "../../../../core/model/images/image-reference.ts";
 import type { Clock, OperatorClient } from "../../../../sdk/index.ts";
 import { abortable, anySignal, delay } from "../../../../util/async/abort.ts";
 import { toMesarchError } from "../../../../util/base/errors.ts";

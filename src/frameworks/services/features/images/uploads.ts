@@ -1,7 +1,13 @@
 /** The three steps of an upload, and the check of the images that a change names. The caller checks permissions. */
 import { promisify } from "node:util";
 import { gunzip } from "node:zlib";
-import { isUploadedImage, MAX_PART_BYTES, type MissingResponse, type StoredImage, uploadedDigestOf } from "../../../../core/model/uploaded-images.ts";
+import {
+  isUploadedImage,
+  MAX_PART_BYTES,
+  type MissingResponse,
+  type StoredImage,
+  uploadedDigestOf,
+} from "../../../../core/model/images/uploaded-images.ts";
 import { MesarchError } from "../../../../sdk/index.ts";
 import { KeyedQueue } from "../../../../util/async/keyed-queue.ts";
 import { Semaphore } from "../../../../util/async/semaphore.ts";

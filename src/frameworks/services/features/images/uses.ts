@@ -1,5 +1,5 @@
 /** Finds the uploaded images that the stored definitions use. */
-import { uploadedDigestOf } from "../../../../core/model/uploaded-images.ts";
+import { uploadedDigestOf } from "../../../../core/model/images/uploaded-images.ts";
 import type { JobImage } from "../../../common/service-access.ts";
 import type { Steps } from "../../../common/steps.ts";
 import type { App } from "../../definitions/app.ts";

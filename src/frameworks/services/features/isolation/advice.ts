@@ -1,5 +1,5 @@
 /** Warns about connections that a change needs, but that an isolated network would refuse. */
-import { MAX_PEERS } from "../../../../core/model/network-policy.ts";
+import { MAX_PEERS } from "../../../../core/model/network/network-policy.ts";
 import type { Owner } from "../../../../sdk/index.ts";
 import type { Steps } from "../../../common/steps.ts";
 import { inTurns } from "../../../common/turns.ts";

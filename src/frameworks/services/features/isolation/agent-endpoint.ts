@@ -1,5 +1,5 @@
 /** The endpoint from which agents read the network policies of their tasks. Only agents reach it; see `AgentEndpoint`. */
-import type { PoliciesRequest } from "../../../../core/model/network-policy.ts";
+import type { PoliciesRequest } from "../../../../core/model/network/network-policy.ts";
 import type { ApiRequest, ApiResponse } from "../../../../sdk/index.ts";
 import type { Fields } from "../../../common/documents/field.ts";
 import { policyFeedOf } from "./policy-feed.ts";

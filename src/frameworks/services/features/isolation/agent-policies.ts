@@ -1,6 +1,6 @@
 /** Keeps the policies of each agent's tasks up to date. The work for a change depends only on the policies that it concerns. */
 import { createHash } from "node:crypto";
-import type { NetworkPolicy, PoliciesResponse } from "../../../../core/model/network-policy.ts";
+import type { NetworkPolicy, PoliciesResponse } from "../../../../core/model/network/network-policy.ts";
 import type { Steps } from "../../../common/steps.ts";
 import { MultiMap } from "../../machine/indexes.ts";
 import type { MemberTasks } from "./machine/members.ts";

@@ -6,7 +6,7 @@ import {
   MAX_PEERS,
   type NetworkIdentity,
   type NetworkPolicy,
-} from "../../../../core/model/network-policy.ts";
+} from "../../../../core/model/network/network-policy.ts";
 import type { App } from "../../definitions/app.ts";
 import { ROOT } from "../../definitions/ids.ts";
 import { hasOwnAddress, networkGroupsOf } from "../../definitions/isolation.ts";

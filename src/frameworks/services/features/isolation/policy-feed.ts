@@ -1,5 +1,5 @@
 /** Holds the long polls of agents for the network policies of their tasks (25). It does no work before the first request of a term. */
-import type { PoliciesRequest, PoliciesResponse } from "../../../../core/model/network-policy.ts";
+import type { PoliciesRequest, PoliciesResponse } from "../../../../core/model/network/network-policy.ts";
 import { Wakeup } from "../../../../util/async/wakeup.ts";
 import { memoized } from "../../../../util/base/memoized.ts";
 import { type Steps, TURN_MS } from "../../../common/steps.ts";

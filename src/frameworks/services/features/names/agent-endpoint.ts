@@ -1,5 +1,5 @@
 /** The endpoint from which agents read the tables of stable addresses. Only agents reach it; see `AgentEndpoint`. */
-import type { TablesRequest } from "../../../../core/model/group-table.ts";
+import type { TablesRequest } from "../../../../core/model/network/group-table.ts";
 import type { ApiRequest, ApiResponse } from "../../../../sdk/index.ts";
 import type { Fields } from "../../../common/documents/field.ts";
 import type { Services } from "../../services.ts";

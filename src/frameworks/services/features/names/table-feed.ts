@@ -1,5 +1,5 @@
 /** Holds the long polls of agents for the tables of stable addresses (22.5). It checks no permissions. */
-import type { TablesRequest } from "../../../../core/model/group-table.ts";
+import type { TablesRequest } from "../../../../core/model/network/group-table.ts";
 import { Wakeup } from "../../../../util/async/wakeup.ts";
 import { memoized } from "../../../../util/base/memoized.ts";
 import { TURN_MS } from "../../../common/steps.ts";

@@ -1,6 +1,6 @@
 /** The endpoint from which ingresses read the routing table. */
 import { MAX_FAILURE_LENGTH } from "../../../../core/model/problems/telemetry.ts";
-import { isIp } from "../../../../core/model/host-port.ts";
+import { isIp } from "../../../../core/model/network/host-port.ts";
 import { type ApiRequest, type ApiResponse, MesarchError } from "../../../../sdk/index.ts";
 import { Field, type Fields } from "../../../common/documents/field.ts";
 import { parseDocumentInSteps } from "../../../common/documents/parse.ts";

@@ -2,7 +2,7 @@
  * Decides which image a version runs. A version without `imageDigest` is *open*: its tasks name only the tag, and the first digest that
  * an agent reports is recorded in place.
  */
-import { isTagReference } from "../../../../core/model/image-pins.ts";
+import { isTagReference } from "../../../../core/model/images/image-pins.ts";
 import type { App } from "../../definitions/app.ts";
 import { needsRestart } from "../../definitions/difference.ts";
 import { isStopped } from "../rollout/rollout-view.ts";

@@ -1,5 +1,5 @@
 /** The commands that move and recover an instance, and that free a copy. Each throws `MesarchError` before it changes anything. The caller checks permissions. */
-import type { SnapshotId } from "../../../../core/model/copy-tasks.ts";
+import type { SnapshotId } from "../../../../core/model/volumes/copy-tasks.ts";
 import { MesarchError } from "../../../../sdk/index.ts";
 import type { MoveRequest, RecoverRequest, TransferView } from "../../copy-views.ts";
 import { wantsCopy } from "../../definitions/durability.ts";

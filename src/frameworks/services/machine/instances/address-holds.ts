@@ -1,6 +1,6 @@
 /** Acknowledges the end of an instance only when no table can lead to it. Until then, its agent holds its ports and addresses (28.2). */
-import { holdIn, launchFactsIn } from "../../../../core/model/address-holds.ts";
-import { COPY_LABEL } from "../../../../core/model/copy-tasks.ts";
+import { holdIn, launchFactsIn } from "../../../../core/model/network/address-holds.ts";
+import { COPY_LABEL } from "../../../../core/model/volumes/copy-tasks.ts";
 import { labelOf } from "../../../../core/model/labels.ts";
 import { isTerminal, type TaskStatus } from "../../../../sdk/index.ts";
 import type { Call } from "../../../common/machine-runner.ts";

@@ -1,5 +1,5 @@
 /** The part of the machine's state that concerns the ports and addresses of instances that have ended. */
-import type { AddressHold } from "../../../../core/model/address-holds.ts";
+import type { AddressHold } from "../../../../core/model/network/address-holds.ts";
 import type { TaskStatus } from "../../../../sdk/index.ts";
 import { MultiMap } from "../indexes.ts";
 

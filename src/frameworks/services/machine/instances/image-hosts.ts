@@ -1,5 +1,5 @@
 /** Remembers which agents have run each image of an owner, so that a launch can name them as sources. */
-import { MAX_IMAGE_PEERS } from "../../../../core/model/image-pins.ts";
+import { MAX_IMAGE_PEERS } from "../../../../core/model/images/image-pins.ts";
 
 const MAX_IMAGES = 10_000;
 

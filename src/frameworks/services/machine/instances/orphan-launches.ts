@@ -1,8 +1,8 @@
 /** Recovers from a task what discovery needs to know about its launch. It reverses launch/task-info.ts. */
-import { instructionOf } from "../../../../core/model/copy-labels.ts";
-import { hostOf } from "../../../../core/model/host-port.ts";
+import { instructionOf } from "../../../../core/model/volumes/copy-labels.ts";
+import { hostOf } from "../../../../core/model/network/host-port.ts";
 import { HELD_LABEL, IMAGE_HEALTH_CHECK_LABEL, labelOf } from "../../../../core/model/labels.ts";
-import { ownerOfTask } from "../../../../core/model/task-owner.ts";
+import { ownerOfTask } from "../../../../core/model/access/task-owner.ts";
 import { ContainerInfo_DockerInfo_Network, type TaskInfo, type TaskView } from "../../../../sdk/index.ts";
 import type { Network } from "../../definitions/app.ts";
 import type { OrphanLaunch, OrphanPort } from "../records.ts";

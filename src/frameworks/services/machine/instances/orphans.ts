@@ -3,7 +3,7 @@
  * record when etcd was restored or lost. Such an orphan keeps its traffic until its service has replaced it, or an admin stops it.
  * One that ends is remembered if it leaves a volume without a record; see volumes/orphan-volumes.ts.
  */
-import { imageFactsIn } from "../../../../core/model/image-facts.ts";
+import { imageFactsIn } from "../../../../core/model/images/image-facts.ts";
 import { HELD_LABEL, labelOf } from "../../../../core/model/labels.ts";
 import { isTerminal, type TaskStatus } from "../../../../sdk/index.ts";
 import { isStateful } from "../../definitions/app.ts";

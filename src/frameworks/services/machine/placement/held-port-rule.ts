@@ -1,5 +1,5 @@
 /** Keeps a task off an agent that would drop it, because it holds one of the task's ports for another service (28.3). */
-import { heldMessage } from "../../../../core/model/address-holds.ts";
+import { heldMessage } from "../../../../core/model/network/address-holds.ts";
 import { type Offer, OfferPool, ResourceRequest } from "../../../../sdk/index.ts";
 import type { PlacementRule } from "../../../common/placement/rule.ts";
 import type { App } from "../../definitions/app.ts";

@@ -1,6 +1,6 @@
 /** Keeps tasks that can run elsewhere out of the room that is being made or kept for a task that cannot (21.13). */
-import { comparePriorities, type Priority, storedPriority } from "../../../../core/model/priority.ts";
-import { ancestorsOf } from "../../../../core/model/roles.ts";
+import { comparePriorities, type Priority, storedPriority } from "../../../../core/model/offers/priority.ts";
+import { ancestorsOf } from "../../../../core/model/offers/roles.ts";
 import { type Offer, Resource_ReservationInfo_Type as ReservationType, type Resource } from "../../../../sdk/index.ts";
 import type { PlacementRule } from "../../../common/placement/rule.ts";
 import { type App, roleOf } from "../../definitions/app.ts";

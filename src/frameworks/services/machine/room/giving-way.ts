@@ -1,5 +1,5 @@
 /** Decides which instances may leave an agent for a task that can run only there, and chooses among them (21.13). */
-import { comparePriorities } from "../../../../core/model/priority.ts";
+import { comparePriorities } from "../../../../core/model/offers/priority.ts";
 import { isStateful } from "../../definitions/app.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { lifecycleOf } from "../instances/lifecycle.ts";

@@ -1,5 +1,5 @@
 /** Applies what the task tracker reports to the instances. */
-import { PORT_HELD_LABEL } from "../../../../core/model/address-holds.ts";
+import { PORT_HELD_LABEL } from "../../../../core/model/network/address-holds.ts";
 import { HELD_LABEL, HOST_ADDRESS_LABEL, labelOf } from "../../../../core/model/labels.ts";
 import { showsNoRecord } from "../../../../core/model/reconciliation.ts";
 import { wasDroppedByAgent } from "../../../../core/model/task-state.ts";

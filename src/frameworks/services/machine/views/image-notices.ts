@@ -1,6 +1,6 @@
 /** Explains what happens to the data in the `VOLUME`s of a service's image, and warns of uploaded images that are at risk. */
-import { FACT_LIMITS } from "../../../../core/model/image-facts.ts";
-import type { LeftOutEdits } from "../../../../core/model/local-mounts.ts";
+import { FACT_LIMITS } from "../../../../core/model/images/image-facts.ts";
+import type { LeftOutEdits } from "../../../../core/model/containers/local-mounts.ts";
 import { TaskState } from "../../../../sdk/index.ts";
 import { addedVolumeOf, keptImagePaths, wantsImageVolumes } from "../../definitions/image-volumes.ts";
 import type { Notice, ServiceChange } from "../../views.ts";

@@ -1,5 +1,5 @@
 /** Collects what an agent needs to resolve the tag of a definition, and chooses the agents to ask. */
-import { projectOfService } from "../../../../core/model/network-policy.ts";
+import { projectOfService } from "../../../../core/model/network/network-policy.ts";
 import { MesarchError } from "../../../../sdk/index.ts";
 import { firstObstacle } from "../../../common/placement/rule.ts";
 import { agentRules } from "../../../common/placement/rules.ts";

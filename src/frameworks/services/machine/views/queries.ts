@@ -1,5 +1,5 @@
 /** Read-only views of the state. Ids must be absolute; see `resolveId`. The caller filters the results by its user's permissions. */
-import { hasMountAnnotations } from "../../../../core/model/local-mounts.ts";
+import { hasMountAnnotations } from "../../../../core/model/containers/local-mounts.ts";
 import { isUnhealthy } from "../../../../core/model/workload-health.ts";
 import type { Owner, RejectedOffer } from "../../../../sdk/index.ts";
 import type { Steps } from "../../../common/steps.ts";

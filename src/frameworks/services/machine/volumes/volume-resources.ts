@@ -1,5 +1,5 @@
 /** The Mesos resources and offer operations of a `VolumeRecord`. */
-import { headroomFor } from "../../../../core/model/copy-tasks.ts";
+import { headroomFor } from "../../../../core/model/volumes/copy-tasks.ts";
 import { SERVICE_ID_LABEL } from "../../../../core/model/labels.ts";
 import {
   createVolumeOperation,

@@ -1,8 +1,8 @@
 /** The decisions about backups and restores. The tests end the tasks of restic themselves; e2e/backup-script.test.ts runs the real ones. */
 import test from "ava";
 import { EXIT_STATUS_LABEL, labelOf } from "../../../../../src/core/model/labels.ts";
-import { HOST_RESTIC_LABEL } from "../../../../../src/core/model/restic.ts";
-import { ownerOfTask } from "../../../../../src/core/model/task-owner.ts";
+import { HOST_RESTIC_LABEL } from "../../../../../src/core/model/images/restic.ts";
+import { ownerOfTask } from "../../../../../src/core/model/access/task-owner.ts";
 import { UploadIndex } from "../../../../../src/core/registry/tables/upload-index.ts";
 import { runToEnd } from "../../../../../src/frameworks/common/steps.ts";
 import { surveyUses } from "../../../../../src/frameworks/services/features/images/uses.ts";

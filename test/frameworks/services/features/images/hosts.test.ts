@@ -2,7 +2,7 @@
 import { readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { EventEmitter, once } from "node:events";
 import test from "ava";
-import { IMAGES_PATH } from "../../../../../src/core/model/uploaded-images.ts";
+import { IMAGES_PATH } from "../../../../../src/core/model/images/uploaded-images.ts";
 import { JOB_IMAGES_PATH } from "../../../../../src/frameworks/common/service-access.ts";
 import { reportImages } from "../../../../../src/frameworks/cron/image-reports.ts";
 import { Catalog } from "../../../../../src/frameworks/services/features/images/catalog.ts";

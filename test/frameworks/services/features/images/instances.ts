@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ExecutionContext } from "ava";
-import { IMAGE_BLOBS_PATH, IMAGES_PATH } from "../../../../../src/core/model/uploaded-images.ts";
+import { IMAGE_BLOBS_PATH, IMAGES_PATH } from "../../../../../src/core/model/images/uploaded-images.ts";
 import { handleRequest } from "../../../../../src/frameworks/services/assembly/endpoints.ts";
 import { blobOf } from "../../../../../src/frameworks/services/features/images/blobs.ts";
 import { ImageStore } from "../../../../../src/frameworks/services/features/images/image-store.ts";

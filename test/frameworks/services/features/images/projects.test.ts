@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { readdirSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
-import { IMAGES_PATH } from "../../../../../src/core/model/uploaded-images.ts";
+import { IMAGES_PATH } from "../../../../../src/core/model/images/uploaded-images.ts";
 import { blobOf } from "../../../../../src/frameworks/services/features/images/blobs.ts";
 import { eventually } from "../../../../support/eventually.ts";
 import { idle } from "../../api/in-process.ts";

@@ -1,6 +1,6 @@
 /** Makes images, and uploads them with the plain calls of the API. */
 import { randomBytes } from "node:crypto";
-import { IMAGES_PATH, MAX_PART_BYTES } from "../../../../../src/core/model/uploaded-images.ts";
+import { IMAGES_PATH, MAX_PART_BYTES } from "../../../../../src/core/model/images/uploaded-images.ts";
 import { blobOf } from "../../../../../src/frameworks/services/features/images/blobs.ts";
 
 export interface TestImage {

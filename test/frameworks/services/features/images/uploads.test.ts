@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import test from "ava";
 import { defaultStatePath } from "../../../../../src/cli/config/services-options.ts";
-import { IMAGES_PATH, MAX_PART_BYTES } from "../../../../../src/core/model/uploaded-images.ts";
+import { IMAGES_PATH, MAX_PART_BYTES } from "../../../../../src/core/model/images/uploaded-images.ts";
 import { blobOf } from "../../../../../src/frameworks/services/features/images/blobs.ts";
 import { findRoom, MAX_BLOBS_PER_OWNER } from "../../../../../src/frameworks/services/features/images/room.ts";
 import { idle } from "../../api/in-process.ts";

@@ -1,7 +1,7 @@
 import test from "ava";
 import { requestAccess } from "../../../../../src/cli/run/network-access.ts";
 import { buildTask } from "../../../../../src/cli/run/task-options.ts";
-import { DNS_SEARCH_VARIABLE } from "../../../../../src/core/model/service-dns.ts";
+import { DNS_SEARCH_VARIABLE } from "../../../../../src/core/model/network/service-dns.ts";
 import { documentOf } from "../../../../../src/frameworks/common/documents/document.ts";
 import { searchDomain } from "../../../../../src/frameworks/common/search-domain.ts";
 import { CLIENT_HEADER, NETWORK_ACCESS_PATH, SERVICE_ACCESS_PATH } from "../../../../../src/frameworks/common/service-access.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import { identityOf, INTERNAL_NETWORK_LABEL, type PoliciesResponse } from "../../../../../src/core/model/network-policy.ts";
+import { identityOf, INTERNAL_NETWORK_LABEL, type PoliciesResponse } from "../../../../../src/core/model/network/network-policy.ts";
 import { policiesForAgent } from "../../../../../src/frameworks/services/features/isolation/agent-endpoint.ts";
 import { backupAppOf } from "../../../../../src/frameworks/services/features/backups/backup-task.ts";
 import { oneOffAppOf } from "../../../../../src/frameworks/services/launch/one-off.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import { identityOf, MAX_PEERS } from "../../../../../src/core/model/network-policy.ts";
+import { identityOf, MAX_PEERS } from "../../../../../src/core/model/network/network-policy.ts";
 import { differences } from "../../../../../src/frameworks/services/definitions/difference.ts";
 import { privilegesOf } from "../../../../../src/frameworks/services/definitions/privileges.ts";
 import { readDefinitions } from "../../../../../src/frameworks/services/definitions/read-definitions.ts";

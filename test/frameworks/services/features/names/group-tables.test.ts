@@ -1,5 +1,5 @@
 import test from "ava";
-import type { TablesRequest, TablesResponse } from "../../../../../src/core/model/group-table.ts";
+import type { TablesRequest, TablesResponse } from "../../../../../src/core/model/network/group-table.ts";
 import { searchDomain } from "../../../../../src/frameworks/common/search-domain.ts";
 import { groupTables } from "../../../../../src/frameworks/services/features/names/agent-endpoint.ts";
 import type { Services } from "../../../../../src/frameworks/services/services.ts";

@@ -8,7 +8,7 @@ import {
   STABLE_ADDRESSES_LABEL,
   type StableTarget,
   type TablesResponse,
-} from "../../../../../src/core/model/group-table.ts";
+} from "../../../../../src/core/model/network/group-table.ts";
 import { labelOf } from "../../../../../src/core/model/labels.ts";
 import { searchDomain } from "../../../../../src/frameworks/common/search-domain.ts";
 import { oneOffAppOf } from "../../../../../src/frameworks/services/launch/one-off.ts";

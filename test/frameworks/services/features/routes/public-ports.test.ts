@@ -1,6 +1,6 @@
 import test from "ava";
 import { buildTask, parsePorts } from "../../../../../src/cli/run/task-options.ts";
-import { privatePortsOf } from "../../../../../src/core/model/private-ports.ts";
+import { privatePortsOf } from "../../../../../src/core/model/network/private-ports.ts";
 import { documentOf } from "../../../../../src/frameworks/common/documents/document.ts";
 import { Field } from "../../../../../src/frameworks/common/documents/field.ts";
 import { definitionJson } from "../../../../../src/frameworks/services/api/marathon-json.ts";

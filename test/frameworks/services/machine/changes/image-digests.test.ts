@@ -1,5 +1,5 @@
 import test from "ava";
-import { digestIn, imagePinOf } from "../../../../../src/core/model/image-pins.ts";
+import { digestIn, imagePinOf } from "../../../../../src/core/model/images/image-pins.ts";
 import { IMAGE_LABEL } from "../../../../../src/core/model/labels.ts";
 import { restart, rollback, scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { startOneOff } from "../../../../../src/frameworks/services/machine/tasks/one-offs.ts";

@@ -1,8 +1,8 @@
 /** The end of an instance is acknowledged only when no table can lead to it (28.2), and what the masters do meanwhile (28.3). */
 import test from "ava";
-import { HOLD_LABEL, LAUNCH_FACTS_LABEL, PORT_HELD_LABEL } from "../../../../../src/core/model/address-holds.ts";
-import { COPY_LABEL } from "../../../../../src/core/model/copy-tasks.ts";
-import { ownerOfTask } from "../../../../../src/core/model/task-owner.ts";
+import { HOLD_LABEL, LAUNCH_FACTS_LABEL, PORT_HELD_LABEL } from "../../../../../src/core/model/network/address-holds.ts";
+import { COPY_LABEL } from "../../../../../src/core/model/volumes/copy-tasks.ts";
+import { ownerOfTask } from "../../../../../src/core/model/access/task-owner.ts";
 import { agentView } from "../../../../../src/core/views/records.ts";
 import { searchDomain } from "../../../../../src/frameworks/common/search-domain.ts";
 import { UNKNOWN_POSITION } from "../../../../../src/frameworks/routing/feed.ts";

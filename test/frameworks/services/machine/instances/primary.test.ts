@@ -1,6 +1,6 @@
 /** Services with a primary check, on the pure machine. The tests decide which instance passes it. */
 import test from "ava";
-import { SHORT_TCP_TIMEOUTS_LABEL } from "../../../../../src/core/model/sysctls.ts";
+import { SHORT_TCP_TIMEOUTS_LABEL } from "../../../../../src/core/model/containers/sysctls.ts";
 import { labelOf } from "../../../../../src/core/model/labels.ts";
 import { writeApp } from "../../../../../src/frameworks/services/definitions/write-app.ts";
 import { resolve } from "../../../../../src/frameworks/services/features/names/dns/answers.ts";

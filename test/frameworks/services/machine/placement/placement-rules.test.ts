@@ -1,6 +1,6 @@
 /** For each placement rule, the real master's offers and preemption agree with the forecast of a dry run. */
 import test from "ava";
-import { NO_NETWORK_ATTRIBUTE } from "../../../../../src/core/model/cluster-network.ts";
+import { NO_NETWORK_ATTRIBUTE } from "../../../../../src/core/model/network/cluster-network.ts";
 import { fromMilliseconds } from "../../../../../src/core/model/duration.ts";
 import { SMALL, start } from "../../api/with-master.ts";
 

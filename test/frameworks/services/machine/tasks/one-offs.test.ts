@@ -1,5 +1,5 @@
 import test from "ava";
-import { GUEST_LABEL, HOLDER_GONE_LABEL } from "../../../../../src/core/model/shared-volumes.ts";
+import { GUEST_LABEL, HOLDER_GONE_LABEL } from "../../../../../src/core/model/volumes/shared-volumes.ts";
 import { oneOffAppOf, oneOffAppWithVolumes } from "../../../../../src/frameworks/services/launch/one-off.ts";
 import { remove } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { killOneOff, renewOneOff, startOneOff } from "../../../../../src/frameworks/services/machine/tasks/one-offs.ts";

@@ -1,7 +1,7 @@
 /** From the agents' measurements of volumes to a service's status, and to the comparison before a change. */
 import test from "ava";
 import { volumeUsageLines } from "../../../../../src/cli/services/volume-usage.ts";
-import { instructionOf } from "../../../../../src/core/model/copy-labels.ts";
+import { instructionOf } from "../../../../../src/core/model/volumes/copy-labels.ts";
 import { compareSizes } from "../../../../../src/frameworks/services/api/volume-sizes.ts";
 import { defaultSizedVolumes } from "../../../../../src/frameworks/services/definitions/default-sizes.ts";
 import { Meter } from "../../../../../src/frameworks/services/features/usage/meter.ts";

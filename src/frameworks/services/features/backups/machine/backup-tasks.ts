@@ -1,6 +1,6 @@
 /** Launches the task of a backup or a restore, follows it across takeovers, and stores its result. An index has one at a time. */
-import { reportIn } from "../../../../../core/model/copy-labels.ts";
-import type { CopyInstruction } from "../../../../../core/model/copy-tasks.ts";
+import { reportIn } from "../../../../../core/model/volumes/copy-labels.ts";
+import type { CopyInstruction } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { wasDroppedByAgent } from "../../../../../core/model/task-state.ts";
 import { exitStatus, type TaskChange, TaskState, TaskStatus_Reason as Reason, taskStateName } from "../../../../../sdk/index.ts";
 import { backupProblemOf, EXIT, isSaved } from "../backup-script.ts";

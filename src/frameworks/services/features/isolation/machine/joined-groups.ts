@@ -3,8 +3,8 @@
  * but a combination only if they know it. An entry admits no task that does not share a group with the service, so it need not expire.
  */
 import { sameContent } from "../../../../../sdk/index.ts";
-import { CLUSTER_NETWORK } from "../../../../../core/model/cluster-network.ts";
-import { MAX_GROUPS } from "../../../../../core/model/network-policy.ts";
+import { CLUSTER_NETWORK } from "../../../../../core/model/network/cluster-network.ts";
+import { MAX_GROUPS } from "../../../../../core/model/network/network-policy.ts";
 import type { AccessRequest } from "../../../../common/service-access.ts";
 import { hasOwnAddress, networkGroupsOf, withGroups } from "../../../definitions/isolation.ts";
 import { ROOT } from "../../../definitions/ids.ts";

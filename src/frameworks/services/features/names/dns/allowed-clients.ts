@@ -1,7 +1,7 @@
 /** Decides which clients the DNS server answers (19.6). */
 import { BlockList, isIP, SocketAddress } from "node:net";
 import { networkInterfaces } from "node:os";
-import { parseIpRange } from "../../../../../core/model/host-access.ts";
+import { parseIpRange } from "../../../../../core/model/network/host-access.ts";
 
 /** A bridge gets its address when the first container starts. */
 const RESCAN_MS = 1_000;

@@ -1,6 +1,6 @@
 /** Follows the masters' list of the hosts that may use DNS, and reports the cluster's hosts that may have no agent (19.6). */
-import { isSource, MAX_REPORTED_HOSTS } from "../../../../../core/model/host-access.ts";
-import { hostOf, isLoopback } from "../../../../../core/model/host-port.ts";
+import { isSource, MAX_REPORTED_HOSTS } from "../../../../../core/model/network/host-access.ts";
+import { hostOf, isLoopback } from "../../../../../core/model/network/host-port.ts";
 import type { Clock, HostAccessView, OperatorClient } from "../../../../../sdk/index.ts";
 import { SourceResolver } from "../../../../../util/net/source-resolver.ts";
 

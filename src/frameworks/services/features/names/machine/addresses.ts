@@ -1,6 +1,6 @@
 /** Gives each service an address that is unique in its group. It is a hash of the id, so only a collision must be stored (22.1). */
 import { createHash } from "node:crypto";
-import { STABLE_ADDRESS_RANGE } from "../../../../../core/model/group-table.ts";
+import { STABLE_ADDRESS_RANGE } from "../../../../../core/model/network/group-table.ts";
 import { parentOf } from "../../../definitions/ids.ts";
 import { taskName } from "../../../launch/task-info.ts";
 import type { ServiceRecord } from "../../../machine/records.ts";

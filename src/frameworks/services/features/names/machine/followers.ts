@@ -1,6 +1,6 @@
 /** Tracks which revisions of the tables are in effect on the agents (22.5), and decides whether a kill must wait for them (22.6). */
 import { createHash } from "node:crypto";
-import type { TablesRequest } from "../../../../../core/model/group-table.ts";
+import type { TablesRequest } from "../../../../../core/model/network/group-table.ts";
 import { isTerminal, MesarchError, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { tenantDomain, tenantDomainIn } from "../../../../common/search-domain.ts";
 import type { App } from "../../../definitions/app.ts";

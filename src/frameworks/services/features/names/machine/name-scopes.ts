@@ -1,5 +1,5 @@
 /** Decides which names of a table each service with `dockerNames` resolves (22.11). */
-import type { NameScopes } from "../../../../../core/model/group-table.ts";
+import type { NameScopes } from "../../../../../core/model/network/group-table.ts";
 import type { App } from "../../../definitions/app.ts";
 import { type Audience, audienceOf, isInAudience } from "../../../definitions/audience.ts";
 import { networkGroupsOf } from "../../../definitions/isolation.ts";

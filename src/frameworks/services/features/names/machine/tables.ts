@@ -1,7 +1,7 @@
 /** Computes the table of one search domain: its names (22.2), and the backends of its stable addresses (22.3). */
-import type { GroupTable, StableTarget } from "../../../../../core/model/group-table.ts";
-import { isIp, isIpv6 } from "../../../../../core/model/host-port.ts";
-import { isDomainName } from "../../../../../core/model/service-dns.ts";
+import type { GroupTable, StableTarget } from "../../../../../core/model/network/group-table.ts";
+import { isIp, isIpv6 } from "../../../../../core/model/network/host-port.ts";
+import { isDomainName } from "../../../../../core/model/network/service-dns.ts";
 import type { App, Network } from "../../../definitions/app.ts";
 import { audienceOf } from "../../../definitions/audience.ts";
 import { segmentsOf } from "../../../definitions/ids.ts";

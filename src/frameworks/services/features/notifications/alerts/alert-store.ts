@@ -4,7 +4,7 @@
  *     alerts/incidents   the incidents, and the budgets of the rate limit
  *     alerts/outbox      Outbox
  */
-import { entryBytes } from "../../../../../core/model/store-limits.ts";
+import { entryBytes } from "../../../../../core/model/bounds/store-limits.ts";
 import type { FrameworkStore } from "../../../../../sdk/index.ts";
 import { type Budgets, FULL_BUDGETS } from "./announce.ts";
 import type { Incident, Incidents } from "./incident.ts";

@@ -1,5 +1,5 @@
 /** Adds the listed problems of hosts, masters and etcd to a check, and marks what the leader's answers cannot decide. */
-import { hostOf, isLoopback } from "../../../../../core/model/host-port.ts";
+import { hostOf, isLoopback } from "../../../../../core/model/network/host-port.ts";
 import { clusterProblems, hostOfEndpoint } from "../../../../../core/model/problems/cluster.ts";
 import { failedDiskProblem, hostName, hostProblem, hostStateOf, impairedHostProblem } from "../../../../../core/model/problems/hosts.ts";
 import type { Problem as Listed } from "../../../../../core/model/problems/problem.ts";

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { hostname } from "node:os";
 import { unescape } from "node:querystring";
-import { hostOf } from "../../../../../core/model/host-port.ts";
+import { hostOf } from "../../../../../core/model/network/host-port.ts";
 import { type Clock, MesarchError } from "../../../../../sdk/index.ts";
 import { scaled } from "../../../../../util/async/timeout.ts";
 import { dial, secureContext } from "../../../../../util/net/send-request.ts";

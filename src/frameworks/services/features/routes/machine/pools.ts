@@ -1,5 +1,5 @@
 /** Computes a service's entry in the routing table. */
-import { isIp } from "../../../../../core/model/host-port.ts";
+import { isIp } from "../../../../../core/model/network/host-port.ts";
 import type { Backend, HttpRoute, Pool, RoutedService } from "../../../../routing/table.ts";
 import { toWire } from "../../../../routing/wire-form.ts";
 import { type App, usesHostNetwork } from "../../../definitions/app.ts";

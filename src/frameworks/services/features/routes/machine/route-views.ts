@@ -1,5 +1,5 @@
 /** The URLs of a service, and why they may not work. */
-import { hostPort } from "../../../../../core/model/host-port.ts";
+import { hostPort } from "../../../../../core/model/network/host-port.ts";
 import { sameContent } from "../../../../../sdk/index.ts";
 import type { WaitReason } from "../../../../routing/table.ts";
 import { findWait } from "../../../../routing/waiting.ts";

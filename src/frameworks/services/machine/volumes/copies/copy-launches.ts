@@ -1,6 +1,6 @@
 /** Keeps the task of each copy equal to the one that is wanted. */
 import { MAX_FOLLOWERS } from "../../../../../core/copies/serving.ts";
-import type { CopyInstruction } from "../../../../../core/model/copy-tasks.ts";
+import type { CopyInstruction } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { forOwner, type LaunchContext, type LaunchPlan, type Resource } from "../../../../../sdk/index.ts";
 import { forOffers } from "../../../../common/placement/rule.ts";
 import { type App, persistentVolumes } from "../../../definitions/app.ts";

@@ -1,6 +1,6 @@
 /** Applies the statuses of the tasks that follow, take over and seal volumes. */
-import { reportIn } from "../../../../../core/model/copy-labels.ts";
-import type { CopyReport } from "../../../../../core/model/copy-tasks.ts";
+import { reportIn } from "../../../../../core/model/volumes/copy-labels.ts";
+import type { CopyReport } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { showsNoRecord } from "../../../../../core/model/reconciliation.ts";
 import { sameContent, type TaskChange, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { backoffMs } from "../../../../../util/base/backoff.ts";

@@ -1,5 +1,5 @@
 /** The part of the machine's state that concerns the copies of volumes. A takeover resets all but the indexes. */
-import type { CopyReport } from "../../../../../core/model/copy-tasks.ts";
+import type { CopyReport } from "../../../../../core/model/volumes/copy-tasks.ts";
 import type { TrackerCall } from "../../../../../sdk/index.ts";
 import { MultiMap } from "../../indexes.ts";
 import type { VolumeRecord } from "../../records.ts";

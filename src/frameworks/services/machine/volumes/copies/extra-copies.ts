@@ -3,7 +3,7 @@ import { wantsCopy } from "../../../definitions/durability.ts";
 import type { Notice } from "../../../views.ts";
 import { mebibytesText } from "../../../volume-views.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
-import { headroomFor } from "../../../../../core/model/copy-tasks.ts";
+import { headroomFor } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { isWriter } from "./copy-state.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
 import { byHistory, isCopyAvailable, isGood, isSound, isTransferring } from "./sets.ts";

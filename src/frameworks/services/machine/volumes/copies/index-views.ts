@@ -1,5 +1,5 @@
 /** Shows the copies, snapshots and transfers of a service, and explains what its indexes wait for. */
-import { compareSnapshots } from "../../../../../core/model/copy-tasks.ts";
+import { compareSnapshots } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { briefReason } from "../../../../common/waiting/brief-reason.ts";
 import type { CopyView, IndexCopiesView, SnapshotView, TransferView } from "../../../copy-views.ts";
 import { leaseSecondsOf, wantsCopy } from "../../../definitions/durability.ts";

@@ -1,5 +1,5 @@
 /** Asks every agent for its volume sets after a restore of etcd (21.7). restored-sets.ts draws the conclusions. */
-import type { SetState } from "../../../../../core/model/copy-tasks.ts";
+import type { SetState } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { encodeInventory, INVENTORY_EXECUTOR, type ListedSet, parseInventoryPage } from "../../../../../core/model/set-inventory.ts";
 import { type SchedulerEvent, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { backoffMs } from "../../../../../util/base/backoff.ts";

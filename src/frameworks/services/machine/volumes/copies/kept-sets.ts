@@ -1,5 +1,5 @@
 /** Updates a writer and its copies when they leave their service, and when they return to it. */
-import { reportIn } from "../../../../../core/model/copy-labels.ts";
+import { reportIn } from "../../../../../core/model/volumes/copy-labels.ts";
 import { forOwner, type LaunchPlan, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { scalarsOf } from "../../../../common/task-parts.ts";
 import { copyTaskOf } from "../../../launch/copy-task.ts";

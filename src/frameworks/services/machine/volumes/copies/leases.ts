@@ -1,5 +1,5 @@
 /** Recovers an index automatically, once the lease of its instance has certainly ended (21.6). */
-import { reportIn } from "../../../../../core/model/copy-labels.ts";
+import { reportIn } from "../../../../../core/model/volumes/copy-labels.ts";
 import { isTerminal, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { leaseSecondsOf } from "../../../definitions/durability.ts";
 import { staysEnded } from "../../instances/ended.ts";

@@ -2,7 +2,7 @@
  * Begins a new generation, on a copy or on the writer's own host. The record of the new writer is stored first, and that of the old one
  * is then deleted or set aside. If a takeover finds both, the higher generation wins; see loading.ts.
  */
-import type { SnapshotId } from "../../../../../core/model/copy-tasks.ts";
+import type { SnapshotId } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { forgetInstance } from "../../instances/instances.ts";
 import { uncountLocations } from "../../placement/placement.ts";
 import { keys, type VolumeRecord } from "../../records.ts";

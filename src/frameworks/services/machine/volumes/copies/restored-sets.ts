@@ -1,5 +1,5 @@
 /** Corrects the records of a lineage after a restore of etcd, so that they match the inventory (21.7). */
-import { compareSnapshots } from "../../../../../core/model/copy-tasks.ts";
+import { compareSnapshots } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { sameContent } from "../../../../../util/base/same-content.ts";
 import { wantsCopy } from "../../../definitions/durability.ts";
 import { forgetInstance } from "../../instances/instances.ts";

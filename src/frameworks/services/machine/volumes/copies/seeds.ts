@@ -1,5 +1,5 @@
 /** Starts a new service with a snapshot of another one (`data restore copy --as`). */
-import type { WriteInstruction } from "../../../../../core/model/copy-tasks.ts";
+import type { WriteInstruction } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { type Service, type State, updateService } from "../../state.ts";
 import { tokenOf } from "../volume-resources.ts";
 import type { Writer } from "./set-records.ts";

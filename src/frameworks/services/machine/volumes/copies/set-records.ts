@@ -2,7 +2,7 @@
  * The stored state of the copies of one index (section 21). All of it is part of the writer's `VolumeRecord`, so one write changes it,
  * and the copies stay with their data through removals, wipes and restores.
  */
-import type { CopyProblem, CopyReport, ImagesReport, SetAddress, SnapshotId, TransferWait } from "../../../../../core/model/copy-tasks.ts";
+import type { CopyProblem, CopyReport, ImagesReport, SetAddress, SnapshotId, TransferWait } from "../../../../../core/model/volumes/copy-tasks.ts";
 import type { LaunchOrigin } from "../../../../../sdk/index.ts";
 import type { TransferView } from "../../../copy-views.ts";
 import type { Location, VolumeRecord } from "../../records.ts";

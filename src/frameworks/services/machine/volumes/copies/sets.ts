@@ -1,6 +1,6 @@
 /** Reads the record of a writer and its copies, and what is known of their hosts. */
-import { COPY_LIMITS } from "../../../../../core/model/copy-labels.ts";
-import { compareSnapshots, type SetAddress, type SnapshotId, takenAtOf } from "../../../../../core/model/copy-tasks.ts";
+import { COPY_LIMITS } from "../../../../../core/model/volumes/copy-labels.ts";
+import { compareSnapshots, type SetAddress, type SnapshotId, takenAtOf } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { TaskState } from "../../../../../sdk/index.ts";
 import type { App } from "../../../definitions/app.ts";
 import type { Instance } from "../../instances/instance-state.ts";

@@ -1,5 +1,5 @@
 /** Dates snapshots by the framework's clock. The id of a snapshot has the time of the writer's host, which may be wrong. */
-import { generationOf, type SnapshotId, takenAtOf } from "../../../../../core/model/copy-tasks.ts";
+import { generationOf, type SnapshotId, takenAtOf } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { currentVersion, type State } from "../../state.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
 import { updateCopy } from "./set-updates.ts";

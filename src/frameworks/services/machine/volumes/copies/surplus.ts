@@ -5,7 +5,7 @@
  * h2 has fetched again, both have a snapshot of the hours 9 and 11. But only h3 has one of the hour 10, so it stays until that hour expires.
  */
 import { thinned } from "../../../../../core/copies/retention.ts";
-import { generationOf, type Retention, type SnapshotId, takenAtOf } from "../../../../../core/model/copy-tasks.ts";
+import { generationOf, type Retention, type SnapshotId, takenAtOf } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
 import { byHistory, isGood, isSound, newestOf } from "./sets.ts";

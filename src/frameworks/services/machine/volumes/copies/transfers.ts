@@ -1,6 +1,6 @@
 /** Takes a move or a recovery through its stages (21.4, 21.5). Each step depends only on what is stored, so any term can continue it. */
-import { claimLimits } from "../../../../../core/model/claims.ts";
-import type { CopyProblem } from "../../../../../core/model/copy-tasks.ts";
+import { claimLimits } from "../../../../../core/model/offers/claims.ts";
+import type { CopyProblem } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { TaskState } from "../../../../../sdk/index.ts";
 import { briefReason } from "../../../../common/waiting/brief-reason.ts";
 import { staysEnded } from "../../instances/ended.ts";

@@ -6,7 +6,7 @@
  * no generation begins before the instance of the previous one has ended.
  */
 import { endOfGeneration } from "../../../../../core/copies/ancestry.ts";
-import { compareSnapshots, type SnapshotId } from "../../../../../core/model/copy-tasks.ts";
+import { compareSnapshots, type SnapshotId } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { orphansOf } from "../../instances/orphan-traffic.ts";
 import type { State } from "../../state.ts";
 import type { FoundSet } from "./inventory-state.ts";

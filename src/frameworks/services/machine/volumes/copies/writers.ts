@@ -1,6 +1,6 @@
 /** Gives an instance its `write` instruction (21.2), and applies what its agent reports. */
-import { reportIn } from "../../../../../core/model/copy-labels.ts";
-import type { CopyInstruction, CopyReport } from "../../../../../core/model/copy-tasks.ts";
+import { reportIn } from "../../../../../core/model/volumes/copy-labels.ts";
+import type { CopyInstruction, CopyReport } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { sameContent, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { defaultSizedVolumes } from "../../../definitions/default-sizes.ts";
 import { leaseSecondsOf, needsSnapshots } from "../../../definitions/durability.ts";

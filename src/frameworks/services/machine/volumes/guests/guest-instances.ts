@@ -1,6 +1,6 @@
 /** Ties each instance of a guest to one instance of its holder: it stops when that one stops, and is forgotten with it (24.6). */
 import { labelOf } from "../../../../../core/model/labels.ts";
-import { HOLDER_GONE_LABEL } from "../../../../../core/model/shared-volumes.ts";
+import { HOLDER_GONE_LABEL } from "../../../../../core/model/volumes/shared-volumes.ts";
 import type { TaskStatus } from "../../../../../sdk/index.ts";
 import type { Instance } from "../../instances/instance-state.ts";
 import type { State } from "../../state.ts";

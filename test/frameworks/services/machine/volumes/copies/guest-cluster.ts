@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { imageFactsOf } from "../../../../../../src/agent/runs/image-facts.ts";
 import { IMAGE_LABEL, labelOf, REQUIRES_VOLUMES_LABEL } from "../../../../../../src/core/model/labels.ts";
-import { GUEST_LABEL, type GuestInstruction, HOLDER_GONE_LABEL } from "../../../../../../src/core/model/shared-volumes.ts";
+import { GUEST_LABEL, type GuestInstruction, HOLDER_GONE_LABEL } from "../../../../../../src/core/model/volumes/shared-volumes.ts";
 import type { ApplyOptions } from "../../../../../../src/frameworks/services/machine/commands/apply.ts";
 import type { ChangeResult } from "../../../../../../src/frameworks/services/views.ts";
 import { isTerminal, TaskState, type TaskStatus } from "../../../../../../src/sdk/index.ts";

@@ -1,6 +1,6 @@
 /** Tests services that share the volumes of another (24.6 to 24.8). */
 import test from "ava";
-import { HOLDER_GONE_LABEL } from "../../../../../../src/core/model/shared-volumes.ts";
+import { HOLDER_GONE_LABEL } from "../../../../../../src/core/model/volumes/shared-volumes.ts";
 import { oneOffAppOf } from "../../../../../../src/frameworks/services/launch/one-off.ts";
 import { remove, restart, rollback, scale } from "../../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { renewOneOff, startOneOff } from "../../../../../../src/frameworks/services/machine/tasks/one-offs.ts";

@@ -11,7 +11,7 @@ import {
   type SetRecord,
   stateOf,
 } from "../../../../../../src/core/copies/set-record.ts";
-import type { CopyProblem } from "../../../../../../src/core/model/copy-tasks.ts";
+import type { CopyProblem } from "../../../../../../src/core/model/volumes/copy-tasks.ts";
 
 export interface ScriptedSet {
   state?: SetRecord;

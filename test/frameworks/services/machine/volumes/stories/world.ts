@@ -1,5 +1,5 @@
 /** Four hosts with one service, and what is really on their disks. It throws a `Violation` as soon as a promise about data is broken. */
-import { takenAtOf } from "../../../../../../src/core/model/copy-tasks.ts";
+import { takenAtOf } from "../../../../../../src/core/model/volumes/copy-tasks.ts";
 import { BACKUP_SCRIPTS } from "../../../../../../src/frameworks/services/features/backups/backup-script.ts";
 import { isBackupTaskId } from "../../../../../../src/frameworks/services/machine/instances/task-ids.ts";
 import { TaskState } from "../../../../../../src/sdk/index.ts";

@@ -1,0 +1,14 @@
+/** A trusted framework launches a task for one of its users by naming that principal in a label (6.11). */
+import type { Labels, TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
+
+export const OWNER_LABEL = "mesarch.owner";
+
+/** Returns undefined if the task or executor runs for its framework's own principal. */
+export function labelledOwner(labels: Labels | undefined): string | undefined {
+  return labels?.labels.find(({ key }) => key === OWNER_LABEL)?.value || undefined;
+}
+
+/** Also for the row of an executor, whose TaskInfo has no labels of its own. */
+export function ownerOfTask(info: Pick<TaskInfo, "labels" | "executor"> | undefined): string | undefined {
+  return labelledOwner(info?.labels) ?? labelledOwner(info?.executor?.labels);
+}
