@@ -1,5 +1,5 @@
 /** Records when a leader receives a response from an agent. It reads the streams, and does not depend on the leader's own accounting. */
-import type { AgentSessions, AgentSink, BatchFence } from "../../src/api/agent-sessions.ts";
+import type { AgentSessions, AgentSink, BatchFence } from "../../src/api/master/agent-sessions.ts";
 import { epochText } from "../../src/util/base/epoch.ts";
 import type { AgentMessage } from "../../src/wire/gen/mesarch/v1/agents.ts";
 

@@ -2,7 +2,7 @@
  * Simulated custom executors: processes that run several tasks, connect to the current agent on their host, and outlive it.
  * They obey every event without deduplication, so a task that is delivered twice runs twice.
  */
-import type { ExecutorSessions, Peer } from "../../src/api/executor-sessions.ts";
+import type { ExecutorSessions, Peer } from "../../src/api/agent/executor-sessions.ts";
 import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
 import { Call, Call_Type as CallType, type Event, Event_Type as EventType } from "../../src/wire/gen/mesos/v1/executor/executor.ts";
 import { type TaskInfo, TaskState, TaskStatus, TaskStatus_Source as Source } from "../../src/wire/gen/mesos/v1/mesos.ts";

@@ -1,5 +1,5 @@
 /** Masters: the product's own, over the simulated store and network. */
-import type { AgentSessions, AgentStreamHandle } from "../../src/api/agent-sessions.ts";
+import type { AgentSessions, AgentStreamHandle } from "../../src/api/master/agent-sessions.ts";
 import { SchedulerStream } from "../../src/api/grpc/scheduler-stream.ts";
 import { ANONYMOUS } from "../../src/core/model/access/caller.ts";
 import { defaultMasterOptions, type MasterOptions } from "../../src/master/options.ts";

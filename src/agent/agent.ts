@@ -3,7 +3,7 @@
  * becomes durable; then what it wants is done. Stopping it, or its death, ends no task.
  */
 import { describeDisk, type DiskSpace, fillingDisks, isFull } from "../core/model/volumes/disk-space.ts";
-import { ExecutorSessions } from "../api/executor-sessions.ts";
+import { ExecutorSessions } from "../api/agent/executor-sessions.ts";
 import type { Clock } from "../util/async/clock.ts";
 import { retryWithBackoff } from "./util/retry-with-backoff.ts";
 import { Mailbox } from "../util/async/mailbox.ts";

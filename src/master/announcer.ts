@@ -1,10 +1,10 @@
 /** Keeps this master's agents and clients informed of which masters exist, and of which other master leads. */
-import type { AgentSessions } from "../api/agent-sessions.ts";
-import type { BrowserService } from "../api/browser-service.ts";
-import type { LeaderViews } from "../api/leader-views.ts";
-import type { LeaderHint } from "../api/leadership.ts";
-import type { OperatorCalls } from "../api/operator-calls.ts";
-import type { SchedulerSessions } from "../api/scheduler-sessions.ts";
+import type { AgentSessions } from "../api/master/agent-sessions.ts";
+import type { BrowserService } from "../api/master/browser-service.ts";
+import type { LeaderViews } from "../api/master/leader-views.ts";
+import type { LeaderHint } from "../api/master/leadership.ts";
+import type { OperatorCalls } from "../api/master/operator-calls.ts";
+import type { SchedulerSessions } from "../api/master/scheduler-sessions.ts";
 import { httpText } from "../core/model/network/host-port.ts";
 import { epochText } from "../util/base/epoch.ts";
 import type { PeerHeartbeat } from "../wire/gen/mesarch/v1/peers.ts";

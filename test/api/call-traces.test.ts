@@ -1,10 +1,10 @@
 /** A call that changes state gets a span in its caller's trace, and that span is the parent of the resulting work. */
 import test from "ava";
 import { acceptOrigin, originOf } from "../../src/api/call-traces.ts";
-import { Numbers } from "../../src/api/leadership.ts";
-import { type MesosFacts, MesosOperator } from "../../src/api/mesos-operator.ts";
-import { OperatorCalls } from "../../src/api/operator-calls.ts";
-import { SchedulerSessions } from "../../src/api/scheduler-sessions.ts";
+import { Numbers } from "../../src/api/master/leadership.ts";
+import { type MesosFacts, MesosOperator } from "../../src/api/master/mesos-operator.ts";
+import { OperatorCalls } from "../../src/api/master/operator-calls.ts";
+import { SchedulerSessions } from "../../src/api/master/scheduler-sessions.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { seededRandom } from "../../src/util/base/random.ts";
 import type { Input } from "../../src/core/master/step/input.ts";

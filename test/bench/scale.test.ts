@@ -1,9 +1,9 @@
 import test from "ava";
 import { LightDialer } from "../../scripts/bench/light-dialer.ts";
 import { PartialFindings } from "../../scripts/bench/partial-findings.ts";
-import { AgentSessions } from "../../src/api/agent-sessions.ts";
+import { AgentSessions } from "../../src/api/master/agent-sessions.ts";
 import { openMasterDoors } from "../../src/api/grpc/master-doors.ts";
-import { Numbers } from "../../src/api/leadership.ts";
+import { Numbers } from "../../src/api/master/leadership.ts";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { AgentMessage, type MasterMessage } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { eventually } from "../support/eventually.ts";

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import type { TestFn } from "ava";
 import type { Ending, SchedulerStream, Transport } from "../../src/sdk/transport/transport.ts";
-import type { Answer, EventSink } from "../../src/api/scheduler-sessions.ts";
+import type { Answer, EventSink } from "../../src/api/master/scheduler-sessions.ts";
 import type { LeaderView } from "../../src/wire/gen/mesarch/v1/cluster.ts";
 import { NumberedCall, type SchedulerItem } from "../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { Call, Call_Type, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";

@@ -1,7 +1,7 @@
 /** The transports from a framework to a master, behind one interface, so that the same tests run over each of them. */
 import { Agent, type IncomingMessage, request } from "node:http";
-import type { Answer } from "../../src/api/scheduler-sessions.ts";
-import { LeaderViews } from "../../src/api/leader-views.ts";
+import type { Answer } from "../../src/api/master/scheduler-sessions.ts";
+import { LeaderViews } from "../../src/api/master/leader-views.ts";
 import { systemClock } from "../../src/util/async/clock.ts";
 import { openMasterHttp } from "../../src/api/http/master-server.ts";
 import { ANONYMOUS } from "../../src/core/model/access/caller.ts";

@@ -63,7 +63,7 @@ export const clientBugs: readonly PlantedBug[] = [
   },
   {
     name: "who comes to follow events hears what was said before",
-    file: "src/api/operator-calls.ts",
+    file: "src/api/master/operator-calls.ts",
     find: "live: false",
     replace: "live: !snapshot",
     breaks: ["I25"],

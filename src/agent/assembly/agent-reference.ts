@@ -1,7 +1,7 @@
 /** Servers open before the agent exists, because it reports their ports to the masters. They reach it through this reference. */
 import type { Agent } from "../../agent/agent.ts";
 import type { NestedContainers } from "../../agent/nested/nested-containers.ts";
-import type { ExecutorSessions } from "../../api/executor-sessions.ts";
+import type { ExecutorSessions } from "../../api/agent/executor-sessions.ts";
 import { hasProcess } from "../../core/agent/state.ts";
 import type { Forwarder } from "../names/forwarder.ts";
 import type { NetworkProbe } from "../networks/cluster/probe.ts";

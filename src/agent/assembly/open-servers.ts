@@ -1,8 +1,8 @@
 /** Opens the agent's servers, and its connections to the masters. */
 import { MesarchError } from "../../util/base/errors.ts";
 import { withRevocations } from "../../agent/revocation-links.ts";
-import type { AgentAccess } from "../../api/agent-access.ts";
-import { TerminalSessions } from "../../api/terminal-sessions.ts";
+import type { AgentAccess } from "../../api/agent/agent-access.ts";
+import { TerminalSessions } from "../../api/agent/terminal-sessions.ts";
 import { backgroundClock } from "../../util/async/clock.ts";
 import { OwnProcess } from "../../api/host/own-process.ts";
 import { AgentAuthorities } from "../sandboxes/agent-authorities.ts";

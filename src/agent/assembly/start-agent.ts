@@ -1,7 +1,7 @@
 /** Assembles an agent process from its subsystems. The order matters: they stop in reverse. */
 import { Agent, type AgentLeft } from "../../agent/agent.ts";
 import type { HostActivity } from "../reporting/mesos-metrics.ts";
-import { AgentAccess } from "../../api/agent-access.ts";
+import { AgentAccess } from "../../api/agent/agent-access.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { Scope } from "../../util/async/scope.ts";
 import { systemRandom } from "../../util/async/system-random.ts";

@@ -1,5 +1,5 @@
 /** Provides the data about the agent and its tasks that the Mesos-compatible operator API returns. */
-import type { AgentFacts } from "../../api/agent-operator.ts";
+import type { AgentFacts } from "../../api/agent/agent-operator.ts";
 import { type DaemonFacts, NO_FILES } from "../../api/daemon-calls.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { type ExecutorOnAgent, executorIdOf, executorsOf } from "../../core/agent/executors.ts";

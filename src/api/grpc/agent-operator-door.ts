@@ -1,6 +1,6 @@
 /** The agent's gRPC server: serves operators the output and files of its tasks, signals them, and ends the agent for a drill. */
 import { Metadata, type ServerUnaryCall, type ServerWritableStream } from "@grpc/grpc-js";
-import type { AgentAccess } from "../agent-access.ts";
+import type { AgentAccess } from "../agent/agent-access.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { hostPort } from "../../core/model/network/host-port.ts";
@@ -11,7 +11,7 @@ import { type AgentOperatorServiceServer, AgentOperatorServiceService, type Sign
 import { requireCaller, endOnLostAccess } from "./authentication.ts";
 import { endWithError } from "./end-stream.ts";
 import { openServer } from "./listen.ts";
-import { LogReaders } from "../log-readers.ts";
+import { LogReaders } from "../agent/log-readers.ts";
 import { toStatus } from "./status.ts";
 import { consumerOf } from "../../core/model/bounds/consumer.ts";
 import type { Readiness } from "../../core/model/readiness.ts";

@@ -6,8 +6,8 @@ import {
   DelegationServiceService,
   type DelegationServiceServer,
 } from "../../wire/gen/mesarch/v1/delegation.ts";
-import type { CheckAssignment } from "../assignments.ts";
-import type { Delegation, IdentifyUser } from "../delegation.ts";
+import type { CheckAssignment } from "../master/assignments.ts";
+import type { Delegation, IdentifyUser } from "../master/delegation.ts";
 import { requireCaller } from "./authentication.ts";
 import { boundedDecode } from "./bounded-decode.ts";
 import { retainMessage } from "./read-later.ts";

@@ -1,4 +1,4 @@
-import { encodedRows } from "../answer-pages.ts";
+import { encodedRows } from "../master/answer-pages.ts";
 import { encoded } from "../../wire/encoded.ts";
 import { OperatorResponse, Tasks } from "../../wire/gen/mesarch/v1/operator.ts";
 import { encodeRepeated } from "./encoded-stream.ts";

@@ -4,7 +4,7 @@ import type { BrowserSessions } from "../../core/interfaces/browser-sessions.ts"
 import { LOGIN_FRAGMENT } from "../../core/model/browser/browser-api.ts";
 import type { EdgeCaller } from "../../core/model/access/caller.ts";
 import type { CreateLoginLinkResponse } from "../../wire/gen/mesarch/v1/identity.ts";
-import type { BrowserService } from "../browser-service.ts";
+import type { BrowserService } from "../master/browser-service.ts";
 
 export type CreateLoginLink = (caller: EdgeCaller, authorization: string | undefined) => Promise<CreateLoginLinkResponse>;
 

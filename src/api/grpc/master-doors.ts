@@ -1,16 +1,16 @@
 /** The master's gRPC door: binds the services to the transport-neutral api and does nothing else. */
 import type { Server, ServerDuplexStream, ServerWritableStream, UntypedServiceImplementation } from "@grpc/grpc-js";
-import type { AgentSessions, BatchFence } from "../agent-sessions.ts";
-import type { BrowserService } from "../browser-service.ts";
+import type { AgentSessions, BatchFence } from "../master/agent-sessions.ts";
+import type { BrowserService } from "../master/browser-service.ts";
 import type { BrowserSessions } from "../../core/interfaces/browser-sessions.ts";
 import { loginLinks } from "./login-link.ts";
 import { originOf } from "../call-traces.ts";
-import type { CheckAssignment } from "../assignments.ts";
-import type { Delegation, IdentifyUser } from "../delegation.ts";
-import type { LeaderViews } from "../leader-views.ts";
-import type { MesosOperator } from "../mesos-operator.ts";
-import type { OperatorCalls } from "../operator-calls.ts";
-import type { SchedulerSessions } from "../scheduler-sessions.ts";
+import type { CheckAssignment } from "../master/assignments.ts";
+import type { Delegation, IdentifyUser } from "../master/delegation.ts";
+import type { LeaderViews } from "../master/leader-views.ts";
+import type { MesosOperator } from "../master/mesos-operator.ts";
+import type { OperatorCalls } from "../master/operator-calls.ts";
+import type { SchedulerSessions } from "../master/scheduler-sessions.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { ANONYMOUS } from "../../core/model/access/caller.ts";
 import type { Identities } from "../../core/interfaces/identities.ts";

@@ -1,7 +1,7 @@
 /** The Mesos operator API over gRPC. Each call has its own response stream, which is written with backpressure. */
 import type { ServerWritableStream } from "@grpc/grpc-js";
 import { originOf } from "../call-traces.ts";
-import type { MesosOperator, OperatorOutcome } from "../mesos-operator.ts";
+import type { MesosOperator, OperatorOutcome } from "../master/mesos-operator.ts";
 import { inTurns } from "../transport/decode-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { memoized } from "../../util/base/memoized.ts";

@@ -2,7 +2,7 @@
  * A stream of the scheduler service: calls with numbers of the client's, their replies, and the events of the subscription
  * that it may have. It knows no gRPC itself, so that the same protocol also runs over simulated connections.
  */
-import type { Answer, EventSink, OpenSubscription, SchedulerSessions } from "../scheduler-sessions.ts";
+import type { Answer, EventSink, OpenSubscription, SchedulerSessions } from "../master/scheduler-sessions.ts";
 import type { EdgeCaller } from "../../core/model/access/caller.ts";
 import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { NumberedCall, SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";

@@ -1,11 +1,11 @@
 /** The agent's HTTP server and its routes. */
-import { type AgentFacts, AgentOperator } from "../agent-operator.ts";
+import { type AgentFacts, AgentOperator } from "../agent/agent-operator.ts";
 import type { Caller } from "../../core/model/access/caller.ts";
 import type { HostPort } from "../../core/model/network/host-port.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { agentCall } from "./endpoints/agent-api.ts";
-import type { ExecutorSessions } from "../executor-sessions.ts";
+import type { ExecutorSessions } from "../agent/executor-sessions.ts";
 import { daemonRoutes, healthRoute } from "./endpoints/daemon-routes.ts";
 import type { Exchange } from "./exchange.ts";
 import { agentState, containers, statistics } from "./legacy/agent-state.ts";

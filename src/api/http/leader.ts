@@ -1,5 +1,5 @@
 /** Handles requests that need the leader. They wait while there is no leader, and a standby relays or redirects them (10.6; Mesos 1.5). */
-import type { LeaderViews } from "../leader-views.ts";
+import type { LeaderViews } from "../master/leader-views.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { compareEpochs, NO_EPOCH } from "../../util/base/epoch.ts";
 import { httpText } from "../../core/model/network/host-port.ts";

@@ -1,5 +1,5 @@
 /** Publishes a master's view of the current leader to ZooKeeper. */
-import type { LeaderViews } from "../../api/leader-views.ts";
+import type { LeaderViews } from "../../api/master/leader-views.ts";
 import { systemClock } from "../../util/async/clock.ts";
 import { systemRandom } from "../../util/async/system-random.ts";
 import type { ZooKeeperAccess } from "../../core/model/zookeeper-url.ts";

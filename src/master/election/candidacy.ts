@@ -1,5 +1,5 @@
 /** This master's position in the election queue: joins the queue, campaigns, and joins again whenever its key is lost. */
-import type { LeaderViews } from "../../api/leader-views.ts";
+import type { LeaderViews } from "../../api/master/leader-views.ts";
 import type { Candidate, Fence } from "../../core/interfaces/registry.ts";
 import { anySignal } from "../../util/async/abort.ts";
 import type { Announcer } from "../announcer.ts";

@@ -1,5 +1,5 @@
 /** What a master does before it may queue: find or make the registry, and make sure its name is its own (2.14). */
-import type { LeaderViews } from "../../api/leader-views.ts";
+import type { LeaderViews } from "../../api/master/leader-views.ts";
 import { delay } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";

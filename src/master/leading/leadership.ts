@@ -3,12 +3,12 @@
  */
 import { onAbort } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
-import type { AgentSessions } from "../../api/agent-sessions.ts";
-import type { LeadershipAccess, Numbers } from "../../api/leadership.ts";
-import type { LeaderViews } from "../../api/leader-views.ts";
-import type { MesosOperator } from "../../api/mesos-operator.ts";
-import type { OperatorCalls } from "../../api/operator-calls.ts";
-import type { SchedulerSessions } from "../../api/scheduler-sessions.ts";
+import type { AgentSessions } from "../../api/master/agent-sessions.ts";
+import type { LeadershipAccess, Numbers } from "../../api/master/leadership.ts";
+import type { LeaderViews } from "../../api/master/leader-views.ts";
+import type { MesosOperator } from "../../api/master/mesos-operator.ts";
+import type { OperatorCalls } from "../../api/master/operator-calls.ts";
+import type { SchedulerSessions } from "../../api/master/scheduler-sessions.ts";
 import { epochText } from "../../util/base/epoch.ts";
 import { memoized } from "../../util/base/memoized.ts";
 import type { Random } from "../../util/base/random.ts";

@@ -1,6 +1,6 @@
 /** Provides the information about the master's process to the Mesos operator API. */
 import { NO_FILES } from "../../api/daemon-calls.ts";
-import type { MesosFacts } from "../../api/mesos-operator.ts";
+import type { MesosFacts } from "../../api/master/mesos-operator.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { leaderInfo } from "../../core/master/state/state.ts";

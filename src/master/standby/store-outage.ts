@@ -1,5 +1,5 @@
 /** Whoever waits for a leader is told when it is the store that is missing. */
-import type { LeaderViews } from "../../api/leader-views.ts";
+import type { LeaderViews } from "../../api/master/leader-views.ts";
 import { delay } from "../../util/async/abort.ts";
 import { untilTick } from "../../util/async/clock.ts";
 import type { LeaseKeeper } from "../election/lease-keeper.ts";

@@ -1,6 +1,6 @@
 /** The agents and the framework of the warm-up. Their messages pass through the codecs, so that these are compiled too. */
-import type { AgentSessions, AgentStreamHandle, BatchFence } from "../../api/agent-sessions.ts";
-import type { EventSink, SchedulerSessions } from "../../api/scheduler-sessions.ts";
+import type { AgentSessions, AgentStreamHandle, BatchFence } from "../../api/master/agent-sessions.ts";
+import type { EventSink, SchedulerSessions } from "../../api/master/scheduler-sessions.ts";
 import { ITSELF } from "../../core/model/access/caller.ts";
 import { Digest } from "../../core/model/digest.ts";
 import { Resources } from "../../core/model/resources/resources.ts";

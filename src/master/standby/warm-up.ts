@@ -3,9 +3,9 @@
  * sessions on scratch tables, and each leadership takes over the agents and tasks of the previous one. It performs no I/O
  * and shares no state with the master.
  */
-import { AgentSessions } from "../../api/agent-sessions.ts";
-import { type LeadershipAccess, Numbers } from "../../api/leadership.ts";
-import { SchedulerSessions } from "../../api/scheduler-sessions.ts";
+import { AgentSessions } from "../../api/master/agent-sessions.ts";
+import { type LeadershipAccess, Numbers } from "../../api/master/leadership.ts";
+import { SchedulerSessions } from "../../api/master/scheduler-sessions.ts";
 import type { Output } from "../../core/master/step/output.ts";
 import { NEWEST_FORMAT } from "../../core/registry/formats.ts";
 import { Tables } from "../../core/registry/tables.ts";

@@ -1,7 +1,7 @@
 /** The containers and sessions of an agent's API have a share for each caller (13.17). */
 import test from "ava";
 import { NestedContainers, type NestedOptions } from "../../../src/agent/nested/nested-containers.ts";
-import { PermittedContainers } from "../../../src/api/permitted-containers.ts";
+import { PermittedContainers } from "../../../src/api/agent/permitted-containers.ts";
 import { systemClock } from "../../../src/util/async/clock.ts";
 import { systemRandom } from "../../../src/util/async/system-random.ts";
 import type { MesarchError } from "../../../src/util/base/errors.ts";

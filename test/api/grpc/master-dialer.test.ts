@@ -5,7 +5,7 @@ import { GrpcMasterDialer, type DialerOptions } from "../../../src/api/grpc/agen
 import type { BoundServer } from "../../../src/api/grpc/listen.ts";
 import { openMasterDoors } from "../../../src/api/grpc/master-doors.ts";
 import { GrpcPeerLinks } from "../../../src/api/grpc/peer-links.ts";
-import type { AgentSessions } from "../../../src/api/agent-sessions.ts";
+import type { AgentSessions } from "../../../src/api/master/agent-sessions.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import type { AgentMessage, MasterMessage } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { type DialerWorld, type ListeningMaster, masterDialerContract, type MasterEnd } from "../../contracts/master-dialer-contract.ts";

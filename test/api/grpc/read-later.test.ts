@@ -1,7 +1,7 @@
 /** Who is asked to wait keeps what it has to say: over gRPC, at the door that masters open. */
 import { credentials } from "@grpc/grpc-js";
 import test from "ava";
-import type { AgentSessions } from "../../../src/api/agent-sessions.ts";
+import type { AgentSessions } from "../../../src/api/master/agent-sessions.ts";
 import { systemClock } from "../../../src/util/async/clock.ts";
 import { openMasterDoors } from "../../../src/api/grpc/master-doors.ts";
 import { GrpcPeerLinks } from "../../../src/api/grpc/peer-links.ts";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import test, { type ExecutionContext } from "ava";
-import { type AgentFacts, AgentOperator } from "../../../src/api/agent-operator.ts";
+import { type AgentFacts, AgentOperator } from "../../../src/api/agent/agent-operator.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
 import { MesosReport } from "../../../src/agent/reporting/mesos-report.ts";
 import { SandboxPaths } from "../../../src/agent/reporting/sandbox-paths.ts";

@@ -1,7 +1,7 @@
 /** One caller cannot use up the memory that a server has for requests. */
 import { gzipSync } from "node:zlib";
 import test, { type ExecutionContext } from "ava";
-import { ExecutorSessions } from "../../../src/api/executor-sessions.ts";
+import { ExecutorSessions } from "../../../src/api/agent/executor-sessions.ts";
 import { openAgentHttp } from "../../../src/api/http/agent-server.ts";
 import type { Exchange } from "../../../src/api/http/exchange.ts";
 import { openHttpServer } from "../../../src/api/http/server.ts";

@@ -5,7 +5,7 @@ import { createServer as createSecureServer } from "node:https";
 import test from "ava";
 import { openHttpServer } from "../../../src/api/http/server.ts";
 import { TaskRelay } from "../../../src/api/http/task-relay/master-endpoint.ts";
-import { TaskSites } from "../../../src/api/task-sites.ts";
+import { TaskSites } from "../../../src/api/master/task-sites.ts";
 import { ANONYMOUS, readGrant } from "../../../src/core/model/access/caller.ts";
 import { pools } from "../../../src/core/model/bounds/pools.ts";
 import { AGENT_HEADER, readTaskRequest, relayBounds, TASKS_PATH, taskTarget } from "../../../src/core/model/browser/task-relay.ts";

@@ -338,7 +338,7 @@ function withQuotas({ grpc, http }: Tries): Tries {
 
 const revealsSecrets = (response: ApiResult): boolean => isAllowed(response) && response.text.includes("secret-other");
 const listTasks = { $case: "listTasks", value: { frameworkId: "", agentId: "", finished: false, limit: 0 } };
-const AGENTS = "is decided by agents: see test/api/agent-access.test.ts";
+const AGENTS = "is decided by agents: see test/api/agent/agent-access.test.ts";
 const ofAgents = [
   ...["pruneImages", "accessSandbox", "signalTask", "viewContainer", "startSession", "startSessionAs", "launchContainer", "launchContainerAs"],
   ...["attachInput", "attachOutput", "waitContainer", "killContainer", "removeContainer", "serveExecutor"],
@@ -347,7 +347,7 @@ const ofAgents = [
 
 const tries: Readonly<Record<string, Tries | string>> = {
   ...Object.fromEntries(ofAgents.map((action) => [action, AGENTS])),
-  resolveImage: "is decided by agents: see test/api/image-service.test.ts",
+  resolveImage: "is decided by agents: see test/api/agent/image-service.test.ts",
   ...Object.fromEntries(
     ["actForUsers", "changeDefinition", "viewDefinitionSecrets"].map((action) => [
       action,

@@ -1,5 +1,5 @@
 import test from "ava";
-import { PermittedContainers } from "../../../src/api/permitted-containers.ts";
+import { PermittedContainers } from "../../../src/api/agent/permitted-containers.ts";
 import { defaultUserOf } from "../../../src/core/authorization/delegation.ts";
 import { assignedUser, denial } from "../../../src/core/authorization/policy.ts";
 import { readAcls } from "../../../src/core/authorization/read-acls.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import { LeaderViews } from "../../../src/api/leader-views.ts";
+import { LeaderViews } from "../../../src/api/master/leader-views.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { publishLeader } from "../../../src/master/assembly/publish-leader.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";

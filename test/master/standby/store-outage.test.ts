@@ -1,6 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
-import { LeaderViews } from "../../../src/api/leader-views.ts";
+import { LeaderViews } from "../../../src/api/master/leader-views.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import type { LeaseKeeper } from "../../../src/master/election/lease-keeper.ts";
 import type { MasterDeps } from "../../../src/master/master.ts";

@@ -1,7 +1,7 @@
 /** The leader distinguishes sessions that are closed from connections that are lost (10.5). */
 import test from "ava";
-import { SchedulerSessions } from "../../../src/api/scheduler-sessions.ts";
-import { Numbers } from "../../../src/api/leadership.ts";
+import { SchedulerSessions } from "../../../src/api/master/scheduler-sessions.ts";
+import { Numbers } from "../../../src/api/master/leadership.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { connectScheduler, type SchedulerOptions, type SchedulerSession } from "../../../src/sdk/index.ts";

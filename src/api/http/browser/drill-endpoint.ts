@@ -2,7 +2,7 @@
 import type { Identities } from "../../../core/interfaces/identities.ts";
 import { type DrillOrder, leaderDrillKinds } from "../../../core/model/browser/drill-stream.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
-import type { LeaderViews } from "../../leader-views.ts";
+import type { LeaderViews } from "../../master/leader-views.ts";
 import { endSignal, type Exchange } from "../exchange.ts";
 import { jsonBody } from "./operator-endpoint.ts";
 

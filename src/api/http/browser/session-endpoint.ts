@@ -2,7 +2,7 @@
 import { MesarchError } from "../../../util/base/errors.ts";
 import type { BrowserSessions } from "../../../core/interfaces/browser-sessions.ts";
 import type { SessionInfo, SessionToken } from "../../../core/model/browser/browser-api.ts";
-import type { BrowserService } from "../../browser-service.ts";
+import type { BrowserService } from "../../master/browser-service.ts";
 import type { Exchange } from "../exchange.ts";
 import { HttpError, notAllowed } from "../http-error.ts";
 import { JSON_HEADERS } from "./cors.ts";

@@ -1,6 +1,6 @@
 /** The agent's `/api/v1` endpoint: the Mesos operator API over HTTP (Mesos 13). */
-import type { AgentOperator } from "../../agent-operator.ts";
-import type { AgentOutcome } from "../../agent-outcome.ts";
+import type { AgentOperator } from "../../agent/agent-operator.ts";
+import type { AgentOutcome } from "../../agent/agent-outcome.ts";
 import { type Clock, systemClock } from "../../../util/async/clock.ts";
 import { withHeartbeats } from "../with-heartbeats.ts";
 import { fromMilliseconds } from "../../../core/model/duration.ts";

@@ -1,5 +1,5 @@
 /** The agent's `/api/v1/executor` endpoint: the Mesos executor API over HTTP (Mesos 11). */
-import type { ExecutorSessions, ExecutorSink, Peer } from "../../executor-sessions.ts";
+import type { ExecutorSessions, ExecutorSink, Peer } from "../../agent/executor-sessions.ts";
 import type { Status } from "../../status.ts";
 import { systemClock } from "../../../util/async/clock.ts";
 import { executorCallError } from "../../../core/validation/executor-call.ts";

@@ -1,5 +1,5 @@
 /** Streams leader changes, so that the SDK discovers a new leader as quickly over HTTP as over gRPC. */
-import type { LeaderViews } from "../../leader-views.ts";
+import type { LeaderViews } from "../../master/leader-views.ts";
 import { httpText } from "../../../core/model/network/host-port.ts";
 import { LeaderView } from "../../../wire/gen/mesarch/v1/cluster.ts";
 import { encodeRecord } from "../../../wire/recordio.ts";

@@ -1,5 +1,5 @@
 /** The master's `/api/v1/scheduler` endpoint: the Mesos scheduler API over HTTP (Mesos 4, 5). */
-import type { Answer, OpenSubscription } from "../../scheduler-sessions.ts";
+import type { Answer, OpenSubscription } from "../../master/scheduler-sessions.ts";
 import { callError } from "../../../core/validation/call.ts";
 import { limits } from "../../../core/model/bounds/limits.ts";
 import { acceptsAllReasons, withoutNewerReason } from "../../../core/model/older-clients.ts";

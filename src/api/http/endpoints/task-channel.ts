@@ -3,7 +3,7 @@ import { errorTable, MesarchError, toMesarchError } from "../../../util/base/err
 import { encodeChannelError, readChannelRequest } from "../../../core/model/task-channel.ts";
 import type { TaskChannel } from "../../../core/interfaces/task-channels.ts";
 import { type ProcessIO, ProcessIO_Data_Type as DataType, ProcessIO_Type as ProcessIOType } from "../../../wire/gen/mesos/v1/agent/agent.ts";
-import type { AgentFacts } from "../../agent-operator.ts";
+import type { AgentFacts } from "../../agent/agent-operator.ts";
 import { endSignal, type Exchange } from "../exchange.ts";
 import { HttpError } from "../http-error.ts";
 import { JSON_TYPE, PROTOBUF_TYPE, RECORDS_TYPE } from "../media-types.ts";

@@ -1,5 +1,5 @@
 /** The agent's legacy (v0) endpoints: `/state`, `/containers` and `/monitor/statistics` (Mesos 14.2). */
-import { type AgentFacts, type ExecutorOnAgent, type FrameworkOnAgent, frameworksOf } from "../../agent-operator.ts";
+import { type AgentFacts, type ExecutorOnAgent, type FrameworkOnAgent, frameworksOf } from "../../agent/agent-operator.ts";
 import { ifPermitted } from "../../permission.ts";
 import { UNRESERVED } from "../../../core/model/resources/resource-entries.ts";
 import {

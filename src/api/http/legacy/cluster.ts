@@ -1,5 +1,5 @@
 /** The JSON of agents, frameworks and roles in the master's legacy endpoints (Mesos 14.3). */
-import type { RoleRow } from "../../mesos-operator.ts";
+import type { RoleRow } from "../../master/mesos-operator.ts";
 import type {
   Response_GetAgents_Agent as Agent,
   Response_GetExecutors_Executor as Executor,

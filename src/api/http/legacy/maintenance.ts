@@ -3,7 +3,7 @@ import { pools } from "../../../core/model/bounds/pools.ts";
 import { ClusterStatus, Schedule } from "../../../wire/gen/mesos/v1/maintenance/maintenance.ts";
 import { type Call, Call_StartMaintenance as MachineList, Call_Type as CallType } from "../../../wire/gen/mesos/v1/master/master.ts";
 import { encodeJson } from "../../../wire/json/index.ts";
-import type { Row } from "../../mesos-operator.ts";
+import type { Row } from "../../master/mesos-operator.ts";
 import type { Exchange } from "../exchange.ts";
 import type { MasterServices } from "../master-server.ts";
 import { JSON_TYPE } from "../media-types.ts";

@@ -1,6 +1,6 @@
 /** The leader's legacy state endpoints. Responses are written a few rows at a time, because they can be very large (Mesos 14.1). */
 import type { DaemonFacts } from "../../daemon-calls.ts";
-import type { ListOf, Question, Row, TaskCounts } from "../../mesos-operator.ts";
+import type { ListOf, Question, Row, TaskCounts } from "../../master/mesos-operator.ts";
 import { ifPermitted } from "../../permission.ts";
 import { stateName } from "../../../core/model/task-state.ts";
 import type { Response_GetFrameworks_Framework as Framework } from "../../../wire/gen/mesos/v1/master/master.ts";

@@ -9,7 +9,7 @@ import type { EdgeCaller } from "../../../core/model/access/caller.ts";
 import { hostPort } from "../../../core/model/network/host-port.ts";
 import { AGENT_HEADER, relayBounds, STREAM_HEARTBEAT_MS, type TaskRequest, taskTarget } from "../../../core/model/browser/task-relay.ts";
 import type { AgentTlsProvider } from "../../../core/interfaces/server-security.ts";
-import type { AgentEndpoint } from "../../task-sites.ts";
+import type { AgentEndpoint } from "../../master/task-sites.ts";
 import { CALLER_HEADER } from "../exchange.ts";
 import { relayedCaller } from "../relay.ts";
 import { startTimeout } from "../../../util/async/timeout.ts";

@@ -5,7 +5,7 @@ import { Shares } from "../../../util/base/shares.ts";
 import { isLaunchId } from "../../../core/model/ids.ts";
 import { pools } from "../../../core/model/bounds/pools.ts";
 import { MAX_INPUT_BYTES, relayBounds } from "../../../core/model/browser/task-relay.ts";
-import type { TaskSites } from "../../task-sites.ts";
+import type { TaskSites } from "../../master/task-sites.ts";
 import { endSignal, type Exchange } from "../exchange.ts";
 import { AgentClient, type AgentClientOptions, AgentUnreachable } from "./agent-client.ts";
 import { inertHeaders, sendFailure, sendValue, taskRequestOf } from "./responses.ts";

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { AgentAuthorities } from "../../../../src/agent/sandboxes/agent-authorities.ts";
 import { prepareSocketPath } from "../../../../src/agent/checkpoint/socket-path.ts";
-import { ExecutorSessions } from "../../../../src/api/executor-sessions.ts";
+import { ExecutorSessions } from "../../../../src/api/agent/executor-sessions.ts";
 import { executorKey } from "../../../../src/core/agent/state.ts";
 import type { Input } from "../../../../src/core/agent/input.ts";
 import { openAgentHttp, openExecutorSocket } from "../../../../src/api/http/agent-server.ts";

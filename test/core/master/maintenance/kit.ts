@@ -1,5 +1,5 @@
 /** Commands and queries of maintenance, for tests on a `Scenario`. */
-import { responseOf } from "../../../../src/api/mesos-responses.ts";
+import { responseOf } from "../../../../src/api/master/mesos-responses.ts";
 import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { fromMilliseconds } from "../../../../src/core/model/duration.ts";
 import { runQuery } from "../../../../src/core/views/mesos/queries.ts";

@@ -1,6 +1,6 @@
 /** Runs queries of the Mesos operator API against a scenario's leader. */
 import type { ListOf, ClusterQuery, Row } from "../../../../src/core/views/mesos/queries.ts";
-import { responseOf } from "../../../../src/api/mesos-responses.ts";
+import { responseOf } from "../../../../src/api/master/mesos-responses.ts";
 import { ANONYMOUS, type Caller } from "../../../../src/core/model/access/caller.ts";
 import { MesosSubscriber } from "../../../support/mesos-subscriber.ts";
 import type { Scenario } from "../kit/scenario.ts";

@@ -1,6 +1,6 @@
 /** The responses and events of the Mesos operator API, tested on the leader's state machine. */
 import test from "ava";
-import { responseOf } from "../../../../src/api/mesos-responses.ts";
+import { responseOf } from "../../../../src/api/master/mesos-responses.ts";
 import { runQuery, type ClusterQuery, type Row } from "../../../../src/core/views/mesos/queries.ts";
 import { FrameworkInfo_Capability_Type as Capability, TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";

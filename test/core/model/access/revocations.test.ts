@@ -1,6 +1,6 @@
 /** The list of revocations: the credentials that it rejects, its bounds, and its replication to agents (1.8, 1.9). */
 import test from "ava";
-import { RevocationFeed } from "../../../../src/api/revocation-feed.ts";
+import { RevocationFeed } from "../../../../src/api/master/revocation-feed.ts";
 import type { Clock } from "../../../../src/util/async/clock.ts";
 import { NONE_ISSUED, withIssued } from "../../../../src/core/model/access/issued-credentials.ts";
 import {
