@@ -16,7 +16,7 @@ import { assert } from "../../src/util/base/assert.ts";
 import { seededRandom } from "../../src/util/base/random.ts";
 import { FrameworkInfo, Offer_Operation_Type as OperationType, type OfferID, type Resource } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type as CallType } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import type { Benchmark } from "./benchmark.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
 
 const AGENTS = 10_000;
 const FRAMEWORKS = 1000;

@@ -11,8 +11,8 @@ import type { VolumeSpec } from "../../src/core/model/volumes/volume-spec.ts";
 import { runProgram, TOOL_TIMEOUT_MS } from "../../src/util/programs/run-program.ts";
 import { Btrfs } from "../../test/support/btrfs.ts";
 import { LocalPostgres } from "../../test/support/local-postgres.ts";
-import type { Benchmark, Line } from "./benchmark.ts";
-import { percentile } from "./samples.ts";
+import type { Benchmark, Line } from "./kit/benchmark.ts";
+import { percentile } from "./kit/samples.ts";
 
 /** Returns the transactions per second. */
 type Measure = (seconds: number) => Promise<number>;

@@ -1,7 +1,7 @@
 /** SIGKILL of the leading master, until a new task accepted by the next one runs. */
-import type { Benchmark } from "./benchmark.ts";
-import { summarize } from "./samples.ts";
-import { AGENTS, TASKS, breakdown, crashed, details, milliseconds, openScene, repeat } from "./takeovers.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { summarize } from "./kit/samples.ts";
+import { AGENTS, TASKS, breakdown, crashed, details, milliseconds, openScene, repeat } from "./kit/takeovers.ts";
 
 const ROUNDS = 100;
 const GOAL = { p50: 100, p99: 250 };

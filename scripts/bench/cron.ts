@@ -1,11 +1,11 @@
 /** The cron framework with 10,000 jobs: what it costs while nothing is due, when all are due in the same second, and in a takeover. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { Benchmark, Line } from "./benchmark.ts";
-import { BenchCluster } from "./cluster.ts";
-import { FrameworkInstance } from "./framework-instance.ts";
-import { peakResidentMb, processorSeconds } from "./processes.ts";
-import { round } from "./samples.ts";
-import { Simulated } from "./simulated.ts";
+import type { Benchmark, Line } from "./kit/benchmark.ts";
+import { BenchCluster } from "./kit/cluster.ts";
+import { FrameworkInstance } from "./kit/framework-instance.ts";
+import { peakResidentMb, processorSeconds } from "./kit/processes.ts";
+import { round } from "./kit/samples.ts";
+import { Simulated } from "./kit/simulated.ts";
 
 const JOBS = Number(process.env["MESARCH_BENCH_JOBS"] ?? 10_000);
 const SIMULATED_AGENTS = Math.ceil(JOBS / 50);

@@ -4,10 +4,10 @@
  */
 import { availableParallelism } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
-import type { Benchmark } from "./benchmark.ts";
-import { BenchCluster } from "./cluster.ts";
-import { LoadFramework } from "./load-framework.ts";
-import { Simulated } from "./simulated.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { BenchCluster } from "./kit/cluster.ts";
+import { LoadFramework } from "./kit/load-framework.ts";
+import { Simulated } from "./kit/simulated.ts";
 
 const AGENTS = 200;
 const FRAMEWORKS = 4;

@@ -2,9 +2,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { callEtcd } from "../../src/cli/dev/call-etcd.ts";
 import type { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
-import type { Benchmark } from "./benchmark.ts";
-import { high, round, spread, summarize } from "./samples.ts";
-import { AGENTS, TASKS, breakdown, details, milliseconds, openScene, repeat, takeover } from "./takeovers.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { high, round, spread, summarize } from "./kit/samples.ts";
+import { AGENTS, TASKS, breakdown, details, milliseconds, openScene, repeat, takeover } from "./kit/takeovers.ts";
 
 const ROUNDS = 30;
 const ALLOWED_MS = 500;

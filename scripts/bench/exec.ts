@@ -9,8 +9,8 @@ import { agentFlags } from "../../src/cli/dev/daemon-flags.ts";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { LocalProcess } from "../../src/cli/dev/local-process.ts";
 import { AgentContainers } from "../../src/sdk/operator/agent-containers.ts";
-import type { Benchmark } from "./benchmark.ts";
-import { spread, summarize } from "./samples.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { spread, summarize } from "./kit/samples.ts";
 
 const ROUNDS = 100;
 const GOAL_RATIO = 10;

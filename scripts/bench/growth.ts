@@ -1,12 +1,12 @@
 /** Measures the leader's costs at several cluster sizes, to show which of them grow with the cluster. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { Benchmark, BenchmarkContext } from "./benchmark.ts";
-import { runtimeOf } from "./master-queries.ts";
-import { PartialFindings } from "./partial-findings.ts";
-import { processorSeconds, residentMb } from "./processes.ts";
-import { round } from "./samples.ts";
-import { PAGE_ROWS, pagesOf } from "./scale-load.ts";
-import { ScaleScene, sceneConditions } from "./scale-scene.ts";
+import type { Benchmark, BenchmarkContext } from "./kit/benchmark.ts";
+import { runtimeOf } from "./kit/master-queries.ts";
+import { PartialFindings } from "./kit/partial-findings.ts";
+import { processorSeconds, residentMb } from "./kit/processes.ts";
+import { round } from "./kit/samples.ts";
+import { PAGE_ROWS, pagesOf } from "./kit/scale-load.ts";
+import { ScaleScene, sceneConditions } from "./kit/scale-scene.ts";
 
 const SIZES = [100, 1_000, 10_000];
 const LIVES_PER_SECOND = 200;

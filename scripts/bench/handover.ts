@@ -1,7 +1,7 @@
 /** Leadership passed on purpose, by SIGTERM and by an operator in turn, until a new task of the next leader runs. */
-import type { Benchmark } from "./benchmark.ts";
-import { spread, summarize } from "./samples.ts";
-import { AGENTS, TASKS, breakdown, details, milliseconds, openScene, repeat, type Round, takeover, type Upset } from "./takeovers.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { spread, summarize } from "./kit/samples.ts";
+import { AGENTS, TASKS, breakdown, details, milliseconds, openScene, repeat, type Round, takeover, type Upset } from "./kit/takeovers.ts";
 
 const ROUNDS = 100;
 /** The rounds with calls, as a share of those without. */

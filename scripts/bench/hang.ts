@@ -1,7 +1,7 @@
 /** SIGSTOP of the leading master: its sockets stay open and nothing comes. Until a new task of the next one runs. */
-import type { Benchmark } from "./benchmark.ts";
-import { summarize } from "./samples.ts";
-import { AGENTS, TASKS, breakdown, details, milliseconds, openScene, repeat, takeover } from "./takeovers.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { summarize } from "./kit/samples.ts";
+import { AGENTS, TASKS, breakdown, details, milliseconds, openScene, repeat, takeover } from "./kit/takeovers.ts";
 
 const ROUNDS = 30;
 const GOAL_P99 = 1_000;

@@ -4,9 +4,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { missingProgram } from "../../test/support/host-programs.ts";
 import { Isolation } from "../../test/support/isolated-hosts.ts";
 import { ThreeHosts } from "../../test/support/three-hosts/cluster.ts";
-import type { Benchmark } from "./benchmark.ts";
-import { commandLine, descendants, privateMb, processorSecondsOfAll, residentMb } from "./processes.ts";
-import { round } from "./samples.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { commandLine, descendants, privateMb, processorSecondsOfAll, residentMb } from "./kit/processes.ts";
+import { round } from "./kit/samples.ts";
 
 /** V8 returns the memory of a process's start only after some idle time. */
 const SETTLE_MS = 60_000;

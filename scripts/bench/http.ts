@@ -4,13 +4,13 @@
  */
 import { connectScheduler } from "../../src/sdk/index.ts";
 import { Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import type { Benchmark } from "./benchmark.ts";
-import type { MasterProcess } from "./cluster.ts";
-import { type BodyEncoding, HttpFramework } from "./http-framework.ts";
-import { Prober } from "./prober.ts";
-import { processorSeconds } from "./processes.ts";
-import { spread, summarize } from "./samples.ts";
-import { crashed, openScene, type Round } from "./takeovers.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import type { MasterProcess } from "./kit/cluster.ts";
+import { type BodyEncoding, HttpFramework } from "./kit/http-framework.ts";
+import { Prober } from "./kit/prober.ts";
+import { processorSeconds } from "./kit/processes.ts";
+import { spread, summarize } from "./kit/samples.ts";
+import { crashed, openScene, type Round } from "./kit/takeovers.ts";
 
 const CALLS_MS = 3_000;
 /** The number of calls in flight. */

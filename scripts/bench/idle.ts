@@ -1,10 +1,10 @@
 /** Measures the cost of a cluster at rest, and the latency of a single launch. */
 import { setTimeout as delay } from "node:timers/promises";
 import { commandTask, connectScheduler, fits, isTerminal, type Offer, TaskState } from "../../src/sdk/index.ts";
-import type { Benchmark } from "./benchmark.ts";
-import { residentMb, totalProcessorSeconds } from "./processes.ts";
-import { round, spread, summarize } from "./samples.ts";
-import { AGENTS, openScene, TASKS } from "./takeovers.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { residentMb, totalProcessorSeconds } from "./kit/processes.ts";
+import { round, spread, summarize } from "./kit/samples.ts";
+import { AGENTS, openScene, TASKS } from "./kit/takeovers.ts";
 
 export const MEASURED_MS = 20_000;
 const LAUNCHES = 30;

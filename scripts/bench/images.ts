@@ -12,9 +12,9 @@ import { ProcessContainers } from "../../src/agent/containers/process-containers
 import { openImages } from "../../src/agent/images/images.ts";
 import type { RunSpec } from "../../src/core/interfaces/containers.ts";
 import { CommandInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import type { Benchmark } from "./benchmark.ts";
-import { spread, summarize } from "./samples.ts";
-import { StartPipe } from "./start-pipe.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { spread, summarize } from "./kit/samples.ts";
+import { StartPipe } from "./kit/start-pipe.ts";
 
 const run = promisify(execFile);
 const ROUNDS = 20;

@@ -4,9 +4,9 @@ import { EventEmitter, once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { connectScheduler, type SchedulerSession } from "../../src/sdk/index.ts";
-import type { Benchmark, BenchmarkContext } from "./benchmark.ts";
-import { BenchCluster } from "./cluster.ts";
-import { round, spread, summarize } from "./samples.ts";
+import type { Benchmark, BenchmarkContext } from "./kit/benchmark.ts";
+import { BenchCluster } from "./kit/cluster.ts";
+import { round, spread, summarize } from "./kit/samples.ts";
 
 const ROUNDS = 30;
 const GOAL_RATIO = 2;

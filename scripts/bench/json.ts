@@ -2,8 +2,8 @@
 import { Value_Type } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type, Event, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { decodeJson, encodeJson } from "../../src/wire/json/index.ts";
-import type { Benchmark, Line } from "./benchmark.ts";
-import { round } from "./samples.ts";
+import type { Benchmark, Line } from "./kit/benchmark.ts";
+import { round } from "./kit/samples.ts";
 
 const ROUNDS = 200;
 /** Small enough that some rounds run without interruption. */

@@ -3,12 +3,12 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { amounts, connectScheduler, isTerminal, TaskState, type Offer, type SchedulerSession, type TaskStatus } from "../../src/sdk/index.ts";
-import type { Benchmark, Line } from "./benchmark.ts";
-import { AGENTS, BenchCluster } from "./cluster.ts";
-import { kindsOf, PER_GROUP, type Kind } from "./kinds-of-tasks.ts";
-import { descendants, processorSecondsOfAll, residentMb } from "./processes.ts";
-import { round, spread, summarize, type Summary } from "./samples.ts";
-import { helperProcessesMb } from "./helper-processes.ts";
+import type { Benchmark, Line } from "./kit/benchmark.ts";
+import { AGENTS, BenchCluster } from "./kit/cluster.ts";
+import { kindsOf, PER_GROUP, type Kind } from "./kit/kinds-of-tasks.ts";
+import { descendants, processorSecondsOfAll, residentMb } from "./kit/processes.ts";
+import { round, spread, summarize, type Summary } from "./kit/samples.ts";
+import { helperProcessesMb } from "./kit/helper-processes.ts";
 
 const ROUNDS = 50;
 /** The number of tasks that one call launches in the throughput measurement. */

@@ -1,6 +1,6 @@
 /** Launches a second: accepted, committed by etcd, and received by a simulated agent. */
-import type { Benchmark } from "./benchmark.ts";
-import { costs, LAUNCH_ONLY, measureRate, rateConditions } from "./launch-rate.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { costs, LAUNCH_ONLY, measureRate, rateConditions } from "./kit/launch-rate.ts";
 
 const GOAL = 5_000;
 

@@ -1,6 +1,6 @@
 /** Measures the cost of a short task from launch to removal: at full rate, at an everyday rate, and with real processes. */
-import type { Benchmark } from "./benchmark.ts";
-import { conditionsOf, costs, EVERYDAY, type Kind, measureRate, REAL_PROCESSES, WHOLE_LIFE } from "./launch-rate.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { conditionsOf, costs, EVERYDAY, type Kind, measureRate, REAL_PROCESSES, WHOLE_LIFE } from "./kit/launch-rate.ts";
 
 export const lives: Benchmark = benchmarkOf("lives", WHOLE_LIFE, ["launches_full_life_per_s", "full_life_cost_us"]);
 export const everyday: Benchmark = benchmarkOf("everyday", EVERYDAY, ["everyday_lives_per_s", "everyday_cost_us"]);

@@ -10,16 +10,16 @@
  * `--etcd-defaults` starts etcd without `--max-txn-ops`. With `--against`, both sides get the same etcd flags.
  * `MESARCH_BENCH_MASTER_ARGS`: options for Node, such as `--cpu-prof`, to look into a master.
  */
-import "./use-build.ts";
+import "./kit/use-build.ts";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { errorChain } from "../../src/util/base/errors.ts";
 import { allocation } from "./allocation.ts";
-import type { Benchmark, BenchmarkContext, Findings } from "./benchmark.ts";
-import { compiledTree, compiledTreeOf } from "./build.ts";
-import { compare } from "./compare.ts";
+import type { Benchmark, BenchmarkContext, Findings } from "./kit/benchmark.ts";
+import { compiledTree, compiledTreeOf } from "./kit/build.ts";
+import { compare } from "./kit/compare.ts";
 import { crash } from "./crash.ts";
 import { cron } from "./cron.ts";
 import { crowded } from "./crowded.ts";
@@ -36,11 +36,11 @@ import { json } from "./json.ts";
 import { kinds } from "./kinds.ts";
 import { launches } from "./launches.ts";
 import { everyday, lives, processes } from "./lives.ts";
-import { describeMachine } from "./machine.ts";
+import { describeMachine } from "./kit/machine.ts";
 import { memory } from "./memory.ts";
 import { nomad } from "./nomad/nomad.ts";
-import { busySeconds, processorSecondsOfAll } from "./processes.ts";
-import { hottest, profiling, type ProfileKind } from "./profile.ts";
+import { busySeconds, processorSecondsOfAll } from "./kit/processes.ts";
+import { hottest, profiling, type ProfileKind } from "./kit/profile.ts";
 import { reads } from "./reads.ts";
 import { reregister } from "./reregister.ts";
 import { routes } from "./routes.ts";
@@ -49,7 +49,7 @@ import { security } from "./security.ts";
 import { services } from "./services.ts";
 import { starts } from "./starts.ts";
 import { stores } from "./stores.ts";
-import { table } from "./table.ts";
+import { table } from "./kit/table.ts";
 import { telemetry } from "./telemetry.ts";
 import { ui } from "./ui.ts";
 import { priorities } from "./priorities.ts";

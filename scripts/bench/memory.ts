@@ -2,14 +2,14 @@
 import { basename } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { isOfGroup } from "../../src/agent/containers/host/process-identity.ts";
-import type { Benchmark, BenchmarkContext } from "./benchmark.ts";
-import { BenchCluster } from "./cluster.ts";
-import { LoadFramework } from "./load-framework.ts";
-import { Prober } from "./prober.ts";
-import { commandLine, descendants, residentMb } from "./processes.ts";
-import { round } from "./samples.ts";
-import { helperProcessesMb } from "./helper-processes.ts";
-import { Simulated } from "./simulated.ts";
+import type { Benchmark, BenchmarkContext } from "./kit/benchmark.ts";
+import { BenchCluster } from "./kit/cluster.ts";
+import { LoadFramework } from "./kit/load-framework.ts";
+import { Prober } from "./kit/prober.ts";
+import { commandLine, descendants, residentMb } from "./kit/processes.ts";
+import { round } from "./kit/samples.ts";
+import { helperProcessesMb } from "./kit/helper-processes.ts";
+import { Simulated } from "./kit/simulated.ts";
 
 const GOAL_MASTER_MB = 500;
 const GOAL_AGENT_MB = 120;

@@ -10,11 +10,11 @@ import {
   TrackerDriver,
   wasPreempted,
 } from "../../src/sdk/index.ts";
-import { batchLatency } from "./batch-latency.ts";
-import type { BenchmarkContext, Findings } from "./benchmark.ts";
-import { BenchCluster } from "./cluster.ts";
-import { round, spread, summarize } from "./samples.ts";
-import { Simulated } from "./simulated.ts";
+import { batchLatency } from "./kit/batch-latency.ts";
+import type { BenchmarkContext, Findings } from "./kit/benchmark.ts";
+import { BenchCluster } from "./kit/cluster.ts";
+import { round, spread, summarize } from "./kit/samples.ts";
+import { Simulated } from "./kit/simulated.ts";
 
 const AGENTS = 1_000;
 const CPUS = 8;

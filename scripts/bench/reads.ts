@@ -4,11 +4,11 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Response_GetState } from "../../src/wire/gen/mesos/v1/master/master.ts";
-import type { Benchmark } from "./benchmark.ts";
-import { BenchCluster, type MasterProcess } from "./cluster.ts";
-import { AGENTS, loadLargeCluster, longestStep, TASKS } from "./large-cluster.ts";
-import { residentMb } from "./processes.ts";
-import { percentile, round } from "./samples.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { BenchCluster, type MasterProcess } from "./kit/cluster.ts";
+import { AGENTS, loadLargeCluster, longestStep, TASKS } from "./kit/large-cluster.ts";
+import { residentMb } from "./kit/processes.ts";
+import { percentile, round } from "./kit/samples.ts";
 
 const ROUNDS = 3;
 /** Concurrent readers, which all get the same response. */

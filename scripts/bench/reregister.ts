@@ -1,10 +1,10 @@
 /** After a SIGKILL of the leader: from the next one's election until every agent's books are confirmed. */
-import type { Benchmark, BenchmarkContext } from "./benchmark.ts";
-import { BenchCluster } from "./cluster.ts";
-import { LoadFramework } from "./load-framework.ts";
-import { processorSeconds } from "./processes.ts";
-import { percentile } from "./samples.ts";
-import { AGENTS_PER_CONNECTION, Simulated } from "./simulated.ts";
+import type { Benchmark, BenchmarkContext } from "./kit/benchmark.ts";
+import { BenchCluster } from "./kit/cluster.ts";
+import { LoadFramework } from "./kit/load-framework.ts";
+import { processorSeconds } from "./kit/processes.ts";
+import { percentile } from "./kit/samples.ts";
+import { AGENTS_PER_CONNECTION, Simulated } from "./kit/simulated.ts";
 
 const GOAL_S = 2.5;
 const ROUNDS = 3;

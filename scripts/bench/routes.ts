@@ -8,12 +8,12 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { Haproxy } from "../../src/ingress/haproxy/process.ts";
 import { findHaproxy } from "../../src/ingress/haproxy/program.ts";
 import { isLastResort } from "../../src/ingress/plan.ts";
-import type { Benchmark, Line } from "./benchmark.ts";
-import { AGENTS, BenchCluster } from "./cluster.ts";
-import { FrameworkInstance } from "./framework-instance.ts";
-import { spread, summarize } from "./samples.ts";
+import type { Benchmark, Line } from "./kit/benchmark.ts";
+import { AGENTS, BenchCluster } from "./kit/cluster.ts";
+import { FrameworkInstance } from "./kit/framework-instance.ts";
+import { spread, summarize } from "./kit/samples.ts";
 import { REAL_AGENT, SERVICES, SERVICES_PER_REQUEST, untilDeployed } from "./services.ts";
-import { Simulated } from "./simulated.ts";
+import { Simulated } from "./kit/simulated.ts";
 
 const INSTANCES = 3;
 const ROUNDS = 10;

@@ -1,12 +1,12 @@
 /** Takes one very large cluster through a SIGKILL of its leader, while tasks are launched and pages are read. */
-import type { Benchmark } from "./benchmark.ts";
-import type { MasterProcess } from "./cluster.ts";
-import { runtimeOf, stepOf } from "./master-queries.ts";
-import { PartialFindings } from "./partial-findings.ts";
-import { peakResidentMb, processorSeconds, residentMb } from "./processes.ts";
-import { round, spread, summarize } from "./samples.ts";
-import { PAGE_ROWS, PageReader, type ShortTasks, TASKS_PER_AGENT, type Timing } from "./scale-load.ts";
-import { ScaleScene, sceneConditions } from "./scale-scene.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import type { MasterProcess } from "./kit/cluster.ts";
+import { runtimeOf, stepOf } from "./kit/master-queries.ts";
+import { PartialFindings } from "./kit/partial-findings.ts";
+import { peakResidentMb, processorSeconds, residentMb } from "./kit/processes.ts";
+import { round, spread, summarize } from "./kit/samples.ts";
+import { PAGE_ROWS, PageReader, type ShortTasks, TASKS_PER_AGENT, type Timing } from "./kit/scale-load.ts";
+import { ScaleScene, sceneConditions } from "./kit/scale-scene.ts";
 
 const AGENTS = 50_000;
 const LAUNCHES_PER_SECOND = 20;

@@ -2,12 +2,12 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Benchmark } from "./benchmark.ts";
-import { makeIdentities } from "./identities.ts";
-import { type Kind, LAUNCH_ONLY, measureRate, rateConditions, WHOLE_LIFE } from "./launch-rate.ts";
-import { summarize } from "./samples.ts";
-import { formatComparison, alternateRuns, sideBySide } from "./side-by-side.ts";
-import { crashed, openScene, repeat } from "./takeovers.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { makeIdentities } from "./kit/identities.ts";
+import { type Kind, LAUNCH_ONLY, measureRate, rateConditions, WHOLE_LIFE } from "./kit/launch-rate.ts";
+import { summarize } from "./kit/samples.ts";
+import { formatComparison, alternateRuns, sideBySide } from "./kit/side-by-side.ts";
+import { crashed, openScene, repeat } from "./kit/takeovers.ts";
 
 const CRASHES = 10;
 

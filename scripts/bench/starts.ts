@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ControlGroups } from "../../src/agent/containers/cgroups/control-groups.ts";
 import { ProcessContainers } from "../../src/agent/containers/process-containers.ts";
-import type { Benchmark } from "./benchmark.ts";
-import { processorSecondsOfAll } from "./processes.ts";
-import { spread, summarize } from "./samples.ts";
-import { StartPipe } from "./start-pipe.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { processorSecondsOfAll } from "./kit/processes.ts";
+import { spread, summarize } from "./kit/samples.ts";
+import { StartPipe } from "./kit/start-pipe.ts";
 
 const ROUNDS = 200;
 const GOAL_LATENCY_RATIO = 5;

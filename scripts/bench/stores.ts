@@ -1,9 +1,9 @@
 /** The stores of frameworks: how fast a standby instance takes over, and how fast a store is written and loaded. */
 import { campaign, WritePipeline } from "../../src/sdk/index.ts";
-import type { Benchmark, Line } from "./benchmark.ts";
-import { BenchCluster } from "./cluster.ts";
-import type { InstanceReport } from "./instance-process.ts";
-import { round, spread, summarize, type Summary } from "./samples.ts";
+import type { Benchmark, Line } from "./kit/benchmark.ts";
+import { BenchCluster } from "./kit/cluster.ts";
+import type { InstanceReport } from "./processes/instance-process.ts";
+import { round, spread, summarize, type Summary } from "./kit/samples.ts";
 
 const ROUNDS = 10;
 const TAKEOVER_GOAL_MS = 1_000;

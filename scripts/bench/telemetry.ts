@@ -3,18 +3,18 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import type { Benchmark } from "./benchmark.ts";
-import { Child } from "./child.ts";
-import { LAUNCH_ONLY, measureRate, rateConditions } from "./launch-rate.ts";
-import { sideBySide } from "./side-by-side.ts";
-import type { Received } from "./sink-process.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { Child } from "./kit/child.ts";
+import { LAUNCH_ONLY, measureRate, rateConditions } from "./kit/launch-rate.ts";
+import { sideBySide } from "./kit/side-by-side.ts";
+import type { Received } from "./processes/sink-process.ts";
 
 export const telemetry: Benchmark = async (context) => {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-bench-sink-"));
   try {
     const [port] = await freePorts(1);
     await using sink = await Child.start<Received>({
-      module: join(context.build, "scripts/bench/sink-process.js"),
+      module: join(context.build, "scripts/bench/processes/sink-process.js"),
       args: [String(port)],
       logFile: join(directory, "sink.log"),
     });

@@ -2,11 +2,11 @@
 import { existsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { type Browser, chromium, type Page } from "playwright-core";
-import type { Benchmark } from "./benchmark.ts";
-import { BenchCluster } from "./cluster.ts";
-import { AGENTS, loadLargeCluster, longestStep, SHORT_TASKS, TASKS } from "./large-cluster.ts";
-import { processorSeconds } from "./processes.ts";
-import { percentile, round } from "./samples.ts";
+import type { Benchmark } from "./kit/benchmark.ts";
+import { BenchCluster } from "./kit/cluster.ts";
+import { AGENTS, loadLargeCluster, longestStep, SHORT_TASKS, TASKS } from "./kit/large-cluster.ts";
+import { processorSeconds } from "./kit/processes.ts";
+import { percentile, round } from "./kit/samples.ts";
 
 const ROUNDS = 3;
 const BROWSERS = 10;

@@ -1,6 +1,6 @@
 import test from "ava";
-import { LightDialer } from "../../scripts/bench/light-dialer.ts";
-import { PartialFindings } from "../../scripts/bench/partial-findings.ts";
+import { LightDialer } from "../../scripts/bench/processes/light-dialer.ts";
+import { PartialFindings } from "../../scripts/bench/kit/partial-findings.ts";
 import { AgentSessions } from "../../src/api/master/agent-sessions.ts";
 import { openMasterDoors } from "../../src/api/grpc/master-doors.ts";
 import { Numbers } from "../../src/api/master/leadership.ts";

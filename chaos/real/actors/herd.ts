@@ -2,7 +2,7 @@
  * A herd as one process: thousands of simulated agents, whose resources are their role's own, and hundreds of frameworks
  * that hold whatever they are offered of them. Its first argument says as JSON how many; its state goes over node's channel.
  */
-import { SimulatedAgents } from "../../../scripts/bench/simulated-agents.ts";
+import { SimulatedAgents } from "../../../scripts/bench/processes/simulated-agents.ts";
 import { epochText } from "../../../src/util/base/epoch.ts";
 import { FileSink, Recorder } from "../../history/recorder.ts";
 import { monotonicMs } from "../monotonic.ts";

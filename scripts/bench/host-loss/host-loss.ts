@@ -7,10 +7,10 @@ import { missingProgram } from "../../../test/support/host-programs.ts";
 import { Isolation } from "../../../test/support/isolated-hosts.ts";
 import { FRAMEWORKS, isOn, ThreeHosts } from "../../../test/support/three-hosts/cluster.ts";
 import { cutPower, type PowerCut } from "../../../test/support/three-hosts/power-cut.ts";
-import type { Benchmark, BenchmarkContext } from "../benchmark.ts";
-import { Child } from "../child.ts";
-import { PartialFindings } from "../partial-findings.ts";
-import { round, summarize } from "../samples.ts";
+import type { Benchmark, BenchmarkContext } from "../kit/benchmark.ts";
+import { Child } from "../kit/child.ts";
+import { PartialFindings } from "../kit/partial-findings.ts";
+import { round, summarize } from "../kit/samples.ts";
 import * as IngressClient from "./ingress-client.ts";
 import { findNomad, type HostLoss, loseNomadHost } from "./nomad-hosts.ts";
 
@@ -142,7 +142,7 @@ async function countSuspicions(
   progress(`keeping every core busy for ${minutes} minutes`);
   await using loops = new AsyncDisposableStack();
   for (let core = 0; core < availableParallelism(); core += 1) {
-    loops.use(await Child.start({ module: join(build, "scripts/bench/busy-process.js"), args: [], logFile: devNull }));
+    loops.use(await Child.start({ module: join(build, "scripts/bench/processes/busy-process.js"), args: [], logFile: devNull }));
   }
   await delay(minutes * 60_000);
   const count = (await silences()) - before;

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { LocalProcess } from "../../../src/cli/dev/local-process.ts";
-import { descendants } from "../processes.ts";
+import { descendants } from "../kit/processes.ts";
 import { request } from "./api.ts";
 import { address, agentConfig, agentEnvironment, type AgentSpec } from "./config.ts";
 

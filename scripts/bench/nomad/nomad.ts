@@ -1,13 +1,13 @@
 /** Runs the workloads of `idle`, `crash` and `processes` on HashiCorp Nomad, for comparison. */
 import { spawnSync } from "node:child_process";
 import { setTimeout as delay } from "node:timers/promises";
-import type { Benchmark, BenchmarkContext, Findings } from "../benchmark.ts";
+import type { Benchmark, BenchmarkContext, Findings } from "../kit/benchmark.ts";
 import { MEASURED_MS, PAUSE_MS } from "../idle.ts";
-import { costs, REAL_PROCESSES } from "../launch-rate.ts";
-import { UNTIL_WE_END } from "../prober.ts";
-import { descendants, processorSecondsOfAll, residentMb, totalProcessorSeconds } from "../processes.ts";
-import { round, spread, summarize } from "../samples.ts";
-import { AGENTS, TASKS } from "../takeovers.ts";
+import { costs, REAL_PROCESSES } from "../kit/launch-rate.ts";
+import { UNTIL_WE_END } from "../kit/prober.ts";
+import { descendants, processorSecondsOfAll, residentMb, totalProcessorSeconds } from "../kit/processes.ts";
+import { round, spread, summarize } from "../kit/samples.ts";
+import { AGENTS, TASKS } from "../kit/takeovers.ts";
 import { type Job, reached, submit } from "./api.ts";
 import { type Agent, NomadCluster } from "./cluster.ts";
 

@@ -2,9 +2,9 @@
 import { basename } from "node:path";
 import { eventually } from "../../../test/support/eventually.ts";
 import type { IsolatedHost } from "../../../test/support/isolated-hosts.ts";
-import type { PartialFindings } from "../partial-findings.ts";
-import { commandLine, descendants, totalProcessorSeconds } from "../processes.ts";
-import { percentile } from "../samples.ts";
+import type { PartialFindings } from "../kit/partial-findings.ts";
+import { commandLine, descendants, totalProcessorSeconds } from "../kit/processes.ts";
+import { percentile } from "../kit/samples.ts";
 import { NGINX_PORTS, ONE_STEP_PATH, PLAIN_HOST, TLS_HOST, TRAEFIK_PORTS } from "./other-proxies.ts";
 import { type Load, runWrk } from "./wrk.ts";
 

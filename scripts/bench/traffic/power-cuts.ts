@@ -1,7 +1,7 @@
 /** Counts the requests that fail when the packets of one of three instances vanish, with new and with reused connections. */
 import { setTimeout as delay } from "node:timers/promises";
 import { isolatedHosts } from "../../../test/support/isolated-hosts.ts";
-import type { PartialFindings } from "../partial-findings.ts";
+import type { PartialFindings } from "../kit/partial-findings.ts";
 import type * as CutHost from "./cut-host.ts";
 
 const AFTER_CUT_MS = 1_000;

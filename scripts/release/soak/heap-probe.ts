@@ -1,7 +1,7 @@
 /** Preloaded into each daemon of the soak. On SIGUSR2 it prints the size of its heap and buffers, without garbage and compiled code. */
 import { getHeapSpaceStatistics } from "node:v8";
 import { SharedParts } from "../../../src/core/registry/shared-parts.ts";
-import { collectGarbage } from "../../bench/runtime-stats.ts";
+import { collectGarbage } from "../../bench/processes/runtime-stats.ts";
 
 /** V8 discards a standby's unused code, and compiles it again over many minutes after a promotion. Bytecode is in the trusted spaces. */
 const CODE_SPACES = /code|trusted/;

@@ -3,12 +3,19 @@ import { spawnSync } from "node:child_process";
 import { existsSync, globSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 
-const root = join(import.meta.dirname, "../..");
+const root = join(import.meta.dirname, "../../..");
+
+/** Returns the path of a benchmark's program in a compiled tree. `--against` may name an older checkout, which has no folder `processes`. */
+export function programIn(tree: string, name: string): string {
+  const processes = join(tree, "scripts/bench/processes");
+  const folder = existsSync(processes) ? processes : join(tree, "scripts/bench");
+  return join(folder, `${name}.js`);
+}
 
 /** Returns the compiled tree of another checkout. It is not built here, because it has its own packages. */
 export function compiledTreeOf(checkout: string): string {
   const tree = resolve(checkout, "dist");
-  if (!existsSync(join(tree, "scripts/bench/master-process.js"))) throw new Error(`${checkout} is not built: run scripts/setup there`);
+  if (!existsSync(programIn(tree, "master-process"))) throw new Error(`${checkout} is not built: run scripts/setup there`);
   return tree;
 }
 

@@ -2,11 +2,11 @@
  * A master as in production, that tells its parent when its doors are open, and then, when asked, how long its steps took.
  * Arguments: name, host:port, port of HTTP, etcd endpoints; with the file of an identity it takes TLS only, and nobody whom it does not know.
  */
-import { startMaster } from "../../src/master/assembly/start-master.ts";
-import { defaultMasterOptions } from "../../src/master/options.ts";
-import { createLogger } from "../../src/telemetry/logs/logger.ts";
-import { startTelemetry } from "../../src/telemetry/start.ts";
-import { securedBy } from "./identities.ts";
+import { startMaster } from "../../../src/master/assembly/start-master.ts";
+import { defaultMasterOptions } from "../../../src/master/options.ts";
+import { createLogger } from "../../../src/telemetry/logs/logger.ts";
+import { startTelemetry } from "../../../src/telemetry/start.ts";
+import { securedBy } from "../kit/identities.ts";
 import { collectGarbage, runtimeStats } from "./runtime-stats.ts";
 import { longestSteps } from "./step-times.ts";
 

@@ -1,9 +1,9 @@
 /** Real agents, several to a process, over work directories of their own. Arguments: a directory, masters, count, the HTTP port if one has it, and the file of an identity for TLS only. */
 import { join } from "node:path";
-import { startAgent } from "../../src/agent/assembly/start-agent.ts";
-import { createLogger } from "../../src/telemetry/logs/logger.ts";
-import { telemetryOff } from "../../src/telemetry/off.ts";
-import { securedBy } from "./identities.ts";
+import { startAgent } from "../../../src/agent/assembly/start-agent.ts";
+import { createLogger } from "../../../src/telemetry/logs/logger.ts";
+import { telemetryOff } from "../../../src/telemetry/off.ts";
+import { securedBy } from "../kit/identities.ts";
 
 const [directory = "", masters = "", count = "1", httpPort = "0", identity = ""] = process.argv.slice(2);
 const agents = await Promise.all(

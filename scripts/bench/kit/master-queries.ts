@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { MasterProcess } from "./cluster.ts";
 import { longestStep } from "./large-cluster.ts";
-import type { RuntimeStats } from "./runtime-stats.ts";
+import type { RuntimeStats } from "../processes/runtime-stats.ts";
 
 const TIMEOUT_MS = 20_000;
 

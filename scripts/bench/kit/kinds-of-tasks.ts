@@ -7,8 +7,8 @@ import {
   type Offer_Operation,
   type Resource,
   type TaskInfo,
-} from "../../src/sdk/index.ts";
-import { ExecutorInfo_Type as ExecutorType } from "../../src/wire/gen/mesos/v1/mesos.ts";
+} from "../../../src/sdk/index.ts";
+import { ExecutorInfo_Type as ExecutorType } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { UNTIL_WE_END } from "./prober.ts";
 
 /** The name of tasks that finish immediately. */
@@ -22,7 +22,7 @@ export type Kind = (ids: readonly string[], offer: Offer, isShort: boolean) => O
 const MIN_EXECUTOR_RESOURCES = [scalarResource("cpus", 0.01), scalarResource("mem", 32), scalarResource("disk", 1)];
 
 export function kindsOf(build: string): Readonly<Record<"process" | "group" | "executor", Kind>> {
-  const program = join(build, "scripts/bench/executor-process.js");
+  const program = join(build, "scripts/bench/processes/executor-process.js");
   const executor = {
     executorId: { value: "many" },
     command: { value: `exec "${process.execPath}" "${program}"`, uris: [], arguments: [] },

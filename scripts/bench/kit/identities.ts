@@ -1,13 +1,13 @@
 /** Identities for a benchmark cluster that requires authentication. */
 import { userInfo } from "node:os";
 import { join } from "node:path";
-import type { MasterSecurity } from "../../src/master/assembly/security.ts";
-import { authentication } from "../../src/security/authentication.ts";
-import { Authority } from "../../src/security/authority.ts";
-import { makeRequest } from "../../src/security/certificates.ts";
-import { saveIdentity } from "../../src/security/identity-file.ts";
-import { StoredIdentity } from "../../src/security/stored-identity.ts";
-import type { Grant } from "../../src/core/model/access/caller.ts";
+import type { MasterSecurity } from "../../../src/master/assembly/security.ts";
+import { authentication } from "../../../src/security/authentication.ts";
+import { Authority } from "../../../src/security/authority.ts";
+import { makeRequest } from "../../../src/security/certificates.ts";
+import { saveIdentity } from "../../../src/security/identity-file.ts";
+import { StoredIdentity } from "../../../src/security/stored-identity.ts";
+import type { Grant } from "../../../src/core/model/access/caller.ts";
 
 const grants = {
   master: { kind: "master", principal: "masters" },

@@ -1,7 +1,7 @@
 /** A framework that keeps its offers and launches one task on the first offer of the next leader. */
 import { setTimeout as delay } from "node:timers/promises";
-import { commandTask, connectScheduler, fits, taskStateName, type Epoch, type Offer, type SchedulerSession, type TaskInfo } from "../../src/sdk/index.ts";
-import { compareEpochs, epochText } from "../../src/util/base/epoch.ts";
+import { commandTask, connectScheduler, fits, taskStateName, type Epoch, type Offer, type SchedulerSession, type TaskInfo } from "../../../src/sdk/index.ts";
+import { compareEpochs, epochText } from "../../../src/util/base/epoch.ts";
 
 /** However this process ends: by a limit's SIGKILL, too, nothing of it may go on for a day. */
 export const UNTIL_WE_END = `exec tail --pid=${process.pid} -f /dev/null`;

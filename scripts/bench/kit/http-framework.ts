@@ -1,10 +1,10 @@
 /** A minimal framework for the Mesos HTTP API, so that benchmarks measure the master and not the client. */
 import { type ClientRequest, request } from "node:http";
-import { HttpPipeline } from "../../src/sdk/transport/http-pipeline.ts";
-import { newFrameworkId } from "../../src/sdk/index.ts";
-import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { encodeJson } from "../../src/wire/json/index.ts";
-import { RecordDecoder } from "../../src/wire/recordio.ts";
+import { HttpPipeline } from "../../../src/sdk/transport/http-pipeline.ts";
+import { newFrameworkId } from "../../../src/sdk/index.ts";
+import { Call, Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { encodeJson } from "../../../src/wire/json/index.ts";
+import { RecordDecoder } from "../../../src/wire/recordio.ts";
 
 export type BodyEncoding = "json" | "x-protobuf";
 

@@ -3,7 +3,7 @@ import type { BenchmarkContext } from "./benchmark.ts";
 import type { BenchCluster, MasterProcess } from "./cluster.ts";
 import { LoadFramework, type Plan } from "./load-framework.ts";
 import { Simulated } from "./simulated.ts";
-import type { LongestSteps } from "./step-times.ts";
+import type { LongestSteps } from "../processes/step-times.ts";
 
 export const AGENTS = 10_000;
 export const TASKS = 100_000;

@@ -1,5 +1,5 @@
 /** Rounds of losing the leading master in one way or another, with what each step of the takeover cost. */
-import type { FailoverPhases } from "../../src/wire/gen/mesarch/v1/registry.ts";
+import type { FailoverPhases } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import type { BenchmarkContext, Line } from "./benchmark.ts";
 import { BenchCluster, type ClusterOptions, type MasterProcess } from "./cluster.ts";
 import { Prober } from "./prober.ts";

@@ -2,15 +2,16 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { compareEpochs, epochText } from "../../src/util/base/epoch.ts";
-import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { OperatorClient, type Epoch, type LeaderRecord, type MasterView } from "../../src/sdk/index.ts";
-import { type ClusterDaemon, Launcher } from "../../src/testing/launcher.ts";
+import { compareEpochs, epochText } from "../../../src/util/base/epoch.ts";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
+import { OperatorClient, type Epoch, type LeaderRecord, type MasterView } from "../../../src/sdk/index.ts";
+import { type ClusterDaemon, Launcher } from "../../../src/testing/launcher.ts";
 import type { BenchmarkContext } from "./benchmark.ts";
+import { programIn } from "./build.ts";
 import { Child, type ChildOptions } from "./child.ts";
 import { identityFile, type Role } from "./identities.ts";
 import { totalProcessorSeconds } from "./processes.ts";
-import type { LongestSteps } from "./step-times.ts";
+import type { LongestSteps } from "../processes/step-times.ts";
 
 /** Below a cluster's directory: the work directories of real agents. */
 export const AGENTS = "agents";
@@ -102,7 +103,7 @@ export class BenchCluster extends Launcher<MasterProcess> {
   spawn<Message>(script: string, args: readonly string[], execArgv?: readonly string[]): Promise<Child<Message>> {
     const { build, measuredBuild = build } = this.#options;
     return this.#startChild({
-      module: join(script === "agents-process" ? measuredBuild : build, "scripts/bench", `${script}.js`),
+      module: programIn(script === "agents-process" ? measuredBuild : build, script),
       args,
       logFile: join(this.directory, `${script}.log`),
       ...(execArgv !== undefined && { execArgv }),
@@ -113,7 +114,7 @@ export class BenchCluster extends Launcher<MasterProcess> {
     const { build, measuredBuild = build, masterArgs, masterEnv } = this.#options;
     const identity = this.identity("master");
     return this.#startChild({
-      module: join(measuredBuild, "scripts/bench/master-process.js"),
+      module: programIn(measuredBuild, "master-process"),
       args: [name, address, String(httpPort), this.etcd.endpoints.join(","), ...(identity === undefined ? [] : [identity])],
       execArgv: masterArgs,
       ...(masterEnv && { env: masterEnv }),

@@ -1,6 +1,6 @@
 /** A framework that makes work for the cluster: as fast as it can, or a fixed number of tasks on each agent. */
-import { epochText } from "../../src/util/base/epoch.ts";
-import { commandTask, connectScheduler, fits, isTerminal, TaskState, type Offer, type SchedulerSession, type TaskInfo, type TaskStatus } from "../../src/sdk/index.ts";
+import { epochText } from "../../../src/util/base/epoch.ts";
+import { commandTask, connectScheduler, fits, isTerminal, TaskState, type Offer, type SchedulerSession, type TaskInfo, type TaskStatus } from "../../../src/sdk/index.ts";
 
 /** Acknowledgements that may be on their way before the next event is read. */
 const MAX_PENDING = 5_000;

@@ -1,6 +1,6 @@
 /** A Node process of the benchmark's own, which says `{ready: …}` over its channel once it serves. */
 import { readFileSync } from "node:fs";
-import { LocalProcess } from "../../src/cli/dev/local-process.ts";
+import { LocalProcess } from "../../../src/cli/dev/local-process.ts";
 
 export interface ChildOptions {
   /** Compiled module to run. */

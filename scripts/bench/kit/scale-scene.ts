@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { TaskState } from "../../src/sdk/index.ts";
+import { TaskState } from "../../../src/sdk/index.ts";
 import type { BenchmarkContext } from "./benchmark.ts";
 import { BenchCluster, type MasterProcess } from "./cluster.ts";
 import { lowerPriority, processorSeconds, residentMb, totalProcessorSeconds } from "./processes.ts";

@@ -10,7 +10,7 @@ import {
   type SchedulerSession,
   TaskState,
   type TaskStatus,
-} from "../../src/sdk/index.ts";
+} from "../../../src/sdk/index.ts";
 
 export const TASKS_PER_AGENT = 10;
 const SHORT_ROLE = "short";

@@ -2,30 +2,30 @@
  * Thousands of agents in one process, for measuring masters: the real machine and the real protocol, with a journal that
  * forgets and tasks that are timers. Many agents share one connection, so that neither sockets nor TLS are measured.
  *
- *     node scripts/bench/simulated-agents.ts --masters 127.0.0.1:5050,127.0.0.1:5150 --count 5000
+ *     node scripts/bench/processes/simulated-agents.ts --masters 127.0.0.1:5050,127.0.0.1:5150 --count 5000
  *
  * A task runs until it is killed; the command `sleep 2.5` ends by itself after that time, with status 0. Prints one JSON
  * line a second.
  */
 import { parseArgs } from "node:util";
-import { MasterLinks } from "../../src/agent/links.ts";
-import { systemRandom } from "../../src/util/async/system-random.ts";
-import { systemClock } from "../../src/util/async/clock.ts";
-import { Timer } from "../../src/util/async/timer.ts";
-import { type Epoch, NO_EPOCH, epochText } from "../../src/util/base/epoch.ts";
-import type { Input } from "../../src/core/agent/input.ts";
-import { AgentMachine } from "../../src/core/agent/machine.ts";
-import type { Output } from "../../src/core/agent/output.ts";
-import { defaultAgentTimings } from "../../src/core/agent/settings.ts";
-import { Deadlines } from "../../src/core/deadlines.ts";
-import { identityCredentials } from "../../src/security/channel-credentials.ts";
-import { StoredIdentity } from "../../src/security/stored-identity.ts";
-import { GrpcMasterDialer } from "../../src/api/grpc/agent-link.ts";
-import { Resources } from "../../src/core/model/resources/resources.ts";
-import type { MasterDialer } from "../../src/core/interfaces/master-links.ts";
-import type { RunState } from "../../src/core/interfaces/containers.ts";
-import { createLogger } from "../../src/telemetry/logs/logger.ts";
-import type { TaskAccepted } from "../../src/wire/gen/mesarch/v1/checkpoint.ts";
+import { MasterLinks } from "../../../src/agent/links.ts";
+import { systemRandom } from "../../../src/util/async/system-random.ts";
+import { systemClock } from "../../../src/util/async/clock.ts";
+import { Timer } from "../../../src/util/async/timer.ts";
+import { type Epoch, NO_EPOCH, epochText } from "../../../src/util/base/epoch.ts";
+import type { Input } from "../../../src/core/agent/input.ts";
+import { AgentMachine } from "../../../src/core/agent/machine.ts";
+import type { Output } from "../../../src/core/agent/output.ts";
+import { defaultAgentTimings } from "../../../src/core/agent/settings.ts";
+import { Deadlines } from "../../../src/core/deadlines.ts";
+import { identityCredentials } from "../../../src/security/channel-credentials.ts";
+import { StoredIdentity } from "../../../src/security/stored-identity.ts";
+import { GrpcMasterDialer } from "../../../src/api/grpc/agent-link.ts";
+import { Resources } from "../../../src/core/model/resources/resources.ts";
+import type { MasterDialer } from "../../../src/core/interfaces/master-links.ts";
+import type { RunState } from "../../../src/core/interfaces/containers.ts";
+import { createLogger } from "../../../src/telemetry/logs/logger.ts";
+import type { TaskAccepted } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import { LightDialer } from "./light-dialer.ts";
 
 export interface SimulationOptions {

@@ -1,5 +1,5 @@
 import test from "ava";
-import { compare } from "../../scripts/bench/compare.ts";
+import { compare } from "../../../scripts/bench/kit/compare.ts";
 
 test("two checkouts run in alternating order, and the ratio is that of their medians", async (t) => {
   const [order, values] = [[], [100, 150, 170, 900, 120, 160, 5, 80]];

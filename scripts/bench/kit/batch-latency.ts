@@ -1,9 +1,9 @@
 /** Measures how much busy tasks on the same host slow down the requests of a service. */
 import { availableParallelism } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
-import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { eventually } from "../../test/support/eventually.ts";
-import { ProcessCluster } from "../../test/support/process-cluster.ts";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
+import { eventually } from "../../../test/support/eventually.ts";
+import { ProcessCluster } from "../../../test/support/process-cluster.ts";
 import type { Benchmark } from "./benchmark.ts";
 import { percentile, spread, summarize } from "./samples.ts";
 

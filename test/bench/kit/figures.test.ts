@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import { hottest } from "../../scripts/bench/profile.ts";
-import { high, spread, summarize } from "../../scripts/bench/samples.ts";
+import { hottest } from "../../../scripts/bench/kit/profile.ts";
+import { high, spread, summarize } from "../../../scripts/bench/kit/samples.ts";
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, n) => n + 1);
 

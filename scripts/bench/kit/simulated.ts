@@ -1,8 +1,8 @@
 /** Thousands of simulated agents beside a cluster, and what they count. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { BenchCluster } from "./cluster.ts";
-import type { SimulationOptions } from "./simulated-agents.ts";
-import type { Counts } from "./simulated-process.ts";
+import type { SimulationOptions } from "../processes/simulated-agents.ts";
+import type { Counts } from "../processes/simulated-process.ts";
 
 /** Agents that share one connection to each master. */
 export const AGENTS_PER_CONNECTION = 1_000;

@@ -1,8 +1,8 @@
 /** The machine the numbers belong to. */
 import { availableParallelism, cpus, loadavg, release, totalmem, type } from "node:os";
 import { Etcd3 } from "etcd3";
-import { findEtcd } from "../../src/cli/dev/etcd-binary.ts";
-import { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
+import { findEtcd } from "../../../src/cli/dev/etcd-binary.ts";
+import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
 import { summarize, type Summary } from "./samples.ts";
 
 export interface Machine {

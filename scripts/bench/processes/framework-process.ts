@@ -19,4 +19,4 @@ process.on("message", () => {
 });
 process.on("disconnect", () => process.exit(0));
 process.send?.({ ms: 0 } satisfies LongestTurn);
-await import("../../src/cli/main.ts");
+await import("../../../src/cli/main.ts");

@@ -5,12 +5,12 @@
 import { once } from "node:events";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { setTimeout as delay } from "node:timers/promises";
-import { HEADER_BYTES } from "../../src/api/grpc/message-frames.ts";
-import type { MasterDialer, MasterLink } from "../../src/core/interfaces/master-links.ts";
-import { abortable } from "../../src/util/async/abort.ts";
-import { Semaphore } from "../../src/util/async/semaphore.ts";
-import { encoded } from "../../src/wire/encoded.ts";
-import { AgentBatch, type AgentMessage, AgentServiceService, MasterBatch } from "../../src/wire/gen/mesarch/v1/agents.ts";
+import { HEADER_BYTES } from "../../../src/api/grpc/message-frames.ts";
+import type { MasterDialer, MasterLink } from "../../../src/core/interfaces/master-links.ts";
+import { abortable } from "../../../src/util/async/abort.ts";
+import { Semaphore } from "../../../src/util/async/semaphore.ts";
+import { encoded } from "../../../src/wire/encoded.ts";
+import { AgentBatch, type AgentMessage, AgentServiceService, MasterBatch } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 
 const HEADERS = { ":method": "POST", ":path": AgentServiceService.session.path, "content-type": "application/grpc", te: "trailers" };
 const RECONNECT_MS = 1_000;

@@ -1,9 +1,9 @@
 /** One instance of a built-in framework, as a process beside the benchmark's cluster. */
 import { setTimeout as delay } from "node:timers/promises";
-import { freePorts } from "../../src/cli/dev/free-ports.ts";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import type { Child } from "./child.ts";
 import type { BenchCluster } from "./cluster.ts";
-import type { LongestTurn } from "./framework-process.ts";
+import type { LongestTurn } from "../processes/framework-process.ts";
 
 const RETRY_MS = 5;
 const TIMEOUT_MS = 120_000;

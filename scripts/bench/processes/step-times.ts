@@ -1,5 +1,5 @@
 /** Measures the steps of the leader in this process. It uses CPU time, so that other load on the machine has no effect. */
-import { MasterMachine } from "../../src/core/master/machine.ts";
+import { MasterMachine } from "../../../src/core/master/machine.ts";
 
 /** The longest step for each kind of input, in milliseconds. */
 export type LongestSteps = Readonly<Record<string, number>>;

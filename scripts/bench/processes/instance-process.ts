@@ -1,5 +1,5 @@
 /** One instance of a framework. Argument: the masters. It reports when it is a standby, and when its first write of a term is durable. */
-import { campaign } from "../../src/sdk/index.ts";
+import { campaign } from "../../../src/sdk/index.ts";
 
 export type InstanceReport = "standby" | "active";
 

@@ -1,6 +1,6 @@
 /** A custom executor that runs many tasks. Tasks named `short` finish immediately; the others run until they are killed. */
-import { connectExecutor, TaskState } from "../../src/sdk/index.ts";
-import { SHORT } from "./kinds-of-tasks.ts";
+import { connectExecutor, TaskState } from "../../../src/sdk/index.ts";
+import { SHORT } from "../kit/kinds-of-tasks.ts";
 
 const executor = await connectExecutor();
 for await (const event of executor.events) {
