@@ -9,8 +9,8 @@ import type { SnapshotStore } from "../../src/core/interfaces/snapshot-store.ts"
 import { snapshotId, type SnapshotId } from "../../src/core/model/volumes/copy-tasks.ts";
 import type { VolumeSpec } from "../../src/core/model/volumes/volume-spec.ts";
 import { runProgram, TOOL_TIMEOUT_MS } from "../../src/util/programs/run-program.ts";
-import { Btrfs } from "../../test/support/btrfs.ts";
-import { LocalPostgres } from "../../test/support/local-postgres.ts";
+import { Btrfs } from "../../test/support/hosts/btrfs.ts";
+import { LocalPostgres } from "../../test/support/hosts/local-postgres.ts";
 import type { Benchmark, Line } from "./kit/benchmark.ts";
 import { percentile } from "./kit/samples.ts";
 

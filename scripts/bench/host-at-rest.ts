@@ -1,9 +1,9 @@
 /** Measures the memory and the processor time of every daemon on a host of an idle three-host cluster. */
 import { basename, dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { missingProgram } from "../../test/support/host-programs.ts";
-import { Isolation } from "../../test/support/isolated-hosts.ts";
-import { ThreeHosts } from "../../test/support/three-hosts/cluster.ts";
+import { missingProgram } from "../../test/support/hosts/host-programs.ts";
+import { Isolation } from "../../test/support/hosts/isolated-hosts.ts";
+import { ThreeHosts } from "../../test/support/clusters/three-hosts/cluster.ts";
 import type { Benchmark } from "./kit/benchmark.ts";
 import { commandLine, descendants, privateMb, processorSecondsOfAll, residentMb } from "./kit/processes.ts";
 import { round } from "./kit/samples.ts";

@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 // Puts the programs in .tools on the PATH of the steps.
-import "../../test/support/host-programs.ts";
+import "../../test/support/hosts/host-programs.ts";
 import { root } from "../install/tools.ts";
 import { PassedSteps } from "./passed-steps.ts";
 import { runSteps } from "./run-steps.ts";

@@ -1,10 +1,10 @@
 import test from "ava";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
 import { Durability } from "../../src/agent/durability.ts";
 import type { Output } from "../../src/core/agent/output.ts";
 import type { StepResult, Write } from "../../src/core/agent/step.ts";
 import type { JournalRecord } from "../../src/wire/gen/mesarch/v1/checkpoint.ts";
-import { MemoryDisk } from "../support/memory-checkpoint.ts";
+import { MemoryDisk } from "../support/fakes/memory-checkpoint.ts";
 
 /** Durability over a disk, with steps made by hand. Words are links to close, named by their reason. */
 class World {

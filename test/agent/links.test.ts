@@ -2,7 +2,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
 import { MasterLinks } from "../../src/agent/links.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
 import { seededRandom } from "../../src/util/base/random.ts";
 import type { MasterLink } from "../../src/core/interfaces/master-links.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";

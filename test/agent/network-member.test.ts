@@ -2,7 +2,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
 import { NetworkMember } from "../../src/agent/network-member.ts";
 import { parseAddress } from "../../src/core/model/network/cluster-network.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
 
 const settings = { range: "10.208.0.0/12", port: 6051, mtu: 0 };
 const [FIRST, SECOND] = ["10.208.1.0", "10.208.2.0"].map(parseAddress);

@@ -5,7 +5,7 @@ import { Numbers } from "../../src/api/master/leadership.ts";
 import { type MesosFacts, MesosOperator } from "../../src/api/master/mesos-operator.ts";
 import { OperatorCalls } from "../../src/api/master/operator-calls.ts";
 import { SchedulerSessions } from "../../src/api/master/scheduler-sessions.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
 import { seededRandom } from "../../src/util/base/random.ts";
 import type { Input } from "../../src/core/master/step/input.ts";
 import { ANONYMOUS } from "../../src/core/model/access/caller.ts";

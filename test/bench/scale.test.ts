@@ -6,7 +6,7 @@ import { openMasterDoors } from "../../src/api/grpc/master-doors.ts";
 import { Numbers } from "../../src/api/master/leadership.ts";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { AgentMessage, type MasterMessage } from "../../src/wire/gen/mesarch/v1/agents.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 test("light links greet a master's gRPC server, receive messages larger than a frame, and close with the server", async (t) => {
   const agents = new AgentSessions(new Numbers());

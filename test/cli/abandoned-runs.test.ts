@@ -3,7 +3,7 @@ import { endAbandonedRuns, killAbandonedRuns } from "../../src/cli/abandoned-run
 import { identify, isRunning } from "../../src/agent/containers/host/process-identity.ts";
 import { eventually, ObservedRuns } from "../agent/containers/observed-runs.ts";
 import { ProcessHost } from "../agent/containers/process-host.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 
 /** A task that TERM does not end, whose agent then dies. */
 async function abandoned(host: ProcessHost): Promise<string> {

@@ -2,9 +2,9 @@ import { status as grpc } from "@grpc/grpc-js";
 import test from "ava";
 import { runCli } from "../../src/cli/program.ts";
 import { Agents, Frameworks, LeaderHistory, Masters, OfferExplanations, RegistryPage, Status, Tasks, type OperatorRequest } from "../../src/wire/gen/mesarch/v1/operator.ts";
-import { FakeMaster } from "../support/fake-master.ts";
-import { memoryIo, type MemoryIo } from "../support/memory-io.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { FakeMaster } from "../support/fakes/fake-master.ts";
+import { memoryIo, type MemoryIo } from "../support/fakes/memory-io.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 
 /** Runs one command line against a master that answers like this. */
 async function mesarch(master: FakeMaster, ...args: string[]): Promise<{ code: number; out: string; err: string }> {

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { runCli } from "../../src/cli/program.ts";
-import { memoryIo } from "../support/memory-io.ts";
+import { memoryIo } from "../support/fakes/memory-io.ts";
 
 async function validate(t: ExecutionContext, content: string): Promise<{ code: number; out: string; err: string }> {
   const folder = mkdtempSync(join(tmpdir(), "mesarch-validate-"));

@@ -10,7 +10,7 @@ import { protectionOf } from "../../src/frameworks/services/protection.ts";
 import { FrameworkAddress, Status } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import { app } from "../frameworks/services/definitions.ts";
 import { runCliInProcess, runCliOnTerminal } from "../support/cli-in-process.ts";
-import { FakeMaster } from "../support/fake-master.ts";
+import { FakeMaster } from "../support/fakes/fake-master.ts";
 
 const DEFINITION = {
   id: "db",

@@ -1,6 +1,6 @@
 import test from "ava";
 import { daemonSignals, type Sink, writeOn } from "../../src/cli/io.ts";
-import { memoryIo } from "../support/memory-io.ts";
+import { memoryIo } from "../support/fakes/memory-io.ts";
 
 test("output without end waits while its reader has enough, and no longer than its writer", async (t) => {
   const room = Promise.withResolvers<void>();

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { runCli } from "../../src/cli/program.ts";
-import { memoryIo } from "../support/memory-io.ts";
-import { SecuredCluster } from "../support/secured.ts";
+import { memoryIo } from "../support/fakes/memory-io.ts";
+import { SecuredCluster } from "../support/clusters/secured.ts";
 
 test("commands use the masters of the last login, unless another cluster or identity is named", async (t) => {
   const HOME = mkdtempSync(join(tmpdir(), "mesarch-login-"));

@@ -8,7 +8,7 @@ import { openAuditLog } from "../../src/security/audit-log.ts";
 import { loadPolicy } from "../../src/cli/security/load-policy.ts";
 import { readCredentialLines } from "../../src/security/guests.ts";
 import { Collector } from "../support/collector.ts";
-import { memoryIo } from "../support/memory-io.ts";
+import { memoryIo } from "../support/fakes/memory-io.ts";
 
 function file(t: ExecutionContext, content: string): string {
   const folder = mkdtempSync(join(tmpdir(), "option-file-"));

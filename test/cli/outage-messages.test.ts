@@ -2,7 +2,7 @@ import test from "ava";
 import { runCli } from "../../src/cli/program.ts";
 import { storeError } from "../../src/master/etcd/faults.ts";
 import { errorChain } from "../../src/util/base/errors.ts";
-import { memoryIo } from "../support/memory-io.ts";
+import { memoryIo } from "../support/fakes/memory-io.ts";
 
 for (const command of ["service list", "service run web true", "cron list", "wait cluster"]) {
   test(`without a master, ${command} names the masters and not the framework`, async (t) => {

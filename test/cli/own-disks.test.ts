@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { TaskStatus_Reason as Reason } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { SmallDisk } from "../support/small-disk.ts";
+import { SmallDisk } from "../support/hosts/small-disk.ts";
 
 test.skipIf(SmallDisk.missingExt4)(
   "a task with its own file system can fill it, survives an agent restart, and is killed when full if the limit is enforced",

@@ -6,7 +6,7 @@ import { commands } from "../../src/cli/commands.ts";
 import { exitCodeOf } from "../../src/cli/exit-codes.ts";
 import { runCli } from "../../src/cli/program.ts";
 import { errorTable, MesarchError, type ErrorCode } from "../../src/util/base/errors.ts";
-import { memoryIo } from "../support/memory-io.ts";
+import { memoryIo } from "../support/fakes/memory-io.ts";
 
 async function run(...args: string[]): Promise<{ code: number; out: string; err: string }> {
   const io = memoryIo();

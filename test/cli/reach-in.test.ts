@@ -8,7 +8,7 @@ import { Targets } from "../../src/cli/services/forward/targets.ts";
 import { progressOn } from "../../src/cli/task/copy-progress.ts";
 import { AgentContainers } from "../../src/sdk/operator/agent-containers.ts";
 import { MesarchError } from "../../src/util/base/errors.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
 
 const inContainer = (name, containerPort, protocol = "tcp") => ({ name, protocol, containerPort, servicePort: 10_000 });
 const onHost = (name, port, servicePort = 0) => ({ name, protocol: "tcp", containerPort: port, hostPort: port, servicePort });

@@ -10,7 +10,7 @@ import { FrameworkAddress, Status } from "../../src/wire/gen/mesarch/v1/operator
 import { SECOND } from "../frameworks/services/machine/volumes/copies/copy-cluster.ts";
 import { GuestCluster, guestInstructionOf, holder } from "../frameworks/services/machine/volumes/copies/guest-cluster.ts";
 import { runCliInProcess, runCliOnTerminal } from "../support/cli-in-process.ts";
-import { FakeMaster } from "../support/fake-master.ts";
+import { FakeMaster } from "../support/fakes/fake-master.ts";
 import { translate } from "./compose/project.ts";
 
 /** The holders are on agent0, and their copies on agent1. Each request for one service lets a second pass. */

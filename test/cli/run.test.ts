@@ -5,9 +5,9 @@ import { TaskState } from "../../src/sdk/index.ts";
 import { Agents, Tasks } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import { type TaskStatus, TaskStatus_Reason as Reason } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { FakeAgent } from "../support/fake-agent.ts";
-import { FakeMaster, type FakeCall, type FakeSession } from "../support/fake-master.ts";
-import { memoryIo } from "../support/memory-io.ts";
+import { FakeAgent } from "../support/fakes/fake-agent.ts";
+import { FakeMaster, type FakeCall, type FakeSession } from "../support/fakes/fake-master.ts";
+import { memoryIo } from "../support/fakes/memory-io.ts";
 
 const scalar = (name: string, value: number) => ({ name, type: 0 as const, scalar: { value } });
 

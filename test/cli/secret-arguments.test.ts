@@ -1,7 +1,7 @@
 import test from "ava";
 import { endpointWithoutSecrets } from "../../src/util/base/uri-secrets.ts";
 import { redactArguments } from "../../src/cli/secret-arguments.ts";
-import { MesarchProcess } from "../support/mesarch-process.ts";
+import { MesarchProcess } from "../support/clusters/mesarch-process.ts";
 
 test("secrets are removed from arguments in each spelling, and other arguments stay", (t) => {
   for (const [given, shown] of [

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import test from "ava";
 import { runCli } from "../../src/cli/program.ts";
 import { Masters } from "../../src/wire/gen/mesarch/v1/operator.ts";
-import { masterPair } from "../support/fake-master.ts";
-import { memoryIo } from "../support/memory-io.ts";
-import { mesarch } from "../support/mesarch-process.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { masterPair } from "../support/fakes/fake-master.ts";
+import { memoryIo } from "../support/fakes/memory-io.ts";
+import { mesarch } from "../support/clusters/mesarch-process.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 
 test("2.21 commands remember masters in the user's cache; without a home nothing is made", async (t) => {
   const { told, other } = await masterPair();

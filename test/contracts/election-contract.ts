@@ -2,7 +2,7 @@ import type { TestFn } from "ava";
 import type { Candidate } from "../../src/core/interfaces/registry.ts";
 import { Collector } from "../support/collector.ts";
 import { bytes, loadAll, Master, never, rows, type StoreWorld } from "./store-world.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 const keysOf = (candidates: readonly Candidate[]): string[] => candidates.map(({ key }) => key);
 const candidateOf = ({ fence }: Master): Candidate => ({ key: fence.candidateKey, createRevision: fence.createRevision, value: bytes("") });

@@ -2,7 +2,7 @@ import type { TestFn } from "ava";
 import type { PeerLinks } from "../../src/core/interfaces/peers.ts";
 import { PeerHeartbeat } from "../../src/wire/gen/mesarch/v1/peers.ts";
 import { Collector } from "../support/collector.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 /** One process of a master. */
 export interface PeerProcess {

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import type { TestFn } from "ava";
 import type { RevisionChanges } from "../../src/core/interfaces/registry.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { bytes, follow, loadAll, Master, never, rows, text, type StoreWorld } from "./store-world.ts";
 
 export function registryContract(test: TestFn, open: () => Promise<StoreWorld>): void {

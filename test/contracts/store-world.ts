@@ -1,6 +1,6 @@
 import type { Batch, BatchResult, Fence, RevisionChanges, Row, RowWrite, Store } from "../../src/core/interfaces/registry.ts";
 import { Collector } from "../support/collector.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 
 /** One store and the means to trouble it, for the contract suite. */
 export interface StoreWorld extends AsyncDisposable {

@@ -7,7 +7,7 @@ import { NumberedCall, type SchedulerItem } from "../../src/wire/gen/mesarch/v1/
 import { Call, Call_Type, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { Arrivals } from "../support/arrivals.ts";
 import { Collector } from "../support/collector.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 /** A scheduler's stream as the master has it. Calls and events are told apart by numbers. */
 export interface SchedulerEnd {

@@ -11,8 +11,8 @@ import { findEtcd } from "../../src/cli/dev/etcd-binary.ts";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { loadIdentity } from "../../src/security/identity-file.ts";
 import { runCliInProcess } from "../support/cli-in-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { MesarchProcess, thriftyMaster } from "../support/mesarch-process.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { MesarchProcess, thriftyMaster } from "../support/clusters/mesarch-process.ts";
 
 const page = readFileSync(join(import.meta.dirname, "../../docs/cluster/manual-setup.md"), "utf8");
 const NO_CERTIFICATE = /^this master connects to etcd without a client certificate/;

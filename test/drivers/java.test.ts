@@ -15,8 +15,8 @@ import { Offer, Offer_Operation, Offer_Operation_Type, OperationState, TaskState
 import { Event, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { ownCluster } from "../e2e/own-cluster.ts";
 import { ZooKeeperServer } from "../interop/zookeeper-server.ts";
-import { eventually } from "../support/eventually.ts";
-import { FakeZooKeeper } from "../support/fake-zookeeper.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { FakeZooKeeper } from "../support/fakes/fake-zookeeper.ts";
 import { ScriptedCluster } from "./duties/scripted-cluster.ts";
 import { type JavaOptions, type JavaProgram, JavaPrograms, usePrograms } from "./java-programs.ts";
 import { ScriptedAgent } from "./scripted-agent.ts";
@@ -277,7 +277,7 @@ test.serial.skipIf(JavaPrograms.missing)("a secured cluster accepts an identity,
 
 test.serial.skipIf(JavaPrograms.missing)("the driver renews a certificate that is due, and the masters accept the new one", async (t) => {
   const clock = join(programs().directory, "clock");
-  const preload = new URL("../support/wall-clock-shift.ts", import.meta.url).href;
+  const preload = new URL("../support/time/wall-clock-shift.ts", import.meta.url).href;
   const env = { NODE_OPTIONS: `--import=${preload}`, WALL_CLOCK_SHIFT: clock };
   const { cluster, httpPorts, operator, file, frameworkToken } = await securedCluster(t, { env });
   const master = cluster.masters[0]!;

@@ -6,9 +6,9 @@ import type { ExecutionContext } from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { OperatorClient } from "../../src/sdk/index.ts";
 import { ownCluster } from "../e2e/own-cluster.ts";
-import { eventually } from "../support/eventually.ts";
-import type { ProcessCluster, ProcessClusterOptions } from "../support/process-cluster.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { eventually } from "../support/time/eventually.ts";
+import type { ProcessCluster, ProcessClusterOptions } from "../support/clusters/process-cluster.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 
 export interface SecuredCluster {
   readonly cluster: ProcessCluster;

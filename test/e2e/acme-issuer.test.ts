@@ -10,7 +10,7 @@ import { INGRESS_PRINCIPAL } from "../../src/frameworks/routing/table.ts";
 import { startIssuer } from "../../src/frameworks/services/features/routes/acme/issuer.ts";
 import { systemClock } from "../../src/sdk/index.ts";
 import { idle, startApi } from "../frameworks/services/api/in-process.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { Pebble, startPebble } from "../support/pebble.ts";
 
 test.skipIf(Pebble.missing)("a failed order is explained and repeated, and the certificate is renewed unattended", async (t) => {

@@ -5,10 +5,10 @@ import { request } from "node:https";
 import test from "ava";
 import { ApiClient, commandTask, forOwner, serveApi, taskStateName, Users } from "../../src/sdk/index.ts";
 import { loadIdentity } from "../../src/security/identity-file.ts";
-import { eventually } from "../support/eventually.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { tenantCluster } from "../support/clusters/tenant-cluster.ts";
 import { TestScheduler } from "../support/test-scheduler.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 import { Root } from "../support/prerequisites.ts";
 
 const onHost = test.serial.skipIf(Root.missing);

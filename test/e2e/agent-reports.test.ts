@@ -7,8 +7,8 @@ import { isLoopbackOnly } from "../../src/frameworks/services/launch/loopback.ts
 import { PUBLISHED_PORTS_LABEL } from "../../src/core/model/labels.ts";
 import { commandTask, connectScheduler, TaskState, TaskStatus_Reason } from "../../src/sdk/index.ts";
 import { startTestCluster } from "../../src/testing/test-cluster.ts";
-import { eventually } from "../support/eventually.ts";
-import { Runc } from "../support/host-programs.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { Runc } from "../support/hosts/host-programs.ts";
 import { Linux } from "../support/prerequisites.ts";
 
 const PLUGIN = `#!/bin/sh\necho '{"ips": [{"address": "10.55.0.7/32"}]}'`;

@@ -8,9 +8,9 @@ import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { exitStatus } from "../../src/sdk/index.ts";
 import { TaskStatus_Reason } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { eventually } from "../support/eventually.ts";
-import type { Agent } from "../support/process-cluster.ts";
-import { SmallDisk } from "../support/small-disk.ts";
+import { eventually } from "../support/time/eventually.ts";
+import type { Agent } from "../support/clusters/process-cluster.ts";
+import { SmallDisk } from "../support/hosts/small-disk.ts";
 import { sharedCluster } from "./shared-cluster.ts";
 import { flaws, jobs, newIds, services } from "./traffic.ts";
 

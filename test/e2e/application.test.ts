@@ -2,12 +2,12 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import ava, { type ExecutionContext } from "ava";
-import type { Exchange } from "../support/app-cluster/client.ts";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
-import { fileLayer, programLayer } from "../support/app-cluster/layers.ts";
-import { eventually } from "../support/eventually.ts";
-import { missingProgram } from "../support/host-programs.ts";
-import type { IsolatedHost } from "../support/isolated-hosts.ts";
+import type { Exchange } from "../support/clusters/app-cluster/client.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
+import { fileLayer, programLayer } from "../support/clusters/app-cluster/layers.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
+import type { IsolatedHost } from "../support/hosts/isolated-hosts.ts";
 
 const missing = AppCluster.missing ?? missingProgram("redis-server");
 const test = ava.serial.skipIf(missing);

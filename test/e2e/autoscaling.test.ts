@@ -6,12 +6,12 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { INGRESS_PRINCIPAL } from "../../src/frameworks/routing/table.ts";
 import { stopHaproxy } from "../../src/ingress/directory.ts";
 import { ApiClient } from "../../src/sdk/index.ts";
-import { eventually } from "../support/eventually.ts";
-import { missingProgram } from "../support/host-programs.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
 import { Root } from "../support/prerequisites.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
-import { startServices, webService } from "../support/web-service.ts";
+import { tenantCluster } from "../support/clusters/tenant-cluster.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
+import { startServices, webService } from "../support/clusters/web-service.ts";
 
 /** A request for /work takes 8 ms of CPU time, however busy the machine is. */
 const SERVER = `require("http").createServer(({ url }, response) => {

@@ -12,9 +12,9 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { RESTIC_HELPERS } from "../../src/core/model/images/restic.ts";
 import { BACKUP_SCRIPTS, EXIT } from "../../src/frameworks/services/features/backups/backup-script.ts";
 import { type BackupJob, backupVariables } from "../../src/frameworks/services/features/backups/backup-task.ts";
-import { Btrfs } from "../support/btrfs.ts";
-import { eventually } from "../support/eventually.ts";
-import { missingProgram } from "../support/host-programs.ts";
+import { Btrfs } from "../support/hosts/btrfs.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
 import { createRepository } from "./cheap-repository.ts";
 
 const Programs = { missing: missingProgram("restic", "rclone", "busybox", "python3") };

@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
-import { eventually } from "../support/eventually.ts";
-import { type IsolatedHost, isolatedHosts, Isolation } from "../support/isolated-hosts.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { type IsolatedHost, isolatedHosts, Isolation } from "../support/hosts/isolated-hosts.ts";
 
 const BACKUPS = "/var/lib/mesarch/master/backups";
 const COPIES = "/var/tmp/copies";

@@ -2,10 +2,10 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
-import { startCron } from "../support/cron-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
-import { startServices } from "../support/web-service.ts";
+import { startCron } from "../support/clusters/cron-process.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { startServices } from "../support/clusters/web-service.ts";
 
 let cluster;
 

@@ -2,7 +2,7 @@
 import test from "ava";
 import { commandTask } from "../../src/sdk/index.ts";
 import { TaskStatus_Reason as Reason } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { MockMetadata } from "../support/cloud-metadata.ts";
+import { MockMetadata } from "../support/fakes/cloud-metadata.ts";
 import { ownCluster } from "./own-cluster.ts";
 
 test("17.7 an agent that is preempted while no master runs drains itself, and is offered again after its host restarts", async (t) => {

@@ -1,8 +1,8 @@
 /** The cluster network between two hosts that setup and join have prepared. The third host is not in the cluster. */
 import test from "ava";
-import { CONTAINER_AGENT, ContainerHosts, installContainerTools, installWireGuard, UserspaceWireGuard } from "../support/container-tools.ts";
-import { eventually } from "../support/eventually.ts";
-import { type IsolatedHost, isolatedHosts } from "../support/isolated-hosts.ts";
+import { CONTAINER_AGENT, ContainerHosts, installContainerTools, installWireGuard, UserspaceWireGuard } from "../support/hosts/container-tools.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { type IsolatedHost, isolatedHosts } from "../support/hosts/isolated-hosts.ts";
 
 const onHosts = test.serial.skipIf(ContainerHosts.missing);
 

@@ -1,8 +1,8 @@
 /** A Compose project on a cluster that `mesarch setup` created. Its database image starts as the official ones do. */
 import test from "ava";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
-import { fileLayer } from "../support/app-cluster/layers.ts";
-import { eventually } from "../support/eventually.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
+import { fileLayer } from "../support/clusters/app-cluster/layers.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 /** It drops its privileges before it reads its files, and relies on the owner that the volume has from the image. */
 const ENTRY_POINT = `#!/bin/sh -e

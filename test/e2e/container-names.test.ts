@@ -15,9 +15,9 @@ import {
 } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { buildImage, missingPrerequisite, makeLayer, TestRegistry } from "../agent/images/image-world.ts";
 import { IsolatedHost } from "../agent/networks/isolated-host.ts";
-import { eventually } from "../support/eventually.ts";
-import { Runc } from "../support/host-programs.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { Runc } from "../support/hosts/host-programs.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
 import type { TestScheduler } from "../support/test-scheduler.ts";
 
 const Host = { missing: Runc.missing ?? missingPrerequisite ?? IsolatedHost.missing };

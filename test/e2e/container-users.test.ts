@@ -7,9 +7,9 @@ import test from "ava";
 import { commandTask, isTerminal, taskGroup, taskStateName } from "../../src/sdk/index.ts";
 import { ContainerInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { buildImage, missingPrerequisite, makeLayer, TestRegistry } from "../agent/images/image-world.ts";
-import { eventually } from "../support/eventually.ts";
-import { Runc } from "../support/host-programs.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { Runc } from "../support/hosts/host-programs.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
 import { unmountBelow } from "../../src/cli/dev/unmount-below.ts";
 
 const Host = { missing: Runc.missing ?? missingPrerequisite };

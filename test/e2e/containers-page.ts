@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { buildImage, makeLayer, shellLayer, TestRegistry } from "../agent/images/image-world.ts";
-import { eventually } from "../support/eventually.ts";
-import { mesarch, processEnv } from "../support/mesarch-process.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { mesarch, processEnv } from "../support/clusters/mesarch-process.ts";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
 
 const root = join(import.meta.dirname, "../..");
 const page = readFileSync(join(root, "docs/apps/containers.md"), "utf8");

@@ -1,8 +1,8 @@
 /** Cron is offered GPUs, refined reservations and remote regions, and can launch on them. */
 import test from "ava";
-import { startCron } from "../support/cron-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
+import { startCron } from "../support/clusters/cron-process.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
 
 test("a job runs on a GPU and a refined reservation in a remote region, but only if it asks for that region", async (t) => {
   await using cluster = await ProcessCluster.start({

@@ -6,10 +6,10 @@ import { documentOf } from "../../src/frameworks/common/documents/document.ts";
 import { Cron } from "../../src/frameworks/cron/cron.ts";
 import { readJob } from "../../src/frameworks/cron/jobs/read-job.ts";
 import { campaign } from "../../src/sdk/index.ts";
-import { startCron } from "../support/cron-process.ts";
-import { restoreData, saveData } from "../support/etcd-backup.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
+import { startCron } from "../support/clusters/cron-process.ts";
+import { restoreData, saveData } from "../support/clusters/etcd-backup.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
 
 let cluster: ProcessCluster;
 let active, standby;

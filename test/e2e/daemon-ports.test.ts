@@ -1,8 +1,8 @@
 /** Tasks that wait for the ports of daemons, on an isolated host that `mesarch setup` has prepared. */
 import test from "ava";
-import { ContainerHosts, installContainerTools } from "../support/container-tools.ts";
-import { eventually } from "../support/eventually.ts";
-import { type IsolatedHost, isolatedHosts } from "../support/isolated-hosts.ts";
+import { ContainerHosts, installContainerTools } from "../support/hosts/container-tools.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { type IsolatedHost, isolatedHosts } from "../support/hosts/isolated-hosts.ts";
 
 /** Arguments: protocol, address, port. It retries until it has the port, ignores SIGTERM, and then creates a file. */
 const SQUATTER = `

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
 
 const page = readFileSync(join(import.meta.dirname, "../../docs/apps/deploy-from-ci.md"), "utf8");
 const [CREATE, DEPLOY, ROLL_BACK, REVOKE] = Array.from(page.matchAll(/^```sh\n(.*?)\n```/gms), ([, block]) => block!);

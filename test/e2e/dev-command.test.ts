@@ -9,10 +9,10 @@ import test, { type ExecutionContext } from "ava";
 import { type DevProcess, PROCESSES_FILE } from "../../src/cli/dev/dev-cluster.ts";
 import { freeBasePort } from "../../src/cli/dev/free-ports.ts";
 import { runCliInProcess } from "../support/cli-in-process.ts";
-import { hasProgram, IngressTools } from "../support/host-programs.ts";
-import { eventually } from "../support/eventually.ts";
-import { FakeZooKeeper } from "../support/fake-zookeeper.ts";
-import { MesarchProcess } from "../support/mesarch-process.ts";
+import { hasProgram, IngressTools } from "../support/hosts/host-programs.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { FakeZooKeeper } from "../support/fakes/fake-zookeeper.ts";
+import { MesarchProcess } from "../support/clusters/mesarch-process.ts";
 
 /** Counts aloud, after its own pid. */
 const COUNT = 'echo "pid $$"; n=0; while :; do n=$((n+1)); echo "line $n"; sleep 0.1; done';

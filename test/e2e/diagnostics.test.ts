@@ -7,8 +7,8 @@ import test from "ava";
 import { Etcd3 } from "etcd3";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { commandTask } from "../../src/sdk/index.ts";
-import { eventually } from "../support/eventually.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { tenantCluster } from "../support/clusters/tenant-cluster.ts";
 
 const SECRET = "hunter2-secret";
 const user = process.getuid() === 0 ? "nobody" : userInfo().username;

@@ -8,9 +8,9 @@ import { commandTask, isTerminal, taskStateName } from "../../src/sdk/index.ts";
 import { ContainerInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { buildImage, missingPrerequisite, makeLayer } from "../agent/images/image-world.ts";
 import { SmallRegistry } from "../agent/images/small-registry.ts";
-import { eventually } from "../support/eventually.ts";
-import { Runc } from "../support/host-programs.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { Runc } from "../support/hosts/host-programs.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
 
 const Host = { missing: Runc.missing ?? missingPrerequisite };
 const onHost = test.serial.skipIf(Host.missing);

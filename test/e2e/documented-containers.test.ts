@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { missingPrerequisite } from "../agent/images/image-world.ts";
 import { env, IsolatedHost, PLUGINS } from "../agent/networks/isolated-host.ts";
-import { Runc } from "../support/host-programs.ts";
+import { Runc } from "../support/hosts/host-programs.ts";
 
 const Containers = { missing: IsolatedHost.missing ?? missingPrerequisite ?? Runc.missing };
 

@@ -4,8 +4,8 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import test from "ava";
-import { eventually } from "../support/eventually.ts";
-import { mesarch, MesarchProcess, processEnv } from "../support/mesarch-process.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { mesarch, MesarchProcess, processEnv } from "../support/clusters/mesarch-process.ts";
 import { ownCluster } from "./own-cluster.ts";
 
 const root = join(import.meta.dirname, "../..");

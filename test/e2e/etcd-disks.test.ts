@@ -5,10 +5,10 @@ import test from "ava";
 import { callEtcd } from "../../src/cli/dev/call-etcd.ts";
 import { clusterProblems } from "../../src/core/model/problems/cluster.ts";
 import { EtcdAdmin, probeMember } from "../../src/master/etcd/admin.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
-import { SmallDisk } from "../support/small-disk.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { SmallDisk } from "../support/hosts/small-disk.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 
 const withDisks = test.serial.skipIf(SmallDisk.missingExt4);
 const stack = new AsyncDisposableStack();

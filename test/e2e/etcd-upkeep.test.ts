@@ -9,10 +9,10 @@ import { reportedFreeBytes } from "../../src/cli/host/etcd-disks.ts";
 import { EtcdAdmin, probeMember } from "../../src/master/etcd/admin.ts";
 import { defragmentIfWorthwhile, risksCorruption, shouldDefragment } from "../../src/master/etcd/defragment.ts";
 import { openEtcd } from "../../src/master/etcd/endpoint.ts";
-import { EtcdGateway } from "../support/etcd-gateway.ts";
-import { eventually } from "../support/eventually.ts";
-import { ManualClock } from "../support/manual-clock.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
+import { EtcdGateway } from "../support/clusters/etcd-gateway.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
 
 const MIB = 1024 ** 2;
 let cluster: ProcessCluster;

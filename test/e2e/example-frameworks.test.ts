@@ -10,8 +10,8 @@ import test, { type ExecutionContext } from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { JavaPrograms } from "../drivers/java-programs.ts";
 import { Collector } from "../support/collector.ts";
-import { missingProgram } from "../support/host-programs.ts";
-import { processEnv } from "../support/mesarch-process.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
+import { processEnv } from "../support/clusters/mesarch-process.ts";
 import { sharedCluster } from "./shared-cluster.ts";
 
 const root = join(import.meta.dirname, "../..");

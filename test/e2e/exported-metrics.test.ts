@@ -10,9 +10,9 @@ import { freeBasePort, freePorts } from "../../src/cli/dev/free-ports.ts";
 import { declarations } from "../../src/telemetry/metrics/instruments.ts";
 import { prometheusName } from "../../src/telemetry/metrics/prometheus.ts";
 import { runCliInProcess } from "../support/cli-in-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { IngressTools } from "../support/host-programs.ts";
-import { MesarchProcess } from "../support/mesarch-process.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { IngressTools } from "../support/hosts/host-programs.ts";
+import { MesarchProcess } from "../support/clusters/mesarch-process.ts";
 import { JsonCollector } from "../telemetry/json-collector.ts";
 
 const declared = Object.values(declarations).filter(({ kind }) => kind !== "histogram");

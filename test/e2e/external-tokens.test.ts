@@ -5,7 +5,7 @@ import { join } from "node:path";
 import test from "ava";
 import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from "jose";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { ownCluster } from "./own-cluster.ts";
 
 const ISSUER = "https://sso.example/realms/main";

@@ -3,9 +3,9 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
 import { workPaths } from "../../src/agent/checkpoint/paths.ts";
-import { startCron } from "../support/cron-process.ts";
-import type { MesarchProcess } from "../support/mesarch-process.ts";
-import { startServices } from "../support/web-service.ts";
+import { startCron } from "../support/clusters/cron-process.ts";
+import type { MesarchProcess } from "../support/clusters/mesarch-process.ts";
+import { startServices } from "../support/clusters/web-service.ts";
 import { ownCluster } from "./own-cluster.ts";
 
 const CAUSE = /ENOTDIR|EEXIST/;

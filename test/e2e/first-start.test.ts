@@ -2,9 +2,9 @@
 import test from "ava";
 import { epochText } from "../../src/util/base/epoch.ts";
 import { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 import { flaws, jobs, newIds, services } from "./traffic.ts";
 
 const resources = new AsyncDisposableStack();

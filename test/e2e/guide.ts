@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 /** The examples name programs such as ./server, which the reader provides. Their stand-ins are in this directory of the host. */
 export const PROGRAMS = "/root/programs";

@@ -3,9 +3,9 @@
  * run, so a new command in a page fails the test until it is run or listed.
  */
 import test from "ava";
-import { eventually } from "../support/eventually.ts";
-import { missingProgram } from "../support/host-programs.ts";
-import { isolatedHosts, Isolation } from "../support/isolated-hosts.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
+import { isolatedHosts, Isolation } from "../support/hosts/isolated-hosts.ts";
 import { Guide, PROGRAMS } from "./guide.ts";
 
 const Host = { missing: Isolation.missing ?? missingProgram("python3", "haproxy") };

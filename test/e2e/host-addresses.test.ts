@@ -9,8 +9,8 @@ import { Authority } from "../../src/security/authority.ts";
 import { makeRequest } from "../../src/security/certificates.ts";
 import { loadIdentity } from "../../src/security/identity-file.ts";
 import { identityText } from "../../src/security/own-identity.ts";
-import { eventually } from "../support/eventually.ts";
-import { type IsolatedHost, isolatedHosts, Isolation } from "../support/isolated-hosts.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { type IsolatedHost, isolatedHosts, Isolation } from "../support/hosts/isolated-hosts.ts";
 
 const AGENT_IDENTITY = "var/lib/mesarch/agent/identity.pem";
 
@@ -56,7 +56,7 @@ step("setup takes a private address, preferably that of the default route, or th
   t.regex(out, /as h1 at 192.168.9.1 /);
   t.true(err.includes(`${h1.address} (net0)`), err);
 
-  const url = await h1.load(import.meta.resolve("../support/cloud-metadata.ts")).serveMetadata("aws", { "local-ipv4": h1.address });
+  const url = await h1.load(import.meta.resolve("../support/fakes/cloud-metadata.ts")).serveMetadata("aws", { "local-ipv4": h1.address });
   const plan = await h1.sh(`mesarch setup --dry-run --cloud aws --cloud-metadata-url ${url}`);
   t.regex(plan, new RegExp(`"cloud: aws" to .*master.yaml and .*agent.yaml\n.* as h1 at ${h1.address} `));
   await h1.sh("ip link delete v0");
@@ -153,7 +153,7 @@ step("without a quorum, setup refuses to move a master, and a restore into a new
 });
 
 step("a restore with --address auto takes the address from the configured cloud", async (t) => {
-  const url = await h1.load(import.meta.resolve("../support/cloud-metadata.ts")).serveMetadata("aws", { "local-ipv4": at(131) });
+  const url = await h1.load(import.meta.resolve("../support/fakes/cloud-metadata.ts")).serveMetadata("aws", { "local-ipv4": at(131) });
   h1.write("/etc/mesarch/master.yaml", `${read(h1, "etc/mesarch/master.yaml")}cloud: aws\ncloud-metadata-url: ${url}\n`);
   const { err } = await h1.run("mesarch snapshot restore backup.db --new-etcd --address auto --yes");
   t.true(err.includes(`${at(131)} is not an address of this host`), err);

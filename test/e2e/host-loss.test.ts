@@ -1,9 +1,9 @@
 /** What the client of a service sees when hosts fail. The times are only logged; `npm run bench -- --only host-loss` measures them. */
 import test from "ava";
-import { eventually } from "../support/eventually.ts";
-import { Isolation } from "../support/isolated-hosts.ts";
-import { FRAMEWORKS, isOn, ThreeHosts } from "../support/three-hosts/cluster.ts";
-import { cutPower } from "../support/three-hosts/power-cut.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { Isolation } from "../support/hosts/isolated-hosts.ts";
+import { FRAMEWORKS, isOn, ThreeHosts } from "../support/clusters/three-hosts/cluster.ts";
+import { cutPower } from "../support/clusters/three-hosts/power-cut.ts";
 
 /** Long timeouts keep a busy machine from causing elections. No agent becomes unreachable, so only silence explains a reaction. */
 const CONFIGS = {
@@ -67,7 +67,7 @@ test.serial.skipIf(Isolation.missing)(
     await cluster.moveEtcdLeader(first);
     for (const framework of FRAMEWORKS) await cluster.moveFramework(framework, first);
 
-    const webhook = cluster.outside.load(import.meta.resolve("../support/three-hosts/webhook.ts"));
+    const webhook = cluster.outside.load(import.meta.resolve("../support/clusters/three-hosts/webhook.ts"));
     await first.sh(`mesarch notify add ops --webhook ${await webhook.start(cluster.outside.address)}`);
     const notification = (title) => eventually(title, async () => (await webhook.received()).find((each) => each.title === title));
     const subjectsOf = ({ items }) => items.map(({ kind, subject }) => `${kind} ${subject}`);

@@ -5,8 +5,8 @@ import test from "ava";
 import { buildImage, missingPrerequisite, makeLayer, run, shellLayer } from "../agent/images/image-world.ts";
 import { dockerConfig, requiringToken, respond } from "../agent/images/registry-fixtures.ts";
 import { SmallRegistry } from "../agent/images/small-registry.ts";
-import { Runc } from "../support/host-programs.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
+import { Runc } from "../support/hosts/host-programs.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
 import { TestAuthority } from "../support/test-authority.ts";
 
 const Containers = { missing: missingPrerequisite ?? Runc.missing };

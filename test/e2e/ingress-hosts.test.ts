@@ -2,9 +2,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import ava from "ava";
-import { eventually } from "../support/eventually.ts";
-import { missingProgram } from "../support/host-programs.ts";
-import { type IsolatedHost, isolatedHosts, Isolation } from "../support/isolated-hosts.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
+import { type IsolatedHost, isolatedHosts, Isolation } from "../support/hosts/isolated-hosts.ts";
 
 const missing = Isolation.missing ?? missingProgram("haproxy", "keepalived", "curl");
 const test = ava.serial.skipIf(missing);

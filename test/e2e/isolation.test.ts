@@ -3,10 +3,10 @@
  * Without the repository's history, the hosts start with this release.
  */
 import ava from "ava";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
-import { fileLayer } from "../support/app-cluster/layers.ts";
-import { installCurrentRelease, installOldRelease, OldRelease } from "../support/app-cluster/old-release.ts";
-import { eventually } from "../support/eventually.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
+import { fileLayer } from "../support/clusters/app-cluster/layers.ts";
+import { installCurrentRelease, installOldRelease, OldRelease } from "../support/clusters/app-cluster/old-release.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 const { missing } = AppCluster;
 const test = ava.serial.skipIf(missing);

@@ -5,8 +5,8 @@ import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { commandTask, type InverseOffer, timeWindowOf } from "../../src/sdk/index.ts";
 import { TaskStatus_Reason as Reason } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { eventually } from "../support/eventually.ts";
-import type { ProcessCluster } from "../support/process-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import type { ProcessCluster } from "../support/clusters/process-cluster.ts";
 import type { TestScheduler } from "../support/test-scheduler.ts";
 import { ownCluster } from "./own-cluster.ts";
 

@@ -9,11 +9,11 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { readAuthorities } from "../../src/util/files/authorities-file.ts";
 import { commandTask, OperatorClient, scalarResource, taskStateName } from "../../src/sdk/index.ts";
 import { Environment_Variable_Type, Secret_Type } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { eventually } from "../support/eventually.ts";
-import type { MesarchProcess } from "../support/mesarch-process.ts";
-import type { ProcessCluster } from "../support/process-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import type { MesarchProcess } from "../support/clusters/mesarch-process.ts";
+import type { ProcessCluster } from "../support/clusters/process-cluster.ts";
 import { TestScheduler } from "../support/test-scheduler.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 import { ECHO_EXECUTOR } from "./on-one-cluster/echo-executor.ts";
 import { ownCluster } from "./own-cluster.ts";
 

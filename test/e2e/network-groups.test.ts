@@ -1,7 +1,7 @@
 /** Jobs and commands on an isolated network, on one secured host. test/e2e/isolation.test.ts covers services on several hosts. */
 import ava from "ava";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
-import { fileLayer } from "../support/app-cluster/layers.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
+import { fileLayer } from "../support/clusters/app-cluster/layers.ts";
 
 const { missing } = AppCluster;
 const test = ava.serial.skipIf(missing);

@@ -10,12 +10,12 @@ import { parseBashLine } from "../../src/cli/completion/bash-words.ts";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { runCli } from "../../src/cli/program.ts";
 import { HealthCheckResponse_ServingStatus as Serving, HealthClient } from "../../src/wire/gen/grpc/health/v1/health.ts";
-import { startCron } from "../support/cron-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { missingProgram, Runc } from "../support/host-programs.ts";
-import { memoryIo } from "../support/memory-io.ts";
-import { processEnv } from "../support/mesarch-process.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
+import { startCron } from "../support/clusters/cron-process.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { missingProgram, Runc } from "../support/hosts/host-programs.ts";
+import { memoryIo } from "../support/fakes/memory-io.ts";
+import { processEnv } from "../support/clusters/mesarch-process.ts";
+import { tenantCluster } from "../support/clusters/tenant-cluster.ts";
 import { Root } from "../support/prerequisites.ts";
 
 const Host = { missingPython: missingProgram("python3"), missingTerminals: missingProgram("script") };

@@ -1,9 +1,9 @@
 /** A Compose service with both `image` and `build`, on one secured host. Each test continues from the previous one. */
 import ava from "ava";
 import { makeLayer } from "../agent/images/image-world.ts";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
-import { BASE_LAYER } from "../support/app-cluster/layers.ts";
-import { missingProgram } from "../support/host-programs.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
+import { BASE_LAYER } from "../support/clusters/app-cluster/layers.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
 
 const missing = AppCluster.missing ?? missingProgram("buildah");
 const test = ava.serial.skipIf(missing);

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { exitStatus } from "../../src/sdk/index.ts";
-import { eventually } from "../support/eventually.ts";
-import { BusyBox, Container, type OtherHost, hostEnvironment, Posix, ServiceUser } from "../support/other-hosts.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
-import { SmallDisk } from "../support/small-disk.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { BusyBox, Container, type OtherHost, hostEnvironment, Posix, ServiceUser } from "../support/hosts/other-hosts.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { SmallDisk } from "../support/hosts/small-disk.ts";
 import type { TestScheduler } from "../support/test-scheduler.ts";
 
 const FullBtrfs: OtherHost = { missing: SmallDisk.missingBtrfs, command: [] };

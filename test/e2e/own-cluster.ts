@@ -1,6 +1,6 @@
 /** A cluster for one test. */
 import type { ExecutionContext } from "ava";
-import { ProcessCluster, type ProcessClusterOptions } from "../support/process-cluster.ts";
+import { ProcessCluster, type ProcessClusterOptions } from "../support/clusters/process-cluster.ts";
 
 /** It ends with the test. What the processes logged is shown when that fails. */
 export async function ownCluster(t: ExecutionContext, options: ProcessClusterOptions = {}): Promise<ProcessCluster> {

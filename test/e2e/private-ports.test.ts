@@ -1,13 +1,13 @@
 /** A cluster of `mesarch setup` with two hosts, and two other machines on their network. Each test continues from the previous one. */
 import test from "ava";
-import { CONTAINER_AGENT, ContainerHosts, installContainerTools } from "../support/container-tools.ts";
-import { eventually } from "../support/eventually.ts";
-import { type IsolatedHost, isolatedHosts } from "../support/isolated-hosts.ts";
-import type * as Probes from "../support/port-probes.ts";
-import type { Remote } from "../support/remote-module.ts";
+import { CONTAINER_AGENT, ContainerHosts, installContainerTools } from "../support/hosts/container-tools.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { type IsolatedHost, isolatedHosts } from "../support/hosts/isolated-hosts.ts";
+import type * as Probes from "../support/hosts/port-probes.ts";
+import type { Remote } from "../support/hosts/remote-module.ts";
 
 const [PRIVATE, PUBLIC, OTHER_PROGRAM] = [31_000, 31_001, 31_002];
-const PROBES = import.meta.resolve("../support/port-probes.ts");
+const PROBES = import.meta.resolve("../support/hosts/port-probes.ts");
 const SERVER = `for (const port of [${PRIVATE}, ${PUBLIC}]) net.createServer((socket) => socket.on("error", () => {}).end("hello")).listen(port)`;
 const PORT_RULES = "{ iptables-save; ip6tables-save; } | grep -E 'MESARCH-[PS][0-9a-f]{8}' || :";
 

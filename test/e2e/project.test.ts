@@ -3,10 +3,10 @@
  * application once, and the application shares a volume with a worker. Each test continues from the previous one.
  */
 import ava from "ava";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
-import { BASE_LAYER, programLayer } from "../support/app-cluster/layers.ts";
-import { eventually } from "../support/eventually.ts";
-import { missingProgram } from "../support/host-programs.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
+import { BASE_LAYER, programLayer } from "../support/clusters/app-cluster/layers.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
 import { makeLayer } from "../agent/images/image-world.ts";
 
 const missing = AppCluster.missing ?? missingProgram("buildah", "nginx");

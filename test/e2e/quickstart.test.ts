@@ -8,9 +8,9 @@ import test, { type ExecutionContext } from "ava";
 import { firstPids, services } from "../../examples/quickstart/workload.ts";
 import { type DevProcess, PROCESSES_FILE } from "../../src/cli/dev/dev-cluster.ts";
 import { Collector } from "../support/collector.ts";
-import { eventually } from "../support/eventually.ts";
-import { hasProgram } from "../support/host-programs.ts";
-import { mesarch, processEnv } from "../support/mesarch-process.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { hasProgram } from "../support/hosts/host-programs.ts";
+import { mesarch, processEnv } from "../support/clusters/mesarch-process.ts";
 import { scaled } from "../../src/util/async/timeout.ts";
 
 const root = join(import.meta.dirname, "../..");

@@ -2,8 +2,8 @@
 import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { commandTask } from "../../src/sdk/index.ts";
-import { eventually } from "../support/eventually.ts";
-import type { ProcessCluster } from "../support/process-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import type { ProcessCluster } from "../support/clusters/process-cluster.ts";
 import { ownCluster } from "./own-cluster.ts";
 
 const sleeper = (id: string, cpus: number): ReturnType<typeof commandTask> => commandTask({ id, cpus, command: "sleep 600" });

@@ -1,7 +1,7 @@
 /** `service forward` and `service cp` from outside a cluster with isolation and private ports, to containers that have no shell. */
 import ava from "ava";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
-import { eventually } from "../support/eventually.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 const test = ava.serial.skipIf(AppCluster.missing);
 /** Hides /bin, so that the web server is the only program. */

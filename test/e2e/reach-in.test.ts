@@ -8,10 +8,10 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import test from "ava";
 import { taskLocation } from "../../src/cli/task/task-session.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { Linux, Root } from "../support/prerequisites.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
-import { startServices } from "../support/web-service.ts";
+import { tenantCluster } from "../support/clusters/tenant-cluster.ts";
+import { startServices } from "../support/clusters/web-service.ts";
 
 const USER = Root.missing ? userInfo().username : "daemon";
 /** It greets with its task id, echoes, and answers the end of its input with "bye". It needs no file that only root may read. */

@@ -7,8 +7,8 @@ import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { renew } from "../../src/security/enrolment.ts";
 import { loadIdentity } from "../../src/security/identity-file.ts";
-import { eventually } from "../support/eventually.ts";
-import { mesarch, MesarchProcess } from "../support/mesarch-process.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { mesarch, MesarchProcess } from "../support/clusters/mesarch-process.ts";
 import { ownCluster } from "./own-cluster.ts";
 
 const root = join(import.meta.dirname, "../..");

@@ -6,10 +6,10 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { Resources } from "../../src/core/model/resources/resources.ts";
 import { OperationState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { create, destroy, reserve, reserved, volume } from "../core/master/operations/builders.ts";
-import { loseData } from "../support/etcd-backup.ts";
-import { eventually } from "../support/eventually.ts";
-import { type Agent, ProcessCluster } from "../support/process-cluster.ts";
-import "../support/host-programs.ts";
+import { loseData } from "../support/clusters/etcd-backup.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { type Agent, ProcessCluster } from "../support/clusters/process-cluster.ts";
+import "../support/hosts/host-programs.ts";
 
 const DISK = { name: "disk", type: "SCALAR", scalar: { value: 10 }, role: "db", reservation: {} };
 const VOLUME = { ...DISK, disk: { persistence: { id: "data" }, volume: { container_path: "data", mode: "RW" } } };

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { ownCluster } from "./own-cluster.ts";
 
 test("changes are audited and measured, and invalid input names its field and changes nothing", async (t) => {

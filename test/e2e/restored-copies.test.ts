@@ -1,9 +1,9 @@
 /** A restore of etcd whose backup names neither the writer nor its copy, with real daemons and Btrfs. */
 import test from "ava";
-import { Btrfs } from "../support/btrfs.ts";
-import { startCopiedRows } from "../support/copied-rows.ts";
-import { restoreData, saveData } from "../support/etcd-backup.ts";
-import { eventually } from "../support/eventually.ts";
+import { Btrfs } from "../support/hosts/btrfs.ts";
+import { startCopiedRows } from "../support/clusters/copied-rows.ts";
+import { restoreData, saveData } from "../support/clusters/etcd-backup.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 /** The instance has moved to `third` after the backup. It is stopped, and that agent is silent. */
 async function restoredWithSilentHost(t) {

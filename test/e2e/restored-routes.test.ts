@@ -11,10 +11,10 @@ import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { Haproxy } from "../../src/ingress/haproxy/process.ts";
 import { selfSigned } from "../frameworks/services/features/routes/self-signed.ts";
-import { loseData, restoreData, saveData } from "../support/etcd-backup.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
-import { startServices, webService } from "../support/web-service.ts";
+import { loseData, restoreData, saveData } from "../support/clusters/etcd-backup.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { startServices, webService } from "../support/clusters/web-service.ts";
 
 /** Without a pause, the TLS handshakes would keep both cores busy. */
 const REQUEST_PAUSE_MS = 20;

@@ -10,9 +10,9 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { renew } from "../../src/security/enrolment.ts";
 import { loadIdentity } from "../../src/security/identity-file.ts";
 import { commandTask, OperatorClient, taskStateName } from "../../src/sdk/index.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { TestScheduler } from "../support/test-scheduler.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 import { ownCluster } from "./own-cluster.ts";
 
 type Options = Omit<RequestOptions, "headers"> & { headers?: Record<string, string> };

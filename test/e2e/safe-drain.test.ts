@@ -3,9 +3,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
 import { runCliOnTerminal } from "../support/cli-in-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
-import { startServices } from "../support/web-service.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { startServices } from "../support/clusters/web-service.ts";
 
 const VOLUME = { container: { volumes: [{ containerPath: "data", mode: "RW", persistent: { size: 8 } }] } };
 const SPREAD = { instances: 2, constraints: [["hostname", "UNIQUE"]] };

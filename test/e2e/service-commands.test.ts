@@ -6,9 +6,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import test from "ava";
 import { stringify } from "yaml";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
-import { startServices, webService } from "../support/web-service.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { startServices, webService } from "../support/clusters/web-service.ts";
 
 let cluster, active, standby;
 

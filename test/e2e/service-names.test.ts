@@ -6,8 +6,8 @@ import test from "ava";
 import type * as Host from "../agent/names/cluster-host.ts";
 import { onPrivateHost, PrivateHost } from "../agent/names/private-host.ts";
 import { missingPrerequisite } from "../agent/images/image-world.ts";
-import { eventually } from "../support/eventually.ts";
-import { missingProgram, Runc } from "../support/host-programs.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { missingProgram, Runc } from "../support/hosts/host-programs.ts";
 import { missingUnless } from "../support/prerequisites.ts";
 
 const [USR, MUSL] = [join(import.meta.dirname, "../../.tools/usr"), `${machine()}-linux-musl`];

@@ -3,9 +3,9 @@ import { chmodSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
 import { runCliOnTerminal } from "../support/cli-in-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
-import { startServices } from "../support/web-service.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { startServices } from "../support/clusters/web-service.ts";
 
 let cluster, services;
 

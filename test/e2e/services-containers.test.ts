@@ -6,9 +6,9 @@ import test from "ava";
 import { buildImage, makeLayer, missingPrerequisite, TestRegistry } from "../agent/images/image-world.ts";
 import { definitions } from "../frameworks/services/definitions.ts";
 import { InstanceProcess } from "../frameworks/services/instance-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { Runc } from "../support/host-programs.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { Runc } from "../support/hosts/host-programs.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
 
 const Host = { missing: Runc.missing ?? missingPrerequisite };
 const ROOT = `chmod 755 .; mkdir bin; cp $BUSYBOX bin/busybox; for name in sh cat httpd; do ln -s busybox bin/$name; done; echo up > index.html`;

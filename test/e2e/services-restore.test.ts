@@ -4,9 +4,9 @@ import test from "ava";
 import { isTerminal, type TaskState } from "../../src/sdk/index.ts";
 import { definitions } from "../frameworks/services/definitions.ts";
 import { InstanceProcess } from "../frameworks/services/instance-process.ts";
-import { restoreData, saveData } from "../support/etcd-backup.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
+import { restoreData, saveData } from "../support/clusters/etcd-backup.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
 
 test("a service that the backup lacks keeps running, and is replaced when it is applied again", async (t) => {
   await using cluster = await ProcessCluster.start({ masters: 1, agents: 1, etcd: { members: 1 } });

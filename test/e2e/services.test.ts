@@ -9,9 +9,9 @@ import { defaultSettings } from "../../src/frameworks/services/machine/settings.
 import type { InstanceView, ServiceView } from "../../src/frameworks/services/views.ts";
 import { definitions } from "../frameworks/services/definitions.ts";
 import { InstanceProcess } from "../frameworks/services/instance-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 
 const OPTIONS = { owner: { principal: "" } };
 /** Answers with its RELEASE, and is unhealthy while the file HOLD exists. */

@@ -1,7 +1,7 @@
 /** Tenants and operators of a cluster that `mesarch setup` created, on isolated hosts. Each test continues from the previous one. */
 import test from "ava";
-import { eventually } from "../support/eventually.ts";
-import { type IsolatedHost, isolatedHosts, Isolation } from "../support/isolated-hosts.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { type IsolatedHost, isolatedHosts, Isolation } from "../support/hosts/isolated-hosts.ts";
 
 const LONG_NAME = "Payments.Department@example.org";
 let h1: IsolatedHost, h2: IsolatedHost, h3: IsolatedHost;

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import test from "ava";
 import { tokenInfo } from "../../src/security/authority.ts";
 import { issueEtcdCertificate } from "../../src/security/etcd-authority.ts";
-import { eventually } from "../support/eventually.ts";
-import { type IsolatedHost, isolatedHosts, Isolation } from "../support/isolated-hosts.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { type IsolatedHost, isolatedHosts, Isolation } from "../support/hosts/isolated-hosts.ts";
 
 const page = (name: string): string => readFileSync(join(import.meta.dirname, `../../docs/${name}.md`), "utf8");
 const blocksOf = (name: string): string =>
@@ -241,7 +241,7 @@ step("the checks of the guide pass, and a failover drill disturbs no service", a
 });
 
 step("a chat and a heartbeat can be added and tested", async (t) => {
-  const webhook = h4.load(import.meta.resolve("../support/three-hosts/webhook.ts"));
+  const webhook = h4.load(import.meta.resolve("../support/clusters/three-hosts/webhook.ts"));
   const url = await webhook.start(h4.address);
   for (const name of ["slack", "heartbeat"]) h1.write(`/root/${name}-url.txt`, `${url}\n`);
   await until("the chat", () => h1.sh(manual("notify add chat --slack @slack-url.txt")));

@@ -1,6 +1,6 @@
 /** One cluster for the tests of a file, which then run one after the other. */
 import test from "ava";
-import { ProcessCluster, type ProcessClusterOptions } from "../support/process-cluster.ts";
+import { ProcessCluster, type ProcessClusterOptions } from "../support/clusters/process-cluster.ts";
 
 /** To be called once in a file, before its tests. What the processes logged is shown when a test fails. */
 export function sharedCluster(options: ProcessClusterOptions = {}): () => ProcessCluster {

@@ -1,10 +1,10 @@
 /** Follows examples/shop/README.md on a secured cluster, with PostgreSQL and images that are built here. */
 import { join } from "node:path";
 import test from "ava";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
-import { fileLayer, programLayer } from "../support/app-cluster/layers.ts";
-import { missingPostgres, postgresPrograms, pushPostgres } from "../support/app-cluster/postgres-image.ts";
-import { eventually } from "../support/eventually.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
+import { fileLayer, programLayer } from "../support/clusters/app-cluster/layers.ts";
+import { missingPostgres, postgresPrograms, pushPostgres } from "../support/clusters/app-cluster/postgres-image.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 const Shop = { missing: AppCluster.missing ?? missingPostgres };
 const EXAMPLE = "/run/tests/examples/shop";
@@ -90,7 +90,7 @@ async function followReadme(t, cluster) {
   );
   t.is(JSON.parse(orders.at(-1).body).note, "none");
 
-  const uploads = cluster.outside.load(import.meta.resolve("../support/app-cluster/upload-server.ts"));
+  const uploads = cluster.outside.load(import.meta.resolve("../support/clusters/app-cluster/upload-server.ts"));
   await uploads.start(cluster.outside.address, 8000);
   await host.sh(`echo ${BACKUPS} | mesarch secret set shop-backup-url`);
   await host.sh(`mesarch cron apply ${EXAMPLE}/backup.yaml --timeout 2m && mesarch cron run shop-backup --wait`);

@@ -11,11 +11,11 @@ import {
   type Term,
   WritePipeline,
 } from "../../src/sdk/index.ts";
-import { loseData, restoreData, saveData } from "../support/etcd-backup.ts";
-import { EtcdGateway } from "../support/etcd-gateway.ts";
-import { eventually } from "../support/eventually.ts";
-import { MesarchProcess } from "../support/mesarch-process.ts";
-import type { ProcessCluster } from "../support/process-cluster.ts";
+import { loseData, restoreData, saveData } from "../support/clusters/etcd-backup.ts";
+import { EtcdGateway } from "../support/clusters/etcd-gateway.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { MesarchProcess } from "../support/clusters/mesarch-process.ts";
+import type { ProcessCluster } from "../support/clusters/process-cluster.ts";
 import { sharedCluster } from "./shared-cluster.ts";
 
 const shared = sharedCluster({ masters: 2, agents: 1, etcd: { members: 1 } });

@@ -2,8 +2,8 @@
 import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { RawClient } from "../api/http/raw-client.ts";
-import { eventually } from "../support/eventually.ts";
-import { leadershipEndings } from "../support/leadership-endings.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { leadershipEndings } from "../support/clusters/leadership-endings.ts";
 import { TestScheduler } from "../support/test-scheduler.ts";
 import { sharedCluster } from "./shared-cluster.ts";
 

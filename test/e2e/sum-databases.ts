@@ -4,10 +4,10 @@
  */
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
-import { fileLayer, programLayer } from "../support/app-cluster/layers.ts";
-import { missingPostgres, postgresLayers, postgresPrograms } from "../support/app-cluster/postgres-image.ts";
-import { missingProgram } from "../support/host-programs.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
+import { fileLayer, programLayer } from "../support/clusters/app-cluster/layers.ts";
+import { missingPostgres, postgresLayers, postgresPrograms } from "../support/clusters/app-cluster/postgres-image.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
 
 export const missingDatabases = AppCluster.missing ?? missingPostgres ?? missingProgram("sqlite3", "btrfs", "mkfs.btrfs");
 export const DATABASES = ["postgres", "sqlite"];

@@ -6,7 +6,7 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { declarations, frameworkMetrics, ingressMetrics } from "../../src/telemetry/metrics/instruments.ts";
 import { failoverPhases, handoverPhases } from "../../src/telemetry/traces/spans.ts";
 import { formatTraceparent, parseTraceparent } from "../../src/telemetry/traces/traceparent.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { Collector, type ReceivedSpan } from "../telemetry/collector.ts";
 import { gaps } from "../telemetry/gaps.ts";
 import { sharedCluster } from "./shared-cluster.ts";

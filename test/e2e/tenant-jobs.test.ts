@@ -1,6 +1,6 @@
 /** Cron jobs and one-off commands reach their owner's application on a secured cluster, and no other tenant's. */
 import test from "ava";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
 
 const onCluster = test.serial.skipIf(AppCluster.missing);
 const DUMP = "echo $PASSWORD $(wget -qO- http://db:8000/hello)";

@@ -2,11 +2,11 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import test from "ava";
 import { ApiClient } from "../../src/sdk/index.ts";
-import { eventually } from "../support/eventually.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
-import { startServices } from "../support/web-service.ts";
-import { webhookServer } from "../support/webhook-server.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { tenantCluster } from "../support/clusters/tenant-cluster.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
+import { startServices } from "../support/clusters/web-service.ts";
+import { webhookServer } from "../support/fakes/webhook-server.ts";
 import { Root } from "../support/prerequisites.ts";
 
 const onHost = test.serial.skipIf(Root.missing);

@@ -2,9 +2,9 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import test from "ava";
 import { type Campaign, campaign, type Term } from "../../src/sdk/index.ts";
-import { EtcdGateway } from "../support/etcd-gateway.ts";
-import { eventually } from "../support/eventually.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
+import { EtcdGateway } from "../support/clusters/etcd-gateway.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { tenantCluster } from "../support/clusters/tenant-cluster.ts";
 
 const SECRET = "correct-horse-battery";
 

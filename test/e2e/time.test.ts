@@ -6,9 +6,9 @@ import test from "ava";
 import { epochText } from "../../src/util/base/epoch.ts";
 import { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
 import { TaskStatus_Reason } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import type { Agent, ProcessCluster } from "../support/process-cluster.ts";
-import { TcpProxy } from "../support/tcp-proxy.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import type { Agent, ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { TcpProxy } from "../support/fakes/tcp-proxy.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 import { sharedCluster } from "./shared-cluster.ts";
 import { flaws, jobs, newIds, services } from "./traffic.ts";
 
@@ -25,7 +25,7 @@ const shared = sharedCluster({
   masters: 2,
   etcd,
   masterFlags: [`--etcd-endpoints=http://127.0.0.1:${store.port}`, ...pings],
-  env: { NODE_OPTIONS: `--import=${new URL("../support/wall-clock-shift.ts", import.meta.url).href}`, WALL_CLOCK_SHIFT: clockFile },
+  env: { NODE_OPTIONS: `--import=${new URL("../support/time/wall-clock-shift.ts", import.meta.url).href}`, WALL_CLOCK_SHIFT: clockFile },
 });
 test.after.always("stop etcd", async () => {
   await store[Symbol.asyncDispose]();

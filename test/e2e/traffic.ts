@@ -1,4 +1,4 @@
-import type { ProcessCluster } from "../support/process-cluster.ts";
+import type { ProcessCluster } from "../support/clusters/process-cluster.ts";
 import type { TestScheduler } from "../support/test-scheduler.ts";
 
 let serial = 0;

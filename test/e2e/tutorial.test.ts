@@ -5,12 +5,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
-import { AppCluster, CONFIGS } from "../support/app-cluster/cluster.ts";
-import { missingPostgres } from "../support/app-cluster/postgres-image.ts";
-import { CONTAINER_AGENT, installBtrfs, installContainerTools } from "../support/container-tools.ts";
-import { eventually } from "../support/eventually.ts";
-import { missingProgram } from "../support/host-programs.ts";
-import { isolatedHosts } from "../support/isolated-hosts.ts";
+import { AppCluster, CONFIGS } from "../support/clusters/app-cluster/cluster.ts";
+import { missingPostgres } from "../support/clusters/app-cluster/postgres-image.ts";
+import { CONTAINER_AGENT, installBtrfs, installContainerTools } from "../support/hosts/container-tools.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
+import { isolatedHosts } from "../support/hosts/isolated-hosts.ts";
 
 const Local = { missing: AppCluster.missing ?? missingProgram("python3") };
 const Shop = { missing: AppCluster.missing ?? missingPostgres };

@@ -4,10 +4,10 @@ import { cpSync, mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import ava from "ava";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
-import { programLayer } from "../support/app-cluster/layers.ts";
-import { eventually } from "../support/eventually.ts";
-import { missingProgram } from "../support/host-programs.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
+import { programLayer } from "../support/clusters/app-cluster/layers.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
 import { acknowledgedOn, bankProject, DATABASES, missingDatabases, pushDatabases, readDatabase } from "./sum-databases.ts";
 
 const missing = missingDatabases ?? missingProgram("restic", "rclone");

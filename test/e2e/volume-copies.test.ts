@@ -2,8 +2,8 @@
 import { globSync } from "node:fs";
 import { join } from "node:path";
 import ava from "ava";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
-import { eventually } from "../support/eventually.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { acknowledgedOn, bankProject, DATABASES, missingDatabases, pushDatabases, readDatabase } from "./sum-databases.ts";
 
 const test = ava.serial.skipIf(missingDatabases);

@@ -3,9 +3,9 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
 import { commandTask, findVolume, OperationState, type OperationStatus } from "../../src/sdk/index.ts";
-import { loseData, restoreData, saveData } from "../support/etcd-backup.ts";
-import { eventually } from "../support/eventually.ts";
-import type { ProcessCluster } from "../support/process-cluster.ts";
+import { loseData, restoreData, saveData } from "../support/clusters/etcd-backup.ts";
+import { eventually } from "../support/time/eventually.ts";
+import type { ProcessCluster } from "../support/clusters/process-cluster.ts";
 import { VolumeFramework } from "../support/volume-framework.ts";
 import { ownCluster } from "./own-cluster.ts";
 

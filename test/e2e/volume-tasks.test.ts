@@ -20,10 +20,10 @@ import {
 import { systemClock } from "../../src/util/async/clock.ts";
 import { ContainerInfo, type TaskStatus } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { buildImage, makeLayer, missingPrerequisite, TestRegistry } from "../agent/images/image-world.ts";
-import { eventually } from "../support/eventually.ts";
-import { Runc } from "../support/host-programs.ts";
-import { hostEnvironment, ServiceUser } from "../support/other-hosts.ts";
-import { type Agent, ProcessCluster } from "../support/process-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { Runc } from "../support/hosts/host-programs.ts";
+import { hostEnvironment, ServiceUser } from "../support/hosts/other-hosts.ts";
+import { type Agent, ProcessCluster } from "../support/clusters/process-cluster.ts";
 import { unmountBelow } from "../../src/cli/dev/unmount-below.ts";
 import { VolumeFramework } from "../support/volume-framework.ts";
 

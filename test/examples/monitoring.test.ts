@@ -15,7 +15,7 @@ import { prometheusName, prometheusPage } from "../../src/telemetry/metrics/prom
 import { serveMetrics } from "../../src/telemetry/metrics/prometheus-server.ts";
 import { LogRecorder } from "../../src/telemetry/recorder.ts";
 import { observeRuntime } from "../../src/telemetry/metrics/runtime.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { missingUnless } from "../support/prerequisites.ts";
 
 const root = join(import.meta.dirname, "../..");

@@ -4,7 +4,7 @@
  */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { json } from "node:stream/consumers";
-import { RemoteModule } from "../support/remote-module.ts";
+import { RemoteModule } from "../support/hosts/remote-module.ts";
 
 const NEW_HOST = ["unshare", "--net", "--mount", "sh", "-ec", 'mount -t tmpfs tmpfs /run; exec "$@"', "sh"];
 const hosts = new Map<string, RemoteModule>();

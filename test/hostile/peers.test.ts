@@ -11,7 +11,7 @@ import { PeerHeartbeat, PeerServiceService } from "../../src/wire/gen/mesarch/v1
 import { decodeCandidate } from "../../src/master/registry-codec.ts";
 import { MemoryStore } from "../../chaos/twins/memory-store.ts";
 import { MemoryStoreServer } from "../../chaos/twins/memory-store-server.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { systemClock } from "../../src/util/async/clock.ts";
 
 class Trio implements AsyncDisposable {

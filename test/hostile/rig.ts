@@ -21,7 +21,7 @@ import { type Flag, type TaskInfo, TaskState, type TaskStatus } from "../../src/
 import { Call, Call_Type, type Event, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { MemoryStore } from "../../chaos/twins/memory-store.ts";
 import { MemoryStoreServer } from "../../chaos/twins/memory-store-server.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 export interface RigDoors {
   /** Default: connections are plain, and nobody is asked who it is. */

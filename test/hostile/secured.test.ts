@@ -3,7 +3,7 @@ import test from "ava";
 import { status as Status } from "@grpc/grpc-js";
 import { Authority } from "../../src/security/authority.ts";
 import type { Grant } from "../../src/core/model/access/caller.ts";
-import { SecuredCluster } from "../support/secured.ts";
+import { SecuredCluster } from "../support/clusters/secured.ts";
 import { emptyCalls, garbledCalls, garbledReports, greetingFlood, nestedGroups } from "./programs.ts";
 import { RawAgent, RawScheduler, until, type Way } from "./rig.ts";
 

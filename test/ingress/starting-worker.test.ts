@@ -7,7 +7,7 @@ import { join } from "node:path";
 import test from "ava";
 import { COMMAND_TIMEOUT_MS, Control, MASTER_SOCKET } from "../../src/ingress/haproxy/control.ts";
 import { Haproxy } from "../../src/ingress/haproxy/process.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
 
 const WORKER = process.pid;
 const STARTING_REQUESTS = 4;

@@ -1,7 +1,7 @@
 /** An ingress's reports about the traffic of services. */
 import test from "ava";
 import { reportTraffic } from "../../src/ingress/traffic-reporter.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
 
 /** A round has the service's totals and its owner. Returns the rates of requests and errors in each report. */
 async function reportsOf(rounds) {

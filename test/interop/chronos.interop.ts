@@ -5,9 +5,9 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import test from "ava";
-import { startCron } from "../support/cron-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
+import { startCron } from "../support/clusters/cron-process.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
 import { missingPrerequisites } from "./host.ts";
 
 const folder = join(import.meta.dirname, "../../.tools/chronos-clients");

@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import test from "ava";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { startTelemetry } from "../../src/telemetry/start.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { missingPrerequisites, OtelCollector } from "./host.ts";
 import { startCollector } from "./otel-collector.ts";
 

@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import test from "ava";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { ComposeProject, RUNC } from "./compose-project.ts";
 import { missingUnless, Root } from "../support/prerequisites.ts";
-import { missingProgram } from "../support/host-programs.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
 
 const root = join(import.meta.dirname, "../..");
 const run = promisify(execFile);

@@ -1,8 +1,8 @@
 /** Maintenance on the host of a copy, with the default timings, real daemons and Btrfs. It waits for ten minutes. */
 import test from "ava";
-import { Btrfs } from "../support/btrfs.ts";
-import { startCopiedRows } from "../support/copied-rows.ts";
-import { eventually } from "../support/eventually.ts";
+import { Btrfs } from "../support/hosts/btrfs.ts";
+import { startCopiedRows } from "../support/clusters/copied-rows.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 test.skipIf(Btrfs.missing)(
   "I82: a drain of the copy's host that outlasts ten minutes leaves its history, and the instance can go back to it",

@@ -1,7 +1,7 @@
 /** Databases on hosts whose disks fill or lose power. Each case checks the acknowledged writes and the notifications, and can run alone. */
 import anyTest, { type TestFn } from "ava";
-import { eventually } from "../support/eventually.ts";
-import type { IsolatedHost } from "../support/isolated-hosts.ts";
+import { eventually } from "../support/time/eventually.ts";
+import type { IsolatedHost } from "../support/hosts/isolated-hosts.ts";
 import { DiskCluster } from "./disks/cluster.ts";
 import { Database } from "./disks/database.ts";
 

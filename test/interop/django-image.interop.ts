@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildImage, makeLayer, missingPrerequisite, TestRegistry } from "../agent/images/image-world.ts";
-import { Runc } from "../support/host-programs.ts";
+import { Runc } from "../support/hosts/host-programs.ts";
 import { packagesOf, root } from "./example.ts";
 import { testWebApplication } from "./web-application.ts";
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { missingPrerequisites } from "./host.ts";
 import { root, Site, type SiteOptions, STEP_TIMEOUT_MS } from "./site.ts";
-import { isOnTaskPath } from "../support/host-programs.ts";
+import { isOnTaskPath } from "../support/hosts/host-programs.ts";
 
 export { type Endpoint, root, run, Site, STEP_TIMEOUT_MS, until } from "./site.ts";
 

@@ -5,9 +5,9 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { connectScheduler, type Offer, type SchedulerSession, scalarResource, TaskState, type TaskStatus } from "../../src/sdk/index.ts";
 import type { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { ownCluster } from "../e2e/own-cluster.ts";
-import { eventually } from "../support/eventually.ts";
-import { nextEvent } from "../support/fake-session.ts";
-import type { ProcessCluster } from "../support/process-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { nextEvent } from "../support/fakes/fake-session.ts";
+import type { ProcessCluster } from "../support/clusters/process-cluster.ts";
 import { Go, missingPrerequisites, Python } from "./host.ts";
 
 class Executors {

@@ -1,7 +1,7 @@
 /** Disks that hang, fail or turn read-only under a database, while their hosts keep running (8.17). Each case can run alone. Times are only logged. */
 import { setTimeout as delay } from "node:timers/promises";
 import test from "ava";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { DiskCluster } from "./disks/cluster.ts";
 import { Database } from "./disks/database.ts";
 

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { JavaProgram } from "../drivers/java-programs.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
 import { missingPrerequisites } from "./host.ts";
 
 const root = join(import.meta.dirname, "../..");

@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
-import { startServices, webService } from "../support/web-service.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { startServices, webService } from "../support/clusters/web-service.ts";
 import { missingPrerequisites } from "./host.ts";
 
 const tools = join(import.meta.dirname, "../../.tools");

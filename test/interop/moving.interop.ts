@@ -6,11 +6,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { startCron } from "../support/cron-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { FakeZooKeeper } from "../support/fake-zookeeper.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
-import { startServices, webService } from "../support/web-service.ts";
+import { startCron } from "../support/clusters/cron-process.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { FakeZooKeeper } from "../support/fakes/fake-zookeeper.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { startServices, webService } from "../support/clusters/web-service.ts";
 import { missingPrerequisites } from "./host.ts";
 
 const root = join(import.meta.dirname, "../..");

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ExecutionContext } from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { Jaeger, OtelCollector } from "./host.ts";
 
 const quiet = { metrics: { level: "none" }, logs: { level: "error" } };

@@ -1,10 +1,10 @@
 /** The example in examples/patroni on three hosts, under a client that places orders. The stalls are only logged. */
 import { loadavg } from "node:os";
 import test, { type ExecutionContext } from "ava";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
-import { missingPatroni, pushPatroni } from "../support/app-cluster/patroni-image.ts";
-import { eventually } from "../support/eventually.ts";
-import type { IsolatedHost } from "../support/isolated-hosts.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
+import { missingPatroni, pushPatroni } from "../support/clusters/app-cluster/patroni-image.ts";
+import { eventually } from "../support/time/eventually.ts";
+import type { IsolatedHost } from "../support/hosts/isolated-hosts.ts";
 
 const Patroni = { missing: AppCluster.missing ?? missingPatroni };
 const onHosts = test.serial.skipIf(Patroni.missing);

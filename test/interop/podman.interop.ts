@@ -5,9 +5,9 @@
 import { existsSync } from "node:fs";
 import ava from "ava";
 import { COMPOSE_DIFFERENCES } from "../../scripts/docs/compose-differences.ts";
-import { AppCluster } from "../support/app-cluster/cluster.ts";
-import { eventually } from "../support/eventually.ts";
-import { missingProgram } from "../support/host-programs.ts";
+import { AppCluster } from "../support/clusters/app-cluster/cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
 import { missingUnless, skip } from "../support/prerequisites.ts";
 import { compare } from "./podman/compare.ts";
 import { configurePodman, DOCKER_COMPOSE, type Engine, Mesarch, Podman } from "./podman/engines.ts";

@@ -1,7 +1,7 @@
 /** Lets plain tasks resolve the names of services, as after `mesarch setup`. Each agent gets its own resolv.conf, so the machine's is not changed. */
 import { spawnSync } from "node:child_process";
 import { forwarderAddresses } from "../../src/agent/names/addresses.ts";
-import type { ProcessClusterOptions } from "../support/process-cluster.ts";
+import type { ProcessClusterOptions } from "../support/clusters/process-cluster.ts";
 
 const MOUNT_RESOLVER = `
   echo "nameserver $2" > "$1"

@@ -15,9 +15,9 @@ import { INGRESS_PRINCIPAL } from "../../src/frameworks/routing/table.ts";
 import type { ServiceDetails } from "../../src/frameworks/services/api/native.ts";
 import { Haproxy } from "../../src/ingress/haproxy/process.ts";
 import { ApiClient, type OperatorClient, TaskState } from "../../src/sdk/index.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster, type ProcessClusterOptions } from "../support/process-cluster.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster, type ProcessClusterOptions } from "../support/clusters/process-cluster.ts";
+import { tenantCluster } from "../support/clusters/tenant-cluster.ts";
 import { canResolveNames, withServiceNames } from "./service-names.ts";
 
 export const root = join(import.meta.dirname, "../..");

@@ -6,10 +6,10 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { type OperatorClient, TaskState } from "../../src/sdk/index.ts";
 import { securedCluster } from "../drivers/secured-cluster.ts";
 import { ownCluster } from "../e2e/own-cluster.ts";
-import { eventually } from "../support/eventually.ts";
-import { hasProgram } from "../support/host-programs.ts";
-import type { Member, ProcessCluster } from "../support/process-cluster.ts";
-import { startServices } from "../support/web-service.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { hasProgram } from "../support/hosts/host-programs.ts";
+import type { Member, ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { startServices } from "../support/clusters/web-service.ts";
 import { ClientProgram } from "./client-program.ts";
 import { missingPrerequisites, Java } from "./host.ts";
 

@@ -4,7 +4,7 @@ import test from "ava";
 import { formatTraceparent } from "../../src/telemetry/traces/traceparent.ts";
 import { ownCluster } from "../e2e/own-cluster.ts";
 import { newIds } from "../e2e/traffic.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { gaps } from "../telemetry/gaps.ts";
 import { missingPrerequisites, Jaeger, OtelCollector } from "./host.ts";
 import { startCollector, startJaeger } from "./otel-collector.ts";

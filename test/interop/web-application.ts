@@ -5,7 +5,7 @@ import { request as httpRequest } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { hasProgram } from "../support/host-programs.ts";
+import { hasProgram } from "../support/hosts/host-programs.ts";
 import { type Endpoint, type Example, hasPackages, type Site, STEP_TIMEOUT_MS, testExample, until } from "./example.ts";
 
 interface Page {

@@ -7,7 +7,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 /** Debian's jar, which references all of its dependencies. */
 const JAR = "/usr/share/java/zookeeper.jar";

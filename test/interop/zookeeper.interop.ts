@@ -5,8 +5,8 @@ import { createInterface } from "node:readline";
 import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { Collector } from "../support/collector.ts";
-import { eventually } from "../support/eventually.ts";
-import { type Member, ProcessCluster } from "../support/process-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { type Member, ProcessCluster } from "../support/clusters/process-cluster.ts";
 import { missingPrerequisites, Java, Python } from "./host.ts";
 import { ZooKeeperServer } from "./zookeeper-server.ts";
 

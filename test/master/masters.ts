@@ -2,7 +2,7 @@
 import { SchedulerStream } from "../../src/api/grpc/scheduler-stream.ts";
 import { ANONYMOUS, type EdgeCaller } from "../../src/core/model/access/caller.ts";
 import { setImmediate as turn } from "node:timers/promises";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
 import { seededRandom } from "../../src/util/base/random.ts";
 import { defaultMasterOptions, type MasterOptions } from "../../src/master/options.ts";
 import { Master } from "../../src/master/master.ts";
@@ -21,7 +21,7 @@ import { SimPeerLinks } from "../../chaos/sim/peer-links.ts";
 import { SimProcess } from "../../chaos/sim/virtual-time.ts";
 import { MemoryStore } from "../../chaos/twins/memory-store.ts";
 import { MemoryStoreServer } from "../../chaos/twins/memory-store-server.ts";
-import { scheduleOf } from "../support/clock-schedule.ts";
+import { scheduleOf } from "../support/time/clock-schedule.ts";
 
 export interface Node {
   readonly name: string;

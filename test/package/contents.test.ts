@@ -16,7 +16,7 @@ import { readConfigFile } from "../../src/cli/config/file.ts";
 import { daemonOptions } from "../../src/cli/config/owners.ts";
 import { DAEMONS, unitFile } from "../../src/cli/daemons/systemd-units.ts";
 import { runCli } from "../../src/cli/program.ts";
-import { memoryIo } from "../support/memory-io.ts";
+import { memoryIo } from "../support/fakes/memory-io.ts";
 
 const root = join(import.meta.dirname, "../..");
 const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));

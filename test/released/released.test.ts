@@ -16,12 +16,12 @@ import { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
 import { IMAGE_BLOBS_PATH } from "../../src/core/model/images/uploaded-images.ts";
 import { STATE_ROWS_FORMAT } from "../../src/core/registry/formats.ts";
 import { ApiClient, OperatorClient } from "../../src/sdk/index.ts";
-import { Btrfs } from "../support/btrfs.ts";
+import { Btrfs } from "../support/hosts/btrfs.ts";
 import { runCliInProcess, runCliWithEnv } from "../support/cli-in-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { ProcessCluster } from "../support/process-cluster.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
-import { startServices } from "../support/web-service.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ProcessCluster } from "../support/clusters/process-cluster.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
+import { startServices } from "../support/clusters/web-service.ts";
 import { Reopened } from "./reopened.ts";
 import { Root } from "../support/prerequisites.ts";
 

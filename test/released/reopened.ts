@@ -8,8 +8,8 @@ import { freeBasePort, freePorts } from "../../src/cli/dev/free-ports.ts";
 import { unmountBelow } from "../../src/cli/dev/unmount-below.ts";
 import { isTerminal, OperatorClient } from "../../src/sdk/index.ts";
 import type { CliResult } from "../support/cli-in-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { MesarchProcess } from "../support/mesarch-process.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { MesarchProcess } from "../support/clusters/mesarch-process.ts";
 
 const MASTERS = 2;
 const AGENTS = 2;

@@ -7,7 +7,7 @@ import { FORMER_NAMES } from "../../src/cli/former-names.ts";
 import { FEATURES_HEADER } from "../../src/security/api-connection.ts";
 import { FrameworkAddress } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import { runCliInProcess } from "../support/cli-in-process.ts";
-import { FakeMaster } from "../support/fake-master.ts";
+import { FakeMaster } from "../support/fakes/fake-master.ts";
 
 const VOLUME = { index: 0, persistenceId: "v0", containerPath: "data", size: 100, host: "h1", role: "services" };
 const REMOVAL = { id: "/db", version: "T1", volumes: [VOLUME], owner: { principal: "ann" } };

@@ -9,8 +9,8 @@ import { join } from "node:path";
 import ava from "ava";
 import { BACKUP_SCRIPTS } from "../../src/frameworks/services/features/backups/backup-script.ts";
 import { type BackupJob, backupPaths, backupVariables } from "../../src/frameworks/services/features/backups/backup-task.ts";
-import { missingProgram } from "../support/host-programs.ts";
-import { Isolation } from "../support/isolated-hosts.ts";
+import { missingProgram } from "../support/hosts/host-programs.ts";
+import { Isolation } from "../support/hosts/isolated-hosts.ts";
 import { runWithVolumes } from "./volume-root.ts";
 
 const test = ava.serial.skipIf(Isolation.missing ?? missingProgram("restic"));

@@ -3,8 +3,8 @@ import { credentials } from "@grpc/grpc-js";
 import test from "ava";
 import { commandTask, connectScheduler, FrameworkFailedOverError, type SchedulerSession } from "../../src/sdk/index.ts";
 import { Call_Type, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { MesosMaster } from "../support/apache-mesos.ts";
-import { nextEvent } from "../support/fake-session.ts";
+import { MesosMaster } from "../support/fakes/apache-mesos.ts";
+import { nextEvent } from "../support/fakes/fake-session.ts";
 
 const { SUBSCRIBE, ACCEPT, DECLINE, KILL, RECONCILE } = Call_Type;
 const connect = (...masters: readonly MesosMaster[]): Promise<SchedulerSession> =>

@@ -9,8 +9,8 @@ import { completeMessage } from "../../src/sdk/messages.ts";
 import { fieldsOf, isMessage } from "../../src/wire/json/schema.ts";
 import { Call as ExecutorCall } from "../../src/wire/gen/mesos/v1/executor/executor.ts";
 import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { FakeMaster } from "../support/fake-master.ts";
-import { connect, isKind, offer } from "../support/fake-session.ts";
+import { FakeMaster } from "../support/fakes/fake-master.ts";
+import { connect, isKind, offer } from "../support/fakes/fake-session.ts";
 
 /** Bypasses the types, as a JavaScript program does. */
 const untyped = (value?: unknown): never => value as never;

@@ -6,8 +6,8 @@ import test from "ava";
 import { commandTask, OperatorClient, TaskState } from "../../src/sdk/index.ts";
 import { UpdateTraces } from "../../src/sdk/tracing.ts";
 import { Done } from "../../src/wire/gen/mesarch/v1/operator.ts";
-import { FakeMaster } from "../support/fake-master.ts";
-import { connect, isKind, nextEvent, offers as offersOf, update } from "../support/fake-session.ts";
+import { FakeMaster } from "../support/fakes/fake-master.ts";
+import { connect, isKind, nextEvent, offers as offersOf, update } from "../support/fakes/fake-session.ts";
 
 const exporter = new InMemorySpanExporter();
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import test from "ava";
 import { openAuditLog, logDenials } from "../../src/security/audit-log.ts";
 import { STRANGER } from "../../src/core/model/access/caller.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 test("audit lines are JSON of bounded length, repeated denials are written once, and the file is reopened after rotation", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "mesarch-audit-"));

@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import test from "ava";
 import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from "jose";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
 import { ForeignTokens } from "../../src/security/foreign-tokens.ts";
 import { fetchKeys } from "../../src/security/key-server.ts";
 import { Collector } from "../support/collector.ts";

@@ -13,8 +13,8 @@ import { ClusterAuthority } from "../../src/security/cluster-authority.ts";
 import { enrolByToken, fetchMasterKeys, OtherClusterError } from "../../src/security/enrolment.ts";
 import { issueEtcdCertificate, makeEtcdAuthority, makeEtcdKey } from "../../src/security/etcd-authority.ts";
 import { systemClock } from "../../src/util/async/clock.ts";
-import { eventually } from "../support/eventually.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
 
 const [HOUR, DAY] = [3_600_000, 86_400_000];
 const KEY_FILE = "a key file";

@@ -8,7 +8,7 @@ import { type ChannelCredentials, Metadata, type ServiceError } from "@grpc/grpc
 import test, { type ExecutionContext } from "ava";
 import { Command } from "commander";
 import { systemClock } from "../../src/util/async/clock.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
 import { clientCommand, withClient } from "../../src/cli/client.ts";
 import { Exit } from "../../src/cli/exit-codes.ts";
 import { openServer } from "../../src/api/grpc/listen.ts";
@@ -26,10 +26,10 @@ import { type Grant, ITSELF } from "../../src/core/model/access/caller.ts";
 import { ChangeAuthorityRequest_Change as Change, IdentityServiceClient } from "../../src/wire/gen/mesarch/v1/identity.ts";
 import type { Authorities } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { Collector } from "../support/collector.ts";
-import { eventually } from "../support/eventually.ts";
-import { memoryIo } from "../support/memory-io.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { memoryIo } from "../support/fakes/memory-io.ts";
 import { certificateInfo } from "../../src/security/credential-info.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 
 const DAY = 86_400_000;
 const ADMIN = { kind: "admin", principal: "ann" } as const;

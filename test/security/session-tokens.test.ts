@@ -10,7 +10,7 @@ import { SESSION_LIFE_MS } from "../../src/core/model/browser/browser-api.ts";
 import { authentication } from "../../src/security/authentication.ts";
 import { CODE_LIFE_MS, SessionTokens, TOKEN_LIFE_MS } from "../../src/security/sessions/session-tokens.ts";
 import { issueCertificate, newAuthority } from "../support/issue-certificate.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
 import { TestAuthority } from "../support/test-authority.ts";
 
 const BOB = { kind: "framework", principal: "bob", roles: ["ads"], users: ["web"] } as const;

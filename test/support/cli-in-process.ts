@@ -1,8 +1,8 @@
 /** Runs a `mesarch` command inside the test's process, at a tenth of the CPU time of a child process. */
 import { Readable } from "node:stream";
 import { runCli } from "../../src/cli/program.ts";
-import { memoryIo } from "./memory-io.ts";
-import { processEnv } from "./mesarch-process.ts";
+import { memoryIo } from "./fakes/memory-io.ts";
+import { processEnv } from "./clusters/mesarch-process.ts";
 
 /** The exit code and output of a command. */
 export interface CliResult {

@@ -1,4 +1,4 @@
-import { WAIT_TIMEOUT_MS } from "./timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "./time/timeouts.ts";
 
 /** Gathers what callbacks deliver, and waits for it without polling. */
 export class Collector<T> {

@@ -6,8 +6,8 @@ import { writeFileSync } from "node:fs";
 import dns from "dns-packet";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { selfSigned } from "../frameworks/services/features/routes/self-signed.ts";
-import { eventually } from "./eventually.ts";
-import { missingProgram } from "./host-programs.ts";
+import { eventually } from "./time/eventually.ts";
+import { missingProgram } from "./hosts/host-programs.ts";
 
 export const Pebble = { missing: missingProgram("pebble") };
 

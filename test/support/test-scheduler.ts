@@ -16,7 +16,7 @@ import {
 } from "../../src/sdk/index.ts";
 import { TaskStatus_Reason } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Collector } from "./collector.ts";
-import { SCHEDULER_TIMEOUTS } from "./timeouts.ts";
+import { SCHEDULER_TIMEOUTS } from "./time/timeouts.ts";
 
 export interface TestSchedulerOptions extends Partial<FrameworkOptions> {
   /** Default true. */

@@ -12,7 +12,7 @@ import {
 } from "../../src/sdk/index.ts";
 import { abortable } from "../../src/util/async/abort.ts";
 import { Collector } from "./collector.ts";
-import { SCHEDULER_TIMEOUTS, WAIT_TIMEOUT_MS } from "./timeouts.ts";
+import { SCHEDULER_TIMEOUTS, WAIT_TIMEOUT_MS } from "./time/timeouts.ts";
 
 interface Waiting {
   readonly use: (offer: Offer) => Promise<boolean> | boolean;

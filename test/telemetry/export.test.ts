@@ -13,7 +13,7 @@ import { LogRecorder } from "../../src/telemetry/recorder.ts";
 import { startTelemetry } from "../../src/telemetry/start.ts";
 import type { Telemetry } from "../../src/telemetry/telemetry.ts";
 import { parseTraceparent } from "../../src/telemetry/traces/traceparent.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually } from "../support/time/eventually.ts";
 import { Collector } from "./collector.ts";
 import { startTimeout } from "../../src/util/async/timeout.ts";
 import { backgroundClock, systemClock } from "../../src/util/async/clock.ts";

@@ -6,9 +6,9 @@ import { createInterface } from "node:readline";
 import test from "ava";
 import { commandTask, connectScheduler, OperatorClient, TaskState, TaskTracker, TrackerDriver } from "../../src/sdk/index.ts";
 import { startTestCluster, type TestCluster } from "../../src/testing/index.ts";
-import { eventually } from "../support/eventually.ts";
-import { thriftyMaster } from "../support/mesarch-process.ts";
-import { SCHEDULER_TIMEOUTS, WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { thriftyMaster } from "../support/clusters/mesarch-process.ts";
+import { SCHEDULER_TIMEOUTS, WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 import { missingUnless } from "../support/prerequisites.ts";
 
 const ON_BUSY_MACHINE = { timeoutMs: WAIT_TIMEOUT_MS, masterFlags: thriftyMaster };

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { ExecutionContext } from "ava";
 import axe from "axe-core";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 import { missingUnless } from "../support/prerequisites.ts";
 
 const tools = join(import.meta.dirname, "../../.tools");

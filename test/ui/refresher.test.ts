@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import test from "ava";
 import { Refresher } from "../../src/ui/data/refresher.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../support/time/manual-clock.ts";
 
 /** A refresher whose loads each take `loadMs`, and the times at which they started. */
 function setUp(loadMs: number, intervalMs = 5_000) {

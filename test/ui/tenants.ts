@@ -1,8 +1,8 @@
 /** A secured cluster with a browser, and tabs of its users: the tenants bob and eve, the viewer vic and the operator otto. */
 import { userInfo } from "node:os";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { eventually } from "../support/eventually.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { tenantCluster } from "../support/clusters/tenant-cluster.ts";
 import { launchChromium, Tab } from "./chromium.ts";
 import { PATIENT_MASTER } from "./ui-cluster.ts";
 

@@ -2,8 +2,8 @@
 import type { ExecutionContext } from "ava";
 import type { Browser, BrowserContextOptions, Locator } from "playwright-core";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { eventually } from "../support/eventually.ts";
-import { type Member, ProcessCluster, type ProcessClusterOptions } from "../support/process-cluster.ts";
+import { eventually } from "../support/time/eventually.ts";
+import { type Member, ProcessCluster, type ProcessClusterOptions } from "../support/clusters/process-cluster.ts";
 import { launchChromium, Tab } from "./chromium.ts";
 
 /** A browser that starves the masters of processor time must not cause a failover. A killed leader is still replaced immediately. */

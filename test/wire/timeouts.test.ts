@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from "ava";
 import { masterAt } from "../../src/api/grpc/agent-link.ts";
 import { HttpClient, SilenceError } from "../../src/sdk/transport/http-client.ts";
 import { openClient } from "../../src/wire/channel.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../support/time/timeouts.ts";
 
 async function listen(t: ExecutionContext, server: Server): Promise<string> {
   await once(server.listen(0, "127.0.0.1"), "listening");

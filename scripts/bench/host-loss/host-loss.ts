@@ -2,11 +2,11 @@
 import { availableParallelism, devNull } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { eventually } from "../../../test/support/eventually.ts";
-import { missingProgram } from "../../../test/support/host-programs.ts";
-import { Isolation } from "../../../test/support/isolated-hosts.ts";
-import { FRAMEWORKS, isOn, ThreeHosts } from "../../../test/support/three-hosts/cluster.ts";
-import { cutPower, type PowerCut } from "../../../test/support/three-hosts/power-cut.ts";
+import { eventually } from "../../../test/support/time/eventually.ts";
+import { missingProgram } from "../../../test/support/hosts/host-programs.ts";
+import { Isolation } from "../../../test/support/hosts/isolated-hosts.ts";
+import { FRAMEWORKS, isOn, ThreeHosts } from "../../../test/support/clusters/three-hosts/cluster.ts";
+import { cutPower, type PowerCut } from "../../../test/support/clusters/three-hosts/power-cut.ts";
 import type { Benchmark, BenchmarkContext } from "../kit/benchmark.ts";
 import { Child } from "../kit/child.ts";
 import { PartialFindings } from "../kit/partial-findings.ts";

@@ -3,9 +3,9 @@ import { spawnSync } from "node:child_process";
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { eventually } from "../../../test/support/eventually.ts";
-import { type IsolatedHost, isolatedHosts } from "../../../test/support/isolated-hosts.ts";
-import { WEB_SERVER } from "../../../test/support/three-hosts/cluster.ts";
+import { eventually } from "../../../test/support/time/eventually.ts";
+import { type IsolatedHost, isolatedHosts } from "../../../test/support/hosts/isolated-hosts.ts";
+import { WEB_SERVER } from "../../../test/support/clusters/three-hosts/cluster.ts";
 import type * as Api from "../nomad/api.ts";
 import { agentEnvironment, hostConfig, HOST_PORTS } from "../nomad/config.ts";
 

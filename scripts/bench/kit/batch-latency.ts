@@ -2,8 +2,8 @@
 import { availableParallelism } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
-import { eventually } from "../../../test/support/eventually.ts";
-import { ProcessCluster } from "../../../test/support/process-cluster.ts";
+import { eventually } from "../../../test/support/time/eventually.ts";
+import { ProcessCluster } from "../../../test/support/clusters/process-cluster.ts";
 import type { Benchmark } from "./benchmark.ts";
 import { percentile, spread, summarize } from "./samples.ts";
 

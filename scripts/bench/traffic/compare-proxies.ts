@@ -1,7 +1,7 @@
 /** Compares the ingress with nginx and Traefik: their request rates, their processor time, and the connections that they open. */
 import { basename } from "node:path";
-import { eventually } from "../../../test/support/eventually.ts";
-import type { IsolatedHost } from "../../../test/support/isolated-hosts.ts";
+import { eventually } from "../../../test/support/time/eventually.ts";
+import type { IsolatedHost } from "../../../test/support/hosts/isolated-hosts.ts";
 import type { PartialFindings } from "../kit/partial-findings.ts";
 import { commandLine, descendants, totalProcessorSeconds } from "../kit/processes.ts";
 import { percentile } from "../kit/samples.ts";

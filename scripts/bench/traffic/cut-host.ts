@@ -13,7 +13,7 @@ import { findHaproxy } from "../../../src/ingress/haproxy/program.ts";
 import { Ingress } from "../../../src/ingress/ingress.ts";
 import { keepsConnections } from "../../../src/ingress/probe.ts";
 import { WriteReuse } from "../../../src/ingress/write-reuse.ts";
-import "../../../test/support/host-programs.ts";
+import "../../../test/support/hosts/host-programs.ts";
 import { send } from "../host-loss/ingress-client.ts";
 
 export interface Load {

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
-import type { IsolatedHost } from "../../../test/support/isolated-hosts.ts";
+import type { IsolatedHost } from "../../../test/support/hosts/isolated-hosts.ts";
 
 export const PLAIN_HOST = "plain.test";
 export const TLS_HOST = "tls.test";

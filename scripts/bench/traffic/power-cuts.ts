@@ -1,6 +1,6 @@
 /** Counts the requests that fail when the packets of one of three instances vanish, with new and with reused connections. */
 import { setTimeout as delay } from "node:timers/promises";
-import { isolatedHosts } from "../../../test/support/isolated-hosts.ts";
+import { isolatedHosts } from "../../../test/support/hosts/isolated-hosts.ts";
 import type { PartialFindings } from "../kit/partial-findings.ts";
 import type * as CutHost from "./cut-host.ts";
 

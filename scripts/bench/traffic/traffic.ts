@@ -3,10 +3,10 @@
  * that a power cut fails. With `--quick`, it only compares the ingress with other proxies.
  */
 import type { ServiceDetails } from "../../../src/frameworks/services/api/native.ts";
-import { AppCluster } from "../../../test/support/app-cluster/cluster.ts";
-import { eventually } from "../../../test/support/eventually.ts";
-import { missingProgram } from "../../../test/support/host-programs.ts";
-import type { IsolatedHost } from "../../../test/support/isolated-hosts.ts";
+import { AppCluster } from "../../../test/support/clusters/app-cluster/cluster.ts";
+import { eventually } from "../../../test/support/time/eventually.ts";
+import { missingProgram } from "../../../test/support/hosts/host-programs.ts";
+import type { IsolatedHost } from "../../../test/support/hosts/isolated-hosts.ts";
 import type { Benchmark } from "../kit/benchmark.ts";
 import { PartialFindings } from "../kit/partial-findings.ts";
 import { percentile } from "../kit/samples.ts";

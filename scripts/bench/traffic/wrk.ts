@@ -1,5 +1,5 @@
 /** Runs wrk on a host. */
-import type { IsolatedHost } from "../../../test/support/isolated-hosts.ts";
+import type { IsolatedHost } from "../../../test/support/hosts/isolated-hosts.ts";
 
 export const RUN_SECONDS = 2;
 

@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { Haproxy } from "../../../src/ingress/haproxy/process.ts";
-import { Member, ProcessCluster } from "../../../test/support/process-cluster.ts";
+import { Member, ProcessCluster } from "../../../test/support/clusters/process-cluster.ts";
 import { findGrowth, type Reading } from "./growth.ts";
 import { EtcdMeter, readDirectory, readProcess } from "./readings.ts";
 import { runJobs, runRollouts, runTasks } from "./workload.ts";

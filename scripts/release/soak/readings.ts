@@ -3,9 +3,9 @@ import { lstatSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { callEtcd } from "../../../src/cli/dev/call-etcd.ts";
 import { limits } from "../../../src/core/model/bounds/limits.ts";
-import { eventually } from "../../../test/support/eventually.ts";
-import type { Member } from "../../../test/support/process-cluster.ts";
-import { WAIT_TIMEOUT_MS } from "../../../test/support/timeouts.ts";
+import { eventually } from "../../../test/support/time/eventually.ts";
+import type { Member } from "../../../test/support/clusters/process-cluster.ts";
+import { WAIT_TIMEOUT_MS } from "../../../test/support/time/timeouts.ts";
 import type { Reading } from "./growth.ts";
 import { FRAMEWORK_NAME } from "./workload.ts";
 

@@ -17,7 +17,7 @@ import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { Refusal_Kind as Kind } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { ExecutorInfo, ExecutorInfo_Type as ExecutorType, TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentMaster, launchOrder, type Order } from "../../agent/agent-master.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 
 const EXECUTOR = fileURLToPath(new URL("../../support/echo-executor.ts", import.meta.url));
 const telemetry = telemetryOff(createLogger({ service: "a", role: "agent", name: "a", level: "silent" }));

@@ -1,5 +1,5 @@
 import test from "ava";
-import { MemoryDisk } from "../../support/memory-checkpoint.ts";
+import { MemoryDisk } from "../../support/fakes/memory-checkpoint.ts";
 import { checkpointContract, launchIds, record } from "./contract.ts";
 
 checkpointContract(test, "in memory", async () => {

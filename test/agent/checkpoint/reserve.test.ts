@@ -2,7 +2,7 @@ import test from "ava";
 import { stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Reserve } from "../../../src/agent/checkpoint/reserve.ts";
-import { SmallDisk } from "../../support/small-disk.ts";
+import { SmallDisk } from "../../support/hosts/small-disk.ts";
 
 test.skipIf(SmallDisk.missing)("8.1: a write that finds no room has that of the reserve, which is kept again from what is left", async (t) => {
   await using disk = await SmallDisk.mount(4);

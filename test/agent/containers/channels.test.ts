@@ -8,7 +8,7 @@ import test from "ava";
 import { copyWithTask } from "../../../src/agent/containers/channels/copy.ts";
 import { ProcessChannels } from "../../../src/agent/containers/channels/process-channels.ts";
 import { childrenOf } from "../../../src/agent/containers/host/process-identity.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { Linux, Root } from "../../support/prerequisites.ts";
 
 const Host = { missing: Linux.missing || Root.missing };

@@ -1,5 +1,5 @@
 import type { Containers, RunState } from "../../../src/core/interfaces/containers.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 type Told<K extends RunState["kind"]> = RunState & { readonly kind: K };
 

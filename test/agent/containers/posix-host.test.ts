@@ -1,5 +1,5 @@
 /** Tests processes on a host without /proc, with only POSIX tools and ps(1). */
-import "../../support/without-proc.ts";
+import "../../support/hosts/without-proc.ts";
 import anyTest from "ava";
 import { existsSync } from "node:fs";
 import { type HostTools, describeLimitEnforcement, shortcomingsOf } from "../../../src/agent/containers/host/host-tools.ts";
@@ -7,7 +7,7 @@ import { bootId, childrenOf, identify, signalRemains, startedAt } from "../../..
 import { containersContract } from "./contract.ts";
 import { eventually, ObservedRuns } from "./observed-runs.ts";
 import { ProcessHost } from "./process-host.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
 
 const test = anyTest.skipIf(missingProgram("ps"));
 

@@ -1,8 +1,8 @@
 /** Two agent processes, with Btrfs, gRPC and monitors. */
 import { existsSync } from "node:fs";
 import test from "ava";
-import { Btrfs } from "../../support/btrfs.ts";
-import { eventually } from "../../support/eventually.ts";
+import { Btrfs } from "../../support/hosts/btrfs.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { RealHost } from "./real-host.ts";
 
 const WAIT = "exec sleep 600";

@@ -19,8 +19,8 @@ import { telemetryOff } from "../../../src/telemetry/off.ts";
 import { assert } from "../../../src/util/base/assert.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { MemoryDisk } from "../../support/memory-checkpoint.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { MemoryDisk } from "../../support/fakes/memory-checkpoint.ts";
 import { type Action, CopyLeader, type LaunchedTask, type LaunchOptions } from "./copy-leader.ts";
 
 export const HOUR = 3_600_000;

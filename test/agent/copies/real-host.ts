@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import type { AgentStartOptions } from "../../../src/agent/assembly/agent-start-options.ts";
 import { workPaths } from "../../../src/agent/checkpoint/paths.ts";
 import { unmountBelow } from "../../../src/cli/dev/unmount-below.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { killOwnDaemon } from "../../../src/agent/util/own-daemon.ts";
 import { AgentMaster } from "../agent-master.ts";
 import { CopyLeader, type LaunchedTask } from "./copy-leader.ts";

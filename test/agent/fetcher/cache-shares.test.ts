@@ -2,9 +2,9 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import anyTest from "ava";
-import { eventually } from "../../support/eventually.ts";
-import { Downloads } from "../../support/host-programs.ts";
-import { SmallDisk } from "../../support/small-disk.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { Downloads } from "../../support/hosts/host-programs.ts";
+import { SmallDisk } from "../../support/hosts/small-disk.ts";
 import { contentOf, FetchWorld } from "./fetch-world.ts";
 
 const test = anyTest.skipIf(Downloads.missing);

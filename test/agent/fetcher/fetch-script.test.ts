@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Writable } from "node:stream";
 import test from "ava";
-import { missingProgram } from "../../support/host-programs.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
 
 const SHELLS = ["/bin/dash", "/bin/bash", "busybox"];
 const script = await readFile(new URL("../../../src/agent/fetcher/fetch.sh", import.meta.url), "utf8");

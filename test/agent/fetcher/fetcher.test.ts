@@ -5,10 +5,10 @@ import { gzipSync } from "node:zlib";
 import test from "ava";
 import { type Clock, systemClock } from "../../../src/util/async/clock.ts";
 import type { MesarchError } from "../../../src/util/base/errors.ts";
-import { SmallDisk } from "../../support/small-disk.ts";
+import { SmallDisk } from "../../support/hosts/small-disk.ts";
 import { contentOf, endOf, FetchWorld } from "./fetch-world.ts";
 import { Root } from "../../support/prerequisites.ts";
-import { Downloads, missingProgram } from "../../support/host-programs.ts";
+import { Downloads, missingProgram } from "../../support/hosts/host-programs.ts";
 
 const never = new AbortController().signal;
 /** `ZIP` contains the executable deep/run, and `ZIP_OUTSIDE` contains ../outside. */

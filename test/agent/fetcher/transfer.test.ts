@@ -10,7 +10,7 @@ import { isTemporary, parseTransfer } from "../../../src/agent/fetcher/transfer.
 import { Arrivals } from "../../support/arrivals.ts";
 import { contentOf, FetchWorld } from "./fetch-world.ts";
 import { Root } from "../../support/prerequisites.ts";
-import { Downloads } from "../../support/host-programs.ts";
+import { Downloads } from "../../support/hosts/host-programs.ts";
 
 type Handler = (response: ServerResponse, request: IncomingMessage) => void;
 

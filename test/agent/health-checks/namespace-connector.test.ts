@@ -12,10 +12,10 @@ import { connectorIn, RELAYS } from "../../../src/agent/health-checks/namespace-
 import { SocketTables } from "../../../src/agent/health-checks/socket-tables.ts";
 import { probeTcp } from "../../../src/agent/health-checks/tcp.ts";
 import { env } from "../networks/isolated-host.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { selfSigned } from "../../support/self-signed.ts";
 import { missingUnless, Root } from "../../support/prerequisites.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
 
 const SETUP = 'ip link set lo up && ip address add 10.55.0.7/32 dev lo && ip address add fd55::7/128 dev lo nodad && exec "$@"';
 const Namespaces = {

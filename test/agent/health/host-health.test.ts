@@ -2,7 +2,7 @@ import { setImmediate } from "node:timers/promises";
 import test from "ava";
 import { journalErrorOf, runDespiteStall } from "../../../src/agent/health/disk-effects.ts";
 import { HostHealth } from "../../../src/agent/health/host-health.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 /** A directory's state is "hung", "slow" or an error code. A slow device completes the writes of others. */
 function open(t, directories = [], launchObstacle?: () => string | undefined) {

@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 import test from "ava";
 import { LaunchHealth } from "../../../src/agent/health/launch-health.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 function open(t) {
   const [clock, stop] = [new ManualClock(), new AbortController()];

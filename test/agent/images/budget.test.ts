@@ -7,8 +7,8 @@ import { gzipSync } from "node:zlib";
 import anyTest from "ava";
 import { StallError } from "../../../src/agent/images/exchange.ts";
 import { digestOf } from "../../../src/agent/images/manifest.ts";
-import { eventually } from "../../support/eventually.ts";
-import { SmallDisk } from "../../support/small-disk.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { SmallDisk } from "../../support/hosts/small-disk.ts";
 import { buildImage, ImageWorld, makeLayer, missingPrerequisite, randomRunId, run } from "./image-world.ts";
 import { SmallRegistry } from "./small-registry.ts";
 

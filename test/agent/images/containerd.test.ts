@@ -9,7 +9,7 @@ import { Containerd, translateContainerdError } from "../../../src/agent/images/
 import { ContentService, WriteAction } from "../../../src/wire/gen/containerd/content.ts";
 import { DiffService } from "../../../src/wire/gen/containerd/diff.ts";
 import { IntrospectionService } from "../../../src/wire/gen/containerd/introspection.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 /** Starts a fake containerd that stops responding, like a stopped process, once it receives blob data or a layer to unpack. */
 async function world(t: ExecutionContext) {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import anyTest from "ava";
 import { digestOf } from "../../../src/agent/images/manifest.ts";
 import { RegistrySource } from "../../../src/agent/images/registry.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { buildImage, ImageWorld, makeLayer, missingPrerequisite, randomRunId, run } from "./image-world.ts";
 import { dockerConfig, requiringLogin, respond } from "./registry-fixtures.ts";
 import { SmallRegistry } from "./small-registry.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import anyTest from "ava";
 import { HostResticSource } from "../../../src/agent/images/host-restic.ts";
 import { RESTIC_HELPERS } from "../../../src/core/model/images/restic.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
 import { ImageWorld, missingPrerequisite, randomRunId } from "./image-world.ts";
 
 const { signal } = new AbortController();

@@ -13,8 +13,8 @@ import { killOwnDaemon } from "../../../src/agent/util/own-daemon.ts";
 import { digestOf } from "../../../src/agent/images/manifest.ts";
 import { type ImagesOptions, openImages } from "../../../src/agent/images/images.ts";
 import type { Images, RootFileSystem, ImageRequest } from "../../../src/core/interfaces/images.ts";
-import { eventually } from "../../support/eventually.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
 import { missingUnless, Root } from "../../support/prerequisites.ts";
 
 export const run = promisify(execFile);

@@ -4,7 +4,7 @@ import { digestOf } from "../../../src/agent/images/manifest.ts";
 import { openAgentDoor } from "../../../src/api/grpc/agent-operator-door.ts";
 import { peerBlobReader } from "../../../src/api/grpc/image-client.ts";
 import type { ImageRequest, Images as ImageStore } from "../../../src/core/interfaces/images.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { type BuiltImage, buildImage, ImageWorld, makeLayer, missingPrerequisite, shellLayer } from "./image-world.ts";
 import { SmallRegistry } from "./small-registry.ts";
 

@@ -3,7 +3,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import test from "ava";
 import { digestOf } from "../../../src/agent/images/manifest.ts";
-import { HttpProxy, withProxyVariables } from "../../support/http-proxy.ts";
+import { HttpProxy, withProxyVariables } from "../../support/fakes/http-proxy.ts";
 import { TestAuthority } from "../../support/test-authority.ts";
 import { dockerConfig, image, layerBytes, pulls, requiringLogin, requiringToken, respond } from "./registry-fixtures.ts";
 import { SmallRegistry } from "./small-registry.ts";

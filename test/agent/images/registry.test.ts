@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http";
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { digestOf } from "../../../src/agent/images/manifest.ts";
 import { Sources, type SourcesOptions } from "../../../src/agent/images/sources.ts";
 import { readSmallBlob, type Source } from "../../../src/agent/images/source.ts";

@@ -1,9 +1,9 @@
 /** The part of e2e/service-names.test.ts that runs on the private host. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { eventually } from "../../support/eventually.ts";
-import { ProcessCluster } from "../../support/process-cluster.ts";
-import { startServices } from "../../support/web-service.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { ProcessCluster } from "../../support/clusters/process-cluster.ts";
+import { startServices } from "../../support/clusters/web-service.ts";
 import { buildImage, makeLayer, TestRegistry } from "../images/image-world.ts";
 import { PLUGINS } from "../networks/isolated-host.ts";
 import { serve, sh } from "./name-servers.ts";

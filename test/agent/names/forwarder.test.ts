@@ -2,7 +2,7 @@
 import { lstatSync } from "node:fs";
 import test, { type ExecutionContext } from "ava";
 import { affectsExitCode } from "../../../src/cli/diagnostics/finding.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { missingUnless } from "../../support/prerequisites.ts";
 import type * as Host from "./forwarder-host.ts";
 import { onPrivateHost, PrivateHost } from "./private-host.ts";

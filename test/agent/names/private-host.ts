@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { findUnbound } from "../../../src/agent/names/unbound.ts";
 import { missingUnless } from "../../support/prerequisites.ts";
-import { type Remote, RemoteModule } from "../../support/remote-module.ts";
+import { type Remote, RemoteModule } from "../../support/hosts/remote-module.ts";
 import { env, IsolatedHost } from "../networks/isolated-host.ts";
 
 /** For `test.skipIf`. */

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import type { GroupTable } from "../../../src/core/model/network/group-table.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { onPrivateHost, PrivateHost } from "./private-host.ts";
 import type * as Host from "./stable-host.ts";
 

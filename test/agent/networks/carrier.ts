@@ -1,4 +1,4 @@
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 
 /**
  * The kernel can report a new link's carrier a second late, and forwarding is turned on only for links that have one. An agent checks

@@ -1,8 +1,8 @@
 /** The kernel's part of the cluster network, on two hosts that are network namespaces joined by a cable. */
 import test from "ava";
-import { eventually } from "../../support/eventually.ts";
-import { missingProgram } from "../../support/host-programs.ts";
-import { RemoteModule } from "../../support/remote-module.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
+import { RemoteModule } from "../../support/hosts/remote-module.ts";
 import { untilCarrier } from "./carrier.ts";
 import type * as Host from "./cluster-host.ts";
 import { nativeTable, PATH } from "./firewall-site.ts";

@@ -7,7 +7,7 @@ import { type HostNetworks, openNetworks } from "../../../src/agent/networks/net
 import type { JoinedNetworks, NetworkRequest } from "../../../src/core/interfaces/networks.ts";
 import { systemClock as clock } from "../../../src/util/async/clock.ts";
 
-export * from "../../support/port-probes.ts";
+export * from "../../support/hosts/port-probes.ts";
 
 let firewall: Firewall;
 let forwarding: Forwarding;

@@ -1,8 +1,8 @@
 /** A host with two neighbours, each on a cable of its own and with a default route through the host. All are network namespaces. */
 import type { ExecutionContext } from "ava";
 import type { NetworkRequest } from "../../../src/core/interfaces/networks.ts";
-import type * as Probes from "../../support/port-probes.ts";
-import { type Remote, RemoteModule } from "../../support/remote-module.ts";
+import type * as Probes from "../../support/hosts/port-probes.ts";
+import { type Remote, RemoteModule } from "../../support/hosts/remote-module.ts";
 import { untilCarrier } from "./carrier.ts";
 import type * as Host from "./firewall-host.ts";
 import { env, PLUGINS } from "./isolated-host.ts";
@@ -33,7 +33,7 @@ export const PATH = env.PATH.replaceAll(/[^:]*(node_modules|\.tools\/usr\/sbin)[
 /** A new namespace inherits the machine's setting. */
 const PREPARE = 'mount -t tmpfs tmpfs /run; mount -t tmpfs tmpfs /var/lib; ip link set lo up; echo 0 > /proc/sys/net/ipv4/ip_forward; exec "$@"';
 const NEW_MACHINE = ["env", `PATH=${PATH}`, "unshare", "--net", "--mount", "sh", "-ec", PREPARE, "sh"];
-const PROBES = import.meta.resolve("../../support/port-probes.ts");
+const PROBES = import.meta.resolve("../../support/hosts/port-probes.ts");
 
 /** Returns a script that writes a table with `nft`, so that `iptables-save` cannot list it. */
 export function nativeTable(table: string, family = "ip"): string {

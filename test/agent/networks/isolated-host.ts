@@ -11,10 +11,10 @@ import { MesarchError, type ErrorCode } from "../../../src/util/base/errors.ts";
 import type { FirewallEvents } from "../../../src/agent/networks/firewall-repair.ts";
 import type { HostNetworks, NetworksOptions } from "../../../src/agent/networks/networks.ts";
 import type { JoinedNetworks, Networks, NetworkRequest } from "../../../src/core/interfaces/networks.ts";
-import { eventually } from "../../support/eventually.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 import { missingUnless, Root } from "../../support/prerequisites.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
 
 /** `scripts/test` installs the plugins and tools if the host lacks them. */
 export const PLUGINS =

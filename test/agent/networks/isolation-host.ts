@@ -16,7 +16,7 @@ import type { NetworkIdentity, NetworkPolicy, PoliciesRequest, PoliciesResponse 
 import { abortable } from "../../../src/util/async/abort.ts";
 import { type Clock, systemClock } from "../../../src/util/async/clock.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 
 export * from "./isolation-probes.ts";
 export { readNftables } from "../../../src/agent/networks/firewall/rulesets.ts";

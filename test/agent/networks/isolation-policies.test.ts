@@ -19,7 +19,7 @@ import { abortable } from "../../../src/util/async/abort.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
 import { TaskAccepted } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import { ContainerInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const ALICE = { owner: "alice", groups: ["/shop"] };
 

@@ -4,9 +4,9 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
-export * from "../../support/port-probes.ts";
+export * from "../../support/hosts/port-probes.ts";
 export * from "./redirecting-registry.ts";
 
 const STREAM_PORT = 7;

@@ -2,7 +2,7 @@
 import type { ExecutionContext } from "ava";
 import type { NetworkRequest } from "../../../src/core/interfaces/networks.ts";
 import { identityOf, type NetworkPolicy } from "../../../src/core/model/network/network-policy.ts";
-import { type Remote, RemoteModule } from "../../support/remote-module.ts";
+import { type Remote, RemoteModule } from "../../support/hosts/remote-module.ts";
 import { untilCarrier } from "./carrier.ts";
 import { PATH } from "./firewall-site.ts";
 import { PLUGINS } from "./isolated-host.ts";

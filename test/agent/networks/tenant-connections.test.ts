@@ -1,7 +1,7 @@
 /** Tests with real packets that the agent's connections for a tenant have that tenant's identity. */
 import test from "ava";
 import { TENANT_IDS } from "../../../src/agent/containers/host/tenant-account.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
 import { IsolatedHost } from "./isolated-host.ts";
 import { isolationSite, policyOf } from "./isolation-site.ts";
 

@@ -7,7 +7,7 @@ import { outsideContainers } from "../../../src/api/grpc/outside-containers.ts";
 import type { NetworkIdentity } from "../../../src/core/model/network/network-policy.ts";
 import { systemClock as clock } from "../../../src/util/async/clock.ts";
 import type { TenantConnections } from "../../../src/util/net/connect.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 import { REGISTRY_PORT } from "./redirecting-registry.ts";
 
 const signal = (): AbortSignal => AbortSignal.timeout(WAIT_TIMEOUT_MS);

@@ -1,6 +1,6 @@
 import test from "ava";
 import { MesosReport } from "../../../src/agent/reporting/mesos-report.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { ExecutorInfo_Type as ExecutorType } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld } from "../../core/agent/agent-world.ts";

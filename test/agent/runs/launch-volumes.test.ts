@@ -1,7 +1,7 @@
 import test from "ava";
 import { LaunchVolumes, type LaunchVolumesOptions } from "../../../src/agent/runs/launch-volumes.ts";
 import { commandTask, persistentVolume, reserved, scalarResource } from "../../../src/sdk/index.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 
 const volume = persistentVolume(reserved([scalarResource("disk", 1)], { role: "db" })[0]!, { id: "v" });
 const info = { ...commandTask({ id: "task", command: "true" }), resources: [volume] };

@@ -1,5 +1,5 @@
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { Provisioner, type ProvisionerOptions } from "../../../src/agent/runs/provisioner.ts";
 import { TaskRunner } from "../../../src/agent/runs/task-runner.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";

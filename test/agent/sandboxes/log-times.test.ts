@@ -10,7 +10,7 @@ import { SandboxCollector } from "../../../src/agent/sandboxes/sandbox-collector
 import { SandboxLogs } from "../../../src/agent/sandboxes/sandbox-logs.ts";
 import { isApproximate } from "../../../src/cli/task/log-lines.ts";
 import { readLines } from "../../../src/cli/task/print-logs.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const RUN = "a".repeat(32);
 

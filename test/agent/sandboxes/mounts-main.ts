@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { SandboxCollector } from "../../../src/agent/sandboxes/sandbox-collector.ts";
 
 const root = mkdtempSync(join(tmpdir(), "mesarch mounts-"));

@@ -4,12 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { type DiskLimiter, HostDiskLimits } from "../../../src/agent/containers/disk/host-disk-limits.ts";
 import { checkFreeSpace, NoSpaceError } from "../../../src/agent/util/free-space.ts";
 import { SandboxCollector } from "../../../src/agent/sandboxes/sandbox-collector.ts";
 import { SandboxOwners } from "../../../src/agent/sandboxes/sandbox-owners.ts";
-import { SmallDisk } from "../../support/small-disk.ts";
+import { SmallDisk } from "../../support/hosts/small-disk.ts";
 
 const HOUR = 3600_000;
 const launchId = (n: number): string => n.toString(16).padStart(32, "0");

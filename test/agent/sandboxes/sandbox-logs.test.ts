@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { rotateLog } from "../../../src/agent/containers/io/log-rotation.ts";
 import { SandboxLogs } from "../../../src/agent/sandboxes/sandbox-logs.ts";
 

@@ -3,7 +3,7 @@ import test from "ava";
 import { Follower } from "../../../src/agent/services-api/follower.ts";
 import { abortable } from "../../../src/util/async/abort.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const { signal: never } = new AbortController();
 const identity = (reply) => reply;

@@ -2,7 +2,7 @@
 import test from "ava";
 import { reportUsage } from "../../../src/agent/services-api/usage-reporter.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 /** Runs the reporter for one round for each value of the CPU counter. Without a value, no task runs. Returns the time and CPUs of each report. */
 async function reportsOf(counters, respond = () => ({ intervalMs: 5_000 })) {

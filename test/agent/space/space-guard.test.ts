@@ -8,8 +8,8 @@ import { removeReserves, SpaceGuard } from "../../../src/agent/space/space-guard
 import { VolumePromises } from "../../../src/agent/space/volume-promises.ts";
 import { checkFreeSpace } from "../../../src/agent/util/free-space.ts";
 import type { VolumeSpec } from "../../../src/core/model/volumes/volume-spec.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { SmallDisk } from "../../support/small-disk.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { SmallDisk } from "../../support/hosts/small-disk.ts";
 
 const MIB = 1024 ** 2;
 const onExt4 = test.serial.skipIf(SmallDisk.missingExt4);

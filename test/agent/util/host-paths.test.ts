@@ -2,7 +2,7 @@ import test from "ava";
 import { stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { HostPaths } from "../../../src/agent/util/host-paths.ts";
-import { Fuse, hungShare } from "../../support/hung-share.ts";
+import { Fuse, hungShare } from "../../support/hosts/hung-share.ts";
 
 /** A clock whose timeouts expire when the test calls `expire`. */
 function manualClock() {

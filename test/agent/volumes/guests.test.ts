@@ -19,8 +19,8 @@ import {
   type Parameter,
   Volume_Mode,
 } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { Btrfs } from "../../support/btrfs.ts";
-import { eventually } from "../../support/eventually.ts";
+import { Btrfs } from "../../support/hosts/btrfs.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import type { LaunchedTask } from "../copies/copy-leader.ts";
 import { RealHost } from "../copies/real-host.ts";
 import { buildImage, makeLayer, missingPrerequisite, shellLayer, TestRegistry } from "../images/image-world.ts";

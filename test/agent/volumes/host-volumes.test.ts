@@ -5,7 +5,7 @@ import { chmod, chown, mkdir, readFile, rename, rm, symlink, writeFile } from "n
 import { dirname, join } from "node:path";
 import type { AccessRequest } from "../../../src/agent/volumes/access.ts";
 import { MEBIBYTE, volumeSpec } from "../../contracts/volumes-contract.ts";
-import { SmallDisk } from "../../support/small-disk.ts";
+import { SmallDisk } from "../../support/hosts/small-disk.ts";
 import { VolumeHost } from "./volume-host.ts";
 import { Root } from "../../support/prerequisites.ts";
 

@@ -7,7 +7,7 @@ import test, { type ExecutionContext } from "ava";
 import { MesosReport } from "../../../src/agent/reporting/mesos-report.ts";
 import { SandboxPaths } from "../../../src/agent/reporting/sandbox-paths.ts";
 import { AgentAccess } from "../../../src/api/agent/agent-access.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import type { Policy } from "../../../src/core/authorization/policy.ts";
 import { AttachedFiles } from "../../../src/api/host/attached-files.ts";
 import { openAgentDoor } from "../../../src/api/grpc/agent-operator-door.ts";

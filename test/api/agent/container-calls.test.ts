@@ -1,7 +1,7 @@
 import test from "ava";
 import type { AgentOutcome } from "../../../src/api/agent/agent-outcome.ts";
 import { attachInput } from "../../../src/api/agent/container-calls.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import type { LaunchedContainers } from "../../../src/core/interfaces/launched-containers.ts";
 import {
   type Call,

@@ -13,7 +13,7 @@ import { COPY_LIMITS } from "../../../src/core/model/volumes/copy-labels.ts";
 import { authentication } from "../../../src/security/authentication.ts";
 import { identityCredentials } from "../../../src/security/channel-credentials.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { issueCertificate, newAuthority } from "../../support/issue-certificate.ts";
 
 const NEVER = new AbortController().signal;

@@ -10,7 +10,7 @@ import { authentication } from "../../../src/security/authentication.ts";
 import { identityCredentials } from "../../../src/security/channel-credentials.ts";
 import { Channels } from "../../../src/sdk/transport/channels.ts";
 import { ImageServiceClient } from "../../../src/wire/gen/mesarch/v1/images.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { issueCertificate } from "../../support/issue-certificate.ts";
 
 async function openServer(resolve) {

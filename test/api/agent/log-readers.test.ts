@@ -1,13 +1,13 @@
 /** The agent's door against readers of logs who do not read, and many of them. */
 import { connect, constants } from "node:http2";
 import test, { type ExecutionContext } from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { openAgentDoor } from "../../../src/api/grpc/agent-operator-door.ts";
 import { LogReaders } from "../../../src/api/agent/log-readers.ts";
 import { limits } from "../../../src/core/model/bounds/limits.ts";
 import type { TaskLogs } from "../../../src/core/interfaces/task-logs.ts";
 import { AgentOperatorServiceService, ReadLogRequest } from "../../../src/wire/gen/mesarch/v1/agent_operator.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 
 const CHUNK = Buffer.alloc(64 * 1024);
 

@@ -2,7 +2,7 @@ import { PassThrough } from "node:stream";
 import test from "ava";
 import { MAX_LIFE_MS, REPLAY_BYTES, TerminalSessions } from "../../../src/api/agent/terminal-sessions.ts";
 import { TERMINAL_GRACE_MS } from "../../../src/core/model/browser/task-relay.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const BOB = { kind: "framework", principal: "bob" } as const;
 

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { rawRequest } from "../http/raw-client.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 
 /** The port of a server that may open 200 files. */
 async function serve(t: ExecutionContext, protocol: "grpc" | "http"): Promise<number> {

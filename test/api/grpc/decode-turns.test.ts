@@ -13,7 +13,7 @@ import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { AgentBatch, AgentMessage, AgentServiceClient, AgentServiceService } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { Arrivals } from "../../support/arrivals.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { authenticationInterceptor } from "../../../src/api/grpc/authentication.ts";
 import { ANONYMOUS } from "../../../src/core/model/access/caller.ts";
 

@@ -4,7 +4,7 @@ import { serveHealth } from "../../../src/api/grpc/health-service.ts";
 import { openServer } from "../../../src/api/grpc/listen.ts";
 import { STRANGER } from "../../../src/core/model/access/caller.ts";
 import { HealthCheckResponse_ServingStatus as Status, HealthClient } from "../../../src/wire/gen/grpc/health/v1/health.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 
 /** A server that requires credentials, and a client without any. */
 async function serve(t) {

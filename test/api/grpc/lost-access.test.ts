@@ -13,7 +13,7 @@ import { readCredentials } from "../../../src/security/guests.ts";
 import type { Checked } from "../../../src/core/model/checked.ts";
 import type { ServerSecurity } from "../../../src/core/interfaces/server-security.ts";
 import { ClusterServiceClient, ClusterServiceService, LeaderView } from "../../../src/wire/gen/mesarch/v1/cluster.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { issueCertificate, newAuthority } from "../../support/issue-certificate.ts";
 
 function valueOf<T>(checked: Checked<T>): T {

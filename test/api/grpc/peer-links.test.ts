@@ -5,8 +5,8 @@ import { type BoundServer, openServer } from "../../../src/api/grpc/listen.ts";
 import { GrpcPeerLinks, HANDOVER_LINGER_MS } from "../../../src/api/grpc/peer-links.ts";
 import { PeerHeartbeat } from "../../../src/wire/gen/mesarch/v1/peers.ts";
 import { peersContract, type PeerProcess, type PeerWorld } from "../../contracts/peers-contract.ts";
-import { eventually } from "../../support/eventually.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 class GrpcWorld implements PeerWorld {
   readonly #doors = new Map<PeerProcess, BoundServer>();

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { AttachedFiles } from "../../../src/api/host/attached-files.ts";
-import { Fuse, hungShare } from "../../support/hung-share.ts";
+import { Fuse, hungShare } from "../../support/hosts/hung-share.ts";
 
 test.skipIf(Fuse.missing)("8.18 a sandbox with links to a share that hangs can be browsed", async (t) => {
   const sandbox = await mkdtemp(join(tmpdir(), "mesarch-links-"));

@@ -9,7 +9,7 @@ import { type AgentFacts, AgentOperator } from "../../../src/api/agent/agent-ope
 import { MesarchError } from "../../../src/util/base/errors.ts";
 import { MesosReport } from "../../../src/agent/reporting/mesos-report.ts";
 import { SandboxPaths } from "../../../src/agent/reporting/sandbox-paths.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { AttachedFiles } from "../../../src/api/host/attached-files.ts";
 import { openAgentHttp } from "../../../src/api/http/agent-server.ts";
 import type { Containers } from "../../../src/core/interfaces/containers.ts";
@@ -17,7 +17,7 @@ import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { Call, Call_Type as CallType, Response } from "../../../src/wire/gen/mesos/v1/agent/agent.ts";
 import { ExecutorInfo_Type as ExecutorType, Image_Type as ImageType } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld, launchId, RUNNING, exited } from "../../core/agent/agent-world.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
 
 interface Framework {
   readonly id: string;

@@ -4,7 +4,7 @@ import test from "ava";
 import { LibprocessPeers } from "../../../src/api/http/libprocess-peers.ts";
 import { openHttpServer } from "../../../src/api/http/server.ts";
 import { ANONYMOUS } from "../../../src/core/model/access/caller.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const TLS_ONLY = { tls: { material: () => undefined, isOptional: false }, callerOf: () => ANONYMOUS };
 

@@ -3,7 +3,7 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import test from "ava";
 import { NO_FILES } from "../../../src/api/daemon-calls.ts";
 import { LeaderViews } from "../../../src/api/master/leader-views.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { openMasterHttp } from "../../../src/api/http/master-server.ts";
 import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import test from "ava";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { accessWatch } from "../../../src/api/access-watch.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { loadExternalAuth } from "../../../src/cli/security/external-auth.ts";
 import { openMasterHttp } from "../../../src/api/http/master-server.ts";
 import { authentication } from "../../../src/security/authentication.ts";

@@ -1,6 +1,6 @@
 import { EventEmitter } from "node:events";
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import type { Exchange } from "../../../src/api/http/exchange.ts";
 import { RecordStream } from "../../../src/api/http/record-stream.ts";
 import { openHttpServer } from "../../../src/api/http/server.ts";

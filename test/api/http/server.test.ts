@@ -3,7 +3,7 @@ import { EventEmitter } from "node:events";
 import { connect as connectSecurely } from "node:tls";
 import { gzipSync } from "node:zlib";
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
 import { readBody } from "../../../src/api/http/body.ts";
 import { Connections } from "../../../src/api/http/connections.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import test from "ava";
 import { peerName, deadPeers } from "../../../src/api/http/dead-peers.ts";
 import { missingUnless, Root } from "../../support/prerequisites.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
 
 class Network {
   static readonly missing =

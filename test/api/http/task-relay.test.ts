@@ -13,7 +13,7 @@ import { Authority } from "../../../src/security/authority.ts";
 import { makeRequest } from "../../../src/security/certificates.ts";
 import { agentTlsOptions } from "../../../src/security/channel-credentials.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 
 const LAUNCH = "a".repeat(32);
 const OWN = { [AGENT_HEADER]: "a1" };

@@ -1,5 +1,5 @@
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { withHeartbeats } from "../../../src/api/http/with-heartbeats.ts";
 
 test("heartbeats are sent while the source is idle, and the next item is not lost", async (t) => {

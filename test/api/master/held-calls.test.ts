@@ -2,7 +2,7 @@
 import test from "ava";
 import { Numbers } from "../../../src/api/master/leadership.ts";
 import { SchedulerSessions } from "../../../src/api/master/scheduler-sessions.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import type { Epoch } from "../../../src/util/base/epoch.ts";
 import type { Input } from "../../../src/core/master/step/input.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";

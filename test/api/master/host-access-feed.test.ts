@@ -1,6 +1,6 @@
 import test from "ava";
 import { HostAccessFeed } from "../../../src/api/master/host-access-feed.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 function feedOf(agents: number) {
   const clock = new ManualClock();

@@ -11,7 +11,7 @@ import { telemetryOff } from "../../../src/telemetry/off.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { NumberedCall } from "../../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const HEARTBEAT = NumberedCall.fromPartial({ heartbeat: true });
 

@@ -1,6 +1,6 @@
 import test from "ava";
 import { LeaderViews } from "../../../src/api/master/leader-views.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 test("in-process followers are notified of the leader and are not counted as clients", (t) => {
   const views = new LeaderViews("m1", new ManualClock());

@@ -1,7 +1,7 @@
 import test from "ava";
 import { Numbers } from "../../../src/api/master/leadership.ts";
 import { type MesosFacts, MesosOperator } from "../../../src/api/master/mesos-operator.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import type { Policy } from "../../../src/core/authorization/policy.ts";
 import type { Input } from "../../../src/core/master/step/input.ts";
 import { ANONYMOUS } from "../../../src/core/model/access/caller.ts";

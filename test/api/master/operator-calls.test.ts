@@ -1,7 +1,7 @@
 import test from "ava";
 import { OperatorCalls } from "../../../src/api/master/operator-calls.ts";
 import type { Clock } from "../../../src/util/async/clock.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { pools } from "../../../src/core/model/bounds/pools.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";

@@ -3,7 +3,7 @@ import test from "ava";
 import { AgentSessions, STREAMS_PER_TURN } from "../../../src/api/master/agent-sessions.ts";
 import { Numbers } from "../../../src/api/master/leadership.ts";
 import { SchedulerSessions } from "../../../src/api/master/scheduler-sessions.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import type { Input } from "../../../src/core/master/step/input.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { SchedulerStream } from "../../../src/api/grpc/scheduler-stream.ts";

@@ -1,7 +1,7 @@
 import test from "ava";
 import { SharedResponses } from "../../../src/api/master/shared-responses.ts";
 import { Numbers } from "../../../src/api/master/leadership.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import type { Input, Token } from "../../../src/core/master/step/input.ts";
 import type { Row } from "../../../src/core/views/mesos/queries.ts";
 import { ANONYMOUS } from "../../../src/core/model/access/caller.ts";

@@ -3,7 +3,7 @@ import test from "ava";
 import { Numbers } from "../../../src/api/master/leadership.ts";
 import { type Answer, SchedulerSessions } from "../../../src/api/master/scheduler-sessions.ts";
 import { Throttle } from "../../../src/api/master/throttle.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import type { Input } from "../../../src/core/master/step/input.ts";
 import { ANONYMOUS } from "../../../src/core/model/access/caller.ts";

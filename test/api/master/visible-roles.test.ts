@@ -4,7 +4,7 @@ import { MesosOperatorServiceService } from "../../../src/wire/gen/mesarch/v1/me
 import { OperatorServiceService } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { Call, Call_Type as CallType } from "../../../src/wire/gen/mesos/v1/master/master.ts";
 import { RawAgent, until } from "../../hostile/rig.ts";
-import { type ApiResult, type TestCaller, SecuredCluster } from "../../support/secured.ts";
+import { type ApiResult, type TestCaller, SecuredCluster } from "../../support/clusters/secured.ts";
 
 const [OWN, FOREIGN] = ["framework/reserved", "other/reserved"];
 

@@ -12,9 +12,9 @@ import { authentication } from "../../../src/security/authentication.ts";
 import { identityCredentials } from "../../../src/security/channel-credentials.ts";
 import { openSecurePort } from "../../../src/api/transport/secure-port.ts";
 import { IdentityServiceClient, IdentityServiceService } from "../../../src/wire/gen/mesarch/v1/identity.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { issueCertificate } from "../../support/issue-certificate.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 const master = await issueCertificate({ kind: "master", principal: "m1" });
 const admin = await issueCertificate({ kind: "admin", principal: "ann" });

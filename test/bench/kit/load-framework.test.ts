@@ -4,7 +4,7 @@ import { LoadFramework } from "../../../scripts/bench/kit/load-framework.ts";
 import { commandTask } from "../../../src/sdk/index.ts";
 import { Event, Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
 
 test("a task that ends without ever running makes room for the next", async (t) => {
   await using master = await FakeMaster.start("m1");

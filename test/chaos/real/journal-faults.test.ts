@@ -5,7 +5,7 @@ import test from "ava";
 import { NobodyToStrike } from "../../../chaos/real/nemesis/fault.ts";
 import { diskFaults } from "../../../chaos/real/nemesis/faults/disks.ts";
 import { Chance } from "../../../chaos/sim/chance.ts";
-import { SmallDisk } from "../../support/small-disk.ts";
+import { SmallDisk } from "../../support/hosts/small-disk.ts";
 
 const CONTENT = Buffer.alloc(20_000, 7);
 

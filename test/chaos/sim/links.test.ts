@@ -8,8 +8,8 @@ import { SimProcess } from "../../../chaos/sim/virtual-time.ts";
 import { type DialerWorld, type ListeningMaster, masterDialerContract, type MasterEnd } from "../../contracts/master-dialer-contract.ts";
 import { peersContract, type PeerProcess, type PeerWorld } from "../../contracts/peers-contract.ts";
 import type { Arrivals } from "../../support/arrivals.ts";
-import { FlowingTime } from "../../support/flowing-time.ts";
-import { type MasterWire, SimulatedMaster } from "../../support/simulated-masters.ts";
+import { FlowingTime } from "../../support/time/flowing-time.ts";
+import { type MasterWire, SimulatedMaster } from "../../support/fakes/simulated-masters.ts";
 
 class SimulatedWorld implements PeerWorld, DialerWorld {
   readonly #time = new FlowingTime();

@@ -6,7 +6,7 @@ import { Network } from "../../../chaos/sim/network.ts";
 import { SdkTransport } from "../../../chaos/sim/sdk-transport.ts";
 import { SimProcess } from "../../../chaos/sim/virtual-time.ts";
 import { ScriptedApi, type ServingMaster, transportContract, type TransportWorld } from "../../contracts/transport-contract.ts";
-import { FlowingTime } from "../../support/flowing-time.ts";
+import { FlowingTime } from "../../support/time/flowing-time.ts";
 
 const unrecorded = { ok: () => {}, fail: () => {}, unknown: () => {} };
 

@@ -1,5 +1,5 @@
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import type { RunSpec } from "../../../src/core/interfaces/containers.ts";
 import { SimulatedHost } from "../../../chaos/twins/simulated-containers.ts";
 import { containersContract } from "../../agent/containers/contract.ts";

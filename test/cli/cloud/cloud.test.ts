@@ -6,8 +6,8 @@ import { GceProvider } from "../../../src/cli/cloud/gce.ts";
 import { agentOptions, checkAgent } from "../../../src/cli/config/agent-options.ts";
 import { compile } from "../../../src/cli/config/compile.ts";
 import { systemClock } from "../../../src/util/async/clock.ts";
-import { MockMetadata } from "../../support/cloud-metadata.ts";
-import { eventually } from "../../support/eventually.ts";
+import { MockMetadata } from "../../support/fakes/cloud-metadata.ts";
+import { eventually } from "../../support/time/eventually.ts";
 
 const signal = new AbortController().signal;
 const context = { log: { info() {}, warn() {} }, signal, clock: { ...systemClock, after: (_, act) => systemClock.after(1, act) } };

@@ -5,8 +5,8 @@ import { bashReply, parseBashLine } from "../../../src/cli/completion/bash-words
 import { expectedAfter } from "../../../src/cli/completion/expected.ts";
 import { defineProgram, runCli } from "../../../src/cli/program.ts";
 import { Agents, Frameworks } from "../../../src/wire/gen/mesarch/v1/operator.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
-import { memoryIo } from "../../support/memory-io.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
+import { memoryIo } from "../../support/fakes/memory-io.ts";
 import { runs } from "../../support/property-runs.ts";
 
 async function candidates(line: string): Promise<string[]> {

@@ -7,9 +7,9 @@ import { join } from "node:path";
 import test from "ava";
 import { scripts } from "../../../src/cli/completion/scripts.ts";
 import { Tasks } from "../../../src/wire/gen/mesarch/v1/operator.ts";
-import { eventually } from "../../support/eventually.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
 import { Linux } from "../../support/prerequisites.ts";
 
 const root = join(import.meta.dirname, "../../..");

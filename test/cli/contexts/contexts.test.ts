@@ -8,8 +8,8 @@ import { applyContext, otherClusterWarning } from "../../../src/cli/contexts/app
 import { runCli } from "../../../src/cli/program.ts";
 import { newUserIdentity, userIdentity } from "../../../src/cli/security/user-identity.ts";
 import { Status } from "../../../src/wire/gen/mesarch/v1/operator.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
-import { memoryIo } from "../../support/memory-io.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
+import { memoryIo } from "../../support/fakes/memory-io.ts";
 
 function user(t) {
   const HOME = mkdtempSync(join(tmpdir(), "mesarch-contexts-"));

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { readinessNotifier } from "../../../src/cli/daemons/systemd-notify.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 
 function emptyDirectory(t: ExecutionContext): string {
   const directory = mkdtempSync(join(tmpdir(), "mesarch-notify-"));

@@ -1,5 +1,5 @@
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { watchFiles } from "../../../src/cli/daemons/watch-files.ts";
 import { Collector } from "../../support/collector.ts";
 

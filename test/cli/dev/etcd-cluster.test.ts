@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { findEtcd } from "../../../src/cli/dev/etcd-binary.ts";
 import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
 import { connectStore } from "../../../src/master/etcd/store.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 const soon = (): AbortSignal => AbortSignal.timeout(WAIT_TIMEOUT_MS);
 

@@ -9,9 +9,9 @@ import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
 import { etcdEnv, etcdFlags } from "../../../src/cli/dev/etcd-flags.ts";
 import { EtcdMember } from "../../../src/cli/dev/etcd-member.ts";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
-import { EtcdGateway } from "../../support/etcd-gateway.ts";
-import { eventually } from "../../support/eventually.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { EtcdGateway } from "../../support/clusters/etcd-gateway.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 function send(port: number, path: string, headers = {}, body?: string): Promise<any> {
   return new Promise((resolve) => {

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { startLogRotator } from "../../../src/cli/dev/log-rotator.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 
 test("a log is rotated while its writer has it open, two parts are kept, and the rotator exits with its input", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "mesarch-logs-"));

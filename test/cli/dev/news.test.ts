@@ -3,7 +3,7 @@ import { parseTaskPorts, share } from "../../../src/cli/dev/agent-share.ts";
 import { ClusterNews } from "../../../src/cli/dev/news.ts";
 import { parseEntries } from "../../../src/core/model/resources/parse-resources.ts";
 import { LeaderTracker } from "../../../src/sdk/discovery/leader.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
 
 test("a new leader is told with the time since the death of the last one", async (t) => {
   await using old = await FakeMaster.start("m0");

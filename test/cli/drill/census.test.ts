@@ -4,8 +4,8 @@ import { Census } from "../../../src/cli/drill/census.ts";
 import { OperatorClient } from "../../../src/sdk/operator/operator.ts";
 import { Frameworks, Tasks, type TaskView } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { eventually } from "../../support/eventually.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
 
 interface Row {
   readonly task: string;

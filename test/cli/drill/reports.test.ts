@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from "ava";
 import { drillReport } from "../../../src/core/model/drill-report.ts";
 import { defaultDirectory, newId, Reports } from "../../../src/cli/drill/reports.ts";
 import { runCli } from "../../../src/cli/program.ts";
-import { memoryIo } from "../../support/memory-io.ts";
+import { memoryIo } from "../../support/fakes/memory-io.ts";
 
 function directory(t: ExecutionContext): string {
   const made = mkdtempSync(join(tmpdir(), "mesarch-drills-"));

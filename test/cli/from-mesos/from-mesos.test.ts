@@ -5,7 +5,7 @@ import test from "ava";
 import { parse } from "yaml";
 import { fromText } from "../../../src/cli/from-mesos/parse-settings.ts";
 import { runCli } from "../../../src/cli/program.ts";
-import { memoryIo } from "../../support/memory-io.ts";
+import { memoryIo } from "../../support/fakes/memory-io.ts";
 
 async function mesarch(args, env = {}) {
   const io = memoryIo(env);

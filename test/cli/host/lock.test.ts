@@ -4,7 +4,7 @@ import { join } from "node:path";
 import test from "ava";
 import { hostPaths } from "../../../src/cli/host/layout.ts";
 import { lockHost } from "../../../src/cli/host/preflight.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
 
 const Flock = { missing: missingProgram("flock") };
 

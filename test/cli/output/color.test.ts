@@ -1,6 +1,6 @@
 import test from "ava";
 import { colors } from "../../../src/cli/output/color.ts";
-import { memoryIo } from "../../support/memory-io.ts";
+import { memoryIo } from "../../support/fakes/memory-io.ts";
 
 for (const [env, terminal, coloured] of [
   [{}, true, true],

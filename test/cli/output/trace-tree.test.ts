@@ -3,8 +3,8 @@ import test from "ava";
 import { runCli } from "../../../src/cli/program.ts";
 import { LeaderHistory, type OperatorResponse, Tasks } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
-import { memoryIo } from "../../support/memory-io.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
+import { memoryIo } from "../../support/fakes/memory-io.ts";
 
 const WALL = 1_700_000_000_000;
 const traceId = "a".repeat(32);

@@ -2,7 +2,7 @@ import test from "ava";
 import { Job, type JobOptions } from "../../../src/cli/run/job.ts";
 import { scalarResource } from "../../../src/sdk/index.ts";
 import { Offer, TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { RecordingSession } from "../../support/recording-session.ts";
+import { RecordingSession } from "../../support/fakes/recording-session.ts";
 
 const offer = Offer.fromPartial({ id: { value: "o" }, hostname: "h", resources: [scalarResource("cpus", 1), scalarResource("mem", 64)] });
 

@@ -2,7 +2,7 @@ import test from "ava";
 import { runCli } from "../../../src/cli/program.ts";
 import { buildTask, parsePorts } from "../../../src/cli/run/task-options.ts";
 import { redactArguments } from "../../../src/cli/secret-arguments.ts";
-import { memoryIo } from "../../support/memory-io.ts";
+import { memoryIo } from "../../support/fakes/memory-io.ts";
 
 const health = { healthHttp: "/up", healthTcp: false, healthInterval: 1_000, healthTimeout: 1_000, healthGrace: 0, healthFailures: 0 };
 

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from "jose";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { startJwtVerifier } from "../../../src/cli/security/jwt-verifier.ts";
 import { agentOptions } from "../../../src/cli/config/agent-options.ts";
 import { compile } from "../../../src/cli/config/compile.ts";

@@ -14,8 +14,8 @@ import { BackupSchedule } from "../../../src/cli/snapshot/backup-schedule.ts";
 import { deletionsForSpace } from "../../../src/cli/snapshot/retention.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
-import { eventually } from "../../support/eventually.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const [MINUTE, HOUR, START] = [60_000, 3_600_000, Date.UTC(2030, 0, 1)];
 const at = (hour: number, generation = 1): string => `auto.m1.2030-01-01T0${hour}0000Z.c1.g${generation}.db`;

@@ -4,7 +4,7 @@ import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import type { AgentView, OperatorClient, TaskView } from "../../../src/sdk/index.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { runCliInProcess } from "../../support/cli-in-process.ts";
-import { memoryIo } from "../../support/memory-io.ts";
+import { memoryIo } from "../../support/fakes/memory-io.ts";
 
 const containerId = { value: "c1" };
 

@@ -11,7 +11,7 @@ import type { StatsRow } from "../../../src/cli/output/views.ts";
 import type { TaskView } from "../../../src/sdk/index.ts";
 import { Response, Response_Type as ResponseType } from "../../../src/wire/gen/mesos/v1/agent/agent.ts";
 import { type ResourceStatistics, TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { memoryIo } from "../../support/memory-io.ts";
+import { memoryIo } from "../../support/fakes/memory-io.ts";
 
 const signal = new AbortController().signal;
 

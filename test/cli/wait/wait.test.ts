@@ -4,8 +4,8 @@ import { runCli } from "../../../src/cli/program.ts";
 import { agentProgress, frameworkProgress, taskProgress } from "../../../src/cli/wait/conditions.ts";
 import { Agents, Tasks, TaskView } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
-import { memoryIo } from "../../support/memory-io.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
+import { memoryIo } from "../../support/fakes/memory-io.ts";
 
 const task = (state: string, finished = false, record = {}) => TaskView.fromPartial({ shownState: TaskState[`TASK_${state}`], finished, record });
 

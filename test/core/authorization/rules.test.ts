@@ -29,7 +29,7 @@ import { type Offer_Operation, type Resource, TaskStatus_Reason } from "../../..
 import { Call, Call_Type as Scheduler, Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { encodeJson } from "../../../src/wire/json/index.ts";
 import { accept, RawAgent, RawScheduler, task, until } from "../../hostile/rig.ts";
-import { agentRow, frameworkRow, type ApiResult, grpcErrorResult, type TestCaller, SecuredCluster } from "../../support/secured.ts";
+import { agentRow, frameworkRow, type ApiResult, grpcErrorResult, type TestCaller, SecuredCluster } from "../../support/clusters/secured.ts";
 import * as operations from "../master/operations/builders.ts";
 
 /**

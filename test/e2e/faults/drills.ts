@@ -2,9 +2,9 @@
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import type { DrillReport } from "../../../src/core/model/drill-report.ts";
-import { eventually } from "../../support/eventually.ts";
-import type { MesarchProcess } from "../../support/mesarch-process.ts";
-import type { Said } from "../../support/process-cluster.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import type { MesarchProcess } from "../../support/clusters/mesarch-process.ts";
+import type { Said } from "../../support/clusters/process-cluster.ts";
 import { services } from "../traffic.ts";
 import { shared } from "./cluster.ts";
 

@@ -3,8 +3,8 @@ import { credentials, type ServiceError } from "@grpc/grpc-js";
 import test from "ava";
 import { compareEpochs } from "../../../src/util/base/epoch.ts";
 import { OperatorServiceClient, type OperatorResponse } from "../../../src/wire/gen/mesarch/v1/operator.ts";
-import { eventually } from "../../support/eventually.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 import { flaws, jobs, launchThroughout, services } from "../traffic.ts";
 import { shared } from "./cluster.ts";
 

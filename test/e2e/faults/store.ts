@@ -1,9 +1,9 @@
 /** Members of the store are killed and frozen, all of it goes with all masters, and it runs full. */
 import test from "ava";
 import { compareEpochs } from "../../../src/util/base/epoch.ts";
-import { EtcdGateway } from "../../support/etcd-gateway.ts";
-import { eventually } from "../../support/eventually.ts";
-import type { ProcessCluster } from "../../support/process-cluster.ts";
+import { EtcdGateway } from "../../support/clusters/etcd-gateway.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import type { ProcessCluster } from "../../support/clusters/process-cluster.ts";
 import { flaws, jobs, launchThroughout, services } from "../traffic.ts";
 import { shared } from "./cluster.ts";
 

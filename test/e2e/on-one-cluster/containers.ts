@@ -2,8 +2,8 @@
 import test from "ava";
 import { commandTask, exitStatus } from "../../../src/sdk/index.ts";
 import { buildImage, missingPrerequisite, shellLayer, TestRegistry } from "../../agent/images/image-world.ts";
-import { eventually } from "../../support/eventually.ts";
-import { Runc } from "../../support/host-programs.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { Runc } from "../../support/hosts/host-programs.ts";
 import { shared } from "./cluster.ts";
 
 const Images = { missing: Runc.missing ?? missingPrerequisite };

@@ -3,7 +3,7 @@
  * Each test is a generator that yields the event it waits for. A failing test does not stop the others.
  */
 import type { ExecutionContext } from "ava";
-import type { ProcessCluster } from "../../support/process-cluster.ts";
+import type { ProcessCluster } from "../../support/clusters/process-cluster.ts";
 import { shared } from "./cluster.ts";
 
 type Event = "the leader is dead" | "the agent is dead" | "the agent is back";

@@ -2,9 +2,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
-import { loseData } from "../../support/etcd-backup.ts";
-import { eventually } from "../../support/eventually.ts";
-import type { ProcessCluster } from "../../support/process-cluster.ts";
+import { loseData } from "../../support/clusters/etcd-backup.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import type { ProcessCluster } from "../../support/clusters/process-cluster.ts";
 import { shared } from "./cluster.ts";
 import { services } from "../traffic.ts";
 

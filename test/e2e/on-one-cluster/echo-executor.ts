@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { processEnv } from "../../support/mesarch-process.ts";
+import { processEnv } from "../../support/clusters/mesarch-process.ts";
 
 const file = fileURLToPath(new URL("../../support/echo-executor.ts", import.meta.url));
 

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { Collector } from "../../support/collector.ts";
-import { processEnv } from "../../support/mesarch-process.ts";
+import { processEnv } from "../../support/clusters/mesarch-process.ts";
 import { shared } from "./cluster.ts";
 import { throughDeaths } from "./deaths.ts";
 

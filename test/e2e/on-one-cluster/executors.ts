@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import test from "ava";
 import { amounts, connectScheduler, type Offer, type SchedulerSession, scalarResource, TaskState } from "../../../src/sdk/index.ts";
 import { ExecutorInfo_Type as ExecutorType, Offer_Operation_Type as OperationType, type TaskInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { nextEvent } from "../../support/fake-session.ts";
+import { nextEvent } from "../../support/fakes/fake-session.ts";
 import { throughDeaths } from "./deaths.ts";
 import { ECHO_EXECUTOR } from "./echo-executor.ts";
 

@@ -4,11 +4,11 @@ import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { Event } from "../../../src/wire/gen/mesos/v1/master/master.ts";
 import { decodeJson } from "../../../src/wire/json/index.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { Clients } from "../../support/existing-clients.ts";
-import { leadershipEndings } from "../../support/leadership-endings.ts";
+import { leadershipEndings } from "../../support/clusters/leadership-endings.ts";
 import { MesosSubscriber } from "../../support/mesos-subscriber.ts";
-import { XmlHttpRequest } from "../../support/xml-http-request.ts";
+import { XmlHttpRequest } from "../../support/fakes/xml-http-request.ts";
 import { shared } from "./cluster.ts";
 
 const nextEmitted = (emitter, event) => new Promise((resolve) => emitter.once(event, resolve));

@@ -8,7 +8,7 @@ import { shared } from "./cluster.ts";
 import { throughDeaths } from "./deaths.ts";
 import { ECHO_EXECUTOR } from "./echo-executor.ts";
 import { flaws, jobs, newIds } from "../traffic.ts";
-import { Downloads } from "../../support/host-programs.ts";
+import { Downloads } from "../../support/hosts/host-programs.ts";
 
 let files: FetchWorld;
 test.before(async () => void (files = await FetchWorld.make()));

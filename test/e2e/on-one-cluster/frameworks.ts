@@ -1,7 +1,7 @@
 /** Framework failover, reconnection, and removal after the failover timeout. */
 import test from "ava";
 import { FrameworkFailedOverError, FrameworkRemovedError } from "../../../src/sdk/index.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { shared } from "./cluster.ts";
 import { services } from "../traffic.ts";
 

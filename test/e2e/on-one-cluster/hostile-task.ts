@@ -3,8 +3,8 @@ import test from "ava";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { commandTask } from "../../../src/sdk/index.ts";
-import { eventually } from "../../support/eventually.ts";
-import { Runc } from "../../support/host-programs.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { Runc } from "../../support/hosts/host-programs.ts";
 import { shared } from "./cluster.ts";
 import { Root } from "../../support/prerequisites.ts";
 

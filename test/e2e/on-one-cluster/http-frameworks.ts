@@ -6,9 +6,9 @@ import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { task } from "../../hostile/rig.ts";
 import { ended, subscribe, subscription } from "../../support/api-framework.ts";
-import { nextEvent } from "../../support/fake-session.ts";
+import { nextEvent } from "../../support/fakes/fake-session.ts";
 import { overHttp } from "../../support/scheduler-transports.ts";
-import { TcpProxy } from "../../support/tcp-proxy.ts";
+import { TcpProxy } from "../../support/fakes/tcp-proxy.ts";
 import { httpPorts } from "./cluster.ts";
 import { throughDeaths } from "./deaths.ts";
 

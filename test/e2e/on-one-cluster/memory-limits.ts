@@ -2,7 +2,7 @@
 import test from "ava";
 import { commandTask, taskGroup } from "../../../src/sdk/index.ts";
 import { TaskStatus_Reason as Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { Runc } from "../../support/host-programs.ts";
+import { Runc } from "../../support/hosts/host-programs.ts";
 import { shared } from "./cluster.ts";
 
 const GREEDY = "dd if=/dev/zero of=/dev/null bs=100M count=1";

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import test from "ava";
 import { commandTask } from "../../../src/sdk/index.ts";
 import { Collector } from "../../support/collector.ts";
-import { mesarch, type MesarchProcess, processEnv } from "../../support/mesarch-process.ts";
-import type { ProcessCluster } from "../../support/process-cluster.ts";
+import { mesarch, type MesarchProcess, processEnv } from "../../support/clusters/mesarch-process.ts";
+import type { ProcessCluster } from "../../support/clusters/process-cluster.ts";
 import { throughDeaths } from "./deaths.ts";
 
 const root = join(import.meta.dirname, "../../..");

@@ -3,8 +3,8 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import test from "ava";
-import { eventually } from "../../support/eventually.ts";
-import { mesarch, processEnv } from "../../support/mesarch-process.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { mesarch, processEnv } from "../../support/clusters/mesarch-process.ts";
 import { shared } from "./cluster.ts";
 
 test.serial("run: output, standard error and exit code pass through", async (t) => {

@@ -1,8 +1,8 @@
 /** The secured cluster that the tests in this folder use one after the other. */
 import { readdirSync, rmSync } from "node:fs";
 import test from "ava";
-import { eventually } from "../../support/eventually.ts";
-import { tenantCluster } from "../../support/tenant-cluster.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { tenantCluster } from "../../support/clusters/tenant-cluster.ts";
 
 let starting: ReturnType<typeof tenantCluster> | undefined;
 

@@ -1,7 +1,7 @@
 /** Cron on a secured cluster: a caller can do nothing through it that its own permissions forbid (6.11). */
 import { writeFileSync } from "node:fs";
 import test from "ava";
-import { startCron } from "../../support/cron-process.ts";
+import { startCron } from "../../support/clusters/cron-process.ts";
 import { Root } from "../../support/prerequisites.ts";
 import { borrowCluster } from "./cluster.ts";
 

@@ -2,9 +2,9 @@
 import { Resolver } from "node:dns/promises";
 import { writeFileSync } from "node:fs";
 import test from "ava";
-import { eventually } from "../../support/eventually.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
-import { startServices } from "../../support/web-service.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
+import { startServices } from "../../support/clusters/web-service.ts";
 import { Root } from "../../support/prerequisites.ts";
 import { borrowCluster } from "./cluster.ts";
 

@@ -7,10 +7,10 @@ import { PEER_BLOBS_PATH } from "../../../src/frameworks/services/features/image
 import { ApiClient } from "../../../src/sdk/index.ts";
 import { buildImage, makeLayer, missingPrerequisite } from "../../agent/images/image-world.ts";
 import { putManifest, referenceOf, type Send, upload } from "../../frameworks/services/features/images/upload.ts";
-import { eventually } from "../../support/eventually.ts";
-import { Runc } from "../../support/host-programs.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
-import { startServices } from "../../support/web-service.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { Runc } from "../../support/hosts/host-programs.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
+import { startServices } from "../../support/clusters/web-service.ts";
 import { borrowCluster } from "./cluster.ts";
 
 const Host = { missing: Runc.missing ?? missingPrerequisite };

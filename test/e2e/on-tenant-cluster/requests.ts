@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import test from "ava";
 import { ApiClient } from "../../../src/sdk/index.ts";
-import { startCron } from "../../support/cron-process.ts";
+import { startCron } from "../../support/clusters/cron-process.ts";
 import { borrowCluster } from "./cluster.ts";
 
 test.serial("a viewer's body is refused before any route sees it, and a tenant's is parsed", async (t) => {

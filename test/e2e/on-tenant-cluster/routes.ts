@@ -7,11 +7,11 @@ import { FEED_PATH } from "../../../src/frameworks/routing/feed.ts";
 import { followRoutingTable } from "../../../src/frameworks/routing/follower.ts";
 import { INGRESS_PRINCIPAL } from "../../../src/frameworks/routing/table.ts";
 import { ApiClient } from "../../../src/sdk/index.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { Pebble, startPebble } from "../../support/pebble.ts";
 import { Root } from "../../support/prerequisites.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
-import { startServices } from "../../support/web-service.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
+import { startServices } from "../../support/clusters/web-service.ts";
 import { borrowCluster } from "./cluster.ts";
 
 const Prerequisites = { missing: Root.missing ?? Pebble.missing };

@@ -8,10 +8,10 @@ import { INGRESS_PRINCIPAL } from "../../../src/frameworks/routing/table.ts";
 import { HISTORY_PATH } from "../../../src/frameworks/services/features/usage/history-copies.ts";
 import { stopHaproxy } from "../../../src/ingress/directory.ts";
 import { ApiClient } from "../../../src/sdk/index.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { Root } from "../../support/prerequisites.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
-import { startServices, webService } from "../../support/web-service.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
+import { startServices, webService } from "../../support/clusters/web-service.ts";
 import { borrowCluster } from "./cluster.ts";
 
 const SERVER = `require("http").createServer(({ url }, response) => {

@@ -6,8 +6,8 @@ import test from "ava";
 import { commandTask, type CommandTaskOptions, findVolume, OperationState, type TaskStatus, taskStateName } from "../../../src/sdk/index.ts";
 import { loadIdentity } from "../../../src/security/identity-file.ts";
 import { buildImage, missingPrerequisite, shellLayer, TestRegistry } from "../../agent/images/image-world.ts";
-import { eventually } from "../../support/eventually.ts";
-import { Runc } from "../../support/host-programs.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { Runc } from "../../support/hosts/host-programs.ts";
 import { VolumeFramework } from "../../support/volume-framework.ts";
 import { borrowCluster } from "./cluster.ts";
 

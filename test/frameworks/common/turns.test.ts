@@ -5,7 +5,7 @@ import { parseDocumentInSteps } from "../../../src/frameworks/common/documents/p
 import { MachineRunner } from "../../../src/frameworks/common/machine-runner.ts";
 import { inTurns, Turns } from "../../../src/frameworks/common/turns.ts";
 import { type Clock, systemClock } from "../../../src/sdk/index.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const KIB = 1024;
 

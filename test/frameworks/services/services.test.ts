@@ -15,8 +15,8 @@ import {
   type SchedulerSession,
   TaskState,
 } from "../../../src/sdk/index.ts";
-import { eventually } from "../../support/eventually.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { definitions } from "./definitions.ts";
 
 const OWNER = { owner: { principal: "" } };

@@ -14,8 +14,8 @@ import { MIN_SPARE_SLOTS } from "../../../src/ingress/plan.ts";
 import { NOT_READY } from "../../../src/ingress/readiness.ts";
 import { DELETE_AFTER_MS } from "../../../src/ingress/worker.ts";
 import { acceptsConnections } from "../../../src/util/net/ports.ts";
-import { eventually } from "../../support/eventually.ts";
-import { IngressTools } from "../../support/host-programs.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { IngressTools } from "../../support/hosts/host-programs.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
 const test = ava.serial.skipIf(IngressTools.missing);

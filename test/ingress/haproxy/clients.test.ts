@@ -10,7 +10,7 @@ import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { parsePasswords } from "../../../src/frameworks/services/features/routes/machine/password-files.ts";
 import { servePasswords } from "../../../src/ingress/passwords/server.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
 const BALANCER = "127.0.0.2";

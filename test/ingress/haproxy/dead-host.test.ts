@@ -1,8 +1,8 @@
 /** The packets of an instance's host vanish, and the routing table stays as it is, as while the services framework is down. */
 import ava, { type ExecutionContext } from "ava";
-import { eventually } from "../../support/eventually.ts";
-import { IngressTools } from "../../support/host-programs.ts";
-import { isolatedHosts, Isolation } from "../../support/isolated-hosts.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { IngressTools } from "../../support/hosts/host-programs.ts";
+import { isolatedHosts, Isolation } from "../../support/hosts/isolated-hosts.ts";
 import type * as Rig from "./remote-rig.ts";
 
 const test = ava.serial.skipIf(Isolation.missing ?? IngressTools.missing);

@@ -11,7 +11,7 @@ import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { parsePasswords } from "../../../src/frameworks/services/features/routes/machine/password-files.ts";
 import { MIN_UNUSED_LISTS } from "../../../src/ingress/access-lists.ts";
 import { servePasswords } from "../../../src/ingress/passwords/server.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
 const usersOf = (file) => parsePasswords(Buffer.from(file)).value;

@@ -3,8 +3,8 @@ import { Agent } from "node:http";
 import { connect } from "node:net";
 import ava from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
-import { eventually } from "../../support/eventually.ts";
-import { IngressTools } from "../../support/host-programs.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { IngressTools } from "../../support/hosts/host-programs.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
 const test = ava.serial.skipIf(IngressTools.missing);

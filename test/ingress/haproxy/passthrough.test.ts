@@ -13,7 +13,7 @@ import tls from "node:tls";
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { CONFIG_FILE } from "../../../src/ingress/haproxy/names.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
 const OTHER_ADDRESS = "127.0.0.2";

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import http from "node:http";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { LOOPBACK } from "./rig.ts";
 
 /** It responds with its name, unless `handle` returns true. `requests` has the path of each, and whether its connection was reused. */

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
-import "../../support/host-programs.ts";
+import "../../support/hosts/host-programs.ts";
 import { openRig, service } from "./rig.ts";
 
 const teardowns: (() => unknown)[] = [];

@@ -12,8 +12,8 @@ import { BUSY_RATE, MIN_USER_TIMEOUT_MS } from "../../../src/ingress/haproxy/kee
 import { findHaproxy } from "../../../src/ingress/haproxy/program.ts";
 import { MIN_SPARE_SERVERS } from "../../../src/ingress/keep-alive.ts";
 import { DELETE_AFTER_MS } from "../../../src/ingress/worker.ts";
-import { eventually } from "../../support/eventually.ts";
-import { IngressTools } from "../../support/host-programs.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { IngressTools } from "../../support/hosts/host-programs.ts";
 import { recordingInstance, untilReused } from "./recording.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 

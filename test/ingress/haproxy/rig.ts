@@ -13,7 +13,7 @@ import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { Haproxy } from "../../../src/ingress/haproxy/process.ts";
 import { findHaproxy } from "../../../src/ingress/haproxy/program.ts";
 import { Ingress } from "../../../src/ingress/ingress.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 
 export const LOOPBACK = "127.0.0.1";
 const WEBSOCKET_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { connectionCapacity } from "../../../src/ingress/capacity.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
 test("an owner at its share gets 503 on all its routes until a request ends, and other owners are served", async (t) => {

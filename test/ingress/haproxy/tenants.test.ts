@@ -12,8 +12,8 @@ import { RETRY_MS } from "../../../src/ingress/ingress.ts";
 import { MIN_SPARE_SLOTS } from "../../../src/ingress/plan.ts";
 import { acceptsConnections } from "../../../src/util/net/ports.ts";
 import { selfSigned } from "../../frameworks/services/features/routes/self-signed.ts";
-import { eventually } from "../../support/eventually.ts";
-import { IngressTools } from "../../support/host-programs.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { IngressTools } from "../../support/hosts/host-programs.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
 const test = ava.serial.skipIf(IngressTools.missing);

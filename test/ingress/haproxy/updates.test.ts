@@ -5,7 +5,7 @@ import { join } from "node:path";
 import ava from "ava";
 import { findHaproxy } from "../../../src/ingress/haproxy/program.ts";
 import { REPEAT_MS, SETTLE_MS } from "../../../src/util/programs/program-updates.ts";
-import { IngressTools } from "../../support/host-programs.ts";
+import { IngressTools } from "../../support/hosts/host-programs.ts";
 import { openRig, service } from "./rig.ts";
 
 const test = ava.serial.skipIf(IngressTools.missing);

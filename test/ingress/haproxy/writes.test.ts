@@ -3,8 +3,8 @@ import http from "node:http";
 import ava from "ava";
 import { MAX_WRITE_BYTES } from "../../../src/ingress/haproxy/keep-alive-config.ts";
 import { DELETE_AFTER_MS } from "../../../src/ingress/worker.ts";
-import { eventually } from "../../support/eventually.ts";
-import { IngressTools } from "../../support/host-programs.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { IngressTools } from "../../support/hosts/host-programs.ts";
 import { approveAll, recordingInstance, untilReused } from "./recording.ts";
 import { openRig, service } from "./rig.ts";
 

@@ -8,8 +8,8 @@ import net from "node:net";
 import grpc from "@grpc/grpc-js";
 import ava from "ava";
 import { findHaproxy } from "../../../src/ingress/haproxy/program.ts";
-import { eventually } from "../../support/eventually.ts";
-import { IngressTools } from "../../support/host-programs.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { IngressTools } from "../../support/hosts/host-programs.ts";
 import { approveAll, recordingInstance, untilReused } from "./recording.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 

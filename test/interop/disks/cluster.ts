@@ -1,16 +1,16 @@
 /** Three secured hosts with journaled disks of their own, and a webhook that receives their notifications. They run no containers. */
 import { join } from "node:path";
 import type { Notification } from "../../../src/frameworks/services/features/notifications/channels/notification.ts";
-import type * as Client from "../../support/app-cluster/client.ts";
-import { CONFIGS } from "../../support/app-cluster/cluster.ts";
-import { Btrfs } from "../../support/btrfs.ts";
-import { installBtrfs } from "../../support/container-tools.ts";
-import { eventually } from "../../support/eventually.ts";
-import { type IsolatedHost, isolatedHosts, Isolation } from "../../support/isolated-hosts.ts";
-import { JournaledDisk } from "../../support/journaled-disk.ts";
-import type { Remote } from "../../support/remote-module.ts";
-import { HostCluster } from "../../support/three-hosts/host-cluster.ts";
-import type * as Webhook from "../../support/three-hosts/webhook.ts";
+import type * as Client from "../../support/clusters/app-cluster/client.ts";
+import { CONFIGS } from "../../support/clusters/app-cluster/cluster.ts";
+import { Btrfs } from "../../support/hosts/btrfs.ts";
+import { installBtrfs } from "../../support/hosts/container-tools.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { type IsolatedHost, isolatedHosts, Isolation } from "../../support/hosts/isolated-hosts.ts";
+import { JournaledDisk } from "../../support/hosts/journaled-disk.ts";
+import type { Remote } from "../../support/hosts/remote-module.ts";
+import { HostCluster } from "../../support/clusters/three-hosts/host-cluster.ts";
+import type * as Webhook from "../../support/clusters/three-hosts/webhook.ts";
 
 const DISK_MEBIBYTES = 6 * 1024;
 const AGENT = "cgroups: off\nresources: cpus:4;mem:4096\n";
@@ -19,8 +19,8 @@ export class DiskCluster extends HostCluster {
   /** For `test.skipIf`. */
   static readonly missing = Isolation.missing ?? Btrfs.missing ?? JournaledDisk.missing;
 
-  readonly client: Remote<typeof Client> = this.outside.load(import.meta.resolve("../../support/app-cluster/client.ts"));
-  readonly #webhook: Remote<typeof Webhook> = this.outside.load(import.meta.resolve("../../support/three-hosts/webhook.ts"));
+  readonly client: Remote<typeof Client> = this.outside.load(import.meta.resolve("../../support/clusters/app-cluster/client.ts"));
+  readonly #webhook: Remote<typeof Webhook> = this.outside.load(import.meta.resolve("../../support/clusters/three-hosts/webhook.ts"));
 
   static async start(): Promise<DiskCluster> {
     await using onFailure = new AsyncDisposableStack();

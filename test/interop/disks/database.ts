@@ -1,9 +1,9 @@
 /** A service that runs store.mjs, and a client that records which of its writes were acknowledged. */
 import { readFileSync } from "node:fs";
 import type { IndexCopiesView } from "../../../src/frameworks/services/copy-views.ts";
-import type { Exchange } from "../../support/app-cluster/client.ts";
-import { eventually } from "../../support/eventually.ts";
-import type { IsolatedHost } from "../../support/isolated-hosts.ts";
+import type { Exchange } from "../../support/clusters/app-cluster/client.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import type { IsolatedHost } from "../../support/hosts/isolated-hosts.ts";
 import type { DiskCluster } from "./cluster.ts";
 
 const PROGRAM = readFileSync(new URL("store.mjs", import.meta.url), "utf8");

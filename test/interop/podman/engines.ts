@@ -1,9 +1,9 @@
 /** Runs a project of the comparison, on podman and on mesarch. Each has an isolated host, with the project in /root/NAME. */
 import { join } from "node:path";
-import type { AppCluster } from "../../support/app-cluster/cluster.ts";
-import { installContainerTools } from "../../support/container-tools.ts";
-import { eventually } from "../../support/eventually.ts";
-import type { IsolatedHost } from "../../support/isolated-hosts.ts";
+import type { AppCluster } from "../../support/clusters/app-cluster/cluster.ts";
+import { installContainerTools } from "../../support/hosts/container-tools.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import type { IsolatedHost } from "../../support/hosts/isolated-hosts.ts";
 import { DOCKER_DEFAULTS } from "./corrections.ts";
 import { COMPOSE_FILES, type Project } from "./project.ts";
 

@@ -1,8 +1,8 @@
 /** The two images of the comparison. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { AppCluster } from "../../support/app-cluster/cluster.ts";
-import { fileLayer } from "../../support/app-cluster/layers.ts";
+import type { AppCluster } from "../../support/clusters/app-cluster/cluster.ts";
+import { fileLayer } from "../../support/clusters/app-cluster/layers.ts";
 
 const ACCOUNTS_AND_FILES = `mkdir -p etc m/filled m/uncopied m/declared m/anonymous home/app
   printf 'root:x:0:0::/root:/bin/sh\\napp:x:1234:1234::/home/app:/bin/sh\\n' > etc/passwd

@@ -1,8 +1,8 @@
 /** Talks to the probes on a host, through /proc/PID/root. That works in the same way for both engines, and without a network. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { eventually } from "../../support/eventually.ts";
-import type { IsolatedHost } from "../../support/isolated-hosts.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import type { IsolatedHost } from "../../support/hosts/isolated-hosts.ts";
 import type { Project } from "./project.ts";
 
 export type Facts = Map<string, string>;

@@ -1,5 +1,5 @@
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { EtcdTroubles } from "../../../src/master/assembly/etcd-troubles.ts";
 import { StoreUnavailable } from "../../../src/core/interfaces/store-errors.ts";
 

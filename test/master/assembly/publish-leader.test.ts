@@ -1,10 +1,10 @@
 import test from "ava";
 import { LeaderViews } from "../../../src/api/master/leader-views.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { publishLeader } from "../../../src/master/assembly/publish-leader.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
-import { eventually } from "../../support/eventually.ts";
-import { FakeZooKeeper } from "../../support/fake-zookeeper.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { FakeZooKeeper } from "../../support/fakes/fake-zookeeper.ts";
 
 test("a master that is moved to another ZooKeeper is published there and removed from the old one", async (t) => {
   await using before = await FakeZooKeeper.start();

@@ -2,7 +2,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
 import { delay } from "../../../src/util/async/abort.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { LeaseKeeper } from "../../../src/master/election/lease-keeper.ts";
 import type { ElectionPort } from "../../../src/core/interfaces/registry.ts";
 import { StoreUnavailable } from "../../../src/core/interfaces/store-errors.ts";

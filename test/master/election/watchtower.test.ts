@@ -1,7 +1,7 @@
 /** The watchtower's own clock and wires: pauses of this process, and what strangers send. */
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { defaultSuspicionSettings } from "../../../src/core/election/suspicion.ts";
 import { Watchtower } from "../../../src/master/election/watchtower.ts";
 import type { PeerLinks, PeerListener } from "../../../src/core/interfaces/peers.ts";

@@ -6,10 +6,10 @@ import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { connectStore } from "../../../src/master/etcd/store.ts";
 import { follow, loadAll, Master, never, rows, type StoreWorld } from "../../contracts/store-world.ts";
 import { EtcdAdmin } from "../../../src/master/etcd/admin.ts";
-import { eventually } from "../../support/eventually.ts";
-import { EtcdGateway } from "../../support/etcd-gateway.ts";
-import { TcpProxy } from "../../support/tcp-proxy.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { EtcdGateway } from "../../support/clusters/etcd-gateway.ts";
+import { TcpProxy } from "../../support/fakes/tcp-proxy.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 const portOf = (endpoint: string): number => Number(new URL(endpoint).port);
 

@@ -6,8 +6,8 @@ import type { EtcdOptions } from "../../../src/master/etcd/options.ts";
 import { connectStore } from "../../../src/master/etcd/store.ts";
 import { StoreUnavailable } from "../../../src/core/interfaces/store-errors.ts";
 import { follow, loadAll, Master, never, rows, type StoreWorld } from "../../contracts/store-world.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
-import { eventually } from "../../support/eventually.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
+import { eventually } from "../../support/time/eventually.ts";
 
 /** What only a cluster of real members can show: members that die, freeze and come back. */
 

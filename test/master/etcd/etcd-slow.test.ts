@@ -3,10 +3,10 @@ import test from "ava";
 import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
 import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { inspectMember } from "../../../src/master/etcd/inspect.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { follow, loadAll, Master, never, rows } from "../../contracts/store-world.ts";
 import { EtcdWorld } from "./etcd-world.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 let cluster: EtcdCluster;
 

@@ -2,7 +2,7 @@ import test from "ava";
 import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
 import { inspectMember } from "../../../src/master/etcd/inspect.ts";
 import { storeContract } from "../../contracts/store-contract.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { EtcdWorld } from "./etcd-world.ts";
 
 let cluster: EtcdCluster;

@@ -4,9 +4,9 @@ import type { EtcdOptions } from "../../../src/master/etcd/options.ts";
 import { connectStore } from "../../../src/master/etcd/store.ts";
 import type { Store } from "../../../src/core/interfaces/registry.ts";
 import type { SmallWorld } from "../../contracts/quota-contract.ts";
-import { EtcdGateway } from "../../support/etcd-gateway.ts";
-import { TcpProxy } from "../../support/tcp-proxy.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { EtcdGateway } from "../../support/clusters/etcd-gateway.ts";
+import { TcpProxy } from "../../support/fakes/tcp-proxy.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 const FILLER_BYTES = 1_400_000;
 const FILLERS_MAX = 200;

@@ -7,7 +7,7 @@ import { etcdEnv } from "../../../src/cli/dev/etcd-flags.ts";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { LocalProcess } from "../../../src/cli/dev/local-process.ts";
 import { connectStore } from "../../../src/master/etcd/store.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 /** The proxy shares one renewal loop among the streams of a lease, so a response can take a third of the TTL. */
 const TTL_SECONDS = 45;

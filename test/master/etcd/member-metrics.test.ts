@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import test from "ava";
 import { readMemberMetrics } from "../../../src/master/etcd/member-metrics.ts";
 import { QuotaReader } from "../../../src/master/etcd/size.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 const PAGE = `# TYPE etcd_server_quota_backend_bytes gauge
 etcd_server_quota_backend_bytes 2.147483648e+09

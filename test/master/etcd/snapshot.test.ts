@@ -13,8 +13,8 @@ import { openEtcd } from "../../../src/master/etcd/endpoint.ts";
 import { connectForRestore } from "../../../src/master/etcd/restore.ts";
 import { HeadRecord, MetaRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { runCliInProcess } from "../../support/cli-in-process.ts";
-import { missingProgram } from "../../support/host-programs.ts";
-import { MesarchProcess, thriftyMaster } from "../../support/mesarch-process.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
+import { MesarchProcess, thriftyMaster } from "../../support/clusters/mesarch-process.ts";
 
 let cluster: EtcdCluster;
 let etcd: ReturnType<typeof openEtcd>;

@@ -3,7 +3,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
 import { MemoryStore } from "../../../chaos/twins/memory-store.ts";
 import { MemoryStoreServer } from "../../../chaos/twins/memory-store-server.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { Tables } from "../../../src/core/registry/tables.ts";
 import { Housekeeping } from "../../../src/master/leading/housekeeping.ts";
 import { defaultMasterOptions } from "../../../src/master/options.ts";

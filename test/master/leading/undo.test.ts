@@ -2,7 +2,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
 import { systemClock } from "../../../src/util/async/clock.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import type { Input } from "../../../src/core/master/step/input.ts";
 import type { Output } from "../../../src/core/master/step/output.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { MasterReport } from "../../../src/master/reporting/master-report.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 

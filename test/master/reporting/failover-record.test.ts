@@ -1,5 +1,5 @@
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { Tables } from "../../../src/core/registry/tables.ts";
 import { FailoverRecord, timesOf } from "../../../src/master/reporting/failover-record.ts";
 import { traceFailover } from "../../../src/telemetry/traces/failover.ts";

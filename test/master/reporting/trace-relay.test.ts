@@ -1,6 +1,6 @@
 /** 5.7: what a leader told may have died with it, and the next one tells it again: no more, no less, and the same. */
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import type { Input } from "../../../src/core/master/step/input.ts";
 import type { MasterMachine } from "../../../src/core/master/machine.ts";
 import { Tables } from "../../../src/core/registry/tables.ts";

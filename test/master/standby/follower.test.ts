@@ -2,7 +2,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
 import { type Clock, systemClock } from "../../../src/util/async/clock.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { Follower } from "../../../src/master/standby/follower.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { HeadRecord, HistoryRecord, MetaRecord, TaskRecord, WeightRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
 import { LeaderViews } from "../../../src/api/master/leader-views.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import type { LeaseKeeper } from "../../../src/master/election/lease-keeper.ts";
 import type { MasterDeps } from "../../../src/master/master.ts";
 import { tellOutages } from "../../../src/master/standby/store-outage.ts";

@@ -5,7 +5,7 @@ import test from "ava";
 import { NotConnected, sendRequest } from "../../../src/security/api-connection.ts";
 import { ApiClient, serveApi } from "../../../src/sdk/index.ts";
 import { errorChain } from "../../../src/util/base/errors.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { Linux } from "../../support/prerequisites.ts";
 
 const users = { authenticate: async (): Promise<any> => ({ principal: "" }) };

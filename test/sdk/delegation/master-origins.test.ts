@@ -1,6 +1,6 @@
 import test from "ava";
 import { MasterOrigins, MesarchError, serveApi } from "../../../src/sdk/index.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 function originsOf(...addresses: string[]) {
   const cluster = { addresses, queries: 0, isDown: false };

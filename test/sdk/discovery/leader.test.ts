@@ -1,6 +1,6 @@
 import test from "ava";
 import { LeaderTracker, parseMasters } from "../../../src/sdk/index.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
 
 const at = (revision: number, generation = 1) => ({ generation, revision });
 

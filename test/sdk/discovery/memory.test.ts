@@ -5,8 +5,8 @@ import test, { type ExecutionContext } from "ava";
 import { LeaderTracker } from "../../../src/sdk/discovery/leader.ts";
 import { OperatorClient } from "../../../src/sdk/operator/operator.ts";
 import { Masters } from "../../../src/wire/gen/mesarch/v1/operator.ts";
-import { masterPair } from "../../support/fake-master.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { masterPair } from "../../support/fakes/fake-master.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 function folder(t: ExecutionContext): string {
   const path = mkdtempSync(join(tmpdir(), "memory-"));

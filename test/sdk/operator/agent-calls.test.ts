@@ -2,7 +2,7 @@ import test from "ava";
 import { openAgentDoor } from "../../../src/api/grpc/agent-operator-door.ts";
 import { OperatorClient } from "../../../src/sdk/index.ts";
 import { Tasks } from "../../../src/wire/gen/mesarch/v1/operator.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
 
 /** Without `tasks`, the agent is like a release that lacks these calls. */
 async function clientOf(t, tasks?) {

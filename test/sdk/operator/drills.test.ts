@@ -1,7 +1,7 @@
 import { status } from "@grpc/grpc-js";
 import test from "ava";
 import { OperatorClient } from "../../../src/sdk/index.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
 
 test("a crash is ordered once, and done when the next leader speaks, though nobody answers", async (t) => {
   await using old = await FakeMaster.start("m1");

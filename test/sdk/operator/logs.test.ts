@@ -2,16 +2,16 @@
 import { Metadata, status } from "@grpc/grpc-js";
 import test from "ava";
 import { setImmediate as turn } from "node:timers/promises";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { OperatorClient, type LogOptions } from "../../../src/sdk/index.ts";
 import { MesarchError } from "../../../src/sdk/errors.ts";
 import { Channels } from "../../../src/sdk/transport/channels.ts";
 import { readLog } from "../../../src/sdk/operator/logs.ts";
 import { Tasks } from "../../../src/wire/gen/mesarch/v1/operator.ts";
-import { eventually } from "../../support/eventually.ts";
-import { FakeAgent, say, type LogStream } from "../../support/fake-agent.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
-import { TcpProxy } from "../../support/tcp-proxy.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { FakeAgent, say, type LogStream } from "../../support/fakes/fake-agent.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
+import { TcpProxy } from "../../support/fakes/tcp-proxy.ts";
 import { delay } from "../../../src/util/async/abort.ts";
 
 interface World extends AsyncDisposable {

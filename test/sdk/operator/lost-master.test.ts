@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { status } from "@grpc/grpc-js";
 import test from "ava";
 import { OperatorConnection } from "../../../src/sdk/operator/connection.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 async function twoMasters(t) {
   const [first, second] = [await FakeMaster.start("m1"), await FakeMaster.start("m2")];

@@ -4,7 +4,7 @@ import { getEventListeners } from "node:events";
 import { OperatorClient, type OperatorNews } from "../../../src/sdk/index.ts";
 import { Agents, OperatorEvents, Status } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { Arrivals } from "../../support/arrivals.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
 
 const statusAnswer = (leader: string) => ({ $case: "status", value: Status.fromPartial({ leader }) }) as const;
 const notHere = { refuse: status.UNAVAILABLE, details: "no leader here" };

@@ -6,8 +6,8 @@ import { beyondBounds } from "../../../src/sdk/scheduler/call-bounds.ts";
 import { commandTask, type TaskInfo } from "../../../src/sdk/index.ts";
 import { NumberedCall, SchedulerCalls } from "../../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { Call, Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
-import { connect, isKind, nextEvent, offers } from "../../support/fake-session.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
+import { connect, isKind, nextEvent, offers } from "../../support/fakes/fake-session.ts";
 import { inOneGo } from "../../support/in-one-go.ts";
 
 /** As the SDK sends it. */

@@ -1,5 +1,5 @@
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { CallSender } from "../../../src/sdk/scheduler/call-sender.ts";

@@ -1,11 +1,11 @@
 /** Which streams a session opens and leaves, seen without a network. */
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { openSession } from "../../../src/sdk/scheduler/scheduler.ts";
-import { nextEvent } from "../../support/fake-session.ts";
-import { ScriptedTransport } from "../../support/scripted-transport.ts";
+import { nextEvent } from "../../support/fakes/fake-session.ts";
+import { ScriptedTransport } from "../../support/fakes/scripted-transport.ts";
 
 const OTHER = "10.0.0.1:6050";
 const OWN = "m1.example:6050";

@@ -2,18 +2,18 @@
 import test from "ava";
 import { SchedulerSessions } from "../../../src/api/master/scheduler-sessions.ts";
 import { Numbers } from "../../../src/api/master/leadership.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { connectScheduler, type SchedulerOptions, type SchedulerSession } from "../../../src/sdk/index.ts";
 import { CLOSE_TIMEOUT_MS } from "../../../src/sdk/scheduler/subscription.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { FrameworkRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Rig } from "../../hostile/rig.ts";
-import { eventually } from "../../support/eventually.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
-import { connect } from "../../support/fake-session.ts";
-import { TcpProxy } from "../../support/tcp-proxy.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
+import { connect } from "../../support/fakes/fake-session.ts";
+import { TcpProxy } from "../../support/fakes/tcp-proxy.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 const IDS = ["a", "b", "c", "d"];
 

@@ -1,14 +1,14 @@
 /** Backpressure for applications that read events too slowly or not at all. */
 import test from "ava";
 import { setImmediate as turn } from "node:timers/promises";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { commandTask, FrameworkFailedOverError, TaskState, type SchedulerEvent } from "../../../src/sdk/index.ts";
 import { openSession } from "../../../src/sdk/scheduler/scheduler.ts";
 import { Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { FakeMaster, type FakeSession } from "../../support/fake-master.ts";
-import { connect, isKind, nextEvent, offers, update } from "../../support/fake-session.ts";
-import { ScriptedTransport } from "../../support/scripted-transport.ts";
+import { FakeMaster, type FakeSession } from "../../support/fakes/fake-master.ts";
+import { connect, isKind, nextEvent, offers, update } from "../../support/fakes/fake-session.ts";
+import { ScriptedTransport } from "../../support/fakes/scripted-transport.ts";
 
 const { TASK_RUNNING, TASK_LOST, TASK_DROPPED } = TaskState;
 

@@ -2,9 +2,9 @@ import { status } from "@grpc/grpc-js";
 import test from "ava";
 import { commandTask, FrameworkFailedOverError, FrameworkRemovedError, TaskState } from "../../../src/sdk/index.ts";
 import { Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { eventually } from "../../support/eventually.ts";
-import { FakeMaster } from "../../support/fake-master.ts";
-import { connect, isKind, nextEvent, offers as offersOf, update } from "../../support/fake-session.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
+import { connect, isKind, nextEvent, offers as offersOf, update } from "../../support/fakes/fake-session.ts";
 
 test("subscribes with an id of its own, launches on offers and acknowledges", async (t) => {
   await using master = await FakeMaster.start("m1");

@@ -3,7 +3,7 @@ import { campaign, connectScheduler, SilentHosts } from "../../../src/sdk/index.
 import { schedulerEvent } from "../../../src/sdk/scheduler/events.ts";
 import { Event_Hosts_State as State, Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { Rig } from "../../hostile/rig.ts";
-import { nextEvent } from "../../support/fake-session.ts";
+import { nextEvent } from "../../support/fakes/fake-session.ts";
 
 function report(states: Record<string, State>, complete: boolean = false) {
   const hosts = Object.entries(states).map(([value, state]) => ({ agentId: { value }, state, seconds: 2 }));

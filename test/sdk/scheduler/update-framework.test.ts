@@ -2,7 +2,7 @@
 import test from "ava";
 import { connectScheduler } from "../../../src/sdk/index.ts";
 import { RawAgent, Rig } from "../../hostile/rig.ts";
-import { nextEvent } from "../../support/fake-session.ts";
+import { nextEvent } from "../../support/fakes/fake-session.ts";
 
 for (const [name, addressOf] of [
   ["gRPC", (rig: Rig) => rig.address],

@@ -6,8 +6,8 @@ import { Campaign, type CampaignOptions } from "../../../src/sdk/store/campaign.
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { Reply } from "../../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { Call_Type, Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { type ScriptedStream, ScriptedTransport } from "../../support/scripted-transport.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { type ScriptedStream, ScriptedTransport } from "../../support/fakes/scripted-transport.ts";
 
 const TERM = { generation: 1, number: 7 };
 const USAGE = { keys: 0, bytes: 0, maxBytes: 1_000 };

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava";
 import { TaskState, TaskTracker, TrackerDriver, type TrackerDriverOptions } from "../../../src/sdk/index.ts";
-import { RecordingSession } from "../../support/recording-session.ts";
+import { RecordingSession } from "../../support/fakes/recording-session.ts";
 import { cpus, desired, offered, subscribed, typesOf, updated } from "./fixtures.ts";
 
 async function running(t: ExecutionContext, options: TrackerDriverOptions = {}) {

@@ -8,8 +8,8 @@ import test from "ava";
 
 import { LogFile } from "../../../src/telemetry/logs/log-file.ts";
 import { createLogger } from "../../../src/telemetry/logs/logger.ts";
-import { eventually } from "../../support/eventually.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 function temporaryFile(t: { teardown(fn: () => void): void }): string {
   const directory = mkdtempSync(join(tmpdir(), "mesarch-log-"));

@@ -1,5 +1,5 @@
 import test from "ava";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { Verbosity } from "../../../src/telemetry/logs/verbosity.ts";
 

@@ -6,11 +6,11 @@ import { join } from "node:path";
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { runCli } from "../../../src/cli/program.ts";
-import { startCron } from "../../support/cron-process.ts";
-import { eventually } from "../../support/eventually.ts";
-import { memoryIo } from "../../support/memory-io.ts";
-import { processEnv } from "../../support/mesarch-process.ts";
-import { startServices } from "../../support/web-service.ts";
+import { startCron } from "../../support/clusters/cron-process.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { memoryIo } from "../../support/fakes/memory-io.ts";
+import { processEnv } from "../../support/clusters/mesarch-process.ts";
+import { startServices } from "../../support/clusters/web-service.ts";
 import { Chromium } from "../chromium.ts";
 import { UiCluster } from "../ui-cluster.ts";
 

@@ -3,8 +3,8 @@ import { readFile } from "node:fs/promises";
 import test from "ava";
 import { DRILL_PATH } from "../../../src/core/model/browser/drill-stream.ts";
 import { commandTask } from "../../../src/sdk/index.ts";
-import { eventually } from "../../support/eventually.ts";
-import type { Member } from "../../support/process-cluster.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import type { Member } from "../../support/clusters/process-cluster.ts";
 import { Chromium, type Tab } from "../chromium.ts";
 import { connectionOf, navigate, rowsOf, UiCluster } from "../ui-cluster.ts";
 

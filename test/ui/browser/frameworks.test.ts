@@ -2,10 +2,10 @@
 import { writeFileSync } from "node:fs";
 import test from "ava";
 import { ApiClient } from "../../../src/sdk/index.ts";
-import { startCron } from "../../support/cron-process.ts";
-import { eventually } from "../../support/eventually.ts";
-import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
-import { startServices } from "../../support/web-service.ts";
+import { startCron } from "../../support/clusters/cron-process.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
+import { startServices } from "../../support/clusters/web-service.ts";
 import { Chromium } from "../chromium.ts";
 import { browserTenants, follow, HOSTILE, statusOf } from "../tenants.ts";
 import { usageDay } from "../usage-day.ts";

@@ -2,8 +2,8 @@
 import test, { type ExecutionContext } from "ava";
 import type { Browser } from "playwright-core";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
-import { eventually } from "../../support/eventually.ts";
-import { tenantCluster } from "../../support/tenant-cluster.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { tenantCluster } from "../../support/clusters/tenant-cluster.ts";
 import { Chromium, launchChromium, Tab } from "../chromium.ts";
 
 const inBrowser = test.serial.skipIf(Chromium.missing);

@@ -2,7 +2,7 @@
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { commandTask } from "../../../src/sdk/index.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { Chromium, Tab } from "../chromium.ts";
 import { navigate, rowsOf, UiCluster } from "../ui-cluster.ts";
 

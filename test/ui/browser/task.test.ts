@@ -5,7 +5,7 @@ import { join } from "node:path";
 import test from "ava";
 import { workPaths } from "../../../src/agent/checkpoint/paths.ts";
 import { commandTask } from "../../../src/sdk/index.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "../../support/time/eventually.ts";
 import { Chromium } from "../chromium.ts";
 import { browserTenants, follow, HOSTILE, statusOf, TASK_USER } from "../tenants.ts";
 

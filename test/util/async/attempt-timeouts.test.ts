@@ -1,6 +1,6 @@
 import test from "ava";
 import { AttemptTimeouts } from "../../../src/util/async/attempt-timeouts.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 test("a peer's limit doubles with each timeout, stays after a slow response, and is reset by a quick outcome", (t) => {
   const clock = new ManualClock();

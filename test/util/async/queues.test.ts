@@ -2,7 +2,7 @@ import test from "ava";
 import fc from "fast-check";
 
 import { Fifo } from "../../../src/util/async/fifo.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { Mailbox } from "../../../src/util/async/mailbox.ts";
 import { Outbox } from "../../../src/util/async/outbox.ts";
 import { runs } from "../../support/property-runs.ts";

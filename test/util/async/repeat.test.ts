@@ -1,7 +1,7 @@
 import { setImmediate as settle } from "node:timers/promises";
 import test from "ava";
 import { repeat } from "../../../src/util/async/abort.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 test("each step chooses the pause after it, and the signal ends a pause without an error", async (t) => {
   const [clock, stop] = [new ManualClock(), new AbortController()];

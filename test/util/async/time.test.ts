@@ -3,7 +3,7 @@ import test from "ava";
 import { anySignal, delay, onAbort, withDeadline } from "../../../src/util/async/abort.ts";
 import { backoff } from "../../../src/util/base/backoff.ts";
 import { systemClock } from "../../../src/util/async/clock.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { Wakeup } from "../../../src/util/async/wakeup.ts";
 import { Timer } from "../../../src/util/async/timer.ts";
 

@@ -1,7 +1,7 @@
 import test from "ava";
 import { delay } from "../../../src/util/async/abort.ts";
 import { scaled, startTimeout } from "../../../src/util/async/timeout.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 /** Behaves like a real clock: its next timer fires `stallMs` late. */
 class StallingClock extends ManualClock {

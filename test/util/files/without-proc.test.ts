@@ -1,5 +1,5 @@
 /** File access on hosts without /proc, where an open file can be reached only by its path. */
-import "../../support/without-proc.ts";
+import "../../support/hosts/without-proc.ts";
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,6 +1,6 @@
 import test from "ava";
 import { SourceResolver } from "../../../src/util/net/source-resolver.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 test("addresses and ranges are split by family, and invalid sources are dropped", async (t) => {
   const resolver = new SourceResolver(new ManualClock(), async () => t.fail("no name was given"));

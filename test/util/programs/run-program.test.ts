@@ -8,8 +8,8 @@ import { exists } from "../../../src/agent/containers/host/process-table.ts";
 import { runHostCommand } from "../../../src/cli/host/programs.ts";
 import { SYSTEM_PATH } from "../../../src/util/programs/environment.ts";
 import { failureReason, runProgram, runProgramSync, TOOL_TIMEOUT_MS } from "../../../src/util/programs/run-program.ts";
-import { eventually } from "../../support/eventually.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import { Linux } from "../../support/prerequisites.ts";
 
 const timeoutMs = TOOL_TIMEOUT_MS;

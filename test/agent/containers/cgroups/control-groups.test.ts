@@ -8,7 +8,7 @@ import { groupPath, openBelowOwnGroup, hierarchyStrategies } from "../../../../s
 import { identify } from "../../../../src/agent/containers/host/process-identity.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { skip } from "../../../support/prerequisites.ts";
 
 const PARENT = `mesarch-test-${process.pid}`;

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ControlGroups } from "../../../../src/agent/containers/cgroups/control-groups.ts";
 import { ContainerRuntime } from "../../../../src/agent/containers/oci/runtime.ts";
-import { Runc } from "../../../support/host-programs.ts";
+import { Runc } from "../../../support/hosts/host-programs.ts";
 import { missingUnless } from "../../../support/prerequisites.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";

@@ -8,7 +8,7 @@ import { hostMemoryOf } from "../../../../src/agent/containers/cgroups/host-memo
 import { MemoryGuard } from "../../../../src/agent/containers/cgroups/memory-guard.ts";
 import { chooseVictim, rank } from "../../../../src/agent/containers/cgroups/memory-shortage.ts";
 import { memoryClaimOf } from "../../../../src/agent/runs/memory-claim.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const within = { runId: "within", keptMemoryBytes: 400, usedBytes: 400 };
 const over = { runId: "over", keptMemoryBytes: 100, usedBytes: 150 };

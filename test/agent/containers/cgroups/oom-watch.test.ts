@@ -1,6 +1,6 @@
 import test from "ava";
 import { OomWatch } from "../../../../src/agent/containers/cgroups/oom-watch.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { eventually } from "../observed-runs.ts";
 
 test("a run has one poll interval to exit by itself, also if its OOM kill happens just before a check of all runs", async (t) => {

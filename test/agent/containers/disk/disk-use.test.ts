@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { appendFile, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { DiskUse } from "../../../../src/agent/containers/disk/disk-use.ts";
 import { describeLimitEnforcement } from "../../../../src/agent/containers/host/host-tools.ts";
 import { excessOf } from "../../../../src/core/agent/statuses.ts";

@@ -2,7 +2,7 @@ import test from "ava";
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { SmallDisk } from "../../../support/small-disk.ts";
+import { SmallDisk } from "../../../support/hosts/small-disk.ts";
 
 test.skipIf(SmallDisk.missingExt4)(
   "a sandbox's own file system enforces its size, survives restarts and reboots, and is removed without touching other mounts",

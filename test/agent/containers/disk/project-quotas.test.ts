@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { HostDiskLimits } from "../../../../src/agent/containers/disk/host-disk-limits.ts";
 import { ProjectQuotas } from "../../../../src/agent/containers/disk/project-quotas.ts";
-import { SmallDisk } from "../../../support/small-disk.ts";
+import { SmallDisk } from "../../../support/hosts/small-disk.ts";
 
 const MEBIBYTE = 1024 * 1024;
 const RUNS = ["a", "b"].map((digit) => digit.repeat(32)) as [string, string];

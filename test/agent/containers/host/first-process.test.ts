@@ -2,7 +2,7 @@ import test from "ava";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
-import { WAIT_TIMEOUT_MS } from "../../../support/timeouts.ts";
+import { WAIT_TIMEOUT_MS } from "../../../support/time/timeouts.ts";
 import { missingUnless } from "../../../support/prerequisites.ts";
 
 /** Root needs no namespace of users for that. */

@@ -9,7 +9,7 @@ import { findGpus, Gpus } from "../../../../src/agent/containers/host/gpus.ts";
 import { describeGpuEnforcement } from "../../../../src/agent/containers/host/host-tools.ts";
 import { ContainerRuntime } from "../../../../src/agent/containers/oci/runtime.ts";
 import { ProcessContainers } from "../../../../src/agent/containers/process-containers.ts";
-import "../../../support/host-programs.ts";
+import "../../../support/hosts/host-programs.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
 import { skip } from "../../../support/prerequisites.ts";

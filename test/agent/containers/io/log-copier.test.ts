@@ -12,7 +12,7 @@ import { isRunning, type ProcessIdentity, signalProcess } from "../../../../src/
 import { processTable } from "../../../../src/agent/containers/host/process-table.ts";
 import { pauseCopier, readRecord, repairCopier } from "../../../../src/agent/containers/io/log-copier.ts";
 import type { RunSpec } from "../../../../src/core/interfaces/containers.ts";
-import { SmallDisk } from "../../../support/small-disk.ts";
+import { SmallDisk } from "../../../support/hosts/small-disk.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
 import { Root } from "../../../support/prerequisites.ts";

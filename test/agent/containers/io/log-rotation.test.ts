@@ -3,7 +3,7 @@ import fs, { type FileHandle, link, mkdir, mkdtemp, open, readdir, readFile, rm,
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { LogRotation, rotateLog } from "../../../../src/agent/containers/io/log-rotation.ts";
 import { openOutput } from "../../../../src/agent/containers/monitor/prepare-run.ts";
 import { LogCursor, movedParts } from "../../../../src/agent/util/log-parts.ts";

@@ -10,7 +10,7 @@ import { createLedger, readLedger } from "../../../../src/agent/containers/monit
 import { spawnMonitor } from "../../../../src/agent/containers/monitor/spawn-monitor.ts";
 import { Spawner } from "../../../../src/agent/containers/monitor/spawner.ts";
 import { probeTools } from "../../../../src/agent/containers/host/host-tools.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { eventually } from "../observed-runs.ts";
 import { missingUnless } from "../../../support/prerequisites.ts";
 

@@ -10,7 +10,7 @@ import { ContainerRuntime } from "../../../../src/agent/containers/oci/runtime.t
 import type { ProcessContainers, ProcessContainersOptions } from "../../../../src/agent/containers/process-containers.ts";
 import type { RunCommand, RunSpec, RunState } from "../../../../src/core/interfaces/containers.ts";
 import type { RunContainer } from "../../../../src/core/interfaces/run-container.ts";
-import { missingProgram, Runc } from "../../../support/host-programs.ts";
+import { missingProgram, Runc } from "../../../support/hosts/host-programs.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
 import { missingUnless } from "../../../support/prerequisites.ts";

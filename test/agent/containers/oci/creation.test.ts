@@ -6,7 +6,7 @@ import { bootId, identify } from "../../../../src/agent/containers/host/process-
 import { createLedger, ledgerPath } from "../../../../src/agent/containers/monitor/ledger.ts";
 import { waitForStateFile } from "../../../../src/agent/containers/oci/creation.ts";
 import { TOOL_TIMEOUT_MS } from "../../../../src/util/programs/run-program.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 /** This process stands for a runtime that needs a minute. `then` runs after that. Resolves with the seconds that the wait took. */
 async function waitForSlowRuntime(t, then) {

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, symlinkSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readyDockerVolumes } from "../../../../src/agent/containers/oci/docker-volumes.ts";
-import { Runc } from "../../../support/host-programs.ts";
+import { Runc } from "../../../support/hosts/host-programs.ts";
 
 function makeDirectories(t: ExecutionContext): Record<"bundle" | "root" | "outside", string> {
   const bundle = mkdtempSync(join(tmpdir(), "mesarch-docker-volumes-"));

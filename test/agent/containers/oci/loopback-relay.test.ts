@@ -13,7 +13,7 @@ import { withLoopbackRelay } from "../../../../src/agent/runs/loopback-ports.ts"
 import { freePorts } from "../../../../src/cli/dev/free-ports.ts";
 import { LOOPBACK_PORTS_LABEL } from "../../../../src/core/model/containers/loopback-ports.ts";
 import { DNS_SEARCH_VARIABLE } from "../../../../src/core/model/network/service-dns.ts";
-import { eventually } from "../../../support/eventually.ts";
+import { eventually } from "../../../support/time/eventually.ts";
 import { Root } from "../../../support/prerequisites.ts";
 
 const test = ava.serial.skipIf(Root.missing);

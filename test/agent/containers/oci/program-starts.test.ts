@@ -10,7 +10,7 @@ import { ProgramStarts } from "../../../../src/agent/containers/oci/program-star
 import { ContainerRuntime } from "../../../../src/agent/containers/oci/runtime.ts";
 import { RuntimeTrial } from "../../../../src/agent/containers/oci/runtime-trial.ts";
 import { hasExecuted, identify } from "../../../../src/agent/containers/host/process-identity.ts";
-import { Fuse, hungShare } from "../../../support/hung-share.ts";
+import { Fuse, hungShare } from "../../../support/hosts/hung-share.ts";
 import { eventually } from "../observed-runs.ts";
 import { ContainerRig, Containers, controlGroups, LONG_GRACE_MS, program, removeControlGroups } from "./container-rig.ts";
 

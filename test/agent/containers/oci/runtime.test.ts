@@ -8,7 +8,7 @@ import { mkdir, open, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ControlGroups } from "../../../../src/agent/containers/cgroups/control-groups.ts";
 import { ContainerRuntime, toRuntimeJson } from "../../../../src/agent/containers/oci/runtime.ts";
-import { missingProgram, Runc } from "../../../support/host-programs.ts";
+import { missingProgram, Runc } from "../../../support/hosts/host-programs.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
 import { missingUnless, skip } from "../../../support/prerequisites.ts";

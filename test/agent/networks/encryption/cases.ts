@@ -1,8 +1,8 @@
 /** The tests of an encrypted tunnel between two hosts. They run with wireguard-go here, and with the kernel's WireGuard in the guest. */
 import type { ExecutionContext } from "ava";
-import { eventually } from "../../../support/eventually.ts";
-import type { Remote } from "../../../support/remote-module.ts";
-import { WAIT_TIMEOUT_MS } from "../../../support/timeouts.ts";
+import { eventually } from "../../../support/time/eventually.ts";
+import type { Remote } from "../../../support/hosts/remote-module.ts";
+import { WAIT_TIMEOUT_MS } from "../../../support/time/timeouts.ts";
 import { untilCarrier } from "../carrier.ts";
 import type * as HostModule from "./host.ts";
 import { MARKER } from "./host.ts";

@@ -1,9 +1,9 @@
 /** The encrypted tunnel on two hosts that are network namespaces. `scripts/guest` runs the same cases with the kernel's WireGuard. */
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
-import { UserspaceWireGuard } from "../../../support/container-tools.ts";
-import { missingProgram } from "../../../support/host-programs.ts";
-import { RemoteModule } from "../../../support/remote-module.ts";
+import { UserspaceWireGuard } from "../../../support/hosts/container-tools.ts";
+import { missingProgram } from "../../../support/hosts/host-programs.ts";
+import { RemoteModule } from "../../../support/hosts/remote-module.ts";
 import { PATH } from "../firewall-site.ts";
 import { IsolatedHost, PLUGINS } from "../isolated-host.ts";
 import { A, BOTH, CASES, connect, ENCRYPTED, type Host } from "./cases.ts";

@@ -1,5 +1,5 @@
 import { snapshotStoreContract } from "../../../contracts/snapshot-store-contract.ts";
-import { Btrfs } from "../../../support/btrfs.ts";
+import { Btrfs } from "../../../support/hosts/btrfs.ts";
 import { VolumeHost } from "../volume-host.ts";
 
 snapshotStoreContract("Btrfs", Btrfs, async (t) => {

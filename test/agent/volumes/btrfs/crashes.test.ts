@@ -4,7 +4,7 @@ import { imageOf } from "../../../../src/agent/volumes/images.ts";
 import { volumePaths } from "../../../../src/agent/volumes/layout.ts";
 import { VolumeRecords } from "../../../../src/agent/volumes/records.ts";
 import { DATA, NEVER, SET, stateOf, transfer } from "../../../contracts/snapshot-store-contract.ts";
-import { Btrfs } from "../../../support/btrfs.ts";
+import { Btrfs } from "../../../support/hosts/btrfs.ts";
 import { ROWS, SetHost, shell } from "./set-host.ts";
 
 const WRITES = ["write", "writeSet", "removeSet"] as const;

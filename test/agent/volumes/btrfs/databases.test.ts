@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { DatabaseSync } from "node:sqlite";
 import { DATA, NEVER, transfer } from "../../../contracts/snapshot-store-contract.ts";
 import { MEBIBYTE } from "../../../contracts/volumes-contract.ts";
-import { Btrfs } from "../../../support/btrfs.ts";
-import { LocalPostgres } from "../../../support/local-postgres.ts";
+import { Btrfs } from "../../../support/hosts/btrfs.ts";
+import { LocalPostgres } from "../../../support/hosts/local-postgres.ts";
 import { SetHost } from "./set-host.ts";
 
 const Databases = { missing: Btrfs.missing ?? LocalPostgres.missing };

@@ -7,7 +7,7 @@ import { importFiles, planImport } from "../../../../src/agent/volumes/import-fi
 import { isShort } from "../../../../src/core/copies/retention.ts";
 import { DATA, LOG, NEVER, SET, stateOf, transfer } from "../../../contracts/snapshot-store-contract.ts";
 import { MEBIBYTE } from "../../../contracts/volumes-contract.ts";
-import { Btrfs } from "../../../support/btrfs.ts";
+import { Btrfs } from "../../../support/hosts/btrfs.ts";
 import { VolumeHost } from "../volume-host.ts";
 import { ROWS, SetHost, shell } from "./set-host.ts";
 

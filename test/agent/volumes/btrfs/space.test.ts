@@ -8,7 +8,7 @@ import { isShort } from "../../../../src/core/copies/retention.ts";
 import { seededRandom } from "../../../../src/util/base/random.ts";
 import { DATA, LOG, NEVER, stateOf, transfer } from "../../../contracts/snapshot-store-contract.ts";
 import { MEBIBYTE } from "../../../contracts/volumes-contract.ts";
-import { Btrfs } from "../../../support/btrfs.ts";
+import { Btrfs } from "../../../support/hosts/btrfs.ts";
 import { VolumeHost } from "../volume-host.ts";
 import { SetHost, shell } from "./set-host.ts";
 

@@ -3,9 +3,9 @@ import test from "ava";
 import { type OperatorRequest, OperatorRequest as Request } from "../../../../src/wire/gen/mesarch/v1/operator.ts";
 import { readFileSync } from "node:fs";
 import { MesarchError } from "../../../../src/util/base/errors.ts";
-import { type ApiResult, SecuredCluster, type TestCaller } from "../../../support/secured.ts";
+import { type ApiResult, SecuredCluster, type TestCaller } from "../../../support/clusters/secured.ts";
 import type { Rig } from "../../../hostile/rig.ts";
-import { eventually } from "../../../support/eventually.ts";
+import { eventually } from "../../../support/time/eventually.ts";
 
 let cluster: SecuredCluster;
 let admin: TestCaller;

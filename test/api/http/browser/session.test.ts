@@ -10,8 +10,8 @@ import { identityCredentials } from "../../../../src/security/channel-credential
 import { openClient } from "../../../../src/wire/channel.ts";
 import { EnrollRequest, IdentityServiceService } from "../../../../src/wire/gen/mesarch/v1/identity.ts";
 import { Metadata } from "@grpc/grpc-js";
-import { eventually } from "../../../support/eventually.ts";
-import { tenantCluster } from "../../../support/tenant-cluster.ts";
+import { eventually } from "../../../support/time/eventually.ts";
+import { tenantCluster } from "../../../support/clusters/tenant-cluster.ts";
 
 let secured: Awaited<ReturnType<typeof tenantCluster>>;
 let ports: number[];

@@ -10,8 +10,8 @@ import { defaultSuspicionSettings } from "../../../../src/core/election/suspicio
 import { bundledFrameworkUrls } from "../../../../src/core/views/framework-address.ts";
 import { Tables } from "../../../../src/core/registry/tables.ts";
 import { RawScheduler, Rig, until } from "../../../hostile/rig.ts";
-import { eventually } from "../../../support/eventually.ts";
-import { frameworkRow } from "../../../support/secured.ts";
+import { eventually } from "../../../support/time/eventually.ts";
+import { frameworkRow } from "../../../support/clusters/secured.ts";
 
 const LONG_MS = 600_000;
 const PATIENT = { stallAfterMs: LONG_MS, suspicion: { ...defaultSuspicionSettings, silenceMs: LONG_MS, stuckMs: LONG_MS } };

@@ -1,5 +1,5 @@
 import test from "ava";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { recordsOf } from "../../../../src/api/http/endpoints/agent-api.ts";
 import { JSON_TYPE } from "../../../../src/api/http/media-types.ts";
 

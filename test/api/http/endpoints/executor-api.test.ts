@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { mkdir, mkdtemp, rename, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { AgentAuthorities } from "../../../../src/agent/sandboxes/agent-authorities.ts";
 import { prepareSocketPath } from "../../../../src/agent/checkpoint/socket-path.ts";
 import { ExecutorSessions } from "../../../../src/api/agent/executor-sessions.ts";
@@ -20,7 +20,7 @@ import type { ServerSecurity, TlsMaterial } from "../../../../src/core/interface
 import { TelemetryRecorder } from "../../../../src/telemetry/recorder.ts";
 import { connectExecutor, TaskState } from "../../../../src/sdk/index.ts";
 import { AgentWorld, launchId, RUNNING } from "../../../core/agent/agent-world.ts";
-import { eventually } from "../../../support/eventually.ts";
+import { eventually } from "../../../support/time/eventually.ts";
 import { issueCertificate, newAuthority } from "../../../support/issue-certificate.ts";
 import { rawRequest, RawClient } from "../raw-client.ts";
 

@@ -27,7 +27,7 @@ import { prometheusName } from "../../../../src/telemetry/metrics/prometheus.ts"
 import { Rig } from "../../../frameworks/services/features/notifications/alerts/rig.ts";
 import { CopyCluster } from "../../../frameworks/services/machine/volumes/copies/copy-cluster.ts";
 import { SimulatedCluster } from "../../../frameworks/services/driver.ts";
-import { memoryIo } from "../../../support/memory-io.ts";
+import { memoryIo } from "../../../support/fakes/memory-io.ts";
 import { missingUnless } from "../../../support/prerequisites.ts";
 import {
   disk,

@@ -3,8 +3,8 @@ import { EventEmitter, on } from "node:events";
 import test from "ava";
 import { servicesFramework } from "../../../../src/frameworks/services/assembly/host.ts";
 import { MemoryStore } from "../../../../src/sdk/index.ts";
-import { eventually } from "../../../support/eventually.ts";
-import { webhookServer } from "../../../support/webhook-server.ts";
+import { eventually } from "../../../support/time/eventually.ts";
+import { webhookServer } from "../../../support/fakes/webhook-server.ts";
 import { userOf } from "../api/in-process.ts";
 
 /** `warnings` are those of the masters' status. */

@@ -7,7 +7,7 @@ import { JOB_IMAGES_PATH } from "../../../../../src/frameworks/common/service-ac
 import { reportImages } from "../../../../../src/frameworks/cron/image-reports.ts";
 import { Catalog } from "../../../../../src/frameworks/services/features/images/catalog.ts";
 import { measureServices } from "../../../../../src/frameworks/services/metrics.ts";
-import { eventually } from "../../../../support/eventually.ts";
+import { eventually } from "../../../../support/time/eventually.ts";
 import { idle } from "../../api/in-process.ts";
 import { DAY, HOUR, MINUTE, startInstances } from "./instances.ts";
 import { imageOf, partPath, putManifest, referenceOf, upload } from "./upload.ts";

@@ -10,8 +10,8 @@ import { ImageStore } from "../../../../../src/frameworks/services/features/imag
 import { JobImages } from "../../../../../src/frameworks/services/features/images/job-images.ts";
 import { MemoryStore, MesarchError } from "../../../../../src/sdk/index.ts";
 import { abortable } from "../../../../../src/util/async/abort.ts";
-import { eventually } from "../../../../support/eventually.ts";
-import { ManualClock } from "../../../../support/manual-clock.ts";
+import { eventually } from "../../../../support/time/eventually.ts";
+import { ManualClock } from "../../../../support/time/manual-clock.ts";
 import { idle, startApi, userOf } from "../../api/in-process.ts";
 import { referenceOf, type Send, type TestImage } from "./upload.ts";
 

@@ -3,7 +3,7 @@ import test from "ava";
 import { JOB_IMAGES_PATH } from "../../../../../src/frameworks/common/service-access.ts";
 import { reportImages } from "../../../../../src/frameworks/cron/image-reports.ts";
 import { MemoryStore, MesarchError } from "../../../../../src/sdk/index.ts";
-import { ManualClock } from "../../../../support/manual-clock.ts";
+import { ManualClock } from "../../../../support/time/manual-clock.ts";
 import { HOUR, MINUTE, startInstances } from "./instances.ts";
 import { imageOf, referenceOf, upload } from "./upload.ts";
 

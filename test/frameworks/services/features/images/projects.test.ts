@@ -5,7 +5,7 @@ import { join } from "node:path";
 import test from "ava";
 import { IMAGES_PATH } from "../../../../../src/core/model/images/uploaded-images.ts";
 import { blobOf } from "../../../../../src/frameworks/services/features/images/blobs.ts";
-import { eventually } from "../../../../support/eventually.ts";
+import { eventually } from "../../../../support/time/eventually.ts";
 import { idle } from "../../api/in-process.ts";
 import { MINUTE, startInstances } from "./instances.ts";
 import { askMissing, imageOf, partPath, putManifest, referenceOf, type TestImage, upload } from "./upload.ts";

@@ -12,7 +12,7 @@ import { AgentPolicies } from "../../../../../src/frameworks/services/features/i
 import { admits } from "../../../../../src/frameworks/services/features/isolation/policies.ts";
 import { PolicyFeed, policyFeedOf } from "../../../../../src/frameworks/services/features/isolation/policy-feed.ts";
 import { memoized } from "../../../../../src/util/base/memoized.ts";
-import { ManualClock } from "../../../../support/manual-clock.ts";
+import { ManualClock } from "../../../../support/time/manual-clock.ts";
 import { startApi } from "../../api/in-process.ts";
 import { app } from "../../definitions.ts";
 import { SimulatedCluster } from "../../driver.ts";

@@ -4,7 +4,7 @@ import { scale } from "../../../../../src/frameworks/services/machine/commands/c
 import { stopInstance } from "../../../../../src/frameworks/services/machine/instances/instances.ts";
 import { routingKeys } from "../../../../../src/frameworks/services/features/routes/machine/routing-records.ts";
 import { pollRoutingTable } from "../../../../../src/frameworks/services/features/routes/ingress-polls.ts";
-import { ManualClock } from "../../../../support/manual-clock.ts";
+import { ManualClock } from "../../../../support/time/manual-clock.ts";
 import { SilentCluster } from "../../silent-cluster.ts";
 import { TableReader } from "./table-reader.ts";
 

@@ -3,7 +3,7 @@ import test from "ava";
 import * as commands from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { reportIngress } from "../../../../../src/frameworks/services/features/routes/machine/ingresses.ts";
 import { Recorder } from "../../../../../src/frameworks/services/features/usage/recorder.ts";
-import { ManualClock } from "../../../../support/manual-clock.ts";
+import { ManualClock } from "../../../../support/time/manual-clock.ts";
 import { SilentCluster } from "../../silent-cluster.ts";
 
 const ROUTED = { portDefinitions: [{ name: "http" }], routes: [{ host: "web.test" }] };

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import test from "ava";
 import { HISTORY_PATH } from "../../../../../src/frameworks/services/features/usage/history-copies.ts";
 import { UsageStore } from "../../../../../src/frameworks/services/features/usage/usage-store.ts";
-import { eventually } from "../../../../support/eventually.ts";
-import { ManualClock } from "../../../../support/manual-clock.ts";
+import { eventually } from "../../../../support/time/eventually.ts";
+import { ManualClock } from "../../../../support/time/manual-clock.ts";
 import { clientOf, idle, startApi } from "../../api/in-process.ts";
 import { SimulatedCluster } from "../../driver.ts";
 

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava";
 import { AnswerLog } from "../../../../../../src/frameworks/services/features/names/dns/answer-log.ts";
 import { Discovery } from "../../../../../../src/frameworks/services/features/names/dns/discovery.ts";
-import { eventually } from "../../../../../support/eventually.ts";
+import { eventually } from "../../../../../support/time/eventually.ts";
 import { Catalog } from "./catalog.ts";
 
 /** Its own lookups fail, as when the active instance's host is lost. `copied` resolves when it has the current answers. */

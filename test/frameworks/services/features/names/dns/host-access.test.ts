@@ -8,7 +8,7 @@ import { AllowedClients } from "../../../../../../src/frameworks/services/featur
 import { resolve } from "../../../../../../src/frameworks/services/features/names/dns/answers.ts";
 import { serveDns } from "../../../../../../src/frameworks/services/features/names/dns/server.ts";
 import { HostAccessFollower } from "../../../../../../src/frameworks/services/features/names/dns/host-access.ts";
-import { ManualClock } from "../../../../../support/manual-clock.ts";
+import { ManualClock } from "../../../../../support/time/manual-clock.ts";
 
 const QUERY = { id: 1, type: "query", questions: [{ type: "A", name: "web.svc.test" }] } as any;
 const RESTRICTED = { isRestricted: true, allowed: [], sources: "10.0.0.1 10.208.0.0/12 FD00:0::1", digest: 1, omittedHosts: 0 };

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import test from "ava";
 import { freePorts } from "../../../../../../src/cli/dev/free-ports.ts";
 import { addressesOf, serveUdp } from "../../../../../../src/frameworks/services/features/names/dns/udp-sockets.ts";
-import { eventually } from "../../../../../support/eventually.ts";
+import { eventually } from "../../../../../support/time/eventually.ts";
 import { Linux } from "../../../../../support/prerequisites.ts";
 
 test.skipIf(Linux.missing)("a response comes from the address that was asked, also from one that appears later", async (t) => {

@@ -7,7 +7,7 @@ import { Findings } from "../../../../../../src/frameworks/services/features/not
 import { findServiceProblems } from "../../../../../../src/frameworks/services/features/notifications/alerts/service-problems.ts";
 import { failingJobRoutes } from "../../../../../../src/frameworks/services/features/notifications/failing-jobs.ts";
 import { remove, restart } from "../../../../../../src/frameworks/services/machine/commands/commands.ts";
-import { ManualClock } from "../../../../../support/manual-clock.ts";
+import { ManualClock } from "../../../../../support/time/manual-clock.ts";
 import { SilentCluster } from "../../../silent-cluster.ts";
 
 function check(cluster, change = (view) => view) {

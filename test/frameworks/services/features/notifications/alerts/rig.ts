@@ -4,7 +4,7 @@ import { Alerts } from "../../../../../../src/frameworks/services/features/notif
 import { Findings, keyOf } from "../../../../../../src/frameworks/services/features/notifications/alerts/problem.ts";
 import { addProjectHosts } from "../../../../../../src/frameworks/services/features/notifications/alerts/projects.ts";
 import { MemoryStore } from "../../../../../../src/sdk/index.ts";
-import { ManualClock } from "../../../../../support/manual-clock.ts";
+import { ManualClock } from "../../../../../support/time/manual-clock.ts";
 
 export const host = (name) => ({ kind: "host", source: "hosts", subject: name, title: `Host ${name} is lost`, message: "silent", graceMs: 15_000 });
 

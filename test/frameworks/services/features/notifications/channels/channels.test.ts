@@ -9,11 +9,11 @@ import { chatText } from "../../../../../../src/frameworks/services/features/not
 import { greetingName } from "../../../../../../src/frameworks/services/features/notifications/channels/send-mail.ts";
 import { StoredChannels } from "../../../../../../src/frameworks/services/features/notifications/channels/stored-channels.ts";
 import { MemoryStore } from "../../../../../../src/sdk/index.ts";
-import { eventually } from "../../../../../support/eventually.ts";
-import { HttpProxy, withProxyVariables } from "../../../../../support/http-proxy.ts";
-import { ManualClock } from "../../../../../support/manual-clock.ts";
+import { eventually } from "../../../../../support/time/eventually.ts";
+import { HttpProxy, withProxyVariables } from "../../../../../support/fakes/http-proxy.ts";
+import { ManualClock } from "../../../../../support/time/manual-clock.ts";
 import { selfSigned } from "../../../../../support/self-signed.ts";
-import { webhookServer } from "../../../../../support/webhook-server.ts";
+import { webhookServer } from "../../../../../support/fakes/webhook-server.ts";
 import { startApi } from "../../../api/in-process.ts";
 import { smtpServer } from "./smtp-server.ts";
 
