@@ -1,9 +1,9 @@
 /** `mesarch data`: the volumes of services, with their copies and backups, and every way to get their data back. */
 import type { Define } from "../commands.ts";
-import { defineBackup, defineBackups, defineRestoreBackup } from "../services/backups.ts";
-import { defineCopies, defineMove, defineRestoreCopy } from "../services/copies.ts";
-import { defineAccept, defineRestoreDirectory, defineRestoreKept } from "../services/volume-recovery.ts";
-import { defineKept, definePurge, defineWipe } from "../services/volumes.ts";
+import { defineBackup, defineBackups, defineRestoreBackup } from "../data/backups.ts";
+import { defineCopies, defineMove, defineRestoreCopy } from "../data/copies.ts";
+import { defineAccept, defineRestoreDirectory, defineRestoreKept } from "../data/volume-recovery.ts";
+import { defineKept, definePurge, defineWipe } from "../data/volumes.ts";
 
 // former-names.ts attaches these to `mesarch service` too.
 export { defineAccept, defineBackup, defineBackups, defineCopies, defineKept, defineMove, definePurge, defineWipe };

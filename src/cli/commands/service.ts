@@ -19,7 +19,7 @@ import { explainMissing, explainWarnings, missingFeature, requireFields } from "
 import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
 import type { PreparedFiles } from "../services/apply-files.ts";
-import { checkRepositories, parseBackupChoice } from "../services/backup-queries.ts";
+import { checkRepositories, parseBackupChoice } from "../data/backup-queries.ts";
 import { noteWaits, failureOutput } from "../services/causes.ts";
 import { chooseInstance, instanceOption } from "../services/choose-instance.ts";
 import { noteCopies, noteUncopied } from "../services/copy-advice.ts";
@@ -37,7 +37,7 @@ import { defineRun } from "../services/run.ts";
 import { noteSharing } from "../services/sharing.ts";
 import { defineUsageCommand } from "../services/usage.ts";
 import { changesText, services, statusText } from "../services/views.ts";
-import { confirmRemoval, removalNotes } from "../services/volumes.ts";
+import { confirmRemoval, removalNotes } from "../data/volumes.ts";
 import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../task/exec-command.ts";
 import { type LogFlags, selectionOf, selectionOptions, withTimestampsOption } from "../task/print-logs.ts";
 import { noteReasons } from "../workload-health.ts";

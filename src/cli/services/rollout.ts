@@ -10,7 +10,7 @@ import type { ApiClient } from "../../sdk/delegation/api-client.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { age } from "../output/render.ts";
 import { lastOutput, outputLines } from "../task/last-output.ts";
-import { restoreError } from "./backup-queries.ts";
+import { restoreError } from "../data/backup-queries.ts";
 import { hasEnded, rolloutError, stepLine } from "./release.ts";
 import { failureLine, noticeLine, progressOf, waitLine } from "./views.ts";
 

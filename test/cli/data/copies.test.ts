@@ -5,12 +5,12 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import { chooseSnapshot } from "../../src/cli/services/recover.ts";
-import { protectionOf } from "../../src/frameworks/services/protection.ts";
-import { FrameworkAddress, Status } from "../../src/wire/gen/mesarch/v1/operator.ts";
-import { app } from "../frameworks/services/definitions.ts";
-import { runCliInProcess, runCliOnTerminal } from "../support/cli-in-process.ts";
-import { FakeMaster } from "../support/fakes/fake-master.ts";
+import { chooseSnapshot } from "../../../src/cli/data/recover.ts";
+import { protectionOf } from "../../../src/frameworks/services/protection.ts";
+import { FrameworkAddress, Status } from "../../../src/wire/gen/mesarch/v1/operator.ts";
+import { app } from "../../frameworks/services/definitions.ts";
+import { runCliInProcess, runCliOnTerminal } from "../../support/cli-in-process.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
 
 const DEFINITION = {
   id: "db",

@@ -10,7 +10,7 @@ import { stopSignal } from "../io.ts";
 import { age, type Column, counted, table } from "../output/render.ts";
 import { confirmLoss, isSnapshotIdText, type RecoverFlags, SILENCE_MS, snapshotFor, timeOf } from "./recover.ts";
 import { type Candidate, momentWarnings, planRecoveries, type Recovery, type RecoveryScope } from "./recovery-plan.ts";
-import { API, call } from "./requests.ts";
+import { API, call } from "../services/requests.ts";
 import { awaitTransfer, originText, POLL_MS, startTransfer, type TransferOptions } from "./transfers.ts";
 
 export interface ScopeFlags {

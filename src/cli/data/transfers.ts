@@ -11,9 +11,9 @@ import { frameworkApi } from "../framework-api.ts";
 import { missingFeature } from "../framework-features.ts";
 import { stopSignal } from "../io.ts";
 import { age, measuredSize } from "../output/render.ts";
-import { call, details, pathOf } from "./requests.ts";
-import { awaitGuests, holderDetails } from "./sharing.ts";
-import { failureLine, stageText, waitLine } from "./views.ts";
+import { call, details, pathOf } from "../services/requests.ts";
+import { awaitGuests, holderDetails } from "../services/sharing.ts";
+import { failureLine, stageText, waitLine } from "../services/views.ts";
 import { parseIndex } from "./volumes.ts";
 
 export interface TransferOptions {

@@ -11,7 +11,7 @@ import { UsageError } from "../config/usage-error.ts";
 import { confirm, isInteractive } from "../confirm.ts";
 import { stopSignal } from "../io.ts";
 import { age } from "../output/render.ts";
-import { call, details, pathOf } from "./requests.ts";
+import { call, details, pathOf } from "../services/requests.ts";
 import {
   awaitsLease,
   chooseVolumes,

@@ -10,7 +10,7 @@ import { confirm, isInteractive } from "../confirm.ts";
 import type { Io } from "../io.ts";
 import { age, type Kind } from "../output/render.ts";
 import { sizeText } from "../resources/views.ts";
-import { API, call, pathOf } from "./requests.ts";
+import { API, call, pathOf } from "../services/requests.ts";
 
 const YES_HELP = "confirm; required without a terminal";
 

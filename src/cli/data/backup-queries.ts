@@ -12,8 +12,8 @@ import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Client } from "../client.ts";
 import { Exit } from "../exit-codes.ts";
 import { timeOf } from "./recover.ts";
-import { call, pathOf } from "./requests.ts";
-import { awaitStart } from "./run.ts";
+import { call, pathOf } from "../services/requests.ts";
+import { awaitStart } from "../services/run.ts";
 
 export interface StoredBackup {
   readonly index: number;

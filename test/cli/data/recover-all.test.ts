@@ -3,15 +3,15 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import test from "ava";
-import { momentWarnings, planRecoveries } from "../../src/cli/services/recovery-plan.ts";
-import { recover } from "../../src/frameworks/services/machine/commands/copy-commands.ts";
-import { errorTable } from "../../src/util/base/errors.ts";
-import { FrameworkAddress, Status } from "../../src/wire/gen/mesarch/v1/operator.ts";
-import { SECOND } from "../frameworks/services/machine/volumes/copies/copy-cluster.ts";
-import { GuestCluster, guestInstructionOf, holder } from "../frameworks/services/machine/volumes/copies/guest-cluster.ts";
-import { runCliInProcess, runCliOnTerminal } from "../support/cli-in-process.ts";
-import { FakeMaster } from "../support/fakes/fake-master.ts";
-import { translate } from "./compose/project.ts";
+import { momentWarnings, planRecoveries } from "../../../src/cli/data/recovery-plan.ts";
+import { recover } from "../../../src/frameworks/services/machine/commands/copy-commands.ts";
+import { errorTable } from "../../../src/util/base/errors.ts";
+import { FrameworkAddress, Status } from "../../../src/wire/gen/mesarch/v1/operator.ts";
+import { SECOND } from "../../frameworks/services/machine/volumes/copies/copy-cluster.ts";
+import { GuestCluster, guestInstructionOf, holder } from "../../frameworks/services/machine/volumes/copies/guest-cluster.ts";
+import { runCliInProcess, runCliOnTerminal } from "../../support/cli-in-process.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
+import { translate } from "../compose/project.ts";
 
 /** The holders are on agent0, and their copies on agent1. Each request for one service lets a second pass. */
 async function start(t, apps: readonly object[]) {
@@ -161,7 +161,7 @@ test("a service of the project whose host is up counts as another moment, and a 
 });
 
 test("the manual's Compose file gives a database and its files one snapshot, and one recovery", async (t) => {
-  const page = readFileSync(new URL("../../docs/data/copies.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../docs/data/copies.md", import.meta.url), "utf8");
   const { group } = translate(/^## One moment[^]*?```yaml\n([^]*?)```/m.exec(page)[1]);
   const { cluster, run } = await start(
     t,

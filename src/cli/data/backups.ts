@@ -14,9 +14,9 @@ import { type Io, stopSignal } from "../io.ts";
 import { age, type Kind, measuredSize } from "../output/render.ts";
 import { lastOutput, outputLines } from "../task/last-output.ts";
 import { chooseBackup, listBackups, parseBackupChoice, restoreError, type StoredBackup } from "./backup-queries.ts";
-import { call, details, pathOf } from "./requests.ts";
+import { call, details, pathOf } from "../services/requests.ts";
 import { copiesDetails } from "./transfers.ts";
-import { failureLine, waitLine } from "./views.ts";
+import { failureLine, waitLine } from "../services/views.ts";
 import { parseIndex } from "./volumes.ts";
 
 interface Options {

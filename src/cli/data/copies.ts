@@ -9,9 +9,9 @@ import type { Io } from "../io.ts";
 import { age, type Kind } from "../output/render.ts";
 import { recoverAll, type ScopeFlags } from "./recover-all.ts";
 import { recover, type RecoverFlags } from "./recover.ts";
-import { call, pathOf } from "./requests.ts";
+import { call, pathOf } from "../services/requests.ts";
 import { chooseVolumes, copiesDetails, followTransfer, isActive, startTransfer, type TransferOptions } from "./transfers.ts";
-import { protectionLines } from "./views.ts";
+import { protectionLines } from "../services/views.ts";
 
 interface Row {
   readonly index: number;

@@ -11,7 +11,7 @@ import { type Client, clientCommand, withClient } from "../client.ts";
 import { agentOptions } from "../config/agent-options.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { type Io, stopSignal } from "../io.ts";
-import { call, details, pathOf } from "./requests.ts";
+import { call, details, pathOf } from "../services/requests.ts";
 import { keptNote, parseIndex, volumesOfIndex } from "./volumes.ts";
 
 const POLL_MS = 250;
