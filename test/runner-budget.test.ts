@@ -83,10 +83,10 @@ test("every file is chosen for some commit, and the same commit chooses the same
 });
 
 test("changed test files follow the gate, and then those of changed sources, and small clusters do not displace a large one", (t) => {
-  const { jobs } = planFor(["test/e2e/application.test.ts", "src/agent/copies/lease.ts", "docs/cron/README.md"]);
+  const { jobs } = planFor(["test/e2e/services/application.test.ts", "src/agent/copies/lease.ts", "docs/cron/README.md"]);
   const [first, ...related] = filesOf(jobs.filter(({ isOptional }) => isOptional).slice(0, 3));
-  t.is(first, "test/e2e/application.test.ts");
-  t.true(related.includes("test/e2e/volume-copies.test.ts") && related.length > 1);
+  t.is(first, "test/e2e/services/application.test.ts");
+  t.true(related.includes("test/e2e/data/volume-copies.test.ts") && related.length > 1);
   t.true(
     related.every((file) => file.includes("copies")),
     String(related),

@@ -25,7 +25,7 @@ test("each file is in one tier, and the first has the core, the frameworks, seed
   t.deepEqual([...first.files, ...rest.files].sort(), all.files);
   t.deepEqual([first.leftOut, rest.leftOut, all.leftOut], [rest.files.length, 0, 0]);
   t.deepEqual(toolsFor(first.files), []);
-  t.notRegex(rest.files.join("\n"), /^test\/(core|frameworks|sdk|chaos\/sim|e2e\/faults)/m);
+  t.notRegex(rest.files.join("\n"), /^test\/(core|frameworks|sdk|chaos\/sim|e2e\/failover\/faults)/m);
   const candidates = plan("--all", "--budget", "1").files;
   const outdated = TIER_ENTRIES.filter((entry) => !candidates.some((file) => file.startsWith(`test/${entry}`)));
   t.deepEqual(outdated, []);
@@ -103,7 +103,7 @@ test("each file is in one job, clusters have their own process, and the shared p
   const { files, jobs } = plan("--all");
   t.deepEqual(jobs.flatMap((job) => job.files).sort(), files);
   t.like(
-    jobs.find((job) => job.files.includes("test/e2e/application.test.ts")),
+    jobs.find((job) => job.files.includes("test/e2e/services/application.test.ts")),
     { files: { length: 1 }, hasCluster: true },
   );
   const costs = new Map(plan("test/core").files.map((file, index) => [file, { seconds: index % 10, busySeconds: 1 }]));

@@ -24,7 +24,7 @@ export interface Shard {
 /**
  * A file is related to a changed source if their folders mirror each other. The tests of whole clusters mirror no folder, so their names count.
  *
- * Example: `src/agent/copies/lease.ts` has changed. Then `test/agent/copies/btrfs.test.ts` and `test/e2e/volume-copies.test.ts` are related.
+ * Example: `src/agent/copies/lease.ts` has changed. Then `test/agent/copies/btrfs.test.ts` and `test/e2e/data/volume-copies.test.ts` are related.
  */
 export function rankBy({ paths }: RecentChanges): (file: string) => Rank {
   const changed = new Set(paths);

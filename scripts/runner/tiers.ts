@@ -47,7 +47,7 @@ const SLOW_OR_SPECIAL = [
 ];
 
 /** Exceptions to both lists: failovers of real processes. */
-const ALWAYS_FIRST = ["e2e/default-failover", "e2e/faults"];
+const ALWAYS_FIRST = ["e2e/failover/default-failover", "e2e/failover/faults"];
 
 export const TIER_ENTRIES: readonly string[] = [...Object.values(NEED_TOOLS).flat(), ...SLOW_OR_SPECIAL, ...ALWAYS_FIRST];
 

@@ -1,4 +1,4 @@
-/** The part of e2e/service-names.test.ts that runs on the private host. */
+/** The part of e2e/network/service-names.test.ts that runs on the private host. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { eventually } from "../../support/time/eventually.ts";

@@ -1,4 +1,4 @@
-/** The command line's side of uploads, against a store in memory. test/e2e/project.test.ts has the real one, and a real builder. */
+/** The command line's side of uploads, against a store in memory. test/e2e/services/project.test.ts has the real one, and a real builder. */
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import {

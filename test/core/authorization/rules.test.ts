@@ -351,7 +351,7 @@ const tries: Readonly<Record<string, Tries | string>> = {
   ...Object.fromEntries(
     ["actForUsers", "changeDefinition", "viewDefinitionSecrets"].map((action) => [
       action,
-      "needs a trusted framework: see test/e2e/acting-for-users.test.ts",
+      "needs a trusted framework: see test/e2e/security/acting-for-users.test.ts",
     ]),
   ),
   registerFramework: subscribe((by, name) => `new-${by.name}-${name}`),

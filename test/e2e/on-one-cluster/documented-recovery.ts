@@ -13,7 +13,7 @@ const read = (name: string): string => readFileSync(join(import.meta.dirname, `.
 // The earlier sections of the manual setup, and the later ones on maintenance, are not about recovery.
 const OTHER_SECTIONS = /^# Set up a cluster manually[^]*?^## Replace an etcd member|^## Drain an agent[^]*/m;
 const text = pages.map((name) => read(name).replace(OTHER_SECTIONS, "")).join("\n");
-// test/e2e/setup.test.ts runs `host`, `setup`, `snapshot` and the commands that add a host. `doctor` and both `accept` commands have their own tests.
+// test/e2e/hosts/setup.test.ts runs `host`, `setup`, `snapshot` and the commands that add a host. `doctor` and both `accept` commands have their own tests.
 const unused = new Set(
   [...text.matchAll(/^mesarch (?!master --|agent --|host |setup |snapshot |token |join |agent list|doctor|data accept)([^#\n]*[^#\s])/gm)].map(
     ([, command]) => command!,

@@ -1,4 +1,4 @@
-/** The decisions about backups and restores. The tests end the tasks of restic themselves; e2e/backup-script.test.ts runs the real ones. */
+/** The decisions about backups and restores. The tests end the tasks of restic themselves; e2e/data/backup-script.test.ts runs the real ones. */
 import test from "ava";
 import { EXIT_STATUS_LABEL, labelOf } from "../../../../../src/core/model/labels.ts";
 import { HOST_RESTIC_LABEL } from "../../../../../src/core/model/images/restic.ts";

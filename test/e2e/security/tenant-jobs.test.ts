@@ -1,0 +1,88 @@
+/** Cron jobs and one-off commands reach their owner's application on a secured cluster, and no other tenant's. */
+import test from "ava";
+import { AppCluster } from "../../support/clusters/app-cluster/cluster.ts";
+
+const onCluster = test.serial.skipIf(AppCluster.missing);
+const DUMP = "echo $PASSWORD $(wget -qO- http://db:8000/hello)";
+const JOB = {
+  serviceGroup: "shop",
+  retries: 0,
+  container: { image: "tools:1", networkName: "cluster", volumes: [{ containerPath: "/run/password", secret: "password" }] },
+  environmentVariables: [{ name: "PASSWORD", secret: "password" }],
+  command: `${DUMP} $(cat /run/password)`,
+};
+let cluster: AppCluster;
+
+const as = (name, script) => cluster.hosts[0].run(`export MESARCH_IDENTITY=/root/${name}.pem MESARCH_TIMEOUT=2m; ${script}`);
+function apply(name, framework, definition) {
+  cluster.hosts[0].write("/root/definition.json", JSON.stringify(definition));
+  return as(name, `mesarch ${framework} apply /root/definition.json`);
+}
+async function succeeds(t, pending) {
+  const { code, out, err } = await pending;
+  t.is(code, 0, err);
+  return { out: out.trim(), err };
+}
+
+test.before(async (t) => {
+  if (AppCluster.missing) return;
+  cluster = await AppCluster.start({ without: ["ingress"] });
+  await cluster.pushImage("tools:1");
+  for (const [kind, name] of [
+    ["framework", "bob"],
+    ["framework", "eve"],
+    ["operator", "otto"],
+  ]) {
+    await cluster.hosts[0].sh(`mesarch login --identity /root/${name}.pem "$(mesarch token create ${kind} ${name})"`);
+  }
+  await succeeds(t, as("bob", "echo swordfish | mesarch secret set password"));
+  const database = {
+    id: "shop/db",
+    cpus: 0.1,
+    cmd: "cd $MESOS_SANDBOX && echo rows >hello && exec httpd -f -p 8000",
+    container: { docker: { image: "tools:1" } },
+    networks: [{ name: "cluster" }],
+    healthChecks: [{ protocol: "TCP", port: 8000, delaySeconds: 0, intervalSeconds: 1 }],
+    secrets: { p: { source: "password" } },
+    env: { PASSWORD: { secret: "p" } },
+  };
+  await succeeds(t, apply("bob", "service", database));
+});
+test.after.always(() => cluster?.[Symbol.asyncDispose]());
+
+onCluster("a job gets the secret and the short names of its own owner", async (t) => {
+  const output = async (name) => (await succeeds(t, as(name, `mesarch cron run ${name} --wait >&2 && mesarch cron logs ${name}`))).out;
+  await succeeds(t, apply("bob", "cron", { ...JOB, name: "bob" }));
+  t.is(await output("bob"), "swordfish rows swordfish");
+
+  t.regex((await apply("eve", "cron", { ...JOB, name: "eve" })).err, /principal 'eve' has no secret named "password"/);
+  await succeeds(t, as("eve", "echo other | mesarch secret set password"));
+  t.regex((await succeeds(t, apply("eve", "cron", { ...JOB, name: "eve" }))).err, /has no service in the group \/shop/);
+  t.is(await output("eve"), "other other");
+});
+
+onCluster("only cron may read secrets for jobs", async (t) => {
+  const request = cluster.admin.callServices("POST", "/mesarch/v1/job-access", { owner: "bob", secrets: ["password"] });
+  await t.throwsAsync(request, { message: /only the cron framework/ });
+});
+
+onCluster("service run has the service's secret, names and user, and is only for its owner and admins", async (t) => {
+  const { code, out, err } = await as("bob", `mesarch service run shop/db -- '${DUMP}; id -u; exit 7'`);
+  t.is(code, 7, err);
+  const [dump, user] = out.split("\n");
+  t.is(dump, "swordfish rows");
+  t.not(user, "0");
+  t.is((await cluster.hosts[0].sh("mesarch service run --timeout 2m shop/db -- id -u")).trim(), user);
+  t.regex((await as("eve", "mesarch service run shop/db -- env")).err, /does not exist/);
+  t.regex((await as("otto", "mesarch service run shop/db -- env")).err, /'otto' may not/);
+});
+
+onCluster("neither starts once its owner is revoked", async (t) => {
+  await cluster.hosts[0].sh("mesarch identity revoke --principal bob");
+  for (const command of ["cron run bob --wait --timeout 2m", "service run --timeout 2m shop/db -- true"]) {
+    const { code, err } = await cluster.hosts[0].run(`mesarch ${command}`);
+    t.is(code, 1);
+    // The leader deletes the record of a revoked credential within a minute.
+    t.regex(err, /revoked|'bob' has no rights, because the masters have no valid credential/);
+  }
+});
