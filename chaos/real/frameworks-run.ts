@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { ApiClient } from "../../src/sdk/index.ts";
-import { Chance } from "../sim/chance.ts";
+import { Chance } from "../sim/world/chance.ts";
 import { IMPATIENT, pacesOf } from "./expectations.ts";
 import { cronWorkload } from "./frameworks/cron-workload.ts";
 import { FRAMEWORK_NAMES, frameworkFaults, type FrameworkName } from "./frameworks/faults.ts";

@@ -1,6 +1,6 @@
 /** The promise in one run: all masters are gone for a minute, then all of etcd, and not one of the tasks notices. */
 import { setTimeout as delay } from "node:timers/promises";
-import { Chance } from "../sim/chance.ts";
+import { Chance } from "../sim/world/chance.ts";
 import { WITNESS_CPUS } from "./cluster/programs.ts";
 import { AS_IN_PRODUCTION, pacesOf } from "./expectations.ts";
 import { allFaults } from "./nemesis/catalogue.ts";

@@ -1,6 +1,6 @@
 /** Thousands come back at once, and whoever they come back to dies: nobody is given up, and all are back soon. */
 import { setTimeout as delay } from "node:timers/promises";
-import { Chance } from "../sim/chance.ts";
+import { Chance } from "../sim/world/chance.ts";
 import { AS_IN_PRODUCTION } from "./expectations.ts";
 import { monotonicMs } from "./monotonic.ts";
 import { allFaults } from "./nemesis/catalogue.ts";

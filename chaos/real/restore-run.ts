@@ -4,7 +4,7 @@ import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import { Chance } from "../sim/chance.ts";
+import { Chance } from "../sim/world/chance.ts";
 import { IMPATIENT } from "./expectations.ts";
 import { startEtcd, startMaster, until } from "./nemesis/comebacks.ts";
 import type { FaultKind, Struck, World } from "./nemesis/fault.ts";

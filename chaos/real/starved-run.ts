@@ -1,5 +1,5 @@
 /** Masters, agents and etcd have a twentieth of a core each from their start. With default settings, they must form a cluster and run tasks. */
-import { Chance } from "../sim/chance.ts";
+import { Chance } from "../sim/world/chance.ts";
 import { AS_IN_PRODUCTION, pacesOf } from "./expectations.ts";
 import { obstacle } from "./nemesis/catalogue.ts";
 import { starveAll } from "./nemesis/faults/limits.ts";

@@ -2,10 +2,10 @@
  * What stays broken when all else is healed (I29): faults that always heal would hide who waits for them. The core that
  * is left is sufficient, so whatever fits it has to be done by it alone.
  */
-import type { Chance } from "./chance.ts";
+import type { Chance } from "./world/chance.ts";
 import type { SimCluster } from "./cluster.ts";
-import type { FrameworkPlan } from "./frameworks.ts";
-import type { MasterNode } from "./masters.ts";
+import type { FrameworkPlan } from "./actors/frameworks.ts";
+import type { MasterNode } from "./actors/masters.ts";
 import type { Plan } from "./plan.ts";
 
 /** These cost a master its lease, however few there are to depose it. */

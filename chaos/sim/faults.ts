@@ -7,8 +7,8 @@ import type { SimCluster } from "./cluster.ts";
 import { copyStrikes } from "./copies/faults.ts";
 import { diskStrikes } from "./disks/faults.ts";
 import { LEADER, type Fault, type FaultName } from "./plan.ts";
-import type { AgentHost } from "./agents.ts";
-import type { MasterNode } from "./masters.ts";
+import type { AgentHost } from "./actors/agents.ts";
+import type { MasterNode } from "./actors/masters.ts";
 
 /** Who was met, and what undoes it; nothing to meet: undefined. */
 interface Struck {

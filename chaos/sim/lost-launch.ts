@@ -1,6 +1,6 @@
 /** Partitions an agent during a launch, and resets its connections before healing, so that the agent never receives the launch. */
-import type { FrameworksWorld } from "./frameworks.ts";
-import { hostOf } from "./network.ts";
+import type { FrameworksWorld } from "./actors/frameworks.ts";
+import { hostOf } from "./world/network.ts";
 
 /** Long enough for the master to respond to the launch, and for the framework to react. */
 const PARTITION_MS = 1_000;

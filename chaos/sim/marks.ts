@@ -3,9 +3,9 @@
  * the product, has lost an ability.
  */
 import type { HistoryEvent, RowChange } from "../history/event.ts";
-import { sdkMarks } from "./sdk-scheduler.ts";
-import { loggedMarks } from "./telemetry.ts";
-import { TOO_SLOW } from "./watchers.ts";
+import { sdkMarks } from "./actors/sdk-scheduler.ts";
+import { loggedMarks } from "./world/telemetry.ts";
+import { TOO_SLOW } from "./actors/watchers.ts";
 
 /** How often each was reached in one history; what is 0 is left out. */
 export function marksOf(history: readonly HistoryEvent[]): Map<string, number> {

@@ -1,5 +1,5 @@
 /** What operators order, as part of a plan. */
-import { Chance } from "./chance.ts";
+import { Chance } from "./world/chance.ts";
 
 const resourceOrderNames = ["reserve", "setQuota", "drain", "maintain"] as const;
 export type ResourceOrderName = (typeof resourceOrderNames)[number];

@@ -4,11 +4,11 @@
  */
 import { agentsNeeded, type Broken, drawBroken, drawLostGuide, drawStranger, isSufficient } from "./broken.ts";
 import type { BuiltInFaultName, BuiltInPlan } from "./built-in/plan.ts";
-import { Chance } from "./chance.ts";
+import { Chance } from "./world/chance.ts";
 import type { CopyFaultName } from "./copies/plan.ts";
 import type { DiskFaultName } from "./disks/plan.ts";
-import type { FrameworkPlan } from "./frameworks.ts";
-import { meddlingNames, type MeddlingName } from "./meddling.ts";
+import type { FrameworkPlan } from "./actors/frameworks.ts";
+import { meddlingNames, type MeddlingName } from "./actors/meddling.ts";
 import { drawOrders, isResourceOrder, type Order } from "./orders.ts";
 
 /** Faults by name: what they do is in `faults.ts`. */

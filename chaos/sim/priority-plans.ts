@@ -1,6 +1,6 @@
 /** Plans in which a batch framework keeps the cluster full, so that every other task needs a preemption. */
-import { Chance } from "./chance.ts";
-import type { FrameworkPlan } from "./frameworks.ts";
+import { Chance } from "./world/chance.ts";
+import type { FrameworkPlan } from "./actors/frameworks.ts";
 import { type Fault, healAt, LEADER, type Plan, QUIET_MS } from "./plan.ts";
 
 /** Only the SDK keeps calls in order, which the withdrawal of a claim relies on. */

@@ -8,8 +8,8 @@ import { AgentRecord, FrameworkRecord, HeadRecord, LeaderRecord, MetaRecord } fr
 import { breakForGood } from "./broken.ts";
 import { COMPACT_AFTER_MS, SimCluster } from "./cluster.ts";
 import { strikes } from "./faults.ts";
-import { keepReading } from "./operators.ts";
-import { keepSubscribing } from "./subscribers.ts";
+import { keepReading } from "./actors/operators.ts";
+import { keepSubscribing } from "./actors/subscribers.ts";
 import { type Action, CALM_AFTER_MS, endAt, HANDOVER_MS, healAt, type Plan } from "./plan.ts";
 import type { HistoryEvent } from "../history/event.ts";
 

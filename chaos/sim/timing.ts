@@ -1,5 +1,5 @@
 /** Draws the times of faults and commands. */
-import type { Chance } from "./chance.ts";
+import type { Chance } from "./world/chance.ts";
 import { healAt, type Plan, QUIET_MS } from "./plan.ts";
 
 /** Returns no times, except in the given share of the seeds. */

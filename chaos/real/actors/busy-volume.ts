@@ -5,7 +5,7 @@
 import { createVolumeOperation, destroyVolumeOperation, type Offer, persistentVolume, reserved, reserveOperation } from "../../../src/sdk/index.ts";
 import type { Offer_Operation, Resource } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { RESERVATION_LABEL, unreservedOf } from "../../history/reservations.ts";
-import type { VolumeStep } from "../../sim/volume-workload.ts";
+import type { VolumeStep } from "../../sim/actors/volume-workload.ts";
 
 /** The life of the task, which must outlast the wait for an offer and the removal of the data. */
 export const BUSY_BEATS = 50;

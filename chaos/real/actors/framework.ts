@@ -4,8 +4,8 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { FileSink, Recorder, type Sink } from "../../history/recorder.ts";
-import { Chance } from "../../sim/chance.ts";
-import { PARENT_ROLE } from "../../sim/volume-workload.ts";
+import { Chance } from "../../sim/world/chance.ts";
+import { PARENT_ROLE } from "../../sim/actors/volume-workload.ts";
 import { WITNESS_CPUS } from "../cluster/programs.ts";
 import { monotonicMs } from "../monotonic.ts";
 import { Player, type PlayerOptions, type Wants } from "./player.ts";

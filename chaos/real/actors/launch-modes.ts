@@ -3,7 +3,7 @@ import type { TaskInfo } from "../../../src/sdk/index.ts";
 import { healthCheckOf } from "../../../src/sdk/tasks/health.ts";
 import { scalarResource } from "../../../src/sdk/tasks/tasks.ts";
 import { CheckInfo_Type, CommandInfo, ExecutorInfo, ExecutorInfo_Type as ExecutorType, type Resource } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import type { Chance } from "../../sim/chance.ts";
+import type { Chance } from "../../sim/world/chance.ts";
 import { executorCommand, nodeEnv } from "../cluster/programs.ts";
 
 export const LAUNCH_MODES = ["command", "checked", "executor", "group"] as const;

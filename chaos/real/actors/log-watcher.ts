@@ -3,7 +3,7 @@ import { closeSync, existsSync, openSync, readSync } from "node:fs";
 import { StringDecoder } from "node:string_decoder";
 import type { Unrecorded } from "../../history/event.ts";
 import type { Recorder } from "../../history/recorder.ts";
-import { loggedMarks } from "../../sim/telemetry.ts";
+import { loggedMarks } from "../../sim/world/telemetry.ts";
 import type { Daemon } from "../cluster/daemon.ts";
 
 /** Errors said by a correct process in a broken world. */

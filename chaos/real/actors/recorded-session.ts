@@ -15,7 +15,7 @@ import type { Recorder } from "../../history/recorder.ts";
 import { hex, isNotDone, offerOf, updateOf } from "../../history/sessions.ts";
 import { operationUpdateOf } from "../../history/reservations.ts";
 import { amountsOf } from "../../history/rows.ts";
-import { groupOperation } from "../../sim/schedulers.ts";
+import { groupOperation } from "../../sim/actors/schedulers.ts";
 
 export interface Framework {
   readonly id: string;

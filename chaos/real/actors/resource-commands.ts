@@ -4,8 +4,8 @@ import { OperatorClient } from "../../../src/sdk/index.ts";
 import type { CallName, CallValue } from "../../history/event.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import { isNotDone } from "../../history/sessions.ts";
-import type { Chance } from "../../sim/chance.ts";
-import { PARENT_ROLE } from "../../sim/volume-workload.ts";
+import type { Chance } from "../../sim/world/chance.ts";
+import { PARENT_ROLE } from "../../sim/actors/volume-workload.ts";
 
 /** Long enough for a failover to fall between the command and its deadline. */
 const DEADLINE_MS = 10_000;

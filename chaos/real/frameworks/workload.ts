@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { ApiCall, ApiClient } from "../../../src/sdk/index.ts";
 import type { WitnessedProcess } from "../../history/framework-events.ts";
 import type { Recorder } from "../../history/recorder.ts";
-import type { Chance } from "../../sim/chance.ts";
+import type { Chance } from "../../sim/world/chance.ts";
 import { readWitnesses } from "../actors/witness-reader.ts";
 import { witnessScript } from "../cluster/programs.ts";
 import { monotonicMs, uptimeOffsetMs } from "../monotonic.ts";

@@ -1,5 +1,5 @@
 /** What a fault is: something done to the cluster on purpose, and its undoing. */
-import type { Chance } from "../../sim/chance.ts";
+import type { Chance } from "../../sim/world/chance.ts";
 import type { RegistryWatcher } from "../actors/registry-watcher.ts";
 import type { AgentHost } from "../cluster/agent-host.ts";
 import type { Cluster, MasterNode } from "../cluster/cluster.ts";

@@ -1,5 +1,5 @@
 /** Which faults come one after the other, for how long: all drawn from the seed, so that a run can be had again. */
-import { Chance } from "../../sim/chance.ts";
+import { Chance } from "../../sim/world/chance.ts";
 import type { FaultKind } from "./fault.ts";
 
 export interface PlannedFault {

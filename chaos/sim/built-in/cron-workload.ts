@@ -3,8 +3,8 @@ import { documentOf } from "../../../src/frameworks/common/documents/document.ts
 import { Cron, cronInfo } from "../../../src/frameworks/cron/cron.ts";
 import { readJob } from "../../../src/frameworks/cron/jobs/read-job.ts";
 import { healAt, type Plan } from "../plan.ts";
-import { type VirtualTime, WALL_START } from "../virtual-time.ts";
-import type { OperatorsWorld } from "../watchers.ts";
+import { type VirtualTime, WALL_START } from "../world/virtual-time.ts";
+import type { OperatorsWorld } from "../actors/watchers.ts";
 import { Instances } from "./instances.ts";
 import type { CronCommandName } from "./plan.ts";
 import type { TaskProcess } from "./processes.ts";

@@ -1,6 +1,6 @@
 /** Runs a service with `everyHost` beside the other services, and updates, breaks and suspends it during the faults. */
 import type { Services } from "../../../src/frameworks/services/services.ts";
-import { Chance } from "../chance.ts";
+import { Chance } from "../world/chance.ts";
 import type { SimCluster } from "../cluster.ts";
 import type { Instances } from "./instances.ts";
 import type { TaskProcess } from "./processes.ts";

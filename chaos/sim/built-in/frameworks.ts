@@ -9,7 +9,7 @@ import { AutoscaleWorkload } from "../monitoring/autoscale-workload.ts";
 import { healAt } from "../plan.ts";
 import { STABLE_SERVICES } from "../stable/services.ts";
 import { StableWorkload } from "../stable/workload.ts";
-import type { OperatorsWorld } from "../watchers.ts";
+import type { OperatorsWorld } from "../actors/watchers.ts";
 import { CronWorkload } from "./cron-workload.ts";
 import { EveryHostWorkload } from "./every-host-workload.ts";
 import type { SimIngress } from "./ingress.ts";

@@ -11,7 +11,7 @@ import { contactTime, currentVersion, isRemoving, type State } from "../../../sr
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import type { RouteObservations, TasksByRoute } from "../../history/route-events.ts";
-import { Chance } from "../chance.ts";
+import { Chance } from "../world/chance.ts";
 import type { Instances } from "./instances.ts";
 
 type FrameworkFacts = Omit<RouteObservations["ingressTable"], "backends">;

@@ -6,11 +6,11 @@ import { Campaign } from "../../../src/sdk/store/campaign.ts";
 import type { Random } from "../../../src/util/base/random.ts";
 import type { EventOf, ObservationName, Unrecorded } from "../../history/event.ts";
 import { Recorder } from "../../history/recorder.ts";
-import { Chance } from "../chance.ts";
-import { SdkTransport } from "../sdk-transport.ts";
-import { silentTelemetry } from "../telemetry.ts";
-import { SimProcess } from "../virtual-time.ts";
-import type { OperatorsWorld } from "../watchers.ts";
+import { Chance } from "../world/chance.ts";
+import { SdkTransport } from "../world/sdk-transport.ts";
+import { silentTelemetry } from "../world/telemetry.ts";
+import { SimProcess } from "../world/virtual-time.ts";
+import type { OperatorsWorld } from "../actors/watchers.ts";
 import { type CrashPoint, recordedTerm } from "./recorded-term.ts";
 
 type Running = Pick<ActiveFramework, "done">;

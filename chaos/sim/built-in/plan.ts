@@ -1,5 +1,5 @@
 /** Adds the services and cron frameworks to a drawn plan: their users' commands, and faults of their instances. */
-import { Chance } from "../chance.ts";
+import { Chance } from "../world/chance.ts";
 import { type CopyCommand, withCopies } from "../copies/plan.ts";
 import { withHostEpisodes } from "../hosts/plan.ts";
 import { type AlertsPlan, type AutoscalePlan, withHostAlerts, withMonitoring } from "../monitoring/plan.ts";
@@ -7,7 +7,7 @@ import type { Order } from "../orders.ts";
 import { drawPlan, type Fault, healAt, type Plan, QUIET_MS, tasksOnly } from "../plan.ts";
 import { withBatchLoad, withClaimants } from "../priority-plans.ts";
 import { withStableAddresses, type WorkCommand } from "../stable/plan.ts";
-import { BACKUP_EVERY_MS } from "../store.ts";
+import { BACKUP_EVERY_MS } from "../world/store.ts";
 import { byTime, drawTimes } from "../timing.ts";
 
 export const builtInFaultNames = [

@@ -3,7 +3,7 @@ import type { Evidence } from "../../checkers/evidence.ts";
 import type { Life } from "../../checkers/witnesses.ts";
 import { isEnd } from "../../checkers/states-table.ts";
 import type { WitnessedProcess } from "../../history/framework-events.ts";
-import type { AgentHost } from "../agents.ts";
+import type { AgentHost } from "../actors/agents.ts";
 
 export interface TaskProcess {
   readonly witnessed: WitnessedProcess;

@@ -5,8 +5,8 @@ import type { CallName, CallValue, EventOf, ObservationName, Unrecorded } from "
 import type { Recorder } from "../../history/recorder.ts";
 import { amountsOf } from "../../history/rows.ts";
 import { hex, isNotDone, offerOf, updateOf } from "../../history/sessions.ts";
-import type { SdkTransport } from "../sdk-transport.ts";
-import type { SimProcess } from "../virtual-time.ts";
+import type { SdkTransport } from "../world/sdk-transport.ts";
+import type { SimProcess } from "../world/virtual-time.ts";
 
 /** At both points the launch is stored. At the second, the master has also confirmed it. */
 export type CrashPoint = "beforeLaunch" | "afterLaunch";

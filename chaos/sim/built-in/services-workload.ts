@@ -8,7 +8,7 @@ import { TaskView } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { parseEpoch } from "../../checkers/epochs.ts";
 import type { SimCluster } from "../cluster.ts";
-import type { OperatorsWorld } from "../watchers.ts";
+import type { OperatorsWorld } from "../actors/watchers.ts";
 import { DecisionRecorder } from "./decisions.ts";
 import { SimIngress } from "./ingress.ts";
 import { type Instance, Instances } from "./instances.ts";

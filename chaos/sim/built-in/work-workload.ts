@@ -7,7 +7,7 @@ import type { Queries } from "../../../src/frameworks/services/machine/views/que
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import type { PipelineChange } from "../../../src/sdk/index.ts";
 import type { SimCluster } from "../cluster.ts";
-import { WORK_COMMAND } from "../containers.ts";
+import { WORK_COMMAND } from "../world/containers.ts";
 import type { WorkCommand } from "../stable/plan.ts";
 import type { Instances } from "./instances.ts";
 import { definitionOf, type SimService } from "./service-definitions.ts";

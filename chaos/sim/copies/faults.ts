@@ -1,9 +1,9 @@
 /** The faults that only plans with copies have. */
-import type { AgentHost } from "../agents.ts";
+import type { AgentHost } from "../actors/agents.ts";
 import type { SimCluster } from "../cluster.ts";
 import type { Strike } from "../faults.ts";
 import type { Fault } from "../plan.ts";
-import { FREE_BYTES } from "../snapshot-store.ts";
+import { FREE_BYTES } from "../world/snapshot-store.ts";
 import type { CopyFaultName } from "./plan.ts";
 
 export const copyStrikes: Readonly<Record<CopyFaultName, Strike>> = {

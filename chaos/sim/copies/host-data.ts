@@ -4,10 +4,10 @@ import type { VolumeSpec } from "../../../src/core/model/volumes/volume-spec.ts"
 import { type CopyObservations, type Data, WRITE_MS } from "../../history/copy-events.ts";
 import type { Unrecorded } from "../../history/event.ts";
 import type { MemoryVolumes } from "../../twins/memory-volumes.ts";
-import type { Chance } from "../chance.ts";
-import type { SimDisk } from "../disk.ts";
-import { type Contents, MemorySnapshots, type StoreCall } from "../snapshot-store.ts";
-import type { SimProcess } from "../virtual-time.ts";
+import type { Chance } from "../world/chance.ts";
+import type { SimDisk } from "../world/disk.ts";
+import { type Contents, MemorySnapshots, type StoreCall } from "../world/snapshot-store.ts";
+import type { SimProcess } from "../world/virtual-time.ts";
 
 type Files = Map<string, string>;
 

@@ -1,7 +1,7 @@
 /** The lease watchdogs of a simulated host. They kill a run while the agent is dead or frozen, and end with the host's boot. */
 import type { LeaseWatchdog } from "../../../src/core/interfaces/lease-watchdog.ts";
-import type { SimHost } from "../containers.ts";
-import type { Schedule, SimProcess } from "../virtual-time.ts";
+import type { SimHost } from "../world/containers.ts";
+import type { Schedule, SimProcess } from "../world/virtual-time.ts";
 
 interface Lease {
   until: number;

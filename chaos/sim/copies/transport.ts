@@ -10,8 +10,8 @@ import type {
 } from "../../../src/core/interfaces/copy-transport.ts";
 import { onAbort } from "../../../src/util/async/abort.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
-import { hostOf, type Network, type Wire } from "../network.ts";
-import type { SimProcess } from "../virtual-time.ts";
+import { hostOf, type Network, type Wire } from "../world/network.ts";
+import type { SimProcess } from "../world/virtual-time.ts";
 
 /** One field is set. */
 interface Message {

@@ -9,7 +9,7 @@ import type { ServicesWorkload } from "../built-in/services-workload.ts";
 import type { BuiltInWorkload } from "../built-in/workload.ts";
 import type { SimCluster } from "../cluster.ts";
 import { healAt } from "../plan.ts";
-import { WALL_START } from "../virtual-time.ts";
+import { WALL_START } from "../world/virtual-time.ts";
 import type { CopyCommand } from "./plan.ts";
 import { COPY_SERVICES, EVERY_SECONDS } from "./services.ts";
 

@@ -1,7 +1,7 @@
 /** Makes disks hang, fail or turn read-only. */
-import type { AgentHost } from "../agents.ts";
+import type { AgentHost } from "../actors/agents.ts";
 import { writerOf } from "../copies/faults.ts";
-import type { DiskFailure } from "../disk.ts";
+import type { DiskFailure } from "../world/disk.ts";
 import type { Strike } from "../faults.ts";
 import type { DiskFaultName } from "./plan.ts";
 

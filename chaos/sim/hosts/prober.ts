@@ -1,8 +1,8 @@
 /** TCP connection attempts over the simulated network. The kernel answers, so a frozen agent accepts and a stopped one refuses. */
 import type { ConnectOutcome, HostProber } from "../../../src/core/interfaces/host-prober.ts";
 import { onAbort } from "../../../src/util/async/abort.ts";
-import type { Network } from "../network.ts";
-import type { SimProcess } from "../virtual-time.ts";
+import type { Network } from "../world/network.ts";
+import type { SimProcess } from "../world/virtual-time.ts";
 
 /** A lost SYN is sent again after this time. */
 const RETRANSMIT_MS = 1_000;

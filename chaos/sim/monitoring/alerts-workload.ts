@@ -12,10 +12,10 @@ import type { MonitoringObservations } from "../../history/monitoring-events.ts"
 import type { ActiveTerm, Instances } from "../built-in/instances.ts";
 import { definitionOf } from "../built-in/service-definitions.ts";
 import type { BuiltInWorkload } from "../built-in/workload.ts";
-import { Chance } from "../chance.ts";
+import { Chance } from "../world/chance.ts";
 import type { SimCluster } from "../cluster.ts";
 import { healAt } from "../plan.ts";
-import { WALL_START } from "../virtual-time.ts";
+import { WALL_START } from "../world/virtual-time.ts";
 import { SimOperator } from "./operator.ts";
 import { type AlertsPlan, isWithin, type Outage } from "./plan.ts";
 import { complainingLog, FORCE, repairAfterRestore, termName, unmetOf } from "./shared.ts";

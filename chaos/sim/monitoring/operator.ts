@@ -5,10 +5,10 @@ import type { Request } from "../../../src/sdk/operator/options.ts";
 import { encoded } from "../../../src/wire/encoded.ts";
 import { ListQuery } from "../../../src/wire/gen/mesarch/v1/lists.ts";
 import { OperatorRequest, OperatorResponse } from "../../../src/wire/gen/mesarch/v1/operator.ts";
-import { doorOf } from "../masters.ts";
-import type { Network } from "../network.ts";
-import { opened } from "../operator-door.ts";
-import type { SimProcess } from "../virtual-time.ts";
+import { doorOf } from "../actors/masters.ts";
+import type { Network } from "../world/network.ts";
+import { opened } from "../actors/operator-door.ts";
+import type { SimProcess } from "../world/virtual-time.ts";
 
 type Answer = NonNullable<OperatorResponse["answer"]>;
 type AnswerValue<Case> = Extract<Answer, { $case: Case }>["value"];

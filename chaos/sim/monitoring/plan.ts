@@ -1,5 +1,5 @@
 /** Plans in which the services framework sends notifications, and autoscales a service. */
-import { Chance } from "../chance.ts";
+import { Chance } from "../world/chance.ts";
 import { healAt, type Plan, QUIET_MS } from "../plan.ts";
 import { drawTimes } from "../timing.ts";
 

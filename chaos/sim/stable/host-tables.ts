@@ -6,7 +6,7 @@ import type { ProvisionerOptions } from "../../../src/agent/runs/provisioner.ts"
 import type { GroupTables } from "../../../src/core/interfaces/group-tables.ts";
 import type { JoinedNetworks, Networks } from "../../../src/core/interfaces/networks.ts";
 import type { GroupTable } from "../../../src/core/model/network/group-table.ts";
-import type { SimProcess } from "../virtual-time.ts";
+import type { SimProcess } from "../world/virtual-time.ts";
 
 /** Connects a host to the rest of the cluster. */
 export interface TableEnvironment {

@@ -1,5 +1,5 @@
 /** Turns a plan with services and cron into one with stable addresses, and a service with `restartPolicy` in place of cron. */
-import { Chance } from "../chance.ts";
+import { Chance } from "../world/chance.ts";
 import type { Plan } from "../plan.ts";
 import { byTime, drawTimes } from "../timing.ts";
 

@@ -7,10 +7,10 @@ import { type ApiRequest, MesarchError } from "../../../src/sdk/index.ts";
 import { abortable, anySignal, delay, onAbort } from "../../../src/util/async/abort.ts";
 import type { StableObservations } from "../../history/stable-events.ts";
 import type { Instance, Instances } from "../built-in/instances.ts";
-import { Chance } from "../chance.ts";
+import { Chance } from "../world/chance.ts";
 import type { SimCluster } from "../cluster.ts";
 import { healAt } from "../plan.ts";
-import type { SimProcess } from "../virtual-time.ts";
+import type { SimProcess } from "../world/virtual-time.ts";
 import { STABLE_SERVICES } from "./services.ts";
 
 type Contact = StableObservations["stableFollower"];

@@ -1,5 +1,5 @@
 import test from "ava";
-import type { StoreCall } from "../../../chaos/sim/snapshot-store.ts";
+import type { StoreCall } from "../../../chaos/sim/world/snapshot-store.ts";
 import { ExecutorInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { LINEAGE } from "./copy-leader.ts";
 import { copiedPair, HOUR, type MemoryHost, MemoryHosts } from "./memory-hosts.ts";

@@ -1,6 +1,6 @@
 /** Agents with in-memory ports on one manual clock, which call each other directly. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { MemorySnapshots, type StoreCall } from "../../../chaos/sim/snapshot-store.ts";
+import { MemorySnapshots, type StoreCall } from "../../../chaos/sim/world/snapshot-store.ts";
 import { MemoryVolumes } from "../../../chaos/twins/memory-volumes.ts";
 import { SimulatedHost } from "../../../chaos/twins/simulated-containers.ts";
 import { Agent } from "../../../src/agent/agent.ts";

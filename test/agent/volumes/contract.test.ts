@@ -1,4 +1,4 @@
-import { MemorySnapshots } from "../../../chaos/sim/snapshot-store.ts";
+import { MemorySnapshots } from "../../../chaos/sim/world/snapshot-store.ts";
 import { MemoryVolumes } from "../../../chaos/twins/memory-volumes.ts";
 import { snapshotStoreContract } from "../../contracts/snapshot-store-contract.ts";
 import { volumesContract } from "../../contracts/volumes-contract.ts";

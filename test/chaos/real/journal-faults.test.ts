@@ -4,7 +4,7 @@ import { join } from "node:path";
 import test from "ava";
 import { NobodyToStrike } from "../../../chaos/real/nemesis/fault.ts";
 import { diskFaults } from "../../../chaos/real/nemesis/faults/disks.ts";
-import { Chance } from "../../../chaos/sim/chance.ts";
+import { Chance } from "../../../chaos/sim/world/chance.ts";
 import { SmallDisk } from "../../support/hosts/small-disk.ts";
 
 const CONTENT = Buffer.alloc(20_000, 7);

@@ -12,7 +12,7 @@ import type { FaultKind, World } from "../../../chaos/real/nemesis/fault.ts";
 import { NobodyToStrike } from "../../../chaos/real/nemesis/fault.ts";
 import { AMID_OTHERS, Nemesis } from "../../../chaos/real/nemesis/nemesis.ts";
 import type { Round } from "../../../chaos/real/nemesis/plan.ts";
-import { Chance } from "../../../chaos/sim/chance.ts";
+import { Chance } from "../../../chaos/sim/world/chance.ts";
 import { identify, isRunning } from "../../../src/agent/containers/host/process-identity.ts";
 
 /** A world in which only the doings of faults count. */

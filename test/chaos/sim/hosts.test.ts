@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import test from "ava";
 import { planOfSeed } from "../../../chaos/sim/built-in/plan.ts";
-import { Chance } from "../../../chaos/sim/chance.ts";
+import { Chance } from "../../../chaos/sim/world/chance.ts";
 import { SimHostProber } from "../../../chaos/sim/hosts/prober.ts";
 import { judge } from "../../../chaos/sim/judge.ts";
-import { Network } from "../../../chaos/sim/network.ts";
-import { SimProcess, VirtualTime } from "../../../chaos/sim/virtual-time.ts";
+import { Network } from "../../../chaos/sim/world/network.ts";
+import { SimProcess, VirtualTime } from "../../../chaos/sim/world/virtual-time.ts";
 
 /** 3 cuts the leader off, 5 stops surplus instances, and 9 loses a host together with the leader and the active frameworks. */
 const SEEDS = [3, 5, 9];

@@ -3,7 +3,7 @@ import test from "ava";
 import { isSufficient } from "../../../chaos/sim/broken.ts";
 import { orderNames } from "../../../chaos/sim/orders.ts";
 import { drawPlan, endAt, healAt, type Plan } from "../../../chaos/sim/plan.ts";
-import { RevisionScale } from "../../../chaos/sim/revision-scale.ts";
+import { RevisionScale } from "../../../chaos/sim/world/revision-scale.ts";
 
 const plans = Array.from({ length: 500 }, (_, seed) => drawPlan(seed));
 

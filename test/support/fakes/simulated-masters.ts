@@ -1,6 +1,6 @@
 /** Masters in the simulation's network, for agents that dial them: a test has the master's end of each link. */
-import type { Network, Wire } from "../../../chaos/sim/network.ts";
-import { SimProcess, type Schedule } from "../../../chaos/sim/virtual-time.ts";
+import type { Network, Wire } from "../../../chaos/sim/world/network.ts";
+import { SimProcess, type Schedule } from "../../../chaos/sim/world/virtual-time.ts";
 import { AgentMessage, MasterBatch } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { Arrivals } from "../arrivals.ts";
 

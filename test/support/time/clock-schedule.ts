@@ -1,5 +1,5 @@
 import type { Clock } from "../../../src/util/async/clock.ts";
-import type { Schedule } from "../../../chaos/sim/virtual-time.ts";
+import type { Schedule } from "../../../chaos/sim/world/virtual-time.ts";
 
 /** What the simulation's network does later is done by this clock, of which what is due first comes first. */
 export function scheduleOf(clock: Clock): Schedule {

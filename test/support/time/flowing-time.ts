@@ -1,5 +1,5 @@
 import { seededRandom } from "../../../src/util/base/random.ts";
-import { VirtualTime } from "../../../chaos/sim/virtual-time.ts";
+import { VirtualTime } from "../../../chaos/sim/world/virtual-time.ts";
 
 const STEP_MS = 10;
 

@@ -2,7 +2,7 @@
 import { readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { discardPeerCertificate } from "../../../../src/cli/dev/peer-certificate.ts";
-import type { Chance } from "../../../sim/chance.ts";
+import type { Chance } from "../../../sim/world/chance.ts";
 import type { AgentHost } from "../../cluster/agent-host.ts";
 import type { Daemon } from "../../cluster/daemon.ts";
 import { inject, type Injection } from "../../host/injection.ts";

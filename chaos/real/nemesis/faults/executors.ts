@@ -1,5 +1,5 @@
 /** Faults of custom executors, the framework processes that run many tasks. */
-import type { Chance } from "../../../sim/chance.ts";
+import type { Chance } from "../../../sim/world/chance.ts";
 import { signalProcess } from "../../../../src/agent/containers/host/process-identity.ts";
 import { type ExecutorProcess, executorsIn } from "../../host/processes.ts";
 import { type FaultKind, NobodyToStrike, type Struck, type World } from "../fault.ts";

@@ -1,7 +1,7 @@
 /** Disks that hang, return errors or turn read-only, while their hosts keep running (I85). */
 import { discardPeerCertificate } from "../../../../src/cli/dev/peer-certificate.ts";
 import { LISTED_WITHIN_MS } from "../../../checkers/disk-problems.ts";
-import type { Chance } from "../../../sim/chance.ts";
+import type { Chance } from "../../../sim/world/chance.ts";
 import type { EtcdMember } from "../../cluster/etcd.ts";
 import type { LoopDisk } from "../../cluster/loop-disk.ts";
 import { startAgent, startEtcd } from "../comebacks.ts";

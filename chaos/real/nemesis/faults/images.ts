@@ -1,5 +1,5 @@
 /** Faults of the containerd that stores an agent's images. Running containers do not depend on it. */
-import type { Chance } from "../../../sim/chance.ts";
+import type { Chance } from "../../../sim/world/chance.ts";
 import { type ProcessIdentity, signalProcess } from "../../../../src/agent/containers/host/process-identity.ts";
 import { containerdIn } from "../../host/processes.ts";
 import { type FaultKind, NobodyToStrike, type World } from "../fault.ts";

@@ -1,6 +1,6 @@
 /** Clocks that are set, and processes without memory, descriptors or processor time. */
 import { writeFileSync } from "node:fs";
-import type { Chance } from "../../../sim/chance.ts";
+import type { Chance } from "../../../sim/world/chance.ts";
 import type { Daemon } from "../../cluster/daemon.ts";
 import { makeMemoryGroup } from "../../host/control-group.ts";
 import { consumption } from "../../host/processes.ts";

@@ -1,6 +1,6 @@
 /** Links that are cut, both ways or one way, that lose packets or are slow; and hosts that are silent all at once. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { Chance } from "../../../sim/chance.ts";
+import type { Chance } from "../../../sim/world/chance.ts";
 import type { MasterNode } from "../../cluster/cluster.ts";
 import { between, type Cut, type Firewall } from "../../cluster/firewall.ts";
 import type { Node } from "../../cluster/network.ts";

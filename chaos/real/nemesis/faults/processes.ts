@@ -1,6 +1,6 @@
 /** Processes that are killed, frozen and told to stop. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { Chance } from "../../../sim/chance.ts";
+import type { Chance } from "../../../sim/world/chance.ts";
 import type { AgentHost } from "../../cluster/agent-host.ts";
 import type { MasterNode } from "../../cluster/cluster.ts";
 import type { Daemon } from "../../cluster/daemon.ts";

@@ -1,5 +1,5 @@
 /** What an administrator may do to etcd, or forget to. */
-import type { Chance } from "../../../sim/chance.ts";
+import type { Chance } from "../../../sim/world/chance.ts";
 import type { EtcdMember } from "../../cluster/etcd.ts";
 import { between } from "../../cluster/firewall.ts";
 import { until } from "../comebacks.ts";

@@ -1,0 +1,70 @@
+/** What processes of the simulation log: errors are complaints, rare branches are marks, everything else is silence. */
+import type { Logger } from "../../../src/telemetry/logs/logger.ts";
+import { telemetryOff } from "../../../src/telemetry/off.ts";
+import type { Telemetry } from "../../../src/telemetry/telemetry.ts";
+import { MesarchError } from "../../../src/util/base/errors.ts";
+import type { Unrecorded } from "../../history/event.ts";
+
+/** Said by a correct process in a broken world. */
+const EXPECTED = [/agents are disconnected, more than a third/, /^read-only: /, /^launches are refused until etcd has free space/, /^stalled: etcd is out of space/, /^the journal is /, /^this host takes no new tasks/, /^the leader told this agent to stop \(gone\)/, /^cannot (create|resize) a volume/, /^the leader refuses this agent.*its machine is down/];
+
+const SILENT_HOST = /^an agent's host is silent/;
+
+/** Branches that a campaign must reach, by the line that tells of them. */
+export const loggedMarks: Readonly<Record<string, RegExp>> = {
+  "mute leader": /^stalled: etcd does not answer/,
+  "mute leader is heard again": /^etcd answers again/,
+  "read-only leader": /^read-only: /,
+  "room in the store again": /^etcd accepts writes again/,
+  "full store with a batch in doubt": /^stalled: etcd is out of space/,
+  "large batch rejected": /^using smaller batches/,
+  "handover with calls unanswered": /^handing over leadership before all calls were answered/,
+  "handover of a leader that is cut off": /^handing over leadership: another master reaches/,
+  "registry loaded again": /^the watch of the registry ended unexpectedly; loading everything again/,
+  "registry watched anew": /^the watch of the registry ended unexpectedly; watching again/,
+  "place left to a master that has the registry": /^another master has the registry already/,
+  "candidate key left behind": /^the candidate key could not be deleted/,
+  "lease expired": /^the lease of this master's candidate keys expired/,
+  "too many agents away to give any up": /agents are disconnected, more than a third/,
+  "overdue agent": /^an agent has exceeded the ping timeout/,
+  "journal stalled": /^the journal is stalled/,
+  "journal takes everything again": /^the journal is writable again/,
+};
+
+/** `epoch`: whose line it is, where that is said. */
+type Heard = (message: string, epoch: string | undefined) => void;
+
+export function silentTelemetry(name: string, write: (event: Unrecorded) => void, heard: Heard = () => {}): Telemetry {
+  const mark = (of: string): void => write({ actor: name, kind: "observe", op: "mark", value: { name: of } });
+  const line = (message: string, epoch: string | undefined): void => {
+    heard(message, epoch);
+    for (const of of Object.keys(loggedMarks)) if (loggedMarks[of]!.test(message)) mark(of);
+  };
+  const logOf = (epoch: string | undefined): Logger => ({
+    level: "info",
+    debug: () => {},
+    info: (message) => line(message, epoch),
+    warn: (message, fields) => {
+      line(message, epoch);
+      if (!SILENT_HOST.test(message)) return;
+      const { agent, delayMs } = fields as { agent: string; delayMs: number };
+      write({ actor: name, kind: "observe", op: "hostSilent", value: { master: name.replace("master/", ""), agent, delayMs } });
+    },
+    error: (message, fields) => {
+      line(message, epoch);
+      if (EXPECTED.some((expected) => expected.test(message))) return;
+      const error = fields?.error;
+      // A built-in framework gives up its term when its store is full.
+      if (name.startsWith("framework/") && error instanceof MesarchError && error.code === "exhausted") return mark("framework's store full");
+      const detail = error instanceof Error ? (error.stack ?? error.message) : JSON.stringify(fields ?? {});
+      write({ actor: name, kind: "observe", op: "complaint", value: { of: name, message: `${message}: ${detail}` } });
+    },
+    // What is asked for with each line is not of interest here.
+    forward: () => {},
+    child: (fields) => logOf(typeof fields === "function" ? epoch : ((fields["epoch"] as string | undefined) ?? epoch)),
+  });
+  const off = telemetryOff(logOf(undefined));
+  const fencedWrites = { add: () => write({ actor: name, kind: "observe", op: "fenced", value: { master: name } }) };
+  const telemetry: Telemetry = { ...off, instruments: { ...off.instruments, fencedWrites }, withLog: (log) => ({ ...telemetry, log }) };
+  return telemetry;
+}
