@@ -1,16 +1,16 @@
 /** `npm run chaos`: see orders.ts for what it can be told. */
 import { MesarchError } from "../../src/util/base/errors.ts";
 import { Belongings } from "./belongings.ts";
-import { chaosRun } from "./chaos-run.ts";
+import { chaosRun } from "./runs/chaos-run.ts";
 import { judgeAgain } from "./conclusion.ts";
-import { frameworksRun } from "./frameworks-run.ts";
-import { headlineRun } from "./headline-run.ts";
-import { herdRun } from "./herd-run.ts";
+import { frameworksRun } from "./runs/frameworks-run.ts";
+import { headlineRun } from "./runs/headline-run.ts";
+import { herdRun } from "./runs/herd-run.ts";
 import { type Order, parseOrder, type RunOrder, USAGE } from "./orders.ts";
 import { tellProbe } from "./probe.ts";
-import { restoreRun } from "./restore-run.ts";
+import { restoreRun } from "./runs/restore-run.ts";
 import { onStage, openStage, STAGE_VARIABLE } from "./stage.ts";
-import { starvedRun } from "./starved-run.ts";
+import { starvedRun } from "./runs/starved-run.ts";
 
 const FAILED = 3;
 const beganAt = performance.now();

@@ -1,11 +1,11 @@
 /** The promise in one run: all masters are gone for a minute, then all of etcd, and not one of the tasks notices. */
 import { setTimeout as delay } from "node:timers/promises";
-import { Chance } from "../sim/world/chance.ts";
-import { WITNESS_CPUS } from "./cluster/programs.ts";
-import { AS_IN_PRODUCTION, pacesOf } from "./expectations.ts";
-import { allFaults } from "./nemesis/catalogue.ts";
-import type { HeadlineOrder } from "./orders.ts";
-import { perform, type Performance, PLAIN_HOSTS } from "./performance.ts";
+import { Chance } from "../../sim/world/chance.ts";
+import { WITNESS_CPUS } from "../cluster/programs.ts";
+import { AS_IN_PRODUCTION, pacesOf } from "../expectations.ts";
+import { allFaults } from "../nemesis/catalogue.ts";
+import type { HeadlineOrder } from "../orders.ts";
+import { perform, type Performance, PLAIN_HOSTS } from "../performance.ts";
 
 const ACTS = ["kill-all-masters", "kill-etcd"] as const;
 const BETWEEN_MS = 5_000;

@@ -1,10 +1,10 @@
 /** Masters, agents and etcd have a twentieth of a core each from their start. With default settings, they must form a cluster and run tasks. */
-import { Chance } from "../sim/world/chance.ts";
-import { AS_IN_PRODUCTION, pacesOf } from "./expectations.ts";
-import { obstacle } from "./nemesis/catalogue.ts";
-import { starveAll } from "./nemesis/faults/limits.ts";
-import type { StarvedOrder } from "./orders.ts";
-import { perform, type Performance, PLAIN_HOSTS, USUAL_RESOURCES } from "./performance.ts";
+import { Chance } from "../../sim/world/chance.ts";
+import { AS_IN_PRODUCTION, pacesOf } from "../expectations.ts";
+import { obstacle } from "../nemesis/catalogue.ts";
+import { starveAll } from "../nemesis/faults/limits.ts";
+import type { StarvedOrder } from "../orders.ts";
+import { perform, type Performance, PLAIN_HOSTS, USUAL_RESOURCES } from "../performance.ts";
 
 /** More than one launch for each of the jobs shows that tasks start and end, and that their resources are offered again. */
 const JOBS = 2;

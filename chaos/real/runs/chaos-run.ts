@@ -1,17 +1,17 @@
 /** One run: quiet, faults by the seed, healing, rest, last readings. */
 import { setTimeout as delay } from "node:timers/promises";
-import { MesarchError } from "../../src/util/base/errors.ts";
-import type { Wants } from "./actors/player.ts";
-import { LAUNCH_MODES } from "./actors/launch-modes.ts";
-import { IMPATIENT, pacesOf } from "./expectations.ts";
-import { find, findFakeTime, MissingTool, type Tool } from "./host/tools.ts";
-import { monotonicMs } from "./monotonic.ts";
-import { allFaults, obstacle } from "./nemesis/catalogue.ts";
-import type { FaultKind } from "./nemesis/fault.ts";
-import { rounds } from "./nemesis/plan.ts";
-import type { ChaosOrder, Workload } from "./orders.ts";
-import { perform, type Performance, USUAL_RESOURCES } from "./performance.ts";
-import type { Stage } from "./stage.ts";
+import { MesarchError } from "../../../src/util/base/errors.ts";
+import type { Wants } from "../actors/player.ts";
+import { LAUNCH_MODES } from "../actors/launch-modes.ts";
+import { IMPATIENT, pacesOf } from "../expectations.ts";
+import { find, findFakeTime, MissingTool, type Tool } from "../host/tools.ts";
+import { monotonicMs } from "../monotonic.ts";
+import { allFaults, obstacle } from "../nemesis/catalogue.ts";
+import type { FaultKind } from "../nemesis/fault.ts";
+import { rounds } from "../nemesis/plan.ts";
+import type { ChaosOrder, Workload } from "../orders.ts";
+import { perform, type Performance, USUAL_RESOURCES } from "../performance.ts";
+import type { Stage } from "../stage.ts";
 
 const WANTS: { readonly [W in Workload]: Wants } = {
   mixed: { services: 12, jobs: 3, jobBeats: [1, 20], killEveryMs: 3_000, reconcileEveryMs: 4_000, forgetsAck: 0.1 },

@@ -1,13 +1,13 @@
 /** Thousands come back at once, and whoever they come back to dies: nobody is given up, and all are back soon. */
 import { setTimeout as delay } from "node:timers/promises";
-import { Chance } from "../sim/world/chance.ts";
-import { AS_IN_PRODUCTION } from "./expectations.ts";
-import { monotonicMs } from "./monotonic.ts";
-import { allFaults } from "./nemesis/catalogue.ts";
-import type { FaultKind } from "./nemesis/fault.ts";
-import type { ObservedCluster } from "./observed-cluster.ts";
-import type { HerdOrder } from "./orders.ts";
-import { perform, type Performance, PLAIN_HOSTS, USUAL_RESOURCES } from "./performance.ts";
+import { Chance } from "../../sim/world/chance.ts";
+import { AS_IN_PRODUCTION } from "../expectations.ts";
+import { monotonicMs } from "../monotonic.ts";
+import { allFaults } from "../nemesis/catalogue.ts";
+import type { FaultKind } from "../nemesis/fault.ts";
+import type { ObservedCluster } from "../observed-cluster.ts";
+import type { HerdOrder } from "../orders.ts";
+import { perform, type Performance, PLAIN_HOSTS, USUAL_RESOURCES } from "../performance.ts";
 
 /** For how long each lasts. Who comes back while leaders die again comes back once more. */
 const ACTS = [["kill-leader", 3_000], ["kill-successors", 3_000], ["kill-all-masters", 5_000], ["kill-successors", 3_000], ["kill-both-leaders", 3_000]] as const;

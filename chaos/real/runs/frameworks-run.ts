@@ -1,23 +1,23 @@
 /** Users work with the services and cron frameworks, while their instances, masters, agents and etcd fail. */
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { ApiClient } from "../../src/sdk/index.ts";
-import { Chance } from "../sim/world/chance.ts";
-import { IMPATIENT, pacesOf } from "./expectations.ts";
-import { cronWorkload } from "./frameworks/cron-workload.ts";
-import { FRAMEWORK_NAMES, frameworkFaults, type FrameworkName } from "./frameworks/faults.ts";
-import { Instances } from "./frameworks/instances.ts";
-import { servicesWorkload } from "./frameworks/services-workload.ts";
-import type { FrameworkWorkload, WorkloadContext } from "./frameworks/workload.ts";
-import { LOGS } from "./history-files.ts";
-import { monotonicMs } from "./monotonic.ts";
-import type { FaultKind } from "./nemesis/fault.ts";
-import { processFaults } from "./nemesis/faults/processes.ts";
-import type { Nemesis } from "./nemesis/nemesis.ts";
-import { rounds } from "./nemesis/plan.ts";
-import type { ObservedCluster } from "./observed-cluster.ts";
-import type { FrameworksOrder } from "./orders.ts";
-import { perform, type Performance, PLAIN_HOSTS, USUAL_RESOURCES } from "./performance.ts";
+import { ApiClient } from "../../../src/sdk/index.ts";
+import { Chance } from "../../sim/world/chance.ts";
+import { IMPATIENT, pacesOf } from "../expectations.ts";
+import { cronWorkload } from "../frameworks/cron-workload.ts";
+import { FRAMEWORK_NAMES, frameworkFaults, type FrameworkName } from "../frameworks/faults.ts";
+import { Instances } from "../frameworks/instances.ts";
+import { servicesWorkload } from "../frameworks/services-workload.ts";
+import type { FrameworkWorkload, WorkloadContext } from "../frameworks/workload.ts";
+import { LOGS } from "../history-files.ts";
+import { monotonicMs } from "../monotonic.ts";
+import type { FaultKind } from "../nemesis/fault.ts";
+import { processFaults } from "../nemesis/faults/processes.ts";
+import type { Nemesis } from "../nemesis/nemesis.ts";
+import { rounds } from "../nemesis/plan.ts";
+import type { ObservedCluster } from "../observed-cluster.ts";
+import type { FrameworksOrder } from "../orders.ts";
+import { perform, type Performance, PLAIN_HOSTS, USUAL_RESOURCES } from "../performance.ts";
 import { backupFaults, playAlone } from "./restore-run.ts";
 
 interface Running {
