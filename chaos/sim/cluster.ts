@@ -13,7 +13,7 @@ import { zoneOf } from "./hosts/plan.ts";
 import { ReachabilityRecorder } from "./hosts/reachability.ts";
 import { MasterNode } from "./actors/masters.ts";
 import { Meddling } from "./actors/meddling.ts";
-import { isDiskFault } from "./disks/plan.ts";
+import { isDiskFault } from "../history/disk-faults.ts";
 import { Network } from "./world/network.ts";
 import { healAt, type Plan } from "./plan.ts";
 import { SimStoreServer } from "./world/store.ts";

@@ -6,7 +6,7 @@ import { agentsNeeded, type Broken, drawBroken, drawLostGuide, drawStranger, isS
 import type { BuiltInFaultName, BuiltInPlan } from "./built-in/plan.ts";
 import { Chance } from "./world/chance.ts";
 import type { CopyFaultName } from "./copies/plan.ts";
-import type { DiskFaultName } from "./disks/plan.ts";
+import type { DiskFaultName } from "../history/disk-faults.ts";
 import type { FrameworkPlan } from "./actors/frameworks.ts";
 import { meddlingNames, type MeddlingName } from "./actors/meddling.ts";
 import { drawOrders, isResourceOrder, type Order } from "./orders.ts";

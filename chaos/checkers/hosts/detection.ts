@@ -6,6 +6,8 @@ import { checkRule, DETECTION_MS, HostTimeline } from "./timeline.ts";
 
 /** A host that only cannot receive is not silent while its agent sends updates. */
 const ONE_WAY_DETECTION_MS = 10_000;
+/** An agent tries its disk again within this time (8.17). */
+const DISK_CHECK_MS = 3_000;
 /** A verdict rests on connection attempts of about this age. */
 const PROBE_MS = 1_500;
 /** This is below the shortest ping timeout of the simulation, so the handover precedes any verdict of unreachability. */
@@ -31,10 +33,20 @@ function reports(timeline: HostTimeline, pingTimeoutMs: number): Verdict {
     // The leader looks for overdue agents five times in each ping timeout.
     const overdue = timeline.due(registered.without(timeline.agentRunning(host)), 1.2 * pingTimeoutMs + DETECTION_MS);
     checkRule(tally, { during: overdue, must: suspected }, `${host} has exceeded the ping timeout, but is not reported`);
-    const healthy = timeline.due(timeline.healthy(host), DETECTION_MS);
-    checkRule(tally, { during: healthy, mustNot: suspected }, `${host} is healthy, but still reported`);
+    checkReturns(tally, timeline, host);
   }
   return tally.verdict();
+}
+
+/** After the repair of a disk, the deadline begins with the agent's next write to it. */
+function checkReturns(tally: Tally, timeline: HostTimeline, host: string): void {
+  const suspected = timeline.suspected(host);
+  const healthy = timeline.healthy(host);
+  const unchecked = new Periods(timeline.diskFailed(host).all.map(([, repairedAt]) => [repairedAt, repairedAt + DISK_CHECK_MS]));
+  const during = timeline.due(healthy.without(unchecked), DETECTION_MS);
+  checkRule(tally, { during, mustNot: suspected }, `${host} is healthy, but still reported`);
+  const excused = timeline.due(healthy, DETECTION_MS).without(during).and(suspected);
+  if (excused.all.length > 0) tally.exempted("I49: the agent has not yet checked its repaired disk");
 }
 
 /** I50. Tested: verdicts. A standby counts only in a stable cluster, because its response may otherwise not reach the leader. */

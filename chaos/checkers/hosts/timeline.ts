@@ -1,4 +1,5 @@
 /** The true and the reported state of each host over time. */
+import { diskFaultNames, isDiskFault } from "../../history/disk-faults.ts";
 import type { EventOf, HistoryEvent } from "../../history/event.ts";
 import type { HostState } from "../../history/host-events.ts";
 import type { Evidence } from "../evidence.ts";
@@ -14,9 +15,6 @@ const HANDOVER_MS = 1_000;
 /** A replacement needs 5 s of silence, and the report may have been under way for a moment. */
 const MIN_SILENCE_MS = 4_500;
 
-const DISK_FAULTS = new Set(["hangDisk", "failDisk", "readOnlyDisk", "stallDisks"]);
-/** An agent tries its disk again within this time. */
-const DISK_CHECK_MS = 3_000;
 /** These faults move no deadline. */
 const AGENT_FAULTS = new Set([
   "loseAgentHost",
@@ -26,7 +24,7 @@ const AGENT_FAULTS = new Set([
   "cutAgentOneWay",
   "cutAgentFromLeader",
   "cutMasterFromAgents",
-  ...DISK_FAULTS,
+  ...diskFaultNames,
 ]);
 /** A standby takes over, however long these faults last. */
 const FAILOVER_FAULTS = new Set(["loseMasterHost", "loseInstanceHost", "killMaster", "killInstance", "stepDown"]);
@@ -83,15 +81,14 @@ export class HostTimeline {
   }
 
   diskFailed(host: string): Periods {
-    const faults = this.#evidence.faults.all.filter(({ name, target }) => DISK_FAULTS.has(name) && target === `agent/${host}`);
+    const faults = this.#evidence.faults.all.filter((fault) => isDiskFault(fault) && fault.target === `agent/${host}`);
     return new Periods(faults.map(({ from, to }) => [from, to]));
   }
 
-  /** The host's agent runs, has seen its disk work, and the leader can reach it. */
+  /** The host's agent runs, its disk works, and the leader can reach it. */
   healthy(host: string): Periods {
     const reached = this.masters.map((master) => this.leading(master).and(this.reachedBy(master, host)));
-    const unproven = new Periods(this.diskFailed(host).all.map(([from, to]) => [from, to + DISK_CHECK_MS]));
-    return Periods.any(reached).and(this.agentRunning(host)).without(unproven);
+    return Periods.any(reached).and(this.agentRunning(host)).without(this.diskFailed(host));
   }
 
   /** The registry has the host's agent as neither unreachable nor gone. */

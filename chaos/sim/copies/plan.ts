@@ -1,6 +1,7 @@
 /** Plans in which services have standby copies: their users' commands, and the faults that concern copies. */
+import { diskFaultNames } from "../../history/disk-faults.ts";
 import { Chance } from "../world/chance.ts";
-import { diskFaultNames, drawsDiskFaults } from "../disks/plan.ts";
+import { drawsDiskFaults } from "../disks/plan.ts";
 import { type Fault, type FaultName, healAt, type Plan, QUIET_MS } from "../plan.ts";
 import { byTime, drawTimes } from "../timing.ts";
 

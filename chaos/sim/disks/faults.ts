@@ -3,7 +3,7 @@ import type { AgentHost } from "../actors/agents.ts";
 import { writerOf } from "../copies/faults.ts";
 import type { DiskFailure } from "../world/disk.ts";
 import type { Strike } from "../faults.ts";
-import type { DiskFaultName } from "./plan.ts";
+import type { DiskFaultName } from "../../history/disk-faults.ts";
 
 /** Of disks that hung together, one returns this much before the others. */
 const RETURN_GAP_MS = 2_500;

@@ -1,7 +1,8 @@
 /** Plans about the loss of hosts. Their faults come in episodes, and the cluster is otherwise healthy, so deadlines can be checked. */
+import { hostDiskFaultNames } from "../../history/disk-faults.ts";
 import type { UserCommand } from "../built-in/plan.ts";
 import { Chance } from "../world/chance.ts";
-import { drawsDiskFaults, hostDiskFaultNames } from "../disks/plan.ts";
+import { drawsDiskFaults } from "../disks/plan.ts";
 import { type Fault, type FaultName, healAt, LEADER, type Plan } from "../plan.ts";
 
 interface Episode {

@@ -7,7 +7,7 @@ import { DiskCheck } from "./disk-check.ts";
 
 const INTERVAL_MS = 3_000;
 /** After a stall of shared storage, all hosts are back before one of them could be given the replacements for the others. */
-export const PROBATION_MS = 10_000;
+const PROBATION_MS = 10_000;
 const NAMED_DISKS = 3;
 
 export interface HostHealthOptions {

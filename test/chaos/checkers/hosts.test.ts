@@ -1,6 +1,6 @@
 import test from "ava";
 import { Story } from "../history-builder.ts";
-import { accepted, excused, rejected } from "../verdicts.ts";
+import { accepted, excused, rejected, untested, verdictOn } from "../verdicts.ts";
 
 const MASTERS = ["m1", "m2"];
 
@@ -57,6 +57,12 @@ class Web extends Hosts {
       release: "1",
       isBroken: false,
     });
+  }
+
+  /** The event of a process's start also has the time of its end. */
+  endsProcess(name) {
+    this.events.find(({ op, value }) => op === "serviceProcess" && value.task === `web.${name}`).value.endedAt = this.now;
+    return this;
   }
 
   /** The framework decides to stop the instance, and the others remain in discovery. */
@@ -120,6 +126,17 @@ test("I49: an agent beyond the ping timeout must be overdue or unreachable", (t)
   accepts(stopped().reports({ s1: "overdue" }));
   accepts(stopped().cutOff("s1"));
   rejects(stopped(), /exceeded the ping timeout/);
+});
+
+test("I49: only the repair of its own disk lets a host stay reported for 3 s longer", (t) => {
+  const repaired = () => new Hosts().fault("failDisk", "agent/h-s1").reports({ s1: "overdue" }).after(10_000).over("failDisk", "agent/h-s1");
+  const returnsAfter = (ms, history = repaired()) => history.after(ms).reports({ s1: "responding" });
+  const finding = /h-s1 is healthy, but still reported/;
+  excused(t, returnsAfter(5_900), /I49: the agent has not yet checked/);
+  t.is(verdictOn(returnsAfter(2_900).events, "I49").exemptions.length, 0);
+  rejected(t, returnsAfter(6_100), "I49", finding);
+  const besideRepair = new Hosts().fault("failDisk", "agent/h-s2").loses("s1").over("failDisk", "agent/h-s2").reach("s1", MASTERS);
+  rejected(t, returnsAfter(3_100, besideRepair), "I49", finding);
 });
 
 test("I50: a host that a master can reach must not be declared silent", (t) => {
@@ -193,6 +210,13 @@ test("I53: a replacement must run within 20 s", (t) => {
   const { accepts, rejects } = assertions(t, "I53");
   accepts(silent(17_000).instance("c", "s3"));
   rejects(silent(19_000).instance("c", "s3"), /fewer than 2 instances/);
+});
+
+test("I53: after the repair of another host's disk, a replacement must run within 20 s", (t) => {
+  const { accepts, rejects } = assertions(t, "I53");
+  const repaired = () => silent().fault("failDisk", "agent/h-s3").after(5_000).over("failDisk", "agent/h-s3");
+  accepts(repaired().after(19_000).instance("c", "s3"));
+  rejects(repaired().after(21_000).instance("c", "s3"), /fewer than 2 instances/);
 });
 
 test("I54: a replacement needs 5 s of silence, or an unreachable agent if its service is exclusive", (t) => {
@@ -306,4 +330,51 @@ test("I44: an instance may be stopped below the minimum only if it was unreachab
   accepts(stopped(true).givesUp("s3", "web.c"));
   rejects(stopped(undefined).givesUp("s3", "web.c"), /stopping web.c left 0/);
   rejects(stopped(true), /stopping web.c left 0/);
+});
+
+for (const fault of ["hangDisk", "failDisk", "readOnlyDisk", "stallDisks"]) {
+  test(`I83: a host must be reported within 21 s of the fault ${fault}`, (t) => {
+    const { accepts, rejects } = assertions(t, "I83");
+    const failedFor = (ms) => new Hosts().fault(fault, "agent/h-s1").after(ms);
+    accepts(failedFor(20_900).reports({ s1: "overdue" }));
+    rejects(failedFor(21_100).reports({ s1: "overdue" }), /the disk of h-s1 has failed, but the host is not reported/);
+    untested(t, failedFor(20_900).over(fault, "agent/h-s1"), "I83");
+  });
+}
+
+test("I83: a host whose disk has failed must get no new task", (t) => {
+  const { accepts, rejects } = assertions(t, "I83");
+  const failed = () => new Web().fault("failDisk", "agent/h-s1").after(6_000).reports({ s1: "overdue" }).lists("b").after(16_000).replaces("a");
+  accepts(failed().instance("c", "s3"));
+  rejects(failed().instance("c", "s1"), /web.c was launched on h-s1, whose disk has failed/);
+});
+
+const ALL_AGENTS = ["agent/h-s1", "agent/h-s2", "agent/h-s3"];
+const stalling = (history = new Web()) => history.fault("stallDisks", ...ALL_AGENTS).after(10_000);
+const resumed = (history) => history.over("stallDisks", ...ALL_AGENTS);
+
+test("I84: no instance may start or end during a stall of all disks, or in the next 20 s", (t) => {
+  const { accepts, rejects } = assertions(t, "I84");
+  accepts(resumed(stalling()));
+  rejects(resumed(stalling().endsProcess("a")), /web.a ended because of a stall/);
+  rejects(resumed(stalling()).after(19_000).instance("c", "s3"), /web.c was launched because of a stall/);
+  accepts(resumed(stalling()).after(21_000).moves("a", "c", "s3").lists("a", "b", "c"));
+});
+
+test("I84: a stall is judged only if no other fault was active in the two minutes before it", (t) => {
+  const quietFor = (ms) => new Web().fault("killAgent", "agent/h-s1").over("killAgent", "agent/h-s1").after(ms);
+  untested(t, resumed(stalling(quietFor(119_000)).endsProcess("a")), "I84");
+  rejected(t, resumed(stalling(quietFor(121_000)).endsProcess("a")), "I84", /web.a ended/);
+});
+
+test("I84: a lease must outlast a stall of all disks if a copy was renewing it", (t) => {
+  const leased = (leaseSerial) =>
+    new Hosts()
+      .running("copy", { framework: "services", agent: "s2" })
+      .record("copyTask", { task: "copy", host: "h-s2", instruction: { action: "follow", lineage: "L", leaseSerial } })
+      .record("copyTask", { task: "db", host: "h-s1", instruction: { action: "write", lineage: "L", leaseSeconds: 10 } });
+  const expired = (history) => resumed(stalling(history).record("leaseExpired", { task: "db", host: "h-s1" }));
+  rejected(t, expired(leased(1)), "I84", /the lease of db ended/);
+  t.is(verdictOn(expired(leased(undefined)).events, "I84").outcome, "held");
+  t.is(verdictOn(expired(leased(1).killed("copy")).events, "I84").outcome, "held");
 });
