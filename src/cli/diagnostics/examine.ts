@@ -9,6 +9,7 @@ import type { Client } from "../client.ts";
 import { list, type Values } from "../config/declare.ts";
 import type { MasterConfig } from "../config/master-options.ts";
 import { etcdAccess } from "../daemons/etcd-access.ts";
+import { frameworkApi } from "../framework-api.ts";
 import { hostPaths } from "../host/layout.ts";
 import { protectionIn, readWorkloads, type Workloads } from "../workload-health.ts";
 import { examineAccess } from "./access-checks.ts";
@@ -26,6 +27,7 @@ import { checkServiceNames } from "./name-checks.ts";
 import { checkTenantIsolation } from "./tenant-checks.ts";
 import { examineNetwork } from "./network-checks.ts";
 import { workloadFindings } from "./problem-findings.ts";
+import { examineUpgrade } from "./upgrade-checks.ts";
 import { checkVolumes } from "./volume-checks.ts";
 
 export const examineOptions = {
@@ -57,6 +59,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   const network = await examineNetwork(client.operator, facts);
   const access = await examineAccess(client.operator, facts);
   const workloads: Workloads = facts === undefined ? {} : await readWorkloads(client);
+  const upgrade = await examineUpgrade(frameworkApi(client, "services"), facts, workloads.services);
   const firewall = [...(await checkFirewall(daemons.agent, hostPaths("/"))), ...(await checkConnectionTracking())];
   const now = Date.now();
   return {
@@ -71,6 +74,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
         ...workloadFindings("services", workloadProblems("service", workloads.services)),
         ...workloadFindings("jobs", workloadProblems("job", workloads.jobs)),
         ...checkVolumes(protectionIn(workloads), now),
+        ...upgrade,
       ],
     },
     daemons,

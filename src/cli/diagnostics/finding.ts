@@ -35,7 +35,8 @@ export type Check =
   | "tenant-users"
   | "master-keys"
   | "clocks"
-  | "versions";
+  | "versions"
+  | "upgrade";
 
 export interface Finding {
   readonly check: Check;
@@ -69,7 +70,7 @@ const OPTIONAL_CHECKS: readonly Check[] = [
   "etcd-upgrade",
 ];
 /** Scripts use the exit code to judge a host, so neither one tenant's failing workload nor an unauthenticated client may change it. */
-const WORKLOAD_CHECKS: readonly Check[] = ["services", "jobs", "clients"];
+const WORKLOAD_CHECKS: readonly Check[] = ["services", "jobs", "clients", "upgrade"];
 
 export function affectsExitCode({ check, status }: Finding): boolean {
   if (WORKLOAD_CHECKS.includes(check)) return false;
@@ -80,9 +81,9 @@ export function orElse(problems: readonly Finding[], fine: Finding): readonly Fi
   return problems.length > 0 ? problems : [fine];
 }
 
-/** Lists at most three names, so that the length of a finding does not grow with the cluster. */
-export function someOf(names: readonly string[]): string {
-  return `${names.slice(0, 3).join(", ")}${names.length > 3 ? ` and ${names.length - 3} more` : ""}`;
+/** Lists only the first names, so that the length of a finding does not grow with the cluster. */
+export function someOf(names: readonly string[], most: number = 3): string {
+  return `${names.slice(0, most).join(", ")}${names.length > most ? ` and ${names.length - most} more` : ""}`;
 }
 
 export interface Certificate {

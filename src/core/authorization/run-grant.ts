@@ -83,12 +83,17 @@ export function memoryLimitDenial(
   if (requested === 0 || limit === Infinity) {
     return "this cluster requires a memory limit (--require-memory-limit): request mem, and set no infinite limit for it. In a Compose file, set mem_limit";
   }
+  if (limit <= highestRequiredLimit(requested)) return undefined;
   const { mebibytes, factor } = MAX_REQUIRED_LIMIT;
-  if (limit <= Math.max(mebibytes, factor * requested)) return undefined;
   return (
     `this cluster allows a memory limit above ${mebibytes} MiB only up to ${factor} times the request (--require-memory-limit): ` +
     `lower the limit, or request at least ${Math.ceil(limit / factor)} MiB of mem. In a Compose file, lower mem_limit or raise mem_reservation`
   );
+}
+
+/** The highest memory limit that a restricted task with this request may have, if the cluster requires a limit. Both are in MiB. */
+export function highestRequiredLimit(requested: number): number {
+  return Math.max(MAX_REQUIRED_LIMIT.mebibytes, MAX_REQUIRED_LIMIT.factor * requested);
 }
 
 function volumeBoundError(container: ContainerInfo): string | undefined {
