@@ -16,7 +16,7 @@ const run = (nemesis: string, ...more: readonly string[]): string[] => [
 export const frameworkBugs: readonly PlantedBug[] = [
   {
     name: "services: an instance that is still stopping leaves room for another",
-    file: "src/frameworks/services/machine/rollout/rollout.ts",
+    file: "src/frameworks/services/machine/rules/rollout.ts",
     find: "maxTotal - members.length]",
     replace: "maxTotal - members.filter(({ isStopping }) => !isStopping).length]",
     breaks: ["I44"],
@@ -24,7 +24,7 @@ export const frameworkBugs: readonly PlantedBug[] = [
   },
   {
     name: "services: an update stops more instances than the minimum allows",
-    file: "src/frameworks/services/machine/rollout/rollout.ts",
+    file: "src/frameworks/services/machine/rules/rollout.ts",
     find: "Math.max(0, ready - this.#minReady)",
     replace: "Math.max(0, ready - this.#minReady + 1)",
     breaks: ["I44"],

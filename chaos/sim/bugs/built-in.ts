@@ -71,7 +71,7 @@ const bugs: readonly SourceBug[] = [
   },
   {
     name: "built-in: a drain stops silent instances as if they had failed",
-    file: "src/frameworks/services/machine/rollout/rollout.ts",
+    file: "src/frameworks/services/machine/rules/rollout.ts",
     find: "outdated?.isOutOfContact !== true",
     replace: "true",
     breaks: ["I44"],

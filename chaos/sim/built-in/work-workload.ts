@@ -1,6 +1,6 @@
 /** Runs a service with `restartPolicy: on-failure`, whose instances succeed or fail after a while, and records the evidence for I79. */
 import { type InstanceRecord, keys, type ServiceRecord } from "../../../src/frameworks/services/machine/records.ts";
-import { isHalted } from "../../../src/frameworks/services/machine/rollout/rollout-rules.ts";
+import { isHalted } from "../../../src/frameworks/services/machine/rules/rollout-rules.ts";
 import { acceptRestore } from "../../../src/frameworks/services/machine/tasks/restores.ts";
 import { restoreView } from "../../../src/frameworks/services/features/routes/machine/leftovers.ts";
 import type { Queries } from "../../../src/frameworks/services/machine/views/queries.ts";

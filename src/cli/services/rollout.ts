@@ -4,7 +4,7 @@ import { errorTable, MesarchError, toMesarchError } from "../../util/base/errors
 import { printable } from "../../util/base/printable.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import { isStateful, isStep } from "../../frameworks/services/definitions/app.ts";
-import { capacityOf } from "../../frameworks/services/machine/rollout/rollout.ts";
+import { capacityOf } from "../../frameworks/services/machine/rules/rollout.ts";
 import type { Failure, Notice, ServiceChange, ServiceView, Waiting } from "../../frameworks/services/views.ts";
 import type { ApiClient } from "../../sdk/delegation/api-client.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";

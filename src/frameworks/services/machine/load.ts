@@ -31,7 +31,7 @@ import {
 } from "./records.ts";
 import { awaitDependencies, joinDeployment } from "./rollout/deployments.ts";
 import { adoptStep } from "./rollout/release-steps.ts";
-import { indexesRunning } from "./rollout/rollout-rules.ts";
+import { indexesRunning } from "./rules/rollout-rules.ts";
 import { loadRestore } from "./tasks/restores.ts";
 import { withOriginalRoutes } from "./changes/stored-routes.ts";
 import { isDeploying, type Service, type State } from "./state.ts";

@@ -317,7 +317,7 @@ export interface VolumeRecord extends Location {
   readonly isConfirmed: boolean;
   /** It was created ahead of its first instance, which has not been launched yet. */
   readonly isUnused?: boolean | undefined;
-  /** See volumes/lifecycle.ts for these two. */
+  /** See rules/lifecycle.ts for these two. */
   readonly isImporting?: boolean | undefined;
   readonly isLost?: boolean | undefined;
   /** It has a part of this backup; see restores.ts of the backups. */

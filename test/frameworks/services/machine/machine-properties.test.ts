@@ -4,7 +4,7 @@ import test from "ava";
 import fc from "fast-check";
 import { apply as applyDefinitions } from "../../../../src/frameworks/services/machine/commands/apply.ts";
 import * as commands from "../../../../src/frameworks/services/machine/commands/commands.ts";
-import { capacityOf } from "../../../../src/frameworks/services/machine/rollout/rollout.ts";
+import { capacityOf } from "../../../../src/frameworks/services/machine/rules/rollout.ts";
 import type { State } from "../../../../src/frameworks/services/machine/state.ts";
 import { restore } from "../../../../src/frameworks/services/machine/commands/volume-commands.ts";
 import { MesarchError, TaskState } from "../../../../src/sdk/index.ts";

@@ -8,7 +8,7 @@ import { awaitDependencies, emitDeployment, joinDeployment, leaveDeployment } fr
 import { attemptFor, pendingStepsAfter, scalesUpdate, tokenProjectAfter } from "../rollout/rollout-attempts.ts";
 import { stopAbandonedDependents } from "../rollout/rollout-failures.ts";
 import { progressAfterScaling } from "../rollout/rollout-progress.ts";
-import { isHalted, rulesFor } from "../rollout/rollout-rules.ts";
+import { isHalted, rulesFor } from "../rules/rollout-rules.ts";
 import { dropWaitingStep } from "../rollout/step-launches.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
 import { Usage } from "../usage.ts";

@@ -5,7 +5,7 @@
 import { isTagReference } from "../../../../core/model/images/image-pins.ts";
 import type { App } from "../../definitions/app.ts";
 import { needsRestart } from "../../definitions/difference.ts";
-import { isStopped } from "../rollout/rollout-view.ts";
+import { isStopped } from "../rules/rollout-view.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { addVersion, storedBytes } from "./catalog.ts";
 import type { Edit } from "./proposal.ts";

@@ -11,8 +11,8 @@ import type { ChangeOptions, ChangeResult, ResolvedImage, RolloutFailure, Servic
 import type { SeedRecord } from "../volumes/copies/set-records.ts";
 import type { Admission } from "../feature.ts";
 import { checkGuests } from "../volumes/guests/guest-checks.ts";
-import { isHalted } from "../rollout/rollout-rules.ts";
-import { isStopped } from "../rollout/rollout-view.ts";
+import { isHalted } from "../rules/rollout-rules.ts";
+import { isStopped } from "../rules/rollout-view.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
 import { Usage } from "../usage.ts";
 import { imageVolumeWarnings } from "../views/image-notices.ts";

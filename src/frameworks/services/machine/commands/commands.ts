@@ -12,7 +12,7 @@ import { confirmDefinition } from "../tasks/orphan-replacement.ts";
 import { stopInstance } from "../instances/instances.ts";
 import type { VersionRecord } from "../records.ts";
 import { dependenciesOf, leaveDeployment } from "../rollout/deployments.ts";
-import { isStopped, needsStep } from "../rollout/rollout-view.ts";
+import { isStopped, needsStep } from "../rules/rollout-view.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
 import { instanceView } from "../views/instance-view.ts";

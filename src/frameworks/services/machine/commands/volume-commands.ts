@@ -13,7 +13,7 @@ import { reviewInstance } from "../instances/instances.ts";
 import { keys } from "../records.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
-import { isCreated } from "../volumes/lifecycle.ts";
+import { isCreated } from "../rules/lifecycle.ts";
 import { forgetLoss, isImporting } from "../volumes/losses.ts";
 import { purgeRemoval, removalKeyOf, removalView } from "../volumes/removals.ts";
 import { giveUpVolume, stopIndex, switchBack } from "../volumes/set-aside.ts";

@@ -1,6 +1,6 @@
 /** Chooses the version that a host without an instance gets. Each function takes constant time. */
-import { isHalted } from "../rollout/rollout-rules.ts";
-import { isStopped } from "../rollout/rollout-view.ts";
+import { isHalted } from "../rules/rollout-rules.ts";
+import { isStopped } from "../rules/rollout-view.ts";
 import { currentVersion, isDeploying, type Service } from "../state.ts";
 import type { Slot } from "./roster.ts";
 

@@ -1,7 +1,7 @@
 /** Decides which instances discovery lists. */
 import { TaskState } from "../../../../sdk/index.ts";
 import { healthChecksOf } from "../../launch/checks.ts";
-import { isYetToListen } from "../rollout/rollout-rules.ts";
+import { isYetToListen } from "../rules/rollout-rules.ts";
 import type { Instance } from "./instance-state.ts";
 
 /**

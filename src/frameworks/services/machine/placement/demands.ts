@@ -12,7 +12,7 @@ import type { ServiceChange } from "../../views.ts";
 import { holderOf, sharedVolumeOf, stopsFirst } from "../volumes/guests/holders.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { VolumeRecord } from "../records.ts";
-import { capacityOf } from "../rollout/rollout.ts";
+import { capacityOf } from "../rules/rollout.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { headroomOf } from "../volumes/volume-resources.ts";
 import { addLocation, countSpreads, locationOf } from "./placement.ts";

@@ -4,7 +4,7 @@ import { isStateful } from "../../definitions/app.ts";
 import { Counter } from "../indexes.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { Location } from "../records.ts";
-import { capacityOf } from "../rollout/rollout.ts";
+import { capacityOf } from "../rules/rollout.ts";
 import { currentVersion, type Service } from "../state.ts";
 
 /** A snapshot of one service. Creating it takes time in proportion to the service's instances. */

@@ -4,7 +4,7 @@ import type { Instance } from "../instances/instance-state.ts";
 import { lifecycleOf } from "../instances/lifecycle.ts";
 import { hasUnreplacedOrphans } from "../instances/orphan-traffic.ts";
 import { exclusivityOf } from "../instances/replacements.ts";
-import { isHalted } from "../rollout/rollout-rules.ts";
+import { isHalted } from "../rules/rollout-rules.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
 
 /** The property of a definition that keeps all of its instances where they are. */

@@ -27,7 +27,7 @@ import type { EndedRecord } from "../records.ts";
 import { isSettling } from "../tasks/restores.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
-import { stageOf } from "../volumes/lifecycle.ts";
+import { stageOf } from "../rules/lifecycle.ts";
 import { indexesAwaitingOwner } from "../volumes/losses.ts";
 import { awaitsLookup } from "../volumes/orphan-volumes.ts";
 import { unplacedPeers } from "../volumes/peers.ts";
@@ -36,9 +36,9 @@ import { awaitDependencies, leaveDeployment, wakeDependentsAfterStart } from "./
 import { advanceStep, giveUpStep } from "./release-steps.ts";
 import { rollBackIfAsked, watchProgress } from "./rollout-deadline.ts";
 import { followDependencies } from "./rollout-failures.ts";
-import { fallbackIndexesOf, isHalted, modeOf } from "./rollout-rules.ts";
-import { isStopped, needsStep } from "./rollout-view.ts";
-import { type Member, type Mode, type Plan, planRollout } from "./rollout.ts";
+import { fallbackIndexesOf, isHalted, modeOf } from "../rules/rollout-rules.ts";
+import { isStopped, needsStep } from "../rules/rollout-view.ts";
+import { type Member, type Mode, type Plan, planRollout } from "../rules/rollout.ts";
 
 type InstanceMember = Member & ({ readonly instance: Instance } | { readonly ended: EndedRecord });
 

@@ -5,7 +5,7 @@ import { needsHolderFirst } from "../volumes/guests/guest-dependencies.ts";
 import { endedAtCurrent } from "../instances/ended.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
 import type { Deployment } from "./rollout-state.ts";
-import { failureOf } from "./rollout-view.ts";
+import { failureOf } from "../rules/rollout-view.ts";
 
 export function deploymentView({ id, version, parts }: Deployment): DeploymentView {
   return { id, version, services: Array.from(parts.values(), (part) => ({ ...part })) };

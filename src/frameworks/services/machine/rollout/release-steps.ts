@@ -16,7 +16,7 @@ import type { StepRecord } from "../records.ts";
 import { currentVersion, type Service, type State, updateService } from "../state.ts";
 import { recordEvent, recordFailure } from "../history/history.ts";
 import { failRollout } from "./rollout-failures.ts";
-import { attemptOf, liveStep } from "./rollout-view.ts";
+import { attemptOf, liveStep } from "../rules/rollout-view.ts";
 import { requestStep } from "./step-launches.ts";
 
 type Ended = Extract<TaskChange, { type: "ended" }>;

@@ -5,7 +5,7 @@ import type { Proposed } from "../changes/proposal.ts";
 import { onlyScales } from "../changes/scaling.ts";
 import type { RolloutAttempt } from "../records.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
-import { attemptOf, failureOf, isStopped, needsStep } from "./rollout-view.ts";
+import { attemptOf, failureOf, isStopped, needsStep } from "../rules/rollout-view.ts";
 
 /** Scaling continues the attempt, so it neither repeats a release step nor resumes a stopped rollout. */
 export function attemptFor(state: State, service: Service, proposed: Proposed, isStepPending: boolean): RolloutAttempt {

@@ -12,7 +12,7 @@ import { giveUpStep } from "./release-steps.ts";
 import { wasScaledDuring } from "./rollout-attempts.ts";
 import { clearFailure, failRollout } from "./rollout-failures.ts";
 import { scoreOf } from "./rollout-progress.ts";
-import { attemptOf, failureOf, isStopped, liveStep, needsStep, rollsBack, stepView } from "./rollout-view.ts";
+import { attemptOf, failureOf, isStopped, liveStep, needsStep, rollsBack, stepView } from "../rules/rollout-view.ts";
 
 const DEFAULT_DEADLINE_SECONDS = 600;
 const CRASH_LOOP_FAILURES = 5;

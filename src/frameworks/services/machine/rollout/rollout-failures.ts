@@ -8,7 +8,7 @@ import type { Proposed } from "../changes/proposal.ts";
 import { currentVersion, type Service, type State, updateService } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
 import { countFailure, dependenciesOf, emitDeployment, wakeDependents } from "./deployments.ts";
-import { failureOf, isStopped, needsStep } from "./rollout-view.ts";
+import { failureOf, isStopped, needsStep } from "../rules/rollout-view.ts";
 import { dropWaitingStep } from "./step-launches.ts";
 
 export function failRollout(state: State, service: Service, cause: Pick<RolloutFailure, "code" | "message" | "isStopped">): void {

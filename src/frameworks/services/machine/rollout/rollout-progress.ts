@@ -2,7 +2,7 @@
 import { endedAtCurrent } from "../instances/ended.ts";
 import { currentVersion, type Service } from "../state.ts";
 import type { Progress } from "./rollout-state.ts";
-import { liveStep, needsStep } from "./rollout-view.ts";
+import { liveStep, needsStep } from "../rules/rollout-view.ts";
 
 /** Rises when the step starts, when a new instance becomes available, and when one that has to leave is gone. */
 export function scoreOf(service: Service, indexes: readonly number[], awaited: ReadonlySet<number> | undefined): number {

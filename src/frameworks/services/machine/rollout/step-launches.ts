@@ -6,7 +6,7 @@ import { newStepTaskId } from "../instances/task-ids.ts";
 import { originOf, requestSingleTask } from "../tasks/task-requests.ts";
 import type { Location } from "../records.ts";
 import { currentVersion, type Service, type State, updateService } from "../state.ts";
-import { attemptOf } from "./rollout-view.ts";
+import { attemptOf } from "../rules/rollout-view.ts";
 
 export function requestStep(state: State, service: Service): void {
   const app = stepAppOf(currentVersion(service).app);

@@ -10,8 +10,8 @@ import { countSpreads } from "../placement/placement.ts";
 import { doesOnePieceOfWork, hasImageVolume, isArriving, writesToHost } from "../placement/rebalance-rules.ts";
 import { goesFirst, priorityOf } from "../placement/room-rule.ts";
 import { acceptsAgent } from "../placement/rules.ts";
-import { modeOf } from "../rollout/rollout-rules.ts";
-import { capacityOf } from "../rollout/rollout.ts";
+import { modeOf } from "../rules/rollout-rules.ts";
+import { capacityOf } from "../rules/rollout.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import type { Claimant, Need } from "./room-state.ts";
 

@@ -11,7 +11,7 @@ import { endMessageOf, oneOffTaskOf, SETUP_REMEDY, volumesRefusal } from "../../
 import type { OneOffView } from "../../views.ts";
 import { holderWait } from "../volumes/guests/guest-views.ts";
 import { runningInstanceOf } from "../volumes/guests/holders.ts";
-import { servingVersion } from "../rollout/rollout-view.ts";
+import { servingVersion } from "../rules/rollout-view.ts";
 import { isRemoving, type Service, type State } from "../state.ts";
 import { learnImage } from "./images.ts";
 import { newOneOffTaskId, parseOneOffTaskId } from "../instances/task-ids.ts";

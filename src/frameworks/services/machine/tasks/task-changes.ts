@@ -22,7 +22,7 @@ import { checkResultsOf } from "../history/check-results.ts";
 import { failureRemedy } from "../views/failure-remedy.ts";
 import { recordFailedChecks, recordFailure, recordInstanceEvent, recordRestart } from "../history/history.ts";
 import { healthOf, stateName } from "../views/instance-view.ts";
-import { isCreated } from "../volumes/lifecycle.ts";
+import { isCreated } from "../rules/lifecycle.ts";
 import { confirmVolume, saveVolume } from "../volumes/volumes.ts";
 import { acceptExit, hasSuccessor } from "../instances/ended.ts";
 import { addImageVolumes, recordImage, replaceIfOtherImage } from "./images.ts";

@@ -3,7 +3,7 @@ import type { Notice } from "../../views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { hasRetriesLeft, isListed } from "../instances/listing.ts";
 import { isArriving } from "../placement/rebalance-rules.ts";
-import { isHalted, isHeldForLoopback, isYetToListen, LISTEN_TIMEOUT_MS } from "../rollout/rollout-rules.ts";
+import { isHalted, isHeldForLoopback, isYetToListen, LISTEN_TIMEOUT_MS } from "../rules/rollout-rules.ts";
 import { currentVersion, isDeploying, type Service } from "../state.ts";
 import { needsGrowth } from "../volumes/reservation-plan.ts";
 import { checkNotices } from "../history/check-results.ts";

@@ -38,7 +38,7 @@ import { availabilityRule } from "../placement/rules.ts";
 import { spreadNotices } from "../placement/spread-notices.ts";
 import { keys, type RemovalRecord } from "../records.ts";
 import { blockerOf, dependenciesOf, deploymentView } from "../rollout/deployments.ts";
-import { failureOf, needsStep, rolloutView, servingVersion, stepView } from "../rollout/rollout-view.ts";
+import { failureOf, needsStep, rolloutView, servingVersion, stepView } from "../rules/rollout-view.ts";
 import { getsTraffic, primaryNotices } from "../instances/primary.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
 import { unplacedPeers } from "../volumes/peers.ts";

@@ -7,7 +7,7 @@ import type { Launch } from "../../launch/launch.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { keys, type VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
-import { hasData, stageOf } from "./lifecycle.ts";
+import { hasData, stageOf } from "../rules/lifecycle.ts";
 import type { VolumeHolder } from "./volume-state.ts";
 
 /** If a replacement is lost too, the first loss stays, because its disk has the data that the owner may import. */

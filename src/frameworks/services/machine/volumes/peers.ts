@@ -6,7 +6,7 @@ import { parseTemplate, type PeerReference } from "../../definitions/templates.t
 import type { Instance } from "../instances/instance-state.ts";
 import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
-import { isCreated } from "./lifecycle.ts";
+import { isCreated } from "../rules/lifecycle.ts";
 
 /** An instance, or a release step, which has no index. */
 type PeerReader = Pick<Instance, "service" | "app"> & Partial<Pick<Instance, "record">>;

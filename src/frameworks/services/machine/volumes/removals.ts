@@ -6,7 +6,7 @@ import { uncountLocations } from "../placement/placement.ts";
 import { keys, type RemovalRecord, type VolumeRecord } from "../records.ts";
 import { withStoredRoutes } from "../changes/stored-routes.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
-import { stageOf } from "./lifecycle.ts";
+import { stageOf } from "../rules/lifecycle.ts";
 import { forgetLoss, moveLosses } from "./losses.ts";
 import { volumesOf } from "./storage-changes.ts";
 import type { Removal } from "./volume-state.ts";

@@ -13,7 +13,7 @@ import { keys, type VolumeRecord } from "../records.ts";
 import type { State } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
 import { askAboutAgent, probedAgentOf } from "./agent-probes.ts";
-import { hasData } from "./lifecycle.ts";
+import { hasData } from "../rules/lifecycle.ts";
 import { recordLoss } from "./losses.ts";
 import { purgeRemoval } from "./removals.ts";
 import { endRetentions } from "./retention.ts";

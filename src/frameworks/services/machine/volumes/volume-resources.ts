@@ -18,7 +18,7 @@ import { type App, persistentVolumes } from "../../definitions/app.ts";
 import { needsSnapshots } from "../../definitions/durability.ts";
 import { labelsOf, volumeMode } from "../../launch/container.ts";
 import type { Disk, VolumeRecord } from "../records.ts";
-import { stageOf } from "./lifecycle.ts";
+import { stageOf } from "../rules/lifecycle.ts";
 
 const TOKEN_LABEL = "mesarch.services.reservation";
 

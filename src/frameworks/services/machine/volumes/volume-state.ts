@@ -3,7 +3,7 @@ import type { VolumeUsage } from "../../../../core/model/usage-reports.ts";
 import { Counter, MultiMap } from "../indexes.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { RemovalRecord, VolumeRecord } from "../records.ts";
-import { stageOf } from "./lifecycle.ts";
+import { stageOf } from "../rules/lifecycle.ts";
 
 export interface VolumeHolder {
   /** By index, without the retired ones. */

@@ -15,7 +15,7 @@ import { uncountLocations } from "../placement/placement.ts";
 import { needRole } from "../placement/roles.ts";
 import { keys, type VolumeRecord } from "../records.ts";
 import type { Service, State } from "../state.ts";
-import { stageOf } from "./lifecycle.ts";
+import { stageOf } from "../rules/lifecycle.ts";
 import { offeredVolumes, releaseOperations } from "./volume-resources.ts";
 import type { VolumeHolder } from "./volume-state.ts";
 

@@ -9,7 +9,7 @@ import type { Shortfall, Trial } from "../../../../common/waiting/trial.ts";
 import type { Autoscale } from "../../../definitions/autoscale.ts";
 import type { ServiceLoad } from "../../usage/load.ts";
 import { tryFurther, tryUpdate } from "../../../machine/placement/demands.ts";
-import { failureOf } from "../../../machine/rollout/rollout-view.ts";
+import { failureOf } from "../../../machine/rules/rollout-view.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../../../machine/state.ts";
 import { recordEvent, storeHistory } from "../../../machine/history/history.ts";
 import { Autoscaled, type AutoscaleState, type Hold } from "./autoscale-state.ts";

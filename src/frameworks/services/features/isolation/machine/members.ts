@@ -9,7 +9,7 @@ import { BackupState } from "../../backups/machine/backup-state.ts";
 import type { OneOff } from "../../../machine/instances/instance-state.ts";
 import { ownedOrphans } from "../../../machine/instances/orphan-traffic.ts";
 import { isolationOf } from "../../../machine/instances/task-isolation.ts";
-import { liveStep, servingVersion } from "../../../machine/rollout/rollout-view.ts";
+import { liveStep, servingVersion } from "../../../machine/rules/rollout-view.ts";
 import { currentVersion, type Service, type State } from "../../../machine/state.ts";
 
 export interface ServiceMember extends NetworkMember {

@@ -9,7 +9,7 @@ import { secretChangedAt } from "../../secrets/secret-history.ts";
 import { readSecret } from "../../secrets/secrets.ts";
 import { guestsOf, sharedVolumeOf } from "../guests/holders.ts";
 import { secretName, type VolumeRecord } from "../../records.ts";
-import { fallbackIndexesOf, modeOf } from "../../rollout/rollout-rules.ts";
+import { fallbackIndexesOf, modeOf } from "../../rules/rollout-rules.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
 import { isCopyAway, isWriterAway } from "./sets.ts";

@@ -1,5 +1,5 @@
 /** Breaks the cycle that arises when a holder depends on one of its guests, which cannot start before it. */
-import { fallbackIndexesOf } from "../../rollout/rollout-rules.ts";
+import { fallbackIndexesOf } from "../../rules/rollout-rules.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../../state.ts";
 
 /** Bounds the search. */

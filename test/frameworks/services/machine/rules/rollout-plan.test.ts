@@ -1,5 +1,5 @@
 import test from "ava";
-import { type Mode, planRollout } from "../../../../../src/frameworks/services/machine/rollout/rollout.ts";
+import { type Mode, planRollout } from "../../../../../src/frameworks/services/machine/rules/rollout.ts";
 
 test("a second update keeps a working instance on a silent host, and stops the first update's unready one", (t) => {
   const member = { index: 0, isLaunched: true, isReady: false, isStopping: false, isDisplaced: false, isOutOfContact: true };
