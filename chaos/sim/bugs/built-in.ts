@@ -34,7 +34,7 @@ const bugs: readonly SourceBug[] = [
   },
   {
     name: "built-in: a failed rollout falls back to a version that was replaced before",
-    file: "src/frameworks/services/machine/rollout/converge.ts",
+    file: "src/frameworks/services/machine/converge/converge.ts",
     find: "? undefined : proven[0],",
     replace: "? undefined : proven.at(-1),",
     breaks: ["I48"],

@@ -19,7 +19,7 @@ import { expireOneOff } from "./tasks/one-offs.ts";
 import { killWhenDrained, noteUnknownEnd } from "./instances/orphans.ts";
 import { replaceBatch } from "./instances/replacements.ts";
 import { declineIfSilent, followHosts, reviewHosts } from "./tasks/silent-hosts.ts";
-import { applyTaskChange } from "./tasks/task-changes.ts";
+import { applyTaskChange } from "./converge/task-changes.ts";
 import { finishLoading, loadEntry, loadersOf } from "./load.ts";
 import {
   answerInverseOffers,
@@ -29,11 +29,11 @@ import {
   receiveInverseOffer,
   rescindInverseOffer,
   reviewAgent,
-} from "./placement/draining.ts";
+} from "./converge/draining.ts";
 import { rebalance, reviewDestination, scheduleSearch } from "./placement/rebalance.ts";
 import { keepRoomForRecoveries, noteLacks } from "./room/lacks.ts";
 import { reviewNeed } from "./room/needs.ts";
-import { converge } from "./rollout/converge.ts";
+import { converge } from "./converge/converge.ts";
 import { beginHold, reviewHold, reviewHoldsOn, sweepHolds, withoutHeldEnds } from "./instances/address-holds.ts";
 import { isSettling, settleRestore } from "./tasks/restores.ts";
 import type { Settings } from "./settings.ts";

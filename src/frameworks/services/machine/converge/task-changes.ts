@@ -25,10 +25,10 @@ import { healthOf, stateName } from "../views/instance-view.ts";
 import { isCreated } from "../rules/lifecycle.ts";
 import { confirmVolume, saveVolume } from "../volumes/volumes.ts";
 import { acceptExit, hasSuccessor } from "../instances/ended.ts";
-import { addImageVolumes, recordImage, replaceIfOtherImage } from "./images.ts";
+import { addImageVolumes, recordImage, replaceIfOtherImage } from "../tasks/images.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "../instances/instances.ts";
-import { applyOneOffChange } from "./one-offs.ts";
+import { applyOneOffChange } from "../tasks/one-offs.ts";
 import { addOrphan, forgetOrphan, updateOrphan } from "../instances/orphans.ts";
 import { countFailure } from "../instances/stability.ts";
 

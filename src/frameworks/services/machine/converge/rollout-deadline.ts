@@ -8,10 +8,10 @@ import { holderWait } from "../volumes/guests/guest-views.ts";
 import { backoffKey, currentVersion, type Service, type State, updateService } from "../state.ts";
 import { noticesOf } from "../views/notices.ts";
 import { lookupNotices } from "../views/orphan-views.ts";
-import { giveUpStep } from "./release-steps.ts";
-import { wasScaledDuring } from "./rollout-attempts.ts";
-import { clearFailure, failRollout } from "./rollout-failures.ts";
-import { scoreOf } from "./rollout-progress.ts";
+import { giveUpStep } from "../rollout/release-steps.ts";
+import { wasScaledDuring } from "../rollout/rollout-attempts.ts";
+import { clearFailure, failRollout } from "../rollout/rollout-failures.ts";
+import { scoreOf } from "../rollout/rollout-progress.ts";
 import { attemptOf, failureOf, isStopped, liveStep, needsStep, rollsBack, stepView } from "../rules/rollout-view.ts";
 
 const DEFAULT_DEADLINE_SECONDS = 600;

@@ -5,10 +5,10 @@ import { wakeSetsOn } from "../volumes/copies/sets.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { stopInstance } from "../instances/instances.ts";
 import { runsOnEveryHost, type Service, type State, updateInstance } from "../state.ts";
-import { countReady, DrainCapacity } from "./drain-capacity.ts";
-import type { Announcement, DrainMode } from "./inverse-offers.ts";
-import { millisecondsOf, uncountLocations } from "./placement.ts";
-import { reviewDestination } from "./rebalance.ts";
+import { countReady, DrainCapacity } from "../placement/drain-capacity.ts";
+import type { Announcement, DrainMode } from "../placement/inverse-offers.ts";
+import { millisecondsOf, uncountLocations } from "../placement/placement.ts";
+import { reviewDestination } from "../placement/rebalance.ts";
 
 /** The master repeats an inverse offer after a response or a failover. A drain counts as over if none has arrived after this long. */
 const RENEWAL_MS = 5_000;
