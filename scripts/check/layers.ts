@@ -207,6 +207,7 @@ export const layers: readonly Layer[] = [
 
 /** The folders of `frameworks/services/machine`, lowest first. Each may import types from any other, but code only from those before it. */
 export const servicesCoreOrder: readonly string[] = [
+  "versions",
   "history",
   "secrets",
   "rules",
@@ -239,11 +240,9 @@ export const upwardImports: Readonly<Record<string, readonly string[]>> = {
   "placement/held-port-rule.ts": ["volumes/peers.ts"],
   "placement/moves.ts": ["tasks/launches.ts"],
   "placement/rules.ts": ["volumes/disks.ts", "volumes/guests/guest-rules.ts"],
-  "rollout/release-steps.ts": ["changes/stored-versions.ts"],
   "rollout/rollout-attempts.ts": ["changes/scaling.ts"],
-  "tasks/images.ts": ["changes/catalog.ts", "changes/image-digests.ts", "changes/stored-versions.ts"],
+  "tasks/images.ts": ["changes/catalog.ts", "changes/image-digests.ts"],
   "volumes/copies/copy-launches.ts": ["tasks/task-requests.ts"],
-  "volumes/removals.ts": ["changes/stored-routes.ts"],
   "volumes/volume-waits.ts": ["tasks/launches.ts"],
 };
 

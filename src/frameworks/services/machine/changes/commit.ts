@@ -21,7 +21,7 @@ import { pinVersion } from "./image-digests.ts";
 import { renewOwner } from "./owners.ts";
 import { onlyGivesUp, type Proposed, propose, type Request } from "./proposal.ts";
 import { indexesFor, onlyScales } from "./scaling.ts";
-import { writeVersion } from "./stored-versions.ts";
+import { writeVersion } from "../versions/stored-versions.ts";
 
 /** Throws before it changes anything. */
 export function change(state: State, request: Request, options: ChangeOptions): ChangeResult {

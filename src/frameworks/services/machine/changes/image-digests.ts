@@ -9,7 +9,7 @@ import { isStopped } from "../rules/rollout-view.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { addVersion, storedBytes } from "./catalog.ts";
 import type { Edit } from "./proposal.ts";
-import { writeVersion } from "./stored-versions.ts";
+import { writeVersion } from "../versions/stored-versions.ts";
 
 /** Returns the reference of the service's image if it needs a digest. */
 export function tagOf({ container }: App): string | undefined {

@@ -9,7 +9,7 @@ import { repeatsStoredState } from "../../../../core/model/reconciliation.ts";
 import { wasDroppedByAgent } from "../../../../core/model/task-state.ts";
 import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason as Reason, taskStateName } from "../../../../sdk/index.ts";
 import { isStep } from "../../definitions/app.ts";
-import { writeVersion } from "../changes/stored-versions.ts";
+import { writeVersion } from "../versions/stored-versions.ts";
 import { learnImage } from "../tasks/images.ts";
 import { parseStepTaskId, predatesRestore } from "../instances/task-ids.ts";
 import type { StepRecord } from "../records.ts";

@@ -12,7 +12,7 @@ import { type InstanceImage, instanceImageOf, openPortsOf, withImageCheck } from
 import { checkLaunchable } from "../../launch/launchable.ts";
 import { addVersion, storedBytes } from "../changes/catalog.ts";
 import { pinVersion } from "../changes/image-digests.ts";
-import { writeVersion } from "../changes/stored-versions.ts";
+import { writeVersion } from "../versions/stored-versions.ts";
 import { holderOf } from "../volumes/guests/holders.ts";
 import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
 import { recordEvent, recordInstanceEvent } from "../history/history.ts";

@@ -5,7 +5,7 @@ import { fromWire, toWire } from "../../../../../src/frameworks/routing/wire-for
 import { lostProtection } from "../../../../../src/frameworks/services/definitions/protections.ts";
 import { privilegesOf } from "../../../../../src/frameworks/services/definitions/privileges.ts";
 import { portIndexOf } from "../../../../../src/frameworks/services/definitions/routes.ts";
-import { withOriginalRoutes } from "../../../../../src/frameworks/services/machine/changes/stored-routes.ts";
+import { withOriginalRoutes } from "../../../../../src/frameworks/services/machine/versions/stored-routes.ts";
 import { readRoutes } from "../../../../../src/frameworks/services/definitions/read-routes.ts";
 import { documentOf } from "../../../../../src/frameworks/common/documents/document.ts";
 import { Field } from "../../../../../src/frameworks/common/documents/field.ts";

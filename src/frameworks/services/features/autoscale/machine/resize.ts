@@ -5,7 +5,7 @@
 import { addVersion, storedBytes } from "../../../machine/changes/catalog.ts";
 import { reviewInstances } from "../../../machine/changes/commit.ts";
 import { indexesFor } from "../../../machine/changes/scaling.ts";
-import { writeVersion } from "../../../machine/changes/stored-versions.ts";
+import { writeVersion } from "../../../machine/versions/stored-versions.ts";
 import { progressAfterScaling } from "../../../machine/rollout/rollout-progress.ts";
 import { isHalted, rulesFor } from "../../../machine/rules/rollout-rules.ts";
 import { needsStep } from "../../../machine/rules/rollout-view.ts";

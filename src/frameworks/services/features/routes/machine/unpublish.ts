@@ -6,7 +6,7 @@
 import type { App } from "../../../definitions/app.ts";
 import { type Route, routeKey, routesOf } from "../../../definitions/routes.ts";
 import { addVersion, storedBytes } from "../../../machine/changes/catalog.ts";
-import { writeVersion } from "../../../machine/changes/stored-versions.ts";
+import { writeVersion } from "../../../machine/versions/stored-versions.ts";
 import { currentVersion, type Service, type State } from "../../../machine/state.ts";
 import { recordEvent } from "../../../machine/history/history.ts";
 import { saveRemoval } from "../../../machine/volumes/removals.ts";
