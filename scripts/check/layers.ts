@@ -235,8 +235,6 @@ export const upwardImports: Readonly<Record<string, readonly string[]>> = {
     "volumes/losses.ts",
     "volumes/volumes.ts",
   ],
-  "placement/demands.ts": ["volumes/guests/holders.ts", "volumes/volume-resources.ts"],
-  "placement/drain-impact.ts": ["volumes/copies/drains.ts"],
   "placement/held-port-rule.ts": ["volumes/peers.ts"],
   "placement/moves.ts": ["tasks/launches.ts"],
   "placement/rules.ts": ["volumes/disks.ts", "volumes/guests/guest-rules.ts"],

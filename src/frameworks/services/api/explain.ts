@@ -8,7 +8,7 @@ import { type Shortfall, Trial } from "../../common/waiting/trial.ts";
 import { type App, usesHostNetwork } from "../definitions/app.ts";
 import { silenceHoldOf } from "../definitions/strategies.ts";
 import { withHealth } from "../health.ts";
-import type { Finding } from "../machine/placement/demands.ts";
+import type { Finding } from "../machine/views/demands.ts";
 import type { Notice, ServiceChange, ServiceView, Waiting } from "../views.ts";
 import { type ApiContext, visibleServices } from "./access.ts";
 

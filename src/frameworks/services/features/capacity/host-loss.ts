@@ -13,7 +13,7 @@ import { isStateful, isStep } from "../../definitions/app.ts";
 import { leaseSecondsOf } from "../../definitions/durability.ts";
 import { holdsIndex } from "../../machine/instances/lifecycle.ts";
 import { describeAmounts } from "../../machine/placement/amounts.ts";
-import { needsOf, replacementDemand } from "../../machine/placement/demands.ts";
+import { needsOf, replacementDemand } from "../../machine/views/demands.ts";
 import { DrainCapacity } from "../../machine/placement/drain-capacity.ts";
 import { priorityOf } from "../../machine/placement/room-rule.ts";
 import { isTied, mayMove, spareOf } from "../../machine/room/giving-way.ts";

@@ -8,7 +8,7 @@ import { describe } from "../../../../common/waiting/describe.ts";
 import type { Shortfall, Trial } from "../../../../common/waiting/trial.ts";
 import type { Autoscale } from "../../../definitions/autoscale.ts";
 import type { ServiceLoad } from "../../usage/load.ts";
-import { tryFurther, tryUpdate } from "../../../machine/placement/demands.ts";
+import { tryFurther, tryUpdate } from "../../../machine/views/demands.ts";
 import { failureOf } from "../../../machine/rules/rollout-view.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../../../machine/state.ts";
 import { recordEvent, storeHistory } from "../../../machine/history/history.ts";

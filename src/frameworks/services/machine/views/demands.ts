@@ -15,8 +15,8 @@ import type { VolumeRecord } from "../records.ts";
 import { capacityOf } from "../rules/rollout.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { headroomOf } from "../volumes/volume-resources.ts";
-import { addLocation, countSpreads, locationOf } from "./placement.ts";
-import { rulesOf, volumeRules } from "./rules.ts";
+import { addLocation, countSpreads, locationOf } from "../placement/placement.ts";
+import { rulesOf, volumeRules } from "../placement/rules.ts";
 
 export interface Finding<Result extends Outcome = Outcome> {
   readonly outcome: Result;

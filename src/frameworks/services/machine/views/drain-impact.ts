@@ -4,7 +4,7 @@ import { drainTargetOf } from "../volumes/copies/drains.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { mayServe } from "../instances/orphan-traffic.ts";
 import { currentVersion, isRemoving, runsOnEveryHost, type State } from "../state.ts";
-import { countReady, DrainCapacity } from "./drain-capacity.ts";
+import { countReady, DrainCapacity } from "../placement/drain-capacity.ts";
 
 const CAUSES: Readonly<Record<DrainImpact["cause"], string>> = {
   volumes: "it can never move, because its volumes are there",
