@@ -4,7 +4,7 @@ import { jsonList, type Routes } from "../../common/routes.ts";
 import { type App, isStateful } from "../definitions/app.ts";
 import { resolveId } from "../definitions/ids.ts";
 import type { Json } from "../definitions/write-app.ts";
-import { chooseDisks } from "../machine/volumes/disks.ts";
+import { chooseDisks } from "../machine/placement/disks.ts";
 import type { Queries } from "../machine/views/queries.ts";
 import type { ServiceView } from "../views.ts";
 import { type ApiContext, requireOnServices, type Visible, visibleServices } from "./access.ts";

@@ -7,7 +7,7 @@ import { type App, isStateful, persistentVolumes } from "../../definitions/app.t
 import { guestConstraintRule, guestRoomRule, holderRule } from "../volumes/guests/guest-rules.ts";
 import type { VolumeRecord } from "../records.ts";
 import type { Service, State } from "../state.ts";
-import { chooseDisks } from "../volumes/disks.ts";
+import { chooseDisks } from "./disks.ts";
 import { isNeededOn } from "./drain-capacity.ts";
 import { heldPortRule } from "./held-port-rule.ts";
 import { loopbackPortRule } from "./loopback-port-rule.ts";

@@ -21,7 +21,7 @@ import { volumeRules } from "../placement/rules.ts";
 import { spreadOf } from "../placement/spread.ts";
 import type { InstanceRecord, VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
-import { chooseDisks } from "../volumes/disks.ts";
+import { chooseDisks } from "../placement/disks.ts";
 import { isHeld, volumeStateOf } from "../volumes/losses.ts";
 import { portKey, readPeer, withReservedPorts } from "../volumes/peers.ts";
 import { needsGrowth } from "../volumes/reservation-plan.ts";

@@ -11,7 +11,7 @@ import { Counter } from "../../indexes.ts";
 import { addLocation, locationOf } from "../../placement/placement.ts";
 import { rulesOf } from "../../placement/rules.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
-import { chooseDisks } from "../disks.ts";
+import { chooseDisks } from "../../placement/disks.ts";
 import { createOperations, headroomOf } from "../volume-resources.ts";
 import { newTask, taskOn } from "./copy-launches.ts";
 import { isWriter } from "./copy-state.ts";
