@@ -238,7 +238,6 @@ export const upwardImports: Readonly<Record<string, readonly string[]>> = {
   "placement/held-port-rule.ts": ["volumes/peers.ts"],
   "placement/moves.ts": ["tasks/launches.ts"],
   "placement/rules.ts": ["volumes/guests/guest-rules.ts"],
-  "rollout/rollout-attempts.ts": ["changes/scaling.ts"],
   "tasks/images.ts": ["changes/catalog.ts", "changes/image-digests.ts"],
   "volumes/copies/copy-launches.ts": ["tasks/task-requests.ts"],
   "volumes/volume-waits.ts": ["tasks/launches.ts"],

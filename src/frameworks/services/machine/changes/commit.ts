@@ -5,7 +5,7 @@ import type { Action, ChangeOptions, ChangeResult, ServiceChange } from "../../v
 import { forgetInstance, reviewInstance, stopInstance } from "../instances/instances.ts";
 import { type DeploymentPart, keys } from "../records.ts";
 import { awaitDependencies, emitDeployment, joinDeployment, leaveDeployment } from "../rollout/deployments.ts";
-import { attemptFor, pendingStepsAfter, scalesUpdate, tokenProjectAfter } from "../rollout/rollout-attempts.ts";
+import { attemptFor, pendingStepsAfter, scalesUpdate, tokenProjectAfter } from "./rollout-attempts.ts";
 import { stopAbandonedDependents } from "../rollout/rollout-failures.ts";
 import { progressAfterScaling } from "../rollout/rollout-progress.ts";
 import { isHalted, rulesFor } from "../rules/rollout-rules.ts";

@@ -5,7 +5,7 @@ import type { App } from "../../definitions/app.ts";
 import { hasCopies, lostDurability, lostProtection, protectionInSecret } from "../../definitions/protections.ts";
 import { type Route, routeKey, routesOf } from "../../definitions/routes.ts";
 import { secretName } from "../records.ts";
-import { rollbackToAfter } from "../rollout/rollout-attempts.ts";
+import { rollbackToAfter } from "./rollout-attempts.ts";
 import { currentVersion, isRemoving, type State } from "../state.ts";
 import type { Proposed } from "./proposal.ts";
 

@@ -9,7 +9,7 @@ import { backoffKey, currentVersion, type Service, type State, updateService } f
 import { noticesOf } from "../views/notices.ts";
 import { lookupNotices } from "../views/orphan-views.ts";
 import { giveUpStep } from "../rollout/release-steps.ts";
-import { wasScaledDuring } from "../rollout/rollout-attempts.ts";
+import { wasScaledDuring } from "../changes/rollout-attempts.ts";
 import { clearFailure, failRollout } from "../rollout/rollout-failures.ts";
 import { scoreOf } from "../rollout/rollout-progress.ts";
 import { attemptOf, failureOf, isStopped, liveStep, needsStep, rollsBack, stepView } from "../rules/rollout-view.ts";

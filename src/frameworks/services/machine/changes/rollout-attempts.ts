@@ -1,8 +1,8 @@
 /** Decides what a change inherits from the rollout that it takes over. Call these before the service's record changes. */
 import type { Project } from "../../../../sdk/index.ts";
 import { isStep } from "../../definitions/app.ts";
-import type { Proposed } from "../changes/proposal.ts";
-import { onlyScales } from "../changes/scaling.ts";
+import type { Proposed } from "./proposal.ts";
+import { onlyScales } from "./scaling.ts";
 import type { RolloutAttempt } from "../records.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
 import { attemptOf, failureOf, isStopped, needsStep } from "../rules/rollout-view.ts";
