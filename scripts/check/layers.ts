@@ -226,7 +226,9 @@ export const servicesCoreOrder: readonly string[] = [
 
 /** The imports that still go against that order, by the importing file. Add none. The check names an entry that is no longer needed. */
 export const upwardImports: Readonly<Record<string, readonly string[]>> = {
+  // Whether an instance stays ended depends on the services that share its volumes.
   "instances/ended.ts": ["volumes/guests/holders.ts"],
+  // An instance's start and end concern its volumes and the count of its location, and its events contain its view.
   "instances/instances.ts": [
     "placement/placement.ts",
     "views/instance-view.ts",
@@ -235,10 +237,15 @@ export const upwardImports: Readonly<Record<string, readonly string[]>> = {
     "volumes/losses.ts",
     "volumes/volumes.ts",
   ],
+  // An index with volumes has reserved ports, which the rule must check too.
   "placement/held-port-rule.ts": ["volumes/peers.ts"],
+  // A move launches the instance that replaces the old one.
   "placement/moves.ts": ["tasks/launches.ts"],
+  // The list of all rules includes those for shared volumes.
   "placement/rules.ts": ["volumes/guests/guest-rules.ts"],
+  // An agent's report about an image changes the stored version.
   "tasks/images.ts": ["changes/catalog.ts", "changes/image-digests.ts"],
+  // Copies, and instances that wait for their volumes, request offers as other tasks do.
   "volumes/copies/copy-launches.ts": ["tasks/task-requests.ts"],
   "volumes/volume-waits.ts": ["tasks/launches.ts"],
 };
