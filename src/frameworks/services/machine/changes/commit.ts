@@ -23,6 +23,27 @@ import { onlyGivesUp, type Proposed, propose, type Request } from "./proposal.ts
 import { indexesFor, onlyScales } from "./scaling.ts";
 import { writeVersion } from "../versions/stored-versions.ts";
 
+type DeploymentIdentity = Pick<DeploymentPart, "id" | "version" | "requestId">;
+
+interface ChangedService {
+  readonly service: Service;
+  /** The same service, or undefined if this change creates it. */
+  readonly existing: Service | undefined;
+  readonly proposed: Proposed;
+}
+
+/** A service's part of a new deployment, and the values that change with it. */
+interface NextDeployment {
+  readonly deployment: DeploymentPart;
+  readonly indexes: readonly number[];
+  readonly progress: Service["progress"];
+  /** The run versions whose release step has yet to succeed. */
+  readonly pendingSteps: readonly string[] | undefined;
+  /** Whether the new version is one of them. */
+  readonly isStepPending: boolean;
+  readonly isScaling: boolean;
+}
+
 /** Throws before it changes anything. */
 export function change(state: State, request: Request, options: ChangeOptions): ChangeResult {
   const proposal = propose(state, request, options);
@@ -65,20 +86,35 @@ function unchanged(state: State, { changes, version }: ChangeResult, newId: stri
   return { deploymentId: record?.deployment?.id ?? newId, version: record?.version ?? version };
 }
 
-function commit(
-  state: State,
-  proposed: Proposed,
-  { id, version, requestId }: Pick<DeploymentPart, "id" | "version" | "requestId">,
-  creator: Owner | undefined,
-  { author, project }: ChangeOptions,
-): void {
-  const { action, after, runVersion, edit } = proposed;
-  const existing = state.services.get(proposed.id);
+/** Applies one service's part of a change. */
+function commit(state: State, proposed: Proposed, identity: DeploymentIdentity, creator: Owner | undefined, options: ChangeOptions): void {
+  const { id, action, after, edit } = proposed;
+  const { version, requestId } = identity;
+  const existing = state.services.get(id);
   if (action === "none") return confirm(state, existing!, requestId);
-  const service =
-    existing ?? addService(state, { id: proposed.id, owner: creator!, version, createdAt: version, indexes: [], proven: [], seed: edit.seed });
+  const service = existing ?? addService(state, { id, owner: creator!, version, createdAt: version, indexes: [], proven: [], seed: edit.seed });
   // The removal may not have stopped them yet, and they run on the volumes that it keeps.
   if (isRemoving(service)) for (const instance of service.instances.values()) stopInstance(state, instance, "removed");
+
+  // The new deployment inherits from the previous one, so it is built before that one ends.
+  const next = buildDeployment(state, { service, existing, proposed }, identity, options);
+  dropWaitingStep(state, service);
+  leaveDeployment(state, service, "superseded");
+  service.progress = next.progress;
+
+  if (after === undefined) updateService(state, service, { deployment: next.deployment, indexes: next.indexes });
+  else storeVersion(state, { service, existing, proposed }, after, next);
+
+  propagateChange(state, service, proposed);
+}
+
+function buildDeployment(
+  state: State,
+  { service, existing, proposed }: ChangedService,
+  { id, version, requestId }: DeploymentIdentity,
+  { author, project }: ChangeOptions,
+): NextDeployment {
+  const { action, after, runVersion, edit } = proposed;
   const previousVersion = existing?.record.version;
   const needsRollout = after !== undefined && runVersion !== service.record.proven[0];
   const wasBlocked = service.record.deployment?.phase === "blocked";
@@ -108,23 +144,30 @@ function commit(
     action: actionOf(proposed, service),
     phase: waits || isStepPending ? "blocked" : "rolling",
   };
-  dropWaitingStep(state, service);
-  leaveDeployment(state, service, "superseded");
-  service.progress = progress;
-  if (after === undefined) updateService(state, service, { deployment, indexes });
-  else {
-    if (existing !== undefined) countCurrent(state, service, -1);
-    const stored = onlyGivesUp(proposed) && !hasRoomFor(state, service, after) ? service.record.version : version;
-    const isExtra = stored === version ? isScaling : currentVersion(service).isScaling;
-    const record = { version: stored, runVersion, app: after, isScaling: isExtra || undefined };
-    addVersion(state, service, record, storedBytes(after));
-    writeVersion(state, service, record, isStepPending);
-    updateService(state, service, { version: stored, deployment, pendingSteps, indexes });
-    countCurrent(state, service, 1);
-    pruneVersions(state, service);
-    resetBackoffs(service, isScaling ? indexes : []);
-    state.events.push({ type: "service", change: "defined", id: proposed.id, owner: service.record.owner, app: after, version });
-  }
+  return { deployment, indexes, progress, pendingSteps, isStepPending, isScaling };
+}
+
+/** Makes `app` the service's current version, and stores it with its deployment. */
+function storeVersion(state: State, { service, existing, proposed }: ChangedService, app: App, next: NextDeployment): void {
+  const { deployment, indexes, pendingSteps, isStepPending, isScaling } = next;
+  const { version } = deployment;
+  if (existing !== undefined) countCurrent(state, service, -1);
+  // An owner without room for another version can still scale down or remove routes.
+  const overwritesCurrent = onlyGivesUp(proposed) && !hasRoomFor(state, service, app);
+  const stored = overwritesCurrent ? service.record.version : version;
+  const isExtra = stored === version ? isScaling : currentVersion(service).isScaling;
+  const record = { version: stored, runVersion: proposed.runVersion, app, isScaling: isExtra || undefined };
+  addVersion(state, service, record, storedBytes(app));
+  writeVersion(state, service, record, isStepPending);
+  updateService(state, service, { version: stored, deployment, pendingSteps, indexes });
+  countCurrent(state, service, 1);
+  pruneVersions(state, service);
+  resetBackoffs(service, isScaling ? indexes : []);
+  state.events.push({ type: "service", change: "defined", id: proposed.id, owner: service.record.owner, app, version });
+}
+
+/** Informs the rest of the machine, which reads the service's new record. */
+function propagateChange(state: State, service: Service, { action, edit }: Proposed): void {
   for (const feature of state.features) feature.serviceChanged?.(state, service);
   joinDeployment(state, service);
   awaitDependencies(state, service);

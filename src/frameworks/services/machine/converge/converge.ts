@@ -45,8 +45,29 @@ type InstanceMember = Member & ({ readonly instance: Instance } | { readonly end
 /** Keeps one step short. The rest follows in the next steps. */
 const LAUNCHES_PER_STEP = 100;
 
+/** Each phase acts on the state that the earlier ones leave, so their order matters. */
 export function converge(state: State, service: Service): void {
+  reviewExistingInstances(state, service);
+  if (isRemoving(service)) return remove(state, service);
+  // After a takeover, nothing is decided on partial knowledge. The master answers a reconciliation immediately.
+  if (service.instances.values().some(({ phase }) => phase === "unconfirmed")) return;
+
+  reviewDataAndHealth(state, service);
+
+  // This can unblock the rollout or fail it, so it comes before the rollback and the plan.
+  advanceRollout(state, service);
+  // A rollback is a new change, after which the service converges again.
+  if (rollBackIfAsked(state, service)) return;
+  wakeHolderForImages(state, service);
+
+  const isFinished = stopAndLaunch(state, service);
+  if (isFinished && isDeploying(service)) finishRollout(state, service);
+}
+
+/** Updates discovery, replacements and moves. It also runs while the service is being removed, or has unconfirmed instances. */
+function reviewExistingInstances(state: State, service: Service): void {
   const silent = silentInstances(service);
+  // Whether an instance is listed depends on `hasListener`.
   service.hasListener = service.instances.values().some((instance) => instance.isReady && !awaitsPort(instance));
   for (const instance of service.instances.values()) publishListing(state, instance);
   queueReplacements(state, service, silent);
@@ -54,24 +75,29 @@ export function converge(state: State, service: Service): void {
   reviewCoverage(state, service);
   reviewEnded(state, service);
   reviewMove(state, service);
-  if (isRemoving(service)) return remove(state, service);
-  // After a takeover, nothing is decided on partial knowledge. The master answers a reconciliation immediately.
-  if (service.instances.values().some(({ phase }) => phase === "unconfirmed")) return;
+}
+
+/** Copies, features and health checks can stop instances or delay launches, so they act before the plan is made. */
+function reviewDataAndHealth(state: State, service: Service): void {
   reviewSets(state, service);
   for (const feature of state.features) feature.review?.(state, service);
   wakeGuests(state, service);
   restartUnhealthy(state, service);
-  advanceRollout(state, service);
-  if (rollBackIfAsked(state, service)) return;
-  wakeHolderForImages(state, service);
+}
+
+/** Plans which instances to stop and to launch, and does so. Returns whether the deployment has nothing left to do. */
+function stopAndLaunch(state: State, service: Service): boolean {
   const mode = modeOf(service);
   if (isStopped(service)) withdrawFailedVersion(state, service);
   const isFinished = runsOnEveryHost(service) ? convergeHosts(state, service) : convergeIndexes(state, service, mode);
-  if (isDeploying(service) && mode !== "blocked" && isFinished) {
-    leaveDeployment(state, service, "succeeded");
-    updateService(state, service, {});
-    recordEvent(state, service, { kind: "rollout", message: "the rollout has finished" });
-  }
+  return isFinished && mode !== "blocked";
+}
+
+function finishRollout(state: State, service: Service): void {
+  leaveDeployment(state, service, "succeeded");
+  // `leaveDeployment` changes the record only in memory. This stores it.
+  updateService(state, service, {});
+  recordEvent(state, service, { kind: "rollout", message: "the rollout has finished" });
 }
 
 /** For a service with a fixed number of instances. Returns whether its deployment has nothing left to do. */
