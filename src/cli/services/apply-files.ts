@@ -134,10 +134,16 @@ function withoutSecrets(group: Translation["group"], missing: ReadonlySet<string
 }
 
 /** `copies: 0` alone asks for nothing, so an earlier release may ignore it. */
+function asksForDurability(durability: unknown): boolean {
+  if (durability === undefined || durability === null) return false;
+  const { copies, ...others } = durability as Record<string, unknown>;
+  return copies !== 0 || Object.values(others).some((value) => value !== undefined);
+}
+
 function hasDurability(document: unknown): boolean {
   if (Array.isArray(document)) return document.some(hasDurability);
   const { durability, app, apps, groups } = (document ?? {}) as Record<string, unknown>;
-  if (durability !== undefined && durability !== null && JSON.stringify(durability) !== '{"copies":0}') return true;
+  if (asksForDurability(durability)) return true;
   return [app, apps, groups].some((part) => part !== undefined && hasDurability(part));
 }
 

@@ -1,5 +1,6 @@
 /** Ends `apply` of a Compose project by naming the local edits that did not arrive, and the command that sends them. */
 import { hasMountAnnotations, isOverwriting, type LeftOutEdits } from "../../core/model/containers/local-mounts.ts";
+import type { App } from "../../frameworks/services/definitions/app.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
@@ -20,7 +21,7 @@ export interface AppliedProject extends Pick<Translation, "group" | "writablePat
 
 /** With `--require-edits`, it rejects unless all edits are known to have arrived. */
 export async function noteLocalEdits(client: Client, project: AppliedProject, isRolledOut: boolean): Promise<void> {
-  const hasMounts = JSON.stringify(project.group).includes('"annotation"');
+  const hasMounts = project.group.apps.some(hasAnnotations);
   const path = `${API}/services?${new URLSearchParams({ group: project.group.id })}`;
   // The change has succeeded, whatever happens to this request, but only its response shows that the edits have arrived.
   const onError = (error: unknown): Promise<never> | [] => (project.flags.requireEdits === true ? Promise.reject(error) : []);
@@ -32,6 +33,12 @@ export async function noteLocalEdits(client: Client, project: AppliedProject, is
   throw new MesarchError("conflict", "the services were updated, but not all local edits are known to have arrived (--require-edits)", {
     remedy: "See the lines above.",
   });
+}
+
+function hasAnnotations({ container }: Partial<App>): boolean {
+  const parameters = container?.docker?.parameters;
+  // `x-mesarch` can put any empty value here.
+  return Array.isArray(parameters) && parameters.some(({ key }) => key === "annotation");
 }
 
 /** `views` is empty if the new instances have not started. */

@@ -1,4 +1,5 @@
 /** Suggests what to change in a definition whose instance has failed. */
+import { NO_IMAGE_SUPPORT } from "../../../../core/model/images/image-facts.ts";
 import { labelOf, LAUNCH_HUNG_LABEL, MEMORY_SHORTAGE_LABEL } from "../../../../core/model/labels.ts";
 import { exitStatus, MesarchError, TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
@@ -38,7 +39,7 @@ function memoryRemedy({ resourceLimits, mem }: App, status: TaskStatus): string 
 
 /** Lists the parts of this definition that an agent needs before it can start the program. */
 function launchRemedy({ container, fetch, user }: App, { message = "" }: TaskStatus): string | undefined {
-  if (message.includes("this agent does not support container images")) {
+  if (message.includes(NO_IMAGE_SUPPORT)) {
     return "Start the agent, or mesarch dev, as root on a host that can run containers, or choose other hosts with constraints.";
   }
   const parts = [
