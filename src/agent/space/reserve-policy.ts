@@ -2,6 +2,15 @@
  * Decides the size of a disk's reserve: a file that holds the space which is promised to plain volumes and to etcd, so that other
  * writers find the disk full first. A released block is free for any writer, so the reserve is released in small parts, and not while
  * a fast writer would take them.
+ *
+ * Example: a disk of 100 GiB keeps no blocks for root, and its volumes may still write 10,240 MiB. The figures are MiB.
+ *
+ *   event                             available   new reserve
+ *   the agent starts                     60,000        10,240   it holds all that is promised
+ *   a fast writer fills the disk              0        10,240   the writer would take any release
+ *   nothing is written for 200 ms             0        10,224   a probe of 16 shows whether the writer still retries
+ *   nor for another 200 ms                   16        10,112   128 are now available for small writes
+ *   a volume writes 32                       96        10,080   the reserve releases as much as the volume has used
  */
 import type { StatsFs } from "node:fs";
 import { WORKING_ROOM_BYTES } from "../util/free-space.ts";
@@ -61,12 +70,17 @@ export interface ReserveDecision {
 }
 
 export class ReservePolicy {
+  /** The facts of the previous decision. The difference shows how fast the disk fills. */
   #last: ReserveFacts | undefined;
-  /** A disk without available blocks does not show how many are kept for root. */
+  /** The space that is kept for root, as last seen. A disk without available blocks does not show it. */
   #rootBytes: number | undefined;
+  /** The time of the last fast write or probe. */
   #quietSince = -Infinity;
+  /** How long after `#quietSince` the next release must wait. */
   #quietMs = QUIET_MS.min;
+  /** Working room was released since the last fast write. Another fast write then lengthens `#quietMs`. */
   #hasReleased = false;
+  /** A probe was released since the last fast write, so the next release can be a full one. */
   #hasProbed = false;
 
   decide(facts: ReserveFacts): ReserveDecision {

@@ -281,7 +281,11 @@ function markIfArrivedFirst({ base, next, current }: Versions, name: string): vo
 
 /** Gives these names their entries of `base` in `next`, and returns that. */
 async function revert({ base, next }: Versions, names: Iterable<string>): Promise<FileList> {
-  await inSteps(names, (name) => void (base.has(name) ? next.set(name, base.get(name)!) : next.delete(name)));
+  await inSteps(names, (name) => {
+    const entry = base.get(name);
+    if (entry === undefined) next.delete(name);
+    else next.set(name, entry);
+  });
   return next;
 }
 

@@ -76,7 +76,9 @@ export class RunUsers {
     for (const runId of living) {
       const [subject, known] = [subjects.get(runId), this.#own.get(runId)];
       if (subject === undefined || subject.hasOwnNetwork) continue;
-      if (subject.isRunning ? known?.isFinal === true : this.#hasAdopted || known !== undefined) continue;
+      const isUserFinal = subject.isRunning && known?.isFinal === true;
+      const awaitsStart = !subject.isRunning && (this.#hasAdopted || known !== undefined);
+      if (isUserFinal || awaitsStart) continue;
       const sandbox = await stat(this.#options.sandbox(runId)).catch(() => undefined);
       if (sandbox !== undefined && this.#own.get(runId) === known) this.#own.set(runId, { uid: sandbox.uid, isFinal: subject.isRunning });
     }
