@@ -1,11 +1,12 @@
 /**
  * Measures what mesarch promises, on this machine, with real etcd members and master processes.
  *
- *     npm run bench -- [--only crash,launches] [--rounds N] [--quick] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]
+ *     npm run bench -- [--only crash,launches] [--rounds N] [--quick] [--parts NAME[,NAME]] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]
  *
  * `--agents` sets the cluster sizes of `growth` and `reregister`, and the size of `scale` and `priorities`.
  * `--quick` shortens `host-loss` to one round, and half a minute with busy cores. It shortens `copies` to one pair of 2 s,
  * and `traffic` to the comparison of proxies.
+ * `--parts` selects parts of `host-loss`: new-task, ordinary, leader, framework, both, busy.
  * `--against` measures the masters and agents of another, built checkout in turn with these, and prints ratios.
  * `--etcd-defaults` starts etcd without `--max-txn-ops`. With `--against`, both sides get the same etcd flags.
  * `MESARCH_BENCH_MASTER_ARGS`: options for Node, such as `--cpu-prof`, to look into a master.
@@ -112,6 +113,7 @@ const { values } = parseArgs({
     only: { type: "string" },
     rounds: { type: "string" },
     quick: { type: "boolean" },
+    parts: { type: "string" },
     agents: { type: "string" },
     json: { type: "string" },
     profile: { type: "boolean" },
@@ -128,7 +130,7 @@ const rounds = values.rounds === undefined ? undefined : Number(values.rounds);
 const agents = values.agents?.split(",").map(Number);
 if (values.help === true || unknown.length > 0 || ![rounds ?? 1, Number(values.repeat), ...(agents ?? [])].every((count) => Number.isInteger(count) && count > 0)) {
   if (unknown.length > 0) console.error(`no such benchmark: ${unknown.join(", ")}`);
-  console.error("usage: npm run bench -- [--only NAME[,NAME]] [--rounds N] [--quick] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]");
+  console.error("usage: npm run bench -- [--only NAME[,NAME]] [--rounds N] [--quick] [--parts NAME[,NAME]] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]");
   console.error(`benchmarks: ${available.join(", ")}`);
   process.exit(values.help === true ? 0 : 2);
 }
@@ -184,7 +186,7 @@ async function withOtherLoad(name: string, run: () => Promise<Findings>): Promis
 /** Runs a benchmark. With `--profile`, one that misses a goal runs once more, with its masters under a profiler. */
 async function measure(name: string): Promise<Findings> {
   const { run, profile } = benchmarks[name]!;
-  const context: BenchmarkContext = { build, rounds, isQuick: values.quick, agents, masterArgs, hasEtcdDefaults: values["etcd-defaults"], progress: (text) => say(`${name}  ${text}`) };
+  const context: BenchmarkContext = { build, rounds, isQuick: values.quick, parts: values.parts?.split(","), agents, masterArgs, hasEtcdDefaults: values["etcd-defaults"], progress: (text) => say(`${name}  ${text}`) };
   if (baseline !== undefined) {
     const ofBaseline: BenchmarkContext = { ...context, measuredBuild: baseline, progress: (text) => say(`${name}, baseline  ${text}`) };
     return compare(name, Number(values.repeat), (isBaseline) => run(isBaseline ? ofBaseline : context));

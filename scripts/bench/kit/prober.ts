@@ -49,8 +49,8 @@ export class Prober implements AsyncDisposable {
     this.#following = this.#follow();
   }
 
-  static async start(masters: readonly string[], identity?: string): Promise<Prober> {
-    return new Prober(await connectScheduler({ masters, identity, framework: { name: "bench", failoverTimeoutSeconds: 3600 } }));
+  static async start(masters: readonly string[], identity?: string, user?: string): Promise<Prober> {
+    return new Prober(await connectScheduler({ masters, identity, framework: { name: "bench", failoverTimeoutSeconds: 3600, ...(user !== undefined && { user }) } }));
   }
 
   /** Launches long-running tasks, spread over the agents; resolves when all run. */

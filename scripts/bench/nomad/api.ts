@@ -8,6 +8,8 @@ export interface Job {
   readonly count: number;
   /** Run by `sh -c`, like the command of a mesarch task. */
   readonly command: string;
+  /** The name of a client that must not get the tasks. */
+  readonly avoidedNode?: string;
 }
 
 interface Reply<Body> {
@@ -25,12 +27,13 @@ export async function request<Body>(port: number, path: string, body?: object, s
 }
 
 /** Registers a batch job with one task in each allocation. A failed task is not retried, so that it fails the benchmark. */
-export async function submit(port: number, { id, count, command }: Job): Promise<void> {
+export async function submit(port: number, { id, count, command, avoidedNode }: Job): Promise<void> {
   const task = { Name: "task", Driver: "raw_exec", Config: { command: "/bin/sh", args: ["-c", command] }, Resources: { CPU: 100, MemoryMB: 32 } };
   const group = {
     Name: "group",
     Count: count,
     Tasks: [task],
+    Constraints: avoidedNode === undefined ? [] : [{ LTarget: "${node.unique.name}", Operand: "!=", RTarget: avoidedNode }],
     RestartPolicy: { Attempts: 0, Mode: "fail" },
     ReschedulePolicy: { Attempts: 0, Unlimited: false },
   };

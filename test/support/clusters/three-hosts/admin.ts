@@ -44,6 +44,12 @@ export async function sumOfMasters(series: RegExp): Promise<number> {
   return sum;
 }
 
+/** Adds up the numbers of the latest terms of all frameworks. Each takeover adds one. */
+export async function sumOfTerms(): Promise<number> {
+  const stores = await operator.stores();
+  return stores.reduce((sum, { term }) => sum + term, 0);
+}
+
 /** Returns the address of the leader's host. */
 export async function leader(): Promise<string> {
   return hostOf((await operator.nextLeader()).address);
