@@ -24,6 +24,7 @@ import { executors } from "./executors.ts";
 import { frameworkTerms } from "./framework-terms.ts";
 import { frameworks } from "./frameworks.ts";
 import { hostDetection } from "./hosts/detection.ts";
+import { hostTakeovers } from "./hosts/takeovers.ts";
 import { failedDisks } from "./hosts/disks.ts";
 import { discovery } from "./hosts/discovery.ts";
 import { replacements } from "./hosts/replacements.ts";
@@ -108,6 +109,7 @@ const CHECKERS: readonly Checker[] = [
   restartPolicy,
   cron,
   hostDetection,
+  hostTakeovers,
   failedDisks,
   discovery,
   replacements,
@@ -175,6 +177,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I81",
   "I83",
   "I84",
+  "I87",
   ...Array.from({ length: 9 }, (_, index) => `I${index + 67}`),
 ]);
 

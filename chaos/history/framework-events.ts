@@ -23,7 +23,7 @@ export interface CronEntry {
 
 export interface FrameworkObservations {
   /** An instance logged that it is the active one. */
-  readonly frameworkTerm: { readonly framework: string; readonly term: number; readonly generation?: number };
+  readonly frameworkTerm: { readonly framework: string; readonly term: number; readonly generation?: number; readonly host?: string };
   /** The masters accepted a call that an instance made after a later term had begun. */
   readonly frameworkUnfenced: { readonly framework: string; readonly term: number; readonly call: string };
   /** An instance confirmed a client's change, which created this key. No key is ever removed. */

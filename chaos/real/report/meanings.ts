@@ -86,4 +86,5 @@ export const meanings: Readonly<Record<string, string>> = {
   I60: "A claim has one set of victims",
   I61: "Claims are met, and holds end",
   I85: "A failed disk is listed in time, and until it works",
+  I87: "A standby soon replaces an instance that was lost with its host",
 };

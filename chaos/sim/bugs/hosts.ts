@@ -11,6 +11,21 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
     firstSeed: 8,
   },
   {
+    name: "a silent host does not wake the standbys of its frameworks",
+    file: "src/core/master/machine.ts",
+    find: "standbys.reviewHost(state, tx, input.agentId);",
+    replace: "",
+    breaks: ["I87"],
+    firstSeed: 10,
+  },
+  {
+    name: "an instance on a silent host is replaced although its heartbeats arrive",
+    file: "src/core/master/stores/standbys.ts",
+    find: "(heardAt?.listening ?? 0) + SILENT_HOST_TIMEOUT_MS",
+    replace: "0",
+    breaks: ["I87"],
+  },
+  {
     name: "frameworks are not told that a host is back",
     file: "src/core/master/hosts/verdicts.ts",
     find: "reviewOffering(state, tx, agentId);\n  noteChange(",

@@ -71,7 +71,10 @@ export class BuiltInFrameworks {
   }
 
   start(): void {
-    const { time } = this.#cluster;
+    const { time, agents } = this.#cluster;
+    if (this.#hostServices !== undefined) {
+      for (const [index, instance] of this.instances.entries()) instance.namedHost = agents[index % agents.length]!.name;
+    }
     for (const instance of this.instances) time.after(START_MS, () => instance.start());
     for (const workload of this.#workloads) time.after(BEGIN_MS, () => workload.begin());
     for (const command of this.#plan.commands) time.after(command.at, () => this.#give(command));

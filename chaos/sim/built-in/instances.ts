@@ -69,6 +69,8 @@ export class Instances<Active extends Running = Running> {
 
 export class Instance<Active extends Running = Running> {
   readonly host: string;
+  /** The host that it names to the masters (18.10). It keeps its own links, so it can outlive that host's agent. */
+  namedHost: string | undefined;
   term: Pick<Term, "generation" | "number"> = { generation: -1, number: 0 };
   process: SimProcess | undefined;
   /** The framework, while this instance believes that it is the active one. */
@@ -134,13 +136,14 @@ export class Instance<Active extends Running = Running> {
       asks: () => recorder.invoke(`framework/${name}`, "subscribe", subscription),
     });
     const framework = { ...info, id: name, user: "root", failoverTimeoutSeconds: FAILOVER_TIMEOUT_S };
+    const host = this.namedHost;
     this.#campaign = new Campaign(
-      { masters: world.masters, address: this.host, framework, clock, watchHosts: info.watchHosts, watchAgents: info.watchAgents },
+      { masters: world.masters, address: this.host, host, framework, clock, watchHosts: info.watchHosts, watchAgents: info.watchAgents },
       { transport, random },
     );
     for await (const term of this.#campaign) {
       this.term = term;
-      const value = { framework: name, term: term.number, generation: term.generation };
+      const value = { framework: name, term: term.number, generation: term.generation, ...(host !== undefined && { host }) };
       world.write({ actor: process.name, kind: "observe", op: "frameworkTerm", value });
       const recorded = recordedTerm(term, {
         framework: name,

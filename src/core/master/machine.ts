@@ -82,7 +82,10 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   agentMessage: messages.fromExecutor,
   agentRead: delivery.read,
   agentClosed: agents.closed,
-  hostProbed: probed,
+  hostProbed: (state, tx, input) => {
+    probed(state, tx, input);
+    standbys.reviewHost(state, tx, input.agentId);
+  },
   outreached: liveness.outreached,
   operator: operator.call,
   mesosOrder: mesosCall,

@@ -36,6 +36,8 @@ export interface HostOptions {
   readonly signal: AbortSignal;
   /** Called when the API is listening. */
   readonly onListening?: ((url: string) => void) | undefined;
+  /** Called with the URL of the instance that has become the active one, which may be this one. */
+  readonly onTakeover?: ((url: string) => void) | undefined;
 }
 
 interface Serving {
@@ -107,6 +109,8 @@ export async function hostFramework(framework: Framework, options: HostOptions):
     mastersFile,
     identity,
     address: url,
+    host: options.advertiseHost,
+    onStandby: options.onTakeover,
     watchHosts,
     watchAgents,
     framework: { name, user: FRAMEWORK_USER, webuiUrl: url, capabilities, ...(labels && { labels }) },
@@ -127,6 +131,7 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   const stopMeasuring = reporting.observeWorkloads(async () => (active === undefined || isCutOff(active) ? [] : active.framework.measure()));
   try {
     for await (const term of joined) {
+      options.onTakeover?.(url);
       await runTerm(term, {
         log,
         clock: systemClock,

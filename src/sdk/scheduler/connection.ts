@@ -397,8 +397,8 @@ export class SchedulerConnection {
 
   #instance(): Instance | undefined {
     if (this.#options.instance === undefined) return undefined;
-    const { id, address, takeoverAfterMs } = this.#options.instance;
-    return { id, address, takeoverAfterMs, term: this.#term };
+    const { id, address, host, takeoverAfterMs } = this.#options.instance;
+    return { id, address, host, takeoverAfterMs, term: this.#term };
   }
 
   #onInstanceStatus(status: InstanceStatus): void {
@@ -442,7 +442,7 @@ export class SchedulerConnection {
     const region = subscribed?.masterInfo?.domain?.faultDomain?.region?.name;
     const resumed = this.#lastLeader !== undefined;
     const { instance, clock } = this.#options;
-    if (instance !== undefined) sendHeartbeats(subscription, instance.takeoverAfterMs, clock);
+    if (instance !== undefined) sendHeartbeats(subscription, instance, clock);
     this.#wasAdmitted = true;
     this.#subscription = subscription;
     this.#servedBy(leader);

@@ -1,4 +1,5 @@
 /** The part of a connection that makes it one of several instances of a framework (18.5). */
+import { clusterStoreLimits } from "../../core/model/bounds/store-limits.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError, type ErrorCode } from "../../util/base/errors.ts";
 import { encoded } from "../../wire/encoded.ts";
@@ -17,9 +18,10 @@ export interface InstanceOptions extends Omit<Instance, "term"> {
 const HEARTBEATS_PER_TIMEOUT = 4;
 
 /** Sends heartbeats until the stream ends. They overtake the calls that wait to be sent. */
-export function sendHeartbeats(subscription: Subscription, takeoverAfterMs: number, clock: Clock): void {
+export function sendHeartbeats(subscription: Subscription, { takeoverAfterMs, host }: InstanceOptions, clock: Clock): void {
   const heartbeat = encoded(NumberedCall, { number: 0, traceparent: "", heartbeat: true });
-  const intervalMs = takeoverAfterMs / HEARTBEATS_PER_TIMEOUT;
+  const longestMs = host ? clusterStoreLimits.hostHeartbeatMs : Infinity;
+  const intervalMs = Math.min(takeoverAfterMs / HEARTBEATS_PER_TIMEOUT, longestMs);
   let cancel = clock.after(intervalMs, function beat(): void {
     subscription.send(heartbeat, true);
     cancel = clock.after(intervalMs, beat);

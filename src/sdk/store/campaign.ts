@@ -22,6 +22,11 @@ export interface CampaignOptions extends Omit<SchedulerOptions, "connectTimeoutM
   readonly address?: string | undefined;
   /** A standby takes over when this instance has been silent for this long, in milliseconds: 1,000 to 600,000. Default 4,000. */
   readonly takeoverAfterMs?: number | undefined;
+  /**
+   * The host that this instance runs on, exactly as the agent there advertises it. If that host loses power or its network, a standby
+   * takes over without waiting for `takeoverAfterMs`. Default: none.
+   */
+  readonly host?: string | undefined;
   /** Called when this instance becomes a standby, and when it learns of another active instance. */
   readonly onStandby?: ((activeAddress: string) => void) | undefined;
 }
@@ -61,6 +66,7 @@ export class Campaign implements AsyncIterable<Term>, AsyncDisposable {
   readonly #options: CampaignOptions;
   readonly #outside: Outside;
   readonly #address: string;
+  readonly #host: string | undefined;
   readonly #takeoverAfterMs: number;
   readonly #stopped = new AbortController();
   readonly #stopListening: () => void;
@@ -82,6 +88,7 @@ export class Campaign implements AsyncIterable<Term>, AsyncDisposable {
     this.#options = options;
     this.#outside = outside;
     this.#address = stringOf("address", options.address ?? "");
+    this.#host = stringOf("host", options.host ?? "") || undefined;
     this.#takeoverAfterMs = Math.ceil(numberOf("takeoverAfterMs", options.takeoverAfterMs ?? DEFAULT_TAKEOVER_MS));
     if (this.#takeoverAfterMs < minTakeoverMs || this.#takeoverAfterMs > maxTakeoverMs) {
       throw new MesarchError("invalid", `takeoverAfterMs must be between ${minTakeoverMs} and ${maxTakeoverMs}`);
@@ -150,6 +157,7 @@ export class Campaign implements AsyncIterable<Term>, AsyncDisposable {
       {
         id: random.hex(16),
         address: this.#address,
+        host: this.#host,
         takeoverAfterMs: this.#takeoverAfterMs,
         wasAdmitted: this.#frameworkId !== undefined,
         knownMasters: this.#knownMasters,

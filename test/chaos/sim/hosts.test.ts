@@ -7,14 +7,18 @@ import { judge } from "../../../chaos/sim/judge.ts";
 import { Network } from "../../../chaos/sim/world/network.ts";
 import { SimProcess, VirtualTime } from "../../../chaos/sim/world/virtual-time.ts";
 
-/** 3 cuts the leader off, 5 stops surplus instances, and 9 loses a host together with the leader and the active frameworks. */
-const SEEDS = [3, 5, 9];
+/**
+ * 3 cuts the leader off, and 5 stops surplus instances. 9 and 10 lose a host together with the leader and the active frameworks.
+ * In 10, it is the host that those frameworks have named.
+ */
+const SEEDS = [3, 5, 9, 10];
 
 test.serial("services keep all invariants while hosts are lost, and each invariant about hosts is tested", async (t) => {
   const results = [];
   for (const seed of SEEDS) results.push(await judge(planOfSeed(seed, "hosts")));
   for (const { flaws, plan } of results) t.deepEqual(flaws, [], `seed ${plan.seed}`);
-  const untested = ["I49", "I50", "I51", "I52", "I53", "I54", "I55", "I56"].filter((name) => results.every(({ tested }) => tested[name] === 0));
+  const invariants = ["I49", "I50", "I51", "I52", "I53", "I54", "I55", "I56", "I87"];
+  const untested = invariants.filter((name) => results.every(({ tested }) => tested[name] === 0));
   t.deepEqual(untested, []);
 });
 

@@ -4,12 +4,9 @@ import { clusterStoreLimits } from "../../model/bounds/store-limits.ts";
 import type { SubscriptionId } from "../step/input.ts";
 import type { Newcomers } from "./newcomers.ts";
 
-/** Under a new leader, an active instance has this long to find it, in addition to its own timeout. */
-const RECONNECT_MS = 2_000;
-
 export interface InstanceGroup {
-  /** The listening time at which the active instance was last known to be alive. */
-  heardAt: number;
+  /** When the active instance was last known to be alive, on both clocks. Undefined until it has reached this leader. */
+  heardAt: { readonly listening: number; readonly monotonic: number } | undefined;
   /** The master does not read the active instance's stream at the moment (3.18), so its silence means nothing. */
   isPaused: boolean;
   /** The active instance closed its stream, or its host did. */
@@ -34,7 +31,7 @@ export class Instances {
   of(storeId: string): InstanceGroup {
     let group = this.#groups.get(storeId);
     if (group === undefined) {
-      group = { heardAt: RECONNECT_MS, isPaused: false, isClosed: false, standbys: new Map() };
+      group = { heardAt: undefined, isPaused: false, isClosed: false, standbys: new Map() };
       this.#groups.set(storeId, group);
     }
     return group;

@@ -2,12 +2,14 @@
  * The subscriptions of a framework's instances (18.5 to 18.8). Only the active instance is subscribed, so the subscription is the
  * fence: every call, to the store or not, is refused without it.
  */
-import type { StoreRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
+import type { InstanceHost, StoreRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Instance } from "../../../wire/gen/mesarch/v1/store.ts";
 import type { Call } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { asFramework, denial } from "../../authorization/policy.ts";
+import { hostOf } from "../../model/network/host-port.ts";
 import { clusterStoreLimits, keyError } from "../../model/bounds/store-limits.ts";
 import { RESOURCES_FORMAT } from "../../registry/formats.ts";
+import { activeHost } from "../../registry/tables/stores.ts";
 import { subscribeCallError } from "../../validation/framework.ts";
 import { type Admission, admit, wasRemoved } from "../frameworks/admission.ts";
 import * as frameworks from "../frameworks/subscribe.ts";
@@ -71,10 +73,11 @@ function campaign(state: MasterState, tx: Tx, input: SubscribeInput, instance: I
   return becomeStandby(state, tx, input, storeId!);
 }
 
-function instanceError({ id, address, takeoverAfterMs }: Instance, name: string, owner: string): string | undefined {
+function instanceError({ id, address, host = "", takeoverAfterMs }: Instance, name: string, owner: string): string | undefined {
   const { instanceIdLength, addressLength, minTakeoverMs, maxTakeoverMs } = clusterStoreLimits;
   if (id === "" || id.length > instanceIdLength) return `The id of an instance must have 1 to ${instanceIdLength} characters`;
   if (address.length > addressLength) return `The address of an instance must not be longer than ${addressLength} characters`;
+  if (host.length > addressLength) return `The host of an instance must not be longer than ${addressLength} characters`;
   if (takeoverAfterMs < minTakeoverMs || takeoverAfterMs > maxTakeoverMs) {
     return `The takeover timeout must be between ${minTakeoverMs} and ${maxTakeoverMs} ms`;
   }
@@ -131,6 +134,7 @@ function beginTerm(state: MasterState, tx: Tx, input: SubscribeInput, admission:
     termBeganMs: Math.floor(wallClock(state, tx.now)),
     instanceId,
     address,
+    host: hostRecord(input.instance!),
     takeoverAfterMs,
     sequence: 0,
     version: before?.version ?? 0,
@@ -145,11 +149,17 @@ function beginTerm(state: MasterState, tx: Tx, input: SubscribeInput, admission:
 function resumeTerm(state: MasterState, tx: Tx, input: SubscribeInput, admission: Admitted, storeId: string): void {
   const store = state.tables.stores.get(storeId)!;
   const { principal } = admission.record;
-  if (store.principal !== principal) {
-    if (state.readOnly !== "") return frameworks.retryLater(state, tx, input.subscription);
-    tx.put({ table: "stores", id: storeId, record: { ...store, principal } });
-  }
+  const hasNewPrincipal = store.principal !== principal;
+  if (hasNewPrincipal && state.readOnly !== "") return frameworks.retryLater(state, tx, input.subscription);
+  // The row lacks the host if an older master began the term.
+  const host = hostRecord(input.instance!);
+  const isOutdated = hasNewPrincipal || activeHost(store) !== host?.name;
+  if (isOutdated && state.readOnly === "") tx.put({ table: "stores", id: storeId, record: { ...store, principal, host } });
   activate(state, tx, input, admission, storeId);
+}
+
+function hostRecord({ id, host }: Instance): InstanceHost | undefined {
+  return host ? { name: hostOf(host), instanceId: id } : undefined;
 }
 
 function activate(state: MasterState, tx: Tx, input: SubscribeInput, admission: Admitted, storeId: string): void {

@@ -1,20 +1,53 @@
 /**
- * Decides when a standby may take over, and keeps the standbys waiting until then (18.5, 18.6). The leader never chooses one: it ends
+ * Decides when a standby may take over, and keeps the standbys waiting until then (18.5, 18.6, 18.10). The leader never chooses one: it ends
  * their streams, and the first that subscribes again wins. So a standby that hangs is never chosen.
  */
+import { hostOf } from "../../model/network/host-port.ts";
+import { clusterStoreLimits } from "../../model/bounds/store-limits.ts";
+import { activeHost } from "../../registry/tables/stores.ts";
+import { inSteps } from "../state/in-steps.ts";
 import type { Input, SubscriptionId } from "../step/input.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 
 /** The least time between two checks of a silent instance. */
 const RECHECK_MS = 100;
+/** Under a new leader, an active instance has this long to find it, in addition to its own timeout. */
+const RECONNECT_MS = 2_000;
+/** The timeout of an instance whose host is silent. The verdict itself takes as long, so a lost host rarely waits for this. */
+const SILENT_HOST_TIMEOUT_MS = 1.5 * clusterStoreLimits.hostHeartbeatMs;
 
 /** Returns how much longer the active instance may be silent. 0 means that another instance may take over now. */
 export function remainingMs(state: MasterState, storeId: string, now: number): number {
   const store = state.tables.stores.get(storeId)!;
   const group = state.instances.of(storeId);
   if (group.isClosed || store.generation !== state.epoch.generation || hasLeft(state, store.frameworkId)) return 0;
-  return group.isPaused ? store.takeoverAfterMs : Math.max(0, group.heardAt + store.takeoverAfterMs - state.listening.at(now));
+  if (group.isPaused) return store.takeoverAfterMs;
+  const { heardAt } = group;
+  const ownDeadline = (heardAt?.listening ?? RECONNECT_MS) + store.takeoverAfterMs;
+  const isHostLost = hasFallenSilent(state, activeHost(store), heardAt?.monotonic ?? -Infinity);
+  const hostDeadline = isHostLost ? (heardAt?.listening ?? 0) + SILENT_HOST_TIMEOUT_MS : Infinity;
+  return Math.max(0, Math.min(ownDeadline, hostDeadline) - state.listening.at(now));
+}
+
+/**
+ * Any agent can advertise any address, so all agents of the host must be silent. A verdict from before the instance's last heartbeat
+ * is not enough, because a host that has restarted stays silent until its agent is back.
+ */
+function hasFallenSilent({ tables, hosts }: MasterState, host: string | undefined, heardAt: number): boolean {
+  if (host === undefined) return false;
+  const agentIds = tables.agents.byHost.get(host);
+  if (agentIds === undefined || agentIds.size > clusterStoreLimits.agentsPerHost) return false;
+  const silences = Array.from(agentIds, (id) => hosts.silences.get(id));
+  if (!silences.every((silence) => silence?.kind === "silent")) return false;
+  return silences.some((silence) => silence!.since > heardAt);
+}
+
+/** Called after each probe. If the agent is silent, it checks the stores whose active instances run on that agent's host. */
+export function reviewHost(state: MasterState, tx: Tx, agentId: string): void {
+  const agent = state.tables.agents.get(agentId);
+  if (agent === undefined || state.hosts.silences.get(agentId)?.kind !== "silent") return;
+  inSteps(state, tx, state.tables.stores.idsOnHost(hostOf(agent.address)), (next, storeId) => due(state, next, storeId));
 }
 
 /** Whether the framework was removed, or its row shows that its stream was closed, perhaps under an earlier leader. */
@@ -26,7 +59,8 @@ function hasLeft({ tables, subscriptions }: MasterState, frameworkId: string): b
 
 /** Records that the active instance is alive and connected. */
 export function markAlive(state: MasterState, storeId: string, now: number, isPaused: boolean): void {
-  Object.assign(state.instances.of(storeId), { heardAt: state.listening.at(now), isPaused, isClosed: false });
+  const heardAt = { listening: state.listening.at(now), monotonic: now };
+  Object.assign(state.instances.of(storeId), { heardAt, isPaused, isClosed: false });
 }
 
 export function heartbeat(state: MasterState, tx: Tx, { subscription, isPaused }: Extract<Input, { kind: "instanceAlive" }>): void {

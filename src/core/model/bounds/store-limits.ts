@@ -35,6 +35,10 @@ export const clusterStoreLimits = Object.freeze({
   standbyUrls: 4,
   minTakeoverMs: 1_000,
   maxTakeoverMs: 600_000,
+  /** The longest interval between the heartbeats of an instance that names its host. */
+  hostHeartbeatMs: 1_000,
+  /** A host with more agents than this never shortens a takeover. */
+  agentsPerHost: 16,
 });
 
 /** A put, or a delete if there is no value. */

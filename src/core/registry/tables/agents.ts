@@ -1,8 +1,10 @@
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
+import { hostOf } from "../../model/network/host-port.ts";
 import { RoleConsumption } from "../../model/offers/role-consumption.ts";
 import { totalOf } from "../agent-total.ts";
 import { count, countScalarsApart } from "../count.ts";
 import { AccessList } from "./access-list.ts";
+import { reindex } from "./reindex.ts";
 import { OrderedRows } from "./rows.ts";
 import { networkOf, SubnetIndex } from "./subnets.ts";
 
@@ -36,6 +38,8 @@ export class AgentTable extends OrderedRows<AgentRecord> {
   readonly hostnames = new Map<string, number>();
   /** The ids of the agents by their principal. No set is empty. */
   readonly byPrincipal = new Map<string, Set<string>>();
+  /** The ids of the registered agents by the host in their address. */
+  readonly byHost = new Map<string, Set<string>>();
   /** Registration nonce to agent id (8.7). */
   readonly #nonces = new Map<string, string>();
 
@@ -59,22 +63,14 @@ export class AgentTable extends OrderedRows<AgentRecord> {
     const [was, is] = [drainPhaseOf(before), drainPhaseOf(record)];
     if (was !== undefined) count(this.drains, was, -1);
     if (is !== undefined) count(this.drains, is, 1);
-    if (before?.principal !== record?.principal) this.#changePrincipal(id, before?.principal, record?.principal);
+    reindex(this.byPrincipal, id, before?.principal, record?.principal);
+    reindex(this.byHost, id, registeredHost(before), registeredHost(record));
     if (before?.registrationNonce !== record?.registrationNonce) this.#renameNonce(id, before, record);
     return before;
   }
 
   byNonce(nonce: string): string | undefined {
     return this.#nonces.get(nonce);
-  }
-
-  #changePrincipal(id: string, before: string | undefined, after: string | undefined): void {
-    if (before !== undefined) {
-      const ids = this.byPrincipal.get(before)!;
-      ids.delete(id);
-      if (ids.size === 0) this.byPrincipal.delete(before);
-    }
-    if (after !== undefined) this.byPrincipal.set(after, (this.byPrincipal.get(after) ?? new Set<string>()).add(id));
   }
 
   #countTotal(before: AgentRecord | undefined, after: AgentRecord | undefined): void {
@@ -102,6 +98,10 @@ export class AgentTable extends OrderedRows<AgentRecord> {
     if (this.#nonces.get(old) === id) this.#nonces.delete(old);
     if (next !== "" && !this.#nonces.has(next)) this.#nonces.set(next, id);
   }
+}
+
+function registeredHost(agent: AgentRecord | undefined): string | undefined {
+  return agent?.standing?.$case === "in" ? hostOf(agent.address) : undefined;
 }
 
 /** `waiting`: the deadline has not come yet. */

@@ -8,6 +8,7 @@
  */
 import type { StoreEntryRecord, StoreRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { entryBytes } from "../../model/bounds/store-limits.ts";
+import { reindex } from "./reindex.ts";
 import { OrderedRows } from "./rows.ts";
 import { SortedRows } from "./sorted-rows.ts";
 
@@ -25,19 +26,18 @@ export class StoreTable extends OrderedRows<StoreRecord> {
   /** The stores whose entries are being deleted. They have neither a name nor a framework any more. */
   readonly deleted = new Set<string>();
   readonly #byPrincipal = new Map<string, Set<string>>();
+  readonly #byHost = new Map<string, Set<string>>();
   readonly #byFramework = new Map<string, string>();
 
   override apply(id: string, record: StoreRecord | undefined): StoreRecord | undefined {
     const before = super.apply(id, record);
+    reindex(this.#byPrincipal, id, before?.principal, record?.principal);
+    reindex(this.#byHost, id, before && activeHost(before), record && activeHost(record));
     if (before !== undefined) {
-      const ids = this.#byPrincipal.get(before.principal)!;
-      ids.delete(id);
-      if (ids.size === 0) this.#byPrincipal.delete(before.principal);
       if (this.#byFramework.get(before.frameworkId) === id) this.#byFramework.delete(before.frameworkId);
       this.deleted.delete(id);
     }
     if (record !== undefined) {
-      this.#byPrincipal.set(record.principal, (this.#byPrincipal.get(record.principal) ?? new Set<string>()).add(id));
       if (record.deleted) this.deleted.add(id);
       else this.#byFramework.set(record.frameworkId, id);
     }
@@ -47,6 +47,11 @@ export class StoreTable extends OrderedRows<StoreRecord> {
   /** Includes the stores that are being deleted, since they still take space. */
   idsOfPrincipal(principal: string): ReadonlySet<string> {
     return this.#byPrincipal.get(principal) ?? NO_IDS;
+  }
+
+  /** The stores whose active instance has named this host. */
+  idsOnHost(host: string): ReadonlySet<string> {
+    return this.#byHost.get(host) ?? NO_IDS;
   }
 
   idByName(principal: string, name: string): string | undefined {
@@ -100,6 +105,11 @@ export class StoreEntryTable extends SortedRows<StoreEntryRecord> {
       .filter((id) => id.startsWith(first))
       .map((id) => id.slice(storeId.length + 1));
   }
+}
+
+/** Returns the host that the instance of the latest term has named, if any (18.10). */
+export function activeHost({ host, instanceId }: StoreRecord): string | undefined {
+  return host?.instanceId === instanceId ? host.name : undefined;
 }
 
 export function entryId(storeId: string, key: string): string {

@@ -18,6 +18,7 @@ import { handleRequest } from "./endpoints.ts";
 import { features } from "./features.ts";
 import { runAutoscaler } from "../features/autoscale/autoscaler.ts";
 import { Forecaster } from "../features/capacity/forecaster.ts";
+import { ActiveClient } from "../features/names/dns/active-client.ts";
 import { AllowedClients } from "../features/names/dns/allowed-clients.ts";
 import type { AnswerPage } from "../features/names/dns/answer-log.ts";
 import { resolve, type Zones } from "../features/names/dns/answers.ts";
@@ -57,15 +58,12 @@ export async function hostServices(options: HostOptions, settings: ServicesHostO
   const { port, domains } = settings;
   const { masters, mastersFile, identity, ip } = options;
   using operator = new OperatorClient({ masters, mastersFile, identity });
-  const active = new ApiClient({ name: servicesInfo.name, operator, identity, timeoutMs: LOOKUP_TIMEOUT_MS });
-  const discovery = new Discovery(async (name) => {
-    const { body } = await active.call({ path: `/mesarch/v1/discovery/${name}` });
-    return body as NameEntry;
-  });
-  const fetchAnswers = async (cursor: string, signal: AbortSignal): Promise<AnswerPage> => {
-    const { body } = await active.call({ path: `/mesarch/v1/discovery?after=${cursor}`, signal });
-    return body as AnswerPage;
-  };
+  const active = new ActiveClient(
+    operator,
+    (finder) => new ApiClient({ name: servicesInfo.name, operator: finder, identity, timeoutMs: LOOKUP_TIMEOUT_MS }),
+  );
+  const discovery = new Discovery((name) => active.get<NameEntry>(`/mesarch/v1/discovery/${name}`));
+  const fetchAnswers = (cursor: string, signal: AbortSignal): Promise<AnswerPage> => active.get(`/mesarch/v1/discovery?after=${cursor}`, signal);
   using _copying = port === 0 ? undefined : discovery.copyAnswers(fetchAnswers);
   const zones: Zones = { domains, server: options.advertiseHost, lookUp: (name) => discovery.lookUp(name) };
   const clients = new AllowedClients();
@@ -101,9 +99,10 @@ export async function hostServices(options: HostOptions, settings: ServicesHostO
     usage.standBy(url);
     options.onListening?.(url);
   };
+  const onTakeover = (url: string): void => active.followTakeover(url, options.principal);
   const framework = servicesFramework(discovery, current, operator, images, usage, settings);
   const announcement = port === 0 ? undefined : { [DNS_SERVER_LABEL]: [hostPort(options.advertiseHost, port), ...domains].join(" ") };
-  await hostFramework({ ...framework, labels: { ...framework.labels, ...announcement } }, { ...options, onListening });
+  await hostFramework({ ...framework, labels: { ...framework.labels, ...announcement } }, { ...options, onListening, onTakeover });
 }
 
 export function servicesFramework(

@@ -220,6 +220,15 @@ export interface StoreRecord {
   deleted: boolean;
   /** Absent: no instance has waited as a standby with the URL of an API. */
   standbys?: StandbyUrls | undefined;
+  host?: InstanceHost | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The host that an instance has named (18.10). */
+export interface InstanceHost {
+  name: string;
+  /** A master of release 0.5.0 or earlier copies this message into the next term, to which it does not apply. */
+  instanceId: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1702,6 +1711,7 @@ function createBaseStoreRecord(): StoreRecord {
     version: 0,
     deleted: false,
     standbys: undefined,
+    host: undefined,
   };
 }
 
@@ -1745,6 +1755,9 @@ export const StoreRecord: MessageFns<StoreRecord> = {
     }
     if (message.standbys !== undefined) {
       StandbyUrls.encode(message.standbys, writer.uint32(106).fork()).join();
+    }
+    if (message.host !== undefined) {
+      InstanceHost.encode(message.host, writer.uint32(114).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1823,6 +1836,11 @@ export const StoreRecord: MessageFns<StoreRecord> = {
             message.standbys = StandbyUrls.decode(reader, reader.uint32());
             continue;
           }
+          case 14: {
+            if (tag !== 114) break;
+            message.host = InstanceHost.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1853,6 +1871,64 @@ export const StoreRecord: MessageFns<StoreRecord> = {
     message.standbys = (object.standbys !== undefined && object.standbys !== null)
       ? StandbyUrls.fromPartial(object.standbys)
       : undefined;
+    message.host = (object.host !== undefined && object.host !== null)
+      ? InstanceHost.fromPartial(object.host)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseInstanceHost(): InstanceHost {
+  return { name: "", instanceId: "" };
+}
+
+export const InstanceHost: MessageFns<InstanceHost> = {
+  encode(message: InstanceHost, writer: Writer = new Writer()): Writer {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.instanceId !== "") {
+      writer.uint32(18).string(message.instanceId);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): InstanceHost {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseInstanceHost();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.instanceId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<InstanceHost>): InstanceHost {
+    return InstanceHost.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<InstanceHost>): InstanceHost {
+    const message = createBaseInstanceHost();
+    message.name = object.name ?? "";
+    message.instanceId = object.instanceId ?? "";
     return message;
   },
 };

@@ -30,7 +30,14 @@ export interface Instance {
   /** A standby may take over after this much silence: 1,000 to 600,000. Send a heartbeat about four times as often. */
   takeoverAfterMs: number;
   /** The term that this instance was given, if any. If it has ended, the response is an ERROR event, "Framework failed over". */
-  term?: TermId | undefined;
+  term?:
+    | TermId
+    | undefined;
+  /**
+   * The host that this instance runs on, as the agent there advertises it. At most 512 characters. A standby may then take over as soon
+   * as that host is silent (18.10). Send a heartbeat at least every second.
+   */
+  host?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -135,7 +142,7 @@ export interface StoreResult {
 }
 
 function createBaseInstance(): Instance {
-  return { id: "", address: "", takeoverAfterMs: 0, term: undefined };
+  return { id: "", address: "", takeoverAfterMs: 0, term: undefined, host: undefined };
 }
 
 export const Instance: MessageFns<Instance> = {
@@ -151,6 +158,9 @@ export const Instance: MessageFns<Instance> = {
     }
     if (message.term !== undefined) {
       TermId.encode(message.term, writer.uint32(34).fork()).join();
+    }
+    if (message.host !== undefined) {
+      writer.uint32(42).string(message.host);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -184,6 +194,11 @@ export const Instance: MessageFns<Instance> = {
             message.term = TermId.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) break;
+            message.host = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -203,6 +218,7 @@ export const Instance: MessageFns<Instance> = {
     message.address = object.address ?? "";
     message.takeoverAfterMs = object.takeoverAfterMs ?? 0;
     message.term = (object.term !== undefined && object.term !== null) ? TermId.fromPartial(object.term) : undefined;
+    message.host = object.host ?? undefined;
     return message;
   },
 };
