@@ -105,12 +105,17 @@ export class EtcdClient {
     return this.#preferred;
   }
 
+  /** Polls all members more often for a while, to find etcd's next leader as soon as there is one. */
+  hasten(): void {
+    for (const each of this.#endpoints) each.hasten();
+  }
+
   /** Turns away from a member that failed a call or a stream; its next good pulse may bring it back. */
   avoid(endpoint: Endpoint, error: StoreUnavailable): void {
     if (this.#closed) return;
     this.config.onTrouble(error);
     endpoint.healthy = false;
-    for (const each of this.#endpoints) each.hasten();
+    this.hasten();
     if (this.#preferred === endpoint) this.#preferred = this.#after(endpoint);
   }
 
@@ -301,6 +306,8 @@ export class EtcdClient {
       this.#term = term;
       this.#leader = undefined;
       if (!first) {
+        // The old leader may be lost, and still count as healthy.
+        this.#preferred = endpoint;
         this.#newLeader.abort(new NewLeader());
         this.#newLeader = new AbortController();
       }

@@ -3,12 +3,16 @@ import type { Etcd3 } from "etcd3";
 import { randomBytes } from "node:crypto";
 import type { ElectionPort } from "../../core/interfaces/registry.ts";
 import { LeaseLost, StoreFull, StoreRefused } from "../../core/interfaces/store-errors.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 import { readCandidates, watchCandidates } from "./candidates.ts";
 import type { EtcdClient } from "./client.ts";
 import { LEASE_EXISTS } from "./faults.ts";
 import type { KeySpace } from "./keys.ts";
 import { putting } from "./putting.ts";
 import { candidatesOf, enqueueTxn, promoteTxn, rangeOf, removeTxn, restateTxn, revision } from "./transactions.ts";
+
+/** If a promotion takes longer, etcd's leader has probably been lost together with the leading master (3.4). */
+const SLOW_PROMOTION_MS = 50;
 
 /** Candidates, their lease and the promotion over etcd. */
 export function etcdElection(client: EtcdClient, keys: KeySpace): ElectionPort {
@@ -50,7 +54,8 @@ export function etcdElection(client: EtcdClient, keys: KeySpace): ElectionPort {
 
     async promote(fence, head, accused, signal) {
       const request = promoteTxn(keys, fence, head, accused);
-      const response = await client.repeat("promote", (etcd, options) => etcd.kv.txn(request, options), { signal });
+      const cancelTimeout = startTimeout(SLOW_PROMOTION_MS, () => client.hasten());
+      const response = await client.repeat("promote", (etcd, options) => etcd.kv.txn(request, options), { signal }).finally(cancelTimeout);
       if (response.succeeded) {
         const candidates = candidatesOf(keys, rangeOf(response, -1).kvs);
         const first = candidates[0]?.createRevision === fence.createRevision;

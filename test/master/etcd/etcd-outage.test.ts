@@ -2,6 +2,7 @@ import test from "ava";
 import { randomUUID } from "node:crypto";
 import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
+import { openEtcd } from "../../../src/master/etcd/endpoint.ts";
 import type { EtcdOptions } from "../../../src/master/etcd/options.ts";
 import { connectStore } from "../../../src/master/etcd/store.ts";
 import { StoreUnavailable } from "../../../src/core/interfaces/store-errors.ts";
@@ -57,6 +58,26 @@ test.serial("3.4 without a quorum a batch waits; given up, it may still land; se
   await watch.until(master.head);
   t.deepEqual(watch.changes.items.map(({ writes }) => writes.length), [4, 2], "landed once");
   await watch.stop();
+});
+
+test.serial("3.4 a promotion that went to a lost etcd leader is repeated on a member of the new term, before it times out", async (t) => {
+  const lost = await leader();
+  const [old, follower, successor] = [0, 1, 2].map((offset) => cluster.endpoints[(lost + offset) % 3]!);
+  const troubles: string[] = [];
+  const timing = { pulseMs: 3_600_000, copyTimeoutsMs: [WAIT_TIMEOUT_MS] };
+  await using stores = world({ endpoints: [old, follower], ...timing, onTrouble: ({ message }) => troubles.push(message) });
+  const store = stores.connect();
+  await store.candidates(never());
+
+  const admin = openEtcd(old, undefined);
+  t.teardown(() => admin.close());
+  const { members } = await admin.cluster.memberList({});
+  await admin.maintenance.moveLeader({ targetID: members.find(({ clientURLs }) => clientURLs.includes(successor))!.ID });
+  await cluster.pause(lost);
+  t.teardown(() => cluster.resume(lost));
+  const result = await store.promote({ candidateKey: "cand/absent", createRevision: 1 }, { modRevision: 0 }, [], never());
+  t.is(result.kind, "gone");
+  t.deepEqual(troubles.filter((message) => message.includes("promote")), []);
 });
 
 test.serial("3.4 an etcd leader that is killed costs an election, not a batch", async (t) => {
