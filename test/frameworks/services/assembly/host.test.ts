@@ -25,8 +25,8 @@ test("a takeover loads the services while it waits for the channels", async (t) 
   const list = store.list.bind(store);
   const prefixes: string[] = [];
   store.list = async (options) => {
-    prefixes.push(options.prefix);
-    if (options.prefix === "channel/") await eventually("the services are read", () => prefixes.includes("service/"));
+    prefixes.push(options.prefix ?? "");
+    if (options.prefix === "channel/") await eventually("the services are read", () => prefixes.some((each) => "service/".startsWith(each)));
     return list(options);
   };
   await startTerm(t, store);
