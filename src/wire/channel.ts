@@ -41,6 +41,8 @@ export const channelOptions = Object.freeze({
   store: {
     ...shared,
     "grpc.max_receive_message_length": -1,
+    // With the default of 64 KiB, a page of the registry would take many turns of a busy event loop, and time out (3.21).
+    "grpc-node.flow_control_window": 2 * 1024 * 1024,
     "grpc.initial_reconnect_backoff_ms": 100,
     "grpc.max_reconnect_backoff_ms": 1_000,
     "grpc.keepalive_time_ms": 10_000,

@@ -1,8 +1,9 @@
-import type { IKeyValue, IRangeRequest } from "etcd3";
+import type { IRangeRequest } from "etcd3";
 import type { Row } from "../../core/interfaces/registry.ts";
 import type { EtcdClient } from "./client.ts";
 import { HEAD, META, STORE_ENTRIES, type KeySpace } from "./keys.ts";
 import { LoadPlan } from "./load-plan.ts";
+import { type Page, readPage } from "./read-page.ts";
 import { revision } from "./transactions.ts";
 
 /** Rows asked for at once: enough to make a read of this size, between these bounds. */
@@ -41,29 +42,38 @@ export async function loadRows(
   let window = PAGE_ROWS_MAX;
   let metaModRevision = 0;
 
-  for (let range = plan.next; range !== undefined; range = plan.next) {
-    const { start, end } = range;
+  const readNextPage = async (): Promise<Page | undefined> => {
+    if (plan.next === undefined) return undefined;
+    const { start, end } = plan.next;
     const maxRows = start.compare(entries.start) >= 0 && end.compare(entries.end) <= 0 ? STORE_PAGE_ROWS_MAX : PAGE_ROWS_MAX;
     let attempts = 0;
     const nextRequest = (): IRangeRequest => {
       if (attempts++ > 0) window = RETRY_PAGE_ROWS;
       return { key: start, range_end: end, limit: Math.min(limit, maxRows, window), revision: at };
     };
-    const page = await client.repeat("load", (etcd, options) => etcd.kv.range(nextRequest(), options), repeat);
-    if (page.kvs.length >= window) window *= 2;
-    if (page.kvs.length > 0) {
-      await onChunk(page.kvs.map((row) => ({ key: keys.relative(row.key), value: row.value })));
-      const meta = page.kvs.find((row) => keys.relative(row.key) === META);
-      if (meta !== undefined) metaModRevision = revision(meta.mod_revision);
-      limit = nextLimit(page.kvs);
-    }
-    plan.advance({ keys: page.kvs.map(({ key }) => key), count: Number(page.count) }, Math.min(limit, maxRows));
+    const page = await client.repeat("load", (etcd, options) => readPage(etcd, nextRequest(), options), repeat);
+    if (page.rows.length >= window) window *= 2;
+    if (page.rows.length > 0) limit = nextLimit(page.rows);
+    plan.advance({ keys: page.rows.map(({ key }) => key), count: page.count }, Math.min(limit, maxRows));
+    return page;
+  };
+
+  let page = await readNextPage();
+  while (page !== undefined) {
+    // etcd reads the next page while this one is applied. A failure is thrown below, when no chunk is in progress.
+    const next = readNextPage();
+    next.catch(() => {});
+    const rows = page.rows.map(({ key, value }) => ({ key: keys.relative(key), value }));
+    const metaIndex = rows.findIndex(({ key }) => key === META);
+    if (metaIndex >= 0) metaModRevision = page.rows[metaIndex]!.modRevision;
+    if (rows.length > 0) await onChunk(rows);
+    page = await next;
   }
   const headModRevision = first.kvs[0] === undefined ? 0 : revision(first.kvs[0].mod_revision);
   return { revision: at, headModRevision, metaModRevision, clusterId: first.header.cluster_id };
 }
 
-function nextLimit(page: readonly IKeyValue[]): number {
+function nextLimit(page: Page["rows"]): number {
   const bytes = page.reduce((sum, row) => sum + row.key.length + row.value.length, 0);
   return Math.min(PAGE_ROWS_MAX, Math.max(PAGE_ROWS_MIN, Math.floor((PAGE_BYTES * page.length) / bytes)));
 }

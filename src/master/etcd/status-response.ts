@@ -5,8 +5,8 @@ import { Reader, WireType } from "../../wire/protobuf/reader.ts";
 /** The types of etcd3 do not declare it. */
 const ABSENT = null as never;
 
-const varint = (field: number): number => (field << 3) | WireType.Varint;
-const delimited = (field: number): number => (field << 3) | WireType.LengthDelimited;
+export const varint = (field: number): number => (field << 3) | WireType.Varint;
+export const delimited = (field: number): number => (field << 3) | WireType.LengthDelimited;
 
 /** The fields that a master uses. */
 export type StatusResponse = Omit<IStatusResponse, "raftIndex" | "errors"> & { dbSizeQuota: string };
@@ -26,7 +26,7 @@ export function decodeStatusResponse(input: Buffer): StatusResponse {
   };
   while (reader.pos < input.length) {
     const tag = reader.uint32();
-    if (tag === delimited(1)) response.header = nested(reader, header);
+    if (tag === delimited(1)) response.header = decodeHeader(reader);
     else if (tag === delimited(2)) response.version = reader.string();
     else if (tag === varint(3)) response.dbSize = reader.int64Text();
     else if (tag === varint(4)) response.leader = String(reader.uint64());
@@ -38,6 +38,11 @@ export function decodeStatusResponse(input: Buffer): StatusResponse {
     else reader.skip(tag & 7);
   }
   return response;
+}
+
+/** Reads the first field of any response, after its tag. */
+export function decodeHeader(reader: Reader): IResponseHeader {
+  return nested(reader, header);
 }
 
 function nested<T>(reader: Reader, decode: (reader: Reader, end: number) => T): T {
