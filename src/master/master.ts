@@ -120,6 +120,7 @@ export class Master implements AsyncDisposable {
       clock,
       heartbeatMs: options.heartbeatMs,
       suspicion: options.suspicion,
+      clusterSize: () => ({ agents: this.#follower.tables.agentsIn, tasks: this.taskCount }),
       log: telemetry.log,
       ownState: () => this.#ownState(),
       onChange: () => {

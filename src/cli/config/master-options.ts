@@ -68,7 +68,7 @@ export const masterOptions = {
   }),
   peerHeartbeat: duration({ doc: "Interval of heartbeats between masters", default: "100ms", min: 10, max: 5_000, group: election }),
   peerSilence: duration({
-    doc: "Time without heartbeats from the leader after which a majority of masters replaces it",
+    doc: "Time without heartbeats from the leader after which a majority of masters replaces it; a very large cluster raises it by itself, to at most 2.5s",
     default: "400ms",
     min: 50,
     max: 60_000,

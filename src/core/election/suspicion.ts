@@ -4,6 +4,8 @@
  *
  * A wrong verdict costs a handover, never a task: the registry's fence does not rest on any of this.
  */
+import { type ClusterSize, pauseAllowanceMs } from "./pause-allowance.ts";
+
 export type VerdictKind = "alive" | "silent" | "dead" | "stuck" | "neverHeard";
 
 /** A candidate key as far as suspicion cares. */
@@ -86,6 +88,7 @@ export class Suspicion {
   /** When another one last called this master stuck (2.11). */
   #calledStuckAt = -Infinity;
   readonly #barriers: number[] = [];
+  #pauseAllowanceMs = 0;
 
   /** `self`: name of this master. */
   constructor(self: string, settings: SuspicionSettings) {
@@ -100,6 +103,16 @@ export class Suspicion {
     if (own === undefined || own.key === this.#ownKey) return;
     this.#ownKey = own.key;
     this.restartSilence(now);
+  }
+
+  /** In a large cluster, it takes longer until a master counts as silent or stuck (2.9, 2.11). */
+  setClusterSize(size: ClusterSize): void {
+    this.#pauseAllowanceMs = pauseAllowanceMs(size);
+  }
+
+  /** The shortest silence that counts. */
+  get silenceMs(): number {
+    return Math.max(this.#settings.silenceMs, this.#pauseAllowanceMs);
   }
 
   heard(now: number, beat: HeardHeartbeat): void {
@@ -138,7 +151,9 @@ export class Suspicion {
     peer.leading = beat.leading;
     peer.handingOver = beat.handingOver;
     if (beat.handingOver) peer.handedOverKey = beat.candidateKey;
-    if (!beat.leading || beat.stuckMs < this.#settings.stuckMs) peer.stuckSince = undefined;
+    // A leader that pauses does not read the response to its transaction either.
+    const stuckMs = Math.max(this.#settings.stuckMs, this.#pauseAllowanceMs);
+    if (!beat.leading || beat.stuckMs < stuckMs) peer.stuckSince = undefined;
     // Between two slow heartbeats, one stall may have ended and another begun.
     else peer.stuckSince = Math.max(peer.stuckSince ?? now, now - beat.stuckMs);
     peer.verdicts = beat.verdicts.size <= VERDICTS ? beat.verdicts : new Map();
@@ -292,7 +307,7 @@ export class Suspicion {
       if (candidate.key === suspect.key || candidate.master === this.#self) continue;
       if (this.verdict(now, candidate) === "dead") continue;
       const peer = this.#peerOf(candidate);
-      if (peer === undefined || now - peer.verdictsAt >= this.#settings.silenceMs) {
+      if (peer === undefined || now - peer.verdictsAt >= this.silenceMs) {
         // Queued, but not heard by me, or no more: it may well hear X. It counts, as one who has not spoken.
         voters.push(unheard);
         continue;
@@ -320,7 +335,7 @@ export class Suspicion {
 
   #patience(peer: Peer, suspect: Suspect): number {
     peer.p99 ??= ninetyNinth(peer.intervals);
-    return Math.max(this.#settings.silenceMs, 4 * peer.p99) * 2 ** Math.min(suspect.deposals, 6);
+    return Math.max(this.silenceMs, 4 * peer.p99) * 2 ** Math.min(suspect.deposals, 6);
   }
 
   #isStuck(peer: Peer): boolean {

@@ -8,6 +8,7 @@ import { Timer } from "../../util/async/timer.ts";
 import { type HeardHeartbeat, type Suspect, Suspicion, type SuspicionSettings, type VerdictKind } from "../../core/election/suspicion.ts";
 import type { Candidate } from "../../core/interfaces/registry.ts";
 import type { PeerLinks } from "../../core/interfaces/peers.ts";
+import type { ClusterSize } from "../../core/election/pause-allowance.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { type PeerHeartbeat, Verdict_Kind } from "../../wire/gen/mesarch/v1/peers.ts";
 import type { CandidateRecord } from "../../wire/gen/mesarch/v1/registry.ts";
@@ -29,6 +30,7 @@ export interface WatchtowerOptions {
   readonly clock: Clock;
   readonly heartbeatMs: number;
   readonly suspicion: SuspicionSettings;
+  readonly clusterSize: () => ClusterSize;
   readonly log: Logger;
   readonly ownState: () => OwnState;
   /** A verdict may have changed: look at `deposable()`. */
@@ -193,6 +195,7 @@ export class Watchtower implements AsyncDisposable {
 
   #beatLoop(): void {
     const { clock, heartbeatMs } = this.#options;
+    this.#suspicion.setClusterSize(this.#options.clusterSize());
     this.#lastBeatAt = this.#present();
     this.beat();
     this.#afterHeartbeat();
@@ -204,9 +207,9 @@ export class Watchtower implements AsyncDisposable {
    * pause anything may be served before the peers' sockets, so whoever judges asks here.
    */
   #present(): number {
-    const { clock, heartbeatMs, suspicion } = this.#options;
+    const { clock, heartbeatMs } = this.#options;
     const now = clock.now();
-    if (now - this.#lastBeatAt > heartbeatMs + suspicion.silenceMs / 4) {
+    if (now - this.#lastBeatAt > heartbeatMs + this.#suspicion.silenceMs / 4) {
       this.#lastBeatAt = now;
       this.#suspicion.restartSilence(now);
     }

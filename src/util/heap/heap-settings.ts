@@ -23,6 +23,9 @@ const SEMI_SPACE_SHARE = 1 / 16;
 /** The other daemons are idle most of the time, and V8 would keep tens of megabytes for a young generation that they hardly use. */
 const QUIET_SEMI_SPACE_SHARE = 1 / 8;
 
+/** Node gives V8 this many background threads, however few cores the host has. */
+const V8_THREADS = 4;
+
 export interface HeapState {
   /** The size of the old generation after the last full collection, or 0 before the first. */
   readonly survivedBytes: number;
@@ -53,15 +56,28 @@ const MASTER_SETTINGS: readonly Setting[] = [
   { flag: () => "--external-memory-accounted-in-global-limit", overriddenBy: ["external-memory-accounted-in-global-limit"] },
 ];
 
+/**
+ * With fewer cores than threads, a collection leaves the main thread so little time that a leader seems to hang. The size of the
+ * pool is fixed at startup, but with this flag each phase of a collection uses one thread.
+ */
+const ONE_COLLECTOR_THREAD: Setting = { flag: () => "--optimize-gc-for-battery", overriddenBy: ["v8-pool-size", "optimize-gc-for-battery"] };
+
 const SETTINGS = { master: MASTER_SETTINGS, quiet: [limitSemiSpace(({ survivedBytes }) => survivedBytes * QUIET_SEMI_SPACE_SHARE)] };
 
 export type HeapProfile = keyof typeof SETTINGS;
 
 /** Returns the function that gives the flags for a state of the heap. `nodeOptions` are from the command line and `NODE_OPTIONS`. */
-export function heapFlags(profile: HeapProfile, v8Version: string, nodeOptions: readonly string[]): (heap: HeapState) => string[] {
+export function heapFlags(
+  profile: HeapProfile,
+  v8Version: string,
+  nodeOptions: readonly string[],
+  cores: number = Infinity,
+): (heap: HeapState) => string[] {
   const given = new Set(nodeOptions.map(optionName));
   const isMeasured = v8Version.split(".")[0] === MEASURED_V8_MAJOR;
-  const settings = SETTINGS[profile].filter(({ overriddenBy }) => isMeasured && !overriddenBy.some((name) => given.has(name)));
+  const limitsThreads = profile === "master" && cores < V8_THREADS;
+  const wanted = limitsThreads ? [...SETTINGS[profile], ONE_COLLECTOR_THREAD] : SETTINGS[profile];
+  const settings = wanted.filter(({ overriddenBy }) => isMeasured && !overriddenBy.some((name) => given.has(name)));
   return (heap) => settings.map(({ flag }) => flag(heap));
 }
 

@@ -2,13 +2,15 @@
  * Keeps the flags of V8's garbage collector in line with `heap-settings.ts`. V8 reads these flags at each collection, so they take
  * effect in a running process. They apply to the whole process, so only daemons set them.
  */
+import { availableParallelism } from "node:os";
 import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, type HeapSpaceInfo, setFlagsFromString } from "node:v8";
 import { heapFlags, type HeapProfile } from "./heap-settings.ts";
 
 /** Sets the flags now, and revises them after each collection. The revisions end when the result is disposed. */
 export function tuneHeap(profile: HeapProfile, countTasks = (): number => 0): Disposable {
-  const flagsFor = heapFlags(profile, process.versions.v8, [...process.execArgv, ...(process.env["NODE_OPTIONS"] ?? "").split(/\s+/)]);
+  const nodeOptions = [...process.execArgv, ...(process.env["NODE_OPTIONS"] ?? "").split(/\s+/)];
+  const flagsFor = heapFlags(profile, process.versions.v8, nodeOptions, availableParallelism());
   let current: readonly string[] = [];
   let survivedBytes = 0;
   const revise = (collections: readonly PerformanceEntry[]): void => {

@@ -248,3 +248,41 @@ test("13.4 of names that anybody may send only some are remembered, and never at
   t.is(s.lastHeard(2_000, "m1"), 2_000);
   t.is(s.lastHeard(2_000, "m3"), 2_000);
 });
+
+const LARGE = { agents: 50_000, tasks: 500_000 };
+
+test("2.9 the silence that counts grows with the cluster, from 400 ms to 2.5 s", (t) => {
+  for (const [agents, silenceMs] of [
+    [10, 400],
+    [10_000, 400],
+    [25_000, 1_000],
+    [50_000, 2_000],
+    [500_000, 2_500],
+  ]) {
+    const s = trio();
+    s.setClusterSize({ agents, tasks: 10 * agents });
+    t.deepEqual([s.verdict(silenceMs - 1, m1), s.verdict(silenceMs, m1)], ["alive", "silent"], `${agents} agents`);
+  }
+});
+
+test("2.9 a longer configured silence also applies in a large cluster", (t) => {
+  const s = withSlowHeartbeats();
+  s.setClusterSize(LARGE);
+  t.deepEqual([s.verdict(4_999, m1), s.verdict(5_000, m1)], ["alive", "silent"]);
+});
+
+test("2.10 a crashed leader of a large cluster is deposed without delay", (t) => {
+  const s = trio([m1, m2]);
+  s.setClusterSize(LARGE);
+  s.provedDead(100, "m1", m1.incarnation);
+  t.true(deposes(s, 100, m1));
+});
+
+test("2.11 the leader of a large cluster is stuck only after a longer wait for etcd", (t) => {
+  const s = trio();
+  s.setClusterSize(LARGE);
+  s.heard(1_900, beat(m1, {}, { stuckMs: 1_900 }));
+  t.false(s.leaderStuck());
+  s.heard(2_000, beat(m1, {}, { stuckMs: 2_000 }));
+  t.true(s.leaderStuck());
+});

@@ -54,7 +54,7 @@ const beatOf = (master: string, more: object = {}): PeerHeartbeat =>
   PeerHeartbeat.fromPartial({ master, incarnation: `${master}-i1`, candidateKey: keyOf(master), address: `${master}:6050`, ...more });
 
 /** Of m2; m1 leads, and both are queued. */
-function watchtower(onChange = () => {}) {
+function watchtower(onChange = () => {}, size = { agents: 0, tasks: 0 }) {
   const clock = new PausingClock(10_000);
   const links = new FakeLinks();
   const peers: PeerHeartbeat[] = [];
@@ -64,6 +64,7 @@ function watchtower(onChange = () => {}) {
     clock,
     heartbeatMs: 100,
     suspicion: defaultSuspicionSettings,
+    clusterSize: () => size,
     log: new TelemetryRecorder().log,
     ownState: () => beatOf("m2"),
     onChange,
@@ -191,4 +192,15 @@ test("2.9 a handover or an accusation wakes the campaign immediately, and so doe
     const counts = [news, {}, {}].map((more) => (links.listener.heard(beatOf("m1", more), false), changes));
     t.deepEqual(counts, [1, 2, 2]);
   }
+});
+
+test("2.9 when the cluster has grown, the leader may be silent for longer", async (t) => {
+  const size = { agents: 0, tasks: 0 };
+  const { clock, tower, run } = watchtower(undefined, size);
+  Object.assign(size, { agents: 50_000, tasks: 500_000 });
+  await run(1_000);
+  for (let passed = 0; passed < 1_800; passed += 10) clock.advance(10);
+  t.is(tower.deposable().size, 0);
+  for (let passed = 0; passed < 200; passed += 10) clock.advance(10);
+  t.is(tower.deposable().size, 1);
 });

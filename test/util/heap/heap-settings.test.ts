@@ -42,6 +42,11 @@ test("an option that the operator gave to Node is not overridden, in any spellin
   t.deepEqual(remaining("--no-external-memory-accounted-in-global-limit"), [GROWTH, SEMI_SPACE]);
 });
 
+test("a master with fewer than four cores collects in one thread, unless the operator has sized the pool", (t) => {
+  const hasOneThread = (cores, options = []) => heapFlags("master", V8, options, cores)(EMPTY).includes("--optimize-gc-for-battery");
+  t.deepEqual([hasOneThread(3), hasOneThread(4), hasOneThread(2, ["--v8-pool-size=2"])], [true, false, false]);
+});
+
 test("another major version of V8 keeps its defaults", (t) => {
   t.deepEqual(heapFlags("master", "14.1.146.11-node.13", [])(EMPTY), []);
 });
