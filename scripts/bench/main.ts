@@ -103,7 +103,7 @@ const benchmarks: Readonly<Record<string, Entry>> = {
 };
 
 /** The benchmarks that have figures for `--against`. */
-const COMPARABLE = ["crash", "handover", "launches", "lives", "everyday", "processes", "idle", "reregister", "memory", "growth", "host-at-rest"];
+const COMPARABLE = ["crash", "handover", "launches", "lives", "everyday", "processes", "idle", "reregister", "memory", "growth", "scale", "host-at-rest"];
 
 /** Enough to see where the time goes. */
 const PROFILED_ROUNDS = 3;

@@ -12,8 +12,12 @@ const AGENTS = 50_000;
 const LAUNCHES_PER_SECOND = 20;
 /** One round of pings. */
 const STEADY_MS = 15_000;
-/** Each master has about half a core here. V8's default of four collector threads would leave its main thread a fifth of that. */
-const ONE_COLLECTOR_THREAD = "--v8-pool-size=1";
+/** The figures that `--against` compares, by their keys in the report. */
+const COMPARED = {
+  first_launch_ms: "SIGKILL until a new task runs, ms",
+  confirmed_ms: "SIGKILL until all agents are confirmed, ms",
+  restart_s: "restart until the master is a standby, s",
+};
 
 /** The state of one run. */
 interface Run {
@@ -26,16 +30,15 @@ interface Clients {
   readonly reader: PageReader;
 }
 
-export const scale: Benchmark = (context) => {
+export const scale: Benchmark = async (context) => {
   const findings = new PartialFindings("scale", context.progress);
   const conditions = [
-    `scale: ${sceneConditions}; masters run with ${ONE_COLLECTOR_THREAD}`,
+    `scale: ${sceneConditions}; masters have their default settings`,
     `scale: after the tasks have started, ${LAUNCHES_PER_SECOND} short tasks a second, and a page of ${PAGE_ROWS} tasks or agents every 100 ms; ` +
       "steps in processor time, stalls and collections in wall-clock time",
   ];
-  return findings.collect(conditions, async () => {
-    const masterArgs = [ONE_COLLECTOR_THREAD, ...context.masterArgs];
-    await using scene = await ScaleScene.start({ ...context, masterArgs }, context.agents?.at(-1) ?? AGENTS);
+  const found = await findings.collect(conditions, async () => {
+    await using scene = await ScaleScene.start(context, context.agents?.at(-1) ?? AGENTS);
     const run = { scene, findings };
     try {
       await build(run);
@@ -53,6 +56,8 @@ export const scale: Benchmark = (context) => {
       findings.add({ name: "scale: unplanned changes of leader", value, goal: "0", met: count === 0 }, { unplanned_leader_changes: count });
     }
   });
+  const report = found.report["scale"] as Readonly<Record<string, number>>;
+  return { ...found, figures: Object.fromEntries(Object.entries(COMPARED).map(([key, name]) => [name, report[key]!])) };
 };
 
 async function build(run: Run): Promise<void> {

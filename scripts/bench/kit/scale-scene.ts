@@ -15,7 +15,7 @@ const MAX_PER_FRAMEWORK = 90_000;
 /** Launches that are not running yet. More would only wait in queues. */
 const MAX_STARTING = 3_000;
 /** After this long, the benchmark continues with the tasks that run. */
-const FILL_TIMEOUT_MS = 360_000;
+const FILL_TIMEOUT_MS = 600_000;
 /** Launches that were lost with a leader get no update, so they stop counting as starting after this long without any update. */
 const LOST_LAUNCH_MS = 10_000;
 const NO_PROGRESS_MS = 90_000;
@@ -240,4 +240,4 @@ export class ScaleScene implements AsyncDisposable {
 export const sceneConditions: string =
   `${TASKS_PER_AGENT} running tasks on each agent, of one framework for each ${TASKS_PER_FRAMEWORK} tasks; three masters and three etcd members. ` +
   "Simulated agents run the real state machine and protocol with a stream to each master, but have no journal and no processes, " +
-  "use no TLS, share one connection among 1,000 agents, open their streams gradually, and have a lower priority than masters";
+  "use no TLS, share one connection among 1,000 agents, open and close their streams gradually, and have a lower priority than masters";

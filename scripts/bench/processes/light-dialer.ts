@@ -4,6 +4,8 @@
  */
 import { once } from "node:events";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
+import { createConnection } from "node:net";
+import { type Duplex, duplexPair } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 import { HEADER_BYTES } from "../../../src/api/grpc/message-frames.ts";
 import type { MasterDialer, MasterLink } from "../../../src/core/interfaces/master-links.ts";
@@ -20,6 +22,29 @@ const RECONNECT_MS = 1_000;
  * a few in each turn of its event loop. On shared connections, thousands of streams would arrive in one turn.
  */
 const opening = new Semaphore(60);
+
+/** The time between the ends of two lost connections of this process. */
+const CLOSE_INTERVAL_MS = 1_000;
+let lastCloseAt = 0;
+
+/**
+ * Returns a connection that ends some time after its socket. When a master dies, each real agent closes one stream on its own
+ * host. This process would close 10,000 in one turn, and none of its agents could respond to the next leader meanwhile.
+ */
+function connectWithLateClose({ hostname, port }: URL): Duplex {
+  const socket = createConnection({ host: hostname, port: Number(port), noDelay: true }).on("error", () => {});
+  const [inner, outer] = duplexPair();
+  inner.on("error", () => {}).pipe(socket);
+  socket.pipe(inner, { end: false });
+  outer.once("close", () => socket.destroy());
+  socket.once("close", () => {
+    const close = (): void => void outer.destroy(new Error("the connection was lost"));
+    if (socket.bytesRead === 0) return close();
+    lastCloseAt = Math.max(lastCloseAt, performance.now()) + CLOSE_INTERVAL_MS;
+    setTimeout(close, lastCloseAt - performance.now()).unref();
+  });
+  return outer;
+}
 
 /** All links of one dialer share one connection to each master. */
 export class LightDialer implements MasterDialer, Disposable {
@@ -54,7 +79,7 @@ export class LightDialer implements MasterDialer, Disposable {
 
   async #connect(address: string): Promise<ClientHttp2Session> {
     while (!this.#isDisposed) {
-      const session = connect(`http://${address}`, { maxSessionMemory: 256 }).on("error", () => {});
+      const session = connect(`http://${address}`, { maxSessionMemory: 256, createConnection: connectWithLateClose }).on("error", () => {});
       session.once("close", () => this.#lost.add(address));
       try {
         await once(session, "remoteSettings");
