@@ -13,6 +13,7 @@ import type { Policy } from "../../core/authorization/policy.ts";
 import { type EdgeCaller, plainCaller } from "../../core/model/access/caller.ts";
 import { isPublicKey } from "../../core/model/network/cluster-network.ts";
 import { limits } from "../../core/model/bounds/limits.ts";
+import { count } from "../../core/registry/count.ts";
 import { acceptOrigin } from "../call-traces.ts";
 import type { AgentMessage, LeftoverTasks, Greeting, MasterBatch, MasterList, MasterMessage } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { ServiceDns, ServicesInstances } from "../../wire/gen/mesarch/v1/service_dns.ts";
@@ -55,11 +56,16 @@ interface Stream {
   /** Bytes of the present batch: the parts of a list in it count once, together. */
   uncounted: number;
   stopRevocations?: (() => void) | undefined;
+  /** The opening of sessions for which one of its batches has waited. Later batches wait too, to keep their order. */
+  awaited?: Promise<void>;
   ended: boolean;
 }
 
-/** Streams that are handled in one turn of the event loop when all of them are affected (13.8). */
-export const STREAMS_PER_TURN = 1_000;
+/**
+ * Streams that are handled in one turn of the event loop when all of them are affected (13.8). The machine opens this many
+ * sessions in a part of its own turn, so reports and calls do not queue behind thousands of them.
+ */
+export const STREAMS_PER_TURN = 200;
 
 export class AgentSessions {
   readonly #numbers: Numbers;
@@ -71,6 +77,8 @@ export class AgentSessions {
   /** Size of all lists that came in parts and are not finished. */
   #listed = 0;
   #greetedCount = 0;
+  /** The number of open streams whose greeting has named each agent id. */
+  readonly #greetingsById = new Map<string, number>();
   /** Set while a new leadership is still opening sessions for the existing streams. It resolves when that ends. */
   #opening: PromiseWithResolvers<void> | undefined;
   #cancelSweep = (): void => {};
@@ -184,10 +192,6 @@ export class AgentSessions {
     return this.#greetedCount;
   }
 
-  /**
-   * No message is handled until every existing stream has its session. Otherwise the report of a clone could be judged before
-   * the leader knows the stream of the original (8.6).
-   */
   #openSessions(): void {
     this.#opening ??= Promise.withResolvers();
     this.#sweep(
@@ -213,7 +217,7 @@ export class AgentSessions {
     this.#cancelSweep();
     const remaining = this.#streams.values();
     const turn = (): void => {
-      for (let count = 0; count < STREAMS_PER_TURN; count += 1) {
+      for (let visited = 0; visited < STREAMS_PER_TURN; visited += 1) {
         const stream = remaining.next().value;
         if (stream === undefined) return onDone?.();
         if (stream.greeting !== undefined) visit(stream, stream.greeting);
@@ -224,10 +228,32 @@ export class AgentSessions {
   }
 
   #receiveBatch(stream: Stream, messages: readonly AgentMessage[], bytes: number): Promise<void> | undefined {
-    if (this.#opening !== undefined) return this.#opening.promise.then(() => this.#receiveBatch(stream, messages, bytes));
+    const opening = this.#opening?.promise;
+    if (opening !== undefined && messages.some((message) => this.#needsAllSessions(stream, message))) stream.awaited = opening;
+    if (opening !== undefined && stream.awaited === opening) return opening.then(() => this.#receiveBatch(stream, messages, bytes));
     stream.uncounted = bytes;
     for (const message of messages) if (!stream.ended) this.#receive(stream, message, bytes / messages.length);
     return stream.ended ? undefined : this.#leadership?.room("words", stream.session);
+  }
+
+  /**
+   * Whether a message must wait until every existing stream has its session. A clone must not be judged before the leader knows
+   * the stream of the original (8.6), so a report waits if another stream may belong to the same agent.
+   */
+  #needsAllSessions(stream: Stream, { body }: AgentMessage): boolean {
+    // Sessions are numbered in the order of their streams, so a new stream comes last.
+    if (this.#bySession.get(stream.session) !== stream) return true;
+    if (body?.$case !== "report") return false;
+    const { agentId } = body.value;
+    // Only the machine can find this agent's id, by its nonce.
+    if (agentId === "") return true;
+    const ownGreetings = Number(stream.greeting?.agentId === agentId);
+    return (this.#greetingsById.get(agentId) ?? 0) > ownGreetings;
+  }
+
+  #countGreeting({ agentId }: Greeting, difference: 1 | -1): void {
+    this.#greetedCount += difference;
+    if (idError(agentId) === undefined) count(this.#greetingsById, agentId, difference);
   }
 
   #receive(stream: Stream, message: AgentMessage, bytes: number): void {
@@ -261,7 +287,7 @@ export class AgentSessions {
   #greeted(stream: Stream, greeting: Greeting): void {
     if (stream.greeting !== undefined) return this.#close(stream, "greeted twice");
     stream.greeting = greeting;
-    this.#greetedCount += 1;
+    this.#countGreeting(greeting, 1);
     const { revocations: known } = greeting;
     stream.stopRevocations =
       known && this.#revocations?.follow(known, (value) => stream.sink.send({ body: { $case: "revocations", value } }, nobody));
@@ -319,7 +345,7 @@ export class AgentSessions {
   #forget(stream: Stream): void {
     if (stream.ended) return;
     stream.ended = true;
-    if (stream.greeting !== undefined) this.#greetedCount -= 1;
+    if (stream.greeting !== undefined) this.#countGreeting(stream.greeting, -1);
     stream.stopRevocations?.();
     stream.parts.clear();
     this.#streams.delete(stream);

@@ -68,6 +68,8 @@ function checkBooks(tables: Tables, report: Report): void {
     report("6.8, 6.9 the tasks of an executor, or of a group, are those of its rows", [...hosts].every((run) => sameSet(kept.membersOf(run), counted.membersOf(run))), id);
     report("6.8 the running tasks of an executor are counted right", [...hosts].every((run) => kept.runningIn.get(run) === counted.runningIn.get(run)), id);
     report("the settled launches are those of its rows", sameSet(kept.settled, counted.settled), id);
+    const hasVerdicts = [...counted.launches].some((launch) => tables.tasks.get(launch)!.settled || tables.wasAway(id));
+    report("7.5 the agents with verdicts are those of the rows", tables.agentsWithVerdicts.has(id) === hasVerdicts, id);
     report("the orders of an agent are counted right", kept.orders === counted.orders, `${id}: ${kept.orders}, not ${counted.orders}`);
     report("4.3 used is what rows without end take", sameHoldings(kept.holdings, counted.holdings), id);
   }

@@ -51,6 +51,7 @@ export class Tables {
   /** Thousandths of scalars in use, by name, of rows whose newest state is not terminal. */
   readonly used = new Map<string, number>();
   readonly #agentIndexes = new Map<string, AgentIndex>();
+  readonly #agentsWithVerdicts = new Set<string>();
   readonly #frameworkIndexes = new Map<string, FrameworkIndex>();
 
   /** A table without an entry does not compile. */
@@ -64,6 +65,7 @@ export class Tables {
     agents: (id, record) => {
       const before = this.agents.apply(id, record);
       this.#moveTasks(id, standingOf(before), standingOf(record));
+      this.#reviewVerdicts(id);
       return before;
     },
     tasks: (id, record) => {
@@ -73,6 +75,8 @@ export class Tables {
       else {
         if (before !== undefined) this.#unindexTask(before);
         if (after !== undefined) this.#indexTask(after);
+        if (before !== undefined) this.#reviewVerdicts(before.agentId);
+        if (after !== undefined) this.#reviewVerdicts(after.agentId);
       }
       return before;
     },
@@ -111,6 +115,17 @@ export class Tables {
 
   frameworkIndex(frameworkId: string): FrameworkAccount {
     return this.#frameworkIndexes.get(frameworkId) ?? NOTHING_OF_FRAMEWORK;
+  }
+
+  /** Ids of the agents with a task whose state only a master can report: it has ended the task, or the agent was away (7.5). */
+  get agentsWithVerdicts(): ReadonlySet<string> {
+    return this.#agentsWithVerdicts;
+  }
+
+  /** Whether an agent is not registered, or has a task from before it was last unreachable. */
+  wasAway(agentId: string): boolean {
+    const agent = this.agents.get(agentId);
+    return agent?.standing?.$case !== "in" || this.agentIndex(agentId).anyBefore(agent.term);
   }
 
   /** The reservations and tasks of all registered agents, connected or not, count against quota (16.2). */
@@ -215,6 +230,14 @@ export class Tables {
     if (change !== 0) this.#countUse(after, resources, change);
     this.#agentIndexes.get(after.agentId)!.update(before, after, resources);
     this.#frameworkIndexes.get(after.frameworkId)!.update(before, after, resources);
+    if (before.settled !== after.settled || before.agentTerm !== after.agentTerm) this.#reviewVerdicts(after.agentId);
+  }
+
+  #reviewVerdicts(agentId: string): void {
+    const index = this.agentIndex(agentId);
+    const hasVerdicts = !index.isEmpty && (index.settled.size > 0 || this.wasAway(agentId));
+    if (hasVerdicts) this.#agentsWithVerdicts.add(agentId);
+    else this.#agentsWithVerdicts.delete(agentId);
   }
 
   #ensureAgent(id: string): AgentIndex {

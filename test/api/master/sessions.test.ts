@@ -165,16 +165,16 @@ test("2.21 when the leader changes, a standby sends agents only a list with a ma
 });
 
 /** A standby with more greeted streams than two turns can handle. */
-function manyStreams() {
+function manyStreams(idOf = (_index) => "") {
   const clock = new ManualClock();
   const agents = new AgentSessions(new Numbers(), {}, undefined, clock);
   const message = (body: object, session = 0): AgentMessage[] => [AgentMessage.fromPartial({ session, body } as never)];
   const streams = Array.from({ length: 2 * STREAMS_PER_TURN + 1 }, () => agents.open({ send: () => {}, close: () => {} }, ANONYMOUS));
-  for (const stream of streams) void stream.messages(message(greeting), 1);
+  for (const [index, stream] of streams.entries()) void stream.messages(message({ ...greeting, value: { protocol: 1, agentId: idOf(index) } }), 1);
   return { clock, agents, streams, message };
 }
 
-test("8.6 13.8 a new leader opens sessions in several turns, and handles no report until all are open", async (t) => {
+test("8.6 13.8 a new leader opens sessions in several turns, and a report without an id waits until all are open", async (t) => {
   const { clock, agents, streams, message } = manyStreams();
   const { inputs, ...access } = leadership();
   agents.begin(access);
@@ -186,6 +186,31 @@ test("8.6 13.8 a new leader opens sessions in several turns, and handles no repo
   clock.advance(1);
   await handled;
   t.deepEqual(inputs.map(({ kind }) => kind), [...Array(streams.length - 1).fill("agentOpened"), "agentReport"]);
+});
+
+const reportAs = (agentId) => ({ $case: "report", value: { agentId } });
+const LAST = 2 * STREAMS_PER_TURN;
+
+test("5.1 a report is handled before all sessions are open, if no other open stream has named its agent", (t) => {
+  const { agents, streams, message } = manyStreams((index) => ({ 0: "a0", [LAST]: "a0" })[index] ?? "");
+  streams[LAST].closed();
+  const { inputs, ...access } = leadership();
+  agents.begin(access);
+  void streams[0].messages(message(reportAs("a0"), 1), 1);
+  void streams[1].messages(message(reportAs("a1"), 2), 1);
+  t.deepEqual(inputs.slice(STREAMS_PER_TURN).map(({ kind }) => kind), ["agentReport", "agentReport"]);
+});
+
+test("8.6 the report of a clone, and its later messages, wait until the original's session is open", async (t) => {
+  for (const greetedAs of ["a0", ""]) {
+    const { clock, agents, streams, message } = manyStreams((index) => ({ 0: greetedAs, [LAST]: "a0" })[index] ?? `a${index}`);
+    const { inputs, ...access } = leadership();
+    agents.begin(access);
+    const handled = [reportAs("a0"), { $case: "pong", value: {} }].map(async (body) => streams[0].messages(message(body, 1), 1));
+    clock.advance(1);
+    await Promise.all(handled);
+    t.deepEqual(inputs.slice(LAST).map(({ kind }) => kind), ["agentOpened", "agentReport", "agentPong"]);
+  }
 });
 
 test("a leadership that ends while it opens sessions opens no more, and new streams are served as by a standby", async (t) => {

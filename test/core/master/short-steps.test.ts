@@ -48,6 +48,15 @@ test.before("both clusters are built", () => {
   worlds = [build(SMALL), build(LARGE)];
 });
 
+test.serial("5.1 7.5 a framework that subscribes again in a healthy cluster causes no scan of its agents", (t) => {
+  const [small, large] = [3_000, 6_000].map((agents) => {
+    const world = build({ agents, tasks: agents });
+    world.s.failover();
+    return operationsOf(() => world.framework.subscribe());
+  });
+  t.is(large, small);
+});
+
 function build(size: typeof SMALL): World {
   s = new Scenario();
   s.checking = false;

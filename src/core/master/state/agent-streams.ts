@@ -86,6 +86,12 @@ export class AgentStreams {
   readonly #acceptingAnyIssuer = new Set<string>();
   readonly #fillingDisks = new Map<string, readonly DiskSpace[]>();
   readonly #telemetryFailures = new Map<string, string>();
+  #lastConfirmedAt = -Infinity;
+
+  /** When any agent was last confirmed, in monotonic milliseconds. */
+  get lastConfirmedAt(): number {
+    return this.#lastConfirmedAt;
+  }
 
   /** Why the exports of confirmed agents fail, by agent id. They are only shown. */
   get telemetryFailures(): ReadonlyMap<string, string> {
@@ -184,6 +190,7 @@ export class AgentStreams {
   confirm(stream: AgentStream, now: number): void {
     move(stream, "confirmed", stream.contest);
     stream.confirmedAt = now;
+    this.#lastConfirmedAt = now;
     stream.adopting = false;
     this.#confirmed.set(stream.agentId, stream);
     this.#lastHeard.delete(stream.agentId);

@@ -96,12 +96,14 @@ export function tellStandings(state: MasterState, tx: Tx, { id, frameworkId }: S
 
 /** Launches on the agents of a framework of which a master may have something to tell; "" for each agent looked at. */
 function* launchesToTell(tables: Tables, frameworkId: string): Generator<string> {
-  for (const agentId of existingKeys(tables.frameworkIndex(frameworkId).agents)) {
-    const agent = tables.agents.get(agentId);
-    const books = tables.agentIndex(agentId);
-    const onlySettled = agent?.standing?.$case === "in" && !books.anyBefore(agent.term);
+  const { agents } = tables.frameworkIndex(frameworkId);
+  // Every framework subscribes during a failover, so this must not visit all agents of a healthy cluster (5.1).
+  const fewerAgents = tables.agentsWithVerdicts.size < agents.size ? tables.agentsWithVerdicts : agents;
+  for (const agentId of existingKeys(fewerAgents)) {
     yield "";
-    yield* [...(onlySettled ? books.settled : books.launches)];
+    if (!agents.has(agentId)) continue;
+    const { launches, settled: ended } = tables.agentIndex(agentId);
+    yield* [...(tables.wasAway(agentId) ? launches : ended)];
   }
 }
 

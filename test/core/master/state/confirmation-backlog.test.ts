@@ -32,7 +32,7 @@ function subscribeDuringBacklog(slowCount?: number): { s: Scenario; slow: AgentD
 }
 
 /** Keeps a backlog for `ms`, and returns when a confirmed agent received each ping. */
-function pingTimesDuringBacklog(ms: number, settings: Partial<MasterSettings> = {}): number[] {
+function pingTimesDuringBacklog(ms: number, settings: Partial<MasterSettings> = {}, confirmsUntilMs = 0): number[] {
   const s = new Scenario({ settings });
   const agent = s.agent();
   const times: number[] = [];
@@ -43,6 +43,7 @@ function pingTimesDuringBacklog(ms: number, settings: Partial<MasterSettings> = 
       for (const each of slow) each.disconnect();
       slow = connectSlowAgents(s);
     }
+    if (elapsed % 1_000 === 0 && elapsed < confirmsUntilMs) s.agent();
     s.advance(100);
     if (pingCount(agent) > times.length) times.push(elapsed + 100);
   }
@@ -85,10 +86,15 @@ test("5.3 agents that connect later than one ping interval after the promotion p
   t.is(offerCount(s), CONFIRMED);
 });
 
-test("5.3 a backlog that never ends postpones pings by one interval at most", (t) => {
+test("5.3 a backlog without confirmations postpones pings by one interval at most", (t) => {
   t.deepEqual(pingTimesDuringBacklog(16_000), [15_000]);
 });
 
 test("5.3 a short ping timeout shortens the time for which pings are postponed", (t) => {
   t.deepEqual(pingTimesDuringBacklog(3_000, { agentPingIntervalMs: 15_000, agentPingTimeoutMs: 19_000 }), [2_000]);
+});
+
+test("5.3 a backlog lasts longer while agents are being confirmed, but two intervals at most", (t) => {
+  t.is(pingTimesDuringBacklog(23_000, {}, 20_000)[0], 21_000);
+  t.is(pingTimesDuringBacklog(31_000, {}, Infinity)[0], 30_000);
 });
