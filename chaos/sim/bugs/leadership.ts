@@ -109,7 +109,7 @@ export const leadershipBugs: readonly PlantedBug[] = [
   {
     name: "a vote counts however old it is",
     file: "src/core/election/suspicion.ts",
-    find: "peer === undefined || now - peer.verdictsAt >= this.#settings.silenceMs",
+    find: "peer === undefined || now - peer.verdictsAt >= this.silenceMs",
     replace: "peer === undefined",
     breaks: ["I29"],
     seeds: 10,

@@ -13,7 +13,6 @@ import type { Policy } from "../../core/authorization/policy.ts";
 import { type EdgeCaller, plainCaller } from "../../core/model/access/caller.ts";
 import { isPublicKey } from "../../core/model/network/cluster-network.ts";
 import { limits } from "../../core/model/bounds/limits.ts";
-import { count } from "../../core/registry/count.ts";
 import { acceptOrigin } from "../call-traces.ts";
 import type { AgentMessage, LeftoverTasks, Greeting, MasterBatch, MasterList, MasterMessage } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { ServiceDns, ServicesInstances } from "../../wire/gen/mesarch/v1/service_dns.ts";
@@ -77,8 +76,6 @@ export class AgentSessions {
   /** Size of all lists that came in parts and are not finished. */
   #listed = 0;
   #greetedCount = 0;
-  /** The number of open streams whose greeting has named each agent id. */
-  readonly #greetingsById = new Map<string, number>();
   /** Set while a new leadership is still opening sessions for the existing streams. It resolves when that ends. */
   #opening: PromiseWithResolvers<void> | undefined;
   #cancelSweep = (): void => {};
@@ -217,7 +214,7 @@ export class AgentSessions {
     this.#cancelSweep();
     const remaining = this.#streams.values();
     const turn = (): void => {
-      for (let visited = 0; visited < STREAMS_PER_TURN; visited += 1) {
+      for (let count = 0; count < STREAMS_PER_TURN; count += 1) {
         const stream = remaining.next().value;
         if (stream === undefined) return onDone?.();
         if (stream.greeting !== undefined) visit(stream, stream.greeting);
@@ -238,22 +235,12 @@ export class AgentSessions {
 
   /**
    * Whether a message must wait until every existing stream has its session. A clone must not be judged before the leader knows
-   * the stream of the original (8.6), so a report waits if another stream may belong to the same agent.
+   * the stream of the original (8.6), so only the process that the registry records for an agent may report earlier.
    */
   #needsAllSessions(stream: Stream, { body }: AgentMessage): boolean {
     // Sessions are numbered in the order of their streams, so a new stream comes last.
     if (this.#bySession.get(stream.session) !== stream) return true;
-    if (body?.$case !== "report") return false;
-    const { agentId } = body.value;
-    // Only the machine can find this agent's id, by its nonce.
-    if (agentId === "") return true;
-    const ownGreetings = Number(stream.greeting?.agentId === agentId);
-    return (this.#greetingsById.get(agentId) ?? 0) > ownGreetings;
-  }
-
-  #countGreeting({ agentId }: Greeting, difference: 1 | -1): void {
-    this.#greetedCount += difference;
-    if (idError(agentId) === undefined) count(this.#greetingsById, agentId, difference);
+    return body?.$case === "report" && this.#leadership?.isFromRecordedProcess?.(body.value) !== true;
   }
 
   #receive(stream: Stream, message: AgentMessage, bytes: number): void {
@@ -287,7 +274,7 @@ export class AgentSessions {
   #greeted(stream: Stream, greeting: Greeting): void {
     if (stream.greeting !== undefined) return this.#close(stream, "greeted twice");
     stream.greeting = greeting;
-    this.#countGreeting(greeting, 1);
+    this.#greetedCount += 1;
     const { revocations: known } = greeting;
     stream.stopRevocations =
       known && this.#revocations?.follow(known, (value) => stream.sink.send({ body: { $case: "revocations", value } }, nobody));
@@ -345,7 +332,7 @@ export class AgentSessions {
   #forget(stream: Stream): void {
     if (stream.ended) return;
     stream.ended = true;
-    if (stream.greeting !== undefined) this.#countGreeting(stream.greeting, -1);
+    if (stream.greeting !== undefined) this.#greetedCount -= 1;
     stream.stopRevocations?.();
     stream.parts.clear();
     this.#streams.delete(stream);

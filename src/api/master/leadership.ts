@@ -1,5 +1,6 @@
 import type { Epoch } from "../../util/base/epoch.ts";
 import type { Input, SessionId, SubscriptionId } from "../../core/master/step/input.ts";
+import type { Report } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { HostAccess } from "../../wire/gen/mesarch/v1/network.ts";
 import type { ServiceDns, ServicesInstances } from "../../wire/gen/mesarch/v1/service_dns.ts";
@@ -19,6 +20,8 @@ export interface LeadershipAccess {
   readonly hostAccess?: () => HostAccess;
   /** Returns the revision of the tables, or undefined while a write or a transaction is pending. */
   readonly settledRevision?: () => number | undefined;
+  /** Whether a report names the incarnation that the registry has for its agent, so that it cannot displace that process (8.6). */
+  readonly isFromRecordedProcess?: (report: Report) => boolean;
   /** `bytes`: what it takes, on the wire or in memory. False when the master cannot take it now: answer 503. */
   submit(input: Input, bytes?: number): boolean;
   /** For what must not be refused. */

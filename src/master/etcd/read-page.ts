@@ -1,5 +1,5 @@
 /** Reads one page of a range. etcd3's own call would build two objects and four 64-bit numbers as text for each row. */
-import type { CallOptions, Client } from "@grpc/grpc-js";
+import type { CallOptions } from "@grpc/grpc-js";
 import type { Etcd3, ICallable, IRangeRequest, IResponseHeader } from "etcd3";
 import { decodeEtcdKeyValue, type EtcdKeyValue } from "../../wire/etcd-key-value.ts";
 import { Reader } from "../../wire/protobuf/reader.ts";
@@ -13,8 +13,8 @@ export interface Page {
   count: number;
 }
 
-/** The client that grpc-js generates for etcd3. */
-interface KvClient extends Client {
+/** The method that grpc-js generates for etcd3's client. */
+interface KvMethods {
   readonly range: { readonly path: string; readonly requestSerialize: (request: IRangeRequest) => Buffer };
 }
 
@@ -22,7 +22,7 @@ interface KvClient extends Client {
 export function readPage(etcd: Etcd3, request: IRangeRequest, options: CallOptions): Promise<Page> {
   const { client: pool } = etcd.kv as unknown as { readonly client: ICallable<unknown> };
   return pool.withConnection("KV", ({ client, metadata }) => {
-    const { path, requestSerialize } = (client as KvClient).range;
+    const { path, requestSerialize } = (client as unknown as KvMethods).range;
     const { promise, resolve, reject } = Promise.withResolvers<Page>();
     const settle = (error: Error | null, page?: Page): void => (error === null ? resolve(page!) : reject(error));
     client.makeUnaryRequest(path, requestSerialize, decodePage, request, metadata, options, settle);

@@ -1,6 +1,6 @@
 /**
- * Keeps a flood of agents' handshakes from delaying the leader's other inputs (3.17). A handshake is the opening of a session, or
- * a report. Only a few are in the inbox's queue at a time, and the others wait here in their order.
+ * Keeps a flood of agents' handshakes from delaying the leader's other inputs (3.17). A handshake is the start or end of a session,
+ * or a report. Only a few are in the inbox's queue at a time, and the others wait here in their order.
  *
  * Example: 500 reports have arrived when a confirmed agent says that its task runs. The update is handled after 32 of them.
  */
@@ -61,6 +61,7 @@ export class HandshakeQueue<Item extends { readonly input: Input }> {
   }
 }
 
+/** These decide together which process is an agent (8.6), so they keep their order across sessions. */
 function isHandshake({ kind }: Input): boolean {
-  return kind === "agentOpened" || kind === "agentReport";
+  return kind === "agentOpened" || kind === "agentReport" || kind === "agentClosed";
 }

@@ -10,6 +10,7 @@ import type { MesosOperator } from "../../api/master/mesos-operator.ts";
 import type { OperatorCalls } from "../../api/master/operator-calls.ts";
 import type { SchedulerSessions } from "../../api/master/scheduler-sessions.ts";
 import { epochText } from "../../util/base/epoch.ts";
+import { sameContent } from "../../util/base/same-content.ts";
 import { memoized } from "../../util/base/memoized.ts";
 import type { Random } from "../../util/base/random.ts";
 import { ITSELF } from "../../core/model/access/caller.ts";
@@ -193,6 +194,10 @@ export class Leadership {
       servicesInstances: () => loop.machine.state.instances.servicesInstances,
       hostAccess: () => loop.machine.state.tables.agents.accessList.current(loop.machine.state.tables.meta).access,
       settledRevision: () => loop.settledRevision,
+      isFromRecordedProcess: ({ agentId, incarnation }) => {
+        const recorded = loop.machine.state.tables.agents.get(agentId)?.incarnation;
+        return recorded !== undefined && sameContent(recorded, incarnation);
+      },
       submit: (input, bytes) => loop.submit(input, bytes),
       room: (share, of) => loop.room(share, of),
       deliver: (input) => loop.deliver(input),

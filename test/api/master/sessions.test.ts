@@ -165,16 +165,16 @@ test("2.21 when the leader changes, a standby sends agents only a list with a ma
 });
 
 /** A standby with more greeted streams than two turns can handle. */
-function manyStreams(idOf = (_index) => "") {
+function manyStreams() {
   const clock = new ManualClock();
   const agents = new AgentSessions(new Numbers(), {}, undefined, clock);
   const message = (body: object, session = 0): AgentMessage[] => [AgentMessage.fromPartial({ session, body } as never)];
   const streams = Array.from({ length: 2 * STREAMS_PER_TURN + 1 }, () => agents.open({ send: () => {}, close: () => {} }, ANONYMOUS));
-  for (const [index, stream] of streams.entries()) void stream.messages(message({ ...greeting, value: { protocol: 1, agentId: idOf(index) } }), 1);
+  for (const stream of streams) void stream.messages(message(greeting), 1);
   return { clock, agents, streams, message };
 }
 
-test("8.6 13.8 a new leader opens sessions in several turns, and a report without an id waits until all are open", async (t) => {
+test("8.6 13.8 a new leader opens sessions in several turns, and an unknown process's report waits until all are open", async (t) => {
   const { clock, agents, streams, message } = manyStreams();
   const { inputs, ...access } = leadership();
   agents.begin(access);
@@ -188,29 +188,18 @@ test("8.6 13.8 a new leader opens sessions in several turns, and a report withou
   t.deepEqual(inputs.map(({ kind }) => kind), [...Array(streams.length - 1).fill("agentOpened"), "agentReport"]);
 });
 
-const reportAs = (agentId) => ({ $case: "report", value: { agentId } });
-const LAST = 2 * STREAMS_PER_TURN;
-
-test("5.1 a report is handled before all sessions are open, if no other open stream has named its agent", (t) => {
-  const { agents, streams, message } = manyStreams((index) => ({ 0: "a0", [LAST]: "a0" })[index] ?? "");
-  streams[LAST].closed();
+test("5.1 8.6 while sessions are being opened, the recorded process is handled, and all messages of a clone wait", async (t) => {
+  const { clock, agents, streams, message } = manyStreams();
   const { inputs, ...access } = leadership();
-  agents.begin(access);
-  void streams[0].messages(message(reportAs("a0"), 1), 1);
-  void streams[1].messages(message(reportAs("a1"), 2), 1);
-  t.deepEqual(inputs.slice(STREAMS_PER_TURN).map(({ kind }) => kind), ["agentReport", "agentReport"]);
-});
-
-test("8.6 the report of a clone, and its later messages, wait until the original's session is open", async (t) => {
-  for (const greetedAs of ["a0", ""]) {
-    const { clock, agents, streams, message } = manyStreams((index) => ({ 0: greetedAs, [LAST]: "a0" })[index] ?? `a${index}`);
-    const { inputs, ...access } = leadership();
-    agents.begin(access);
-    const handled = [reportAs("a0"), { $case: "pong", value: {} }].map(async (body) => streams[0].messages(message(body, 1), 1));
-    clock.advance(1);
-    await Promise.all(handled);
-    t.deepEqual(inputs.slice(LAST).map(({ kind }) => kind), ["agentOpened", "agentReport", "agentPong"]);
-  }
+  agents.begin({ ...access, isFromRecordedProcess: ({ incarnation }) => incarnation.starts === 1 });
+  const reportOf = (starts) => ({ $case: "report", value: { agentId: "a0", incarnation: { starts } } });
+  const last = (count) => inputs.slice(-count).map(({ kind, session }) => `${kind} ${session}`);
+  const ofClone = [reportOf(2), { $case: "pong", value: {} }].map(async (body) => streams[0].messages(message(body, 1), 1));
+  void streams[1].messages(message(reportOf(1), 2), 1);
+  t.deepEqual(last(2), [`agentOpened ${STREAMS_PER_TURN}`, "agentReport 2"]);
+  clock.advance(1);
+  await Promise.all(ofClone);
+  t.deepEqual(last(3), [`agentOpened ${streams.length}`, "agentReport 1", "agentPong 1"]);
 });
 
 test("a leadership that ends while it opens sessions opens no more, and new streams are served as by a standby", async (t) => {

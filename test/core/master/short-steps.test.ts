@@ -48,15 +48,6 @@ test.before("both clusters are built", () => {
   worlds = [build(SMALL), build(LARGE)];
 });
 
-test.serial("5.1 7.5 a framework that subscribes again in a healthy cluster causes no scan of its agents", (t) => {
-  const [small, large] = [3_000, 6_000].map((agents) => {
-    const world = build({ agents, tasks: agents });
-    world.s.failover();
-    return operationsOf(() => world.framework.subscribe());
-  });
-  t.is(large, small);
-});
-
 function build(size: typeof SMALL): World {
   s = new Scenario();
   s.checking = false;
@@ -216,4 +207,13 @@ test.serial("13.8 no input, and nothing that falls due, makes a step that is lon
     return longest(input());
   }));
   t.deepEqual(long, []);
+});
+
+test.serial("5.1 7.5 a framework that subscribes again in a healthy cluster causes no scan of its agents", (t) => {
+  const [small, large] = [3_000, 6_000].map((agents) => {
+    const world = build({ agents, tasks: agents });
+    world.s.failover();
+    return operationsOf(() => world.framework.subscribe());
+  });
+  t.is(large, small);
 });

@@ -57,11 +57,18 @@ function addHandshakes(box) {
 test("3.17 a message overtakes the handshakes of other agents, but not that of its own session", (t) => {
   const { box, takeAll } = inbox();
   const handshakes = addHandshakes(box);
-  box.deliver({ kind: "agentClosed", session: 400 });
+  box.push(update(400), 0);
   box.push(update(900), 0);
   t.is(box.size, 502);
-  t.deepEqual(takeAll(), [...handshakes.toSpliced(ADMITTED_HANDSHAKES, 0, "agentPong 900"), "agentClosed 400"]);
+  t.deepEqual(takeAll(), [...handshakes.toSpliced(ADMITTED_HANDSHAKES, 0, "agentPong 900"), "agentPong 400"]);
   t.is(box.size, 0);
+});
+
+test("8.6 the end of a session does not overtake the start of the one that replaces it", (t) => {
+  const { box, takeAll } = inbox();
+  const handshakes = addHandshakes(box);
+  box.deliver({ kind: "agentClosed", session: 900 });
+  t.deepEqual(takeAll(), [...handshakes, "agentClosed 900"]);
 });
 
 test("3.17 handshakes get half of the turns while other messages keep arriving", (t) => {
