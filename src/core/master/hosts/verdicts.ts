@@ -33,7 +33,7 @@ export function setDiskFailed(state: MasterState, tx: Tx, agentId: string, cause
 
 function setSilence(state: MasterState, tx: Tx, agentId: string, kind: Silence["kind"], reason: string): void {
   const { silences } = state.hosts;
-  silences.set(agentId, { kind, since: silences.get(agentId)?.since ?? tx.now });
+  silences.set(agentId, { kind, since: silences.get(agentId)?.since ?? tx.now, decidedAt: tx.now });
   offers.rescindAgent(state, tx, agentId);
   announce(state, tx, agentId, kind, reason);
 }

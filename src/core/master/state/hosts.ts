@@ -4,6 +4,11 @@ import { Deadlines } from "../../deadlines.ts";
 import type { Silence } from "../../views/live-facts.ts";
 import type { SubscriptionId } from "../step/input.ts";
 
+interface Verdict extends Silence {
+  /** When it got its `kind`. That is later than `since` if a host with a failed disk has fallen silent. */
+  readonly decidedAt: number;
+}
+
 export interface Probe {
   /** In listening time. */
   readonly startedAt: number;
@@ -26,7 +31,7 @@ export class Hosts {
   /** What agents have last reported about their hosts (5.9). */
   readonly faults: Map<string, HostFault> = new Map();
   /** The verdicts on suspects, and on agents whose disks have failed. */
-  readonly silences: Map<string, Silence> = new Map();
+  readonly silences: Map<string, Verdict> = new Map();
   /** Agents that answered a ping while their port did not, as behind a firewall. */
   readonly filtered: Set<string> = new Set();
 

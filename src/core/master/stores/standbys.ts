@@ -40,7 +40,7 @@ function hasFallenSilent({ tables, hosts }: MasterState, host: string | undefine
   if (agentIds === undefined || agentIds.size > clusterStoreLimits.agentsPerHost) return false;
   const silences = Array.from(agentIds, (id) => hosts.silences.get(id));
   if (!silences.every((silence) => silence?.kind === "silent")) return false;
-  return silences.some((silence) => silence!.since > heardAt);
+  return silences.some((silence) => silence!.decidedAt > heardAt);
 }
 
 /** Called after each probe. If the agent is silent, it checks the stores whose active instances run on that agent's host. */

@@ -47,7 +47,7 @@ test("5.9 a host with a failed disk falls silent when it is switched off, and ha
   const { since } = s.state.hosts.silences.get(agent.id);
   world.set(agent, "unanswered");
   world.run(3_000);
-  t.deepEqual(s.state.hosts.silences.get(agent.id), { kind: "silent", since });
+  t.like(s.state.hosts.silences.get(agent.id), { kind: "silent", since });
   t.deepEqual(problems(s), ["neither h0 nor its agent answers"]);
 });
 

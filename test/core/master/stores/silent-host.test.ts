@@ -122,3 +122,15 @@ test("18.10 a host that the row lacks is stored when the instance continues its 
 test("18.10 a host name that is too long is refused", (t) => {
   t.regex(scene({ host: "h".repeat(clusterStoreLimits.addressLength + 1) }).a.role, /host of an instance must not be longer/);
 });
+
+test("18.10 a standby takes over when a host with a failed disk is switched off", (t) => {
+  const { world, a, b, agent } = scene();
+  world.report(agent, { cause: "the disk of /work hangs", isDiskFailed: true });
+  world.run(3_000);
+  a.heartbeat();
+  t.is(b.role, STANDBY);
+  world.set(agent, "unanswered");
+  world.run(3_000);
+  b.subscribe();
+  t.is(b.role, "active 2");
+});
