@@ -1,7 +1,7 @@
 /** Answers a framework that asks for the volume sets of this agent (21.7). */
 import type { Output } from "../../core/agent/output.ts";
 import { type AgentState, phaseOf } from "../../core/agent/state.ts";
-import { listedSet, type SetUser } from "../../core/copies/listing.ts";
+import { listedSet, type SetUser, willCreateSet } from "../../core/copies/listing.ts";
 import { ownershipOf } from "../../core/copies/ownership.ts";
 import type { SetRecord } from "../../core/copies/set-record.ts";
 import type { SnapshotStore } from "../../core/interfaces/snapshot-store.ts";
@@ -21,7 +21,7 @@ export function inventoryAnswer(state: Readonly<AgentState>, store: SnapshotStor
   return { session, body: { $case: "frameworkMessage", value: { frameworkId, executorId: INVENTORY_EXECUTOR, data: encodeInventory(page) } } };
 }
 
-function pageOf(state: Readonly<AgentState>, store: SnapshotStore<SetRecord>, asked: Request): Pick<InventoryPage, "sets" | "next"> {
+function pageOf(state: Readonly<AgentState>, store: SnapshotStore<SetRecord>, asked: Request): Pick<InventoryPage, "sets" | "creators" | "next"> {
   const volumes = Resources.of(state.reservations.reserved.volumes())
     .toMesos({ reservations: "refined" })
     .flatMap((resource) => {
@@ -39,7 +39,11 @@ function pageOf(state: Readonly<AgentState>, store: SnapshotStore<SetRecord>, as
     const sizes = members.map(({ size }) => size);
     return listedSet(members[0]!.set, members[0]!.ownership, sizes, users.get(name));
   });
-  return { sets, next: names[SETS_PER_PAGE] };
+  const listedUsers = new Set(bySet.keys().map((name) => users.get(name)));
+  const unlistedUsers = new Set(users.values()).difference(listedUsers);
+  // The oldest tasks come first, and only those from before a restore matter.
+  const creators = [...unlistedUsers].filter(willCreateSet).slice(0, SETS_PER_PAGE);
+  return { sets, creators: creators.map(({ taskId }) => taskId), next: names[SETS_PER_PAGE] };
 }
 
 /** By the name of each volume. */
@@ -49,7 +53,7 @@ function usersOf({ tasks }: Readonly<AgentState>, frameworkId: string): Map<stri
     const instruction = task.ended || task.accepted.framework?.id?.value !== frameworkId ? undefined : instructionIn(task);
     if (instruction === undefined) continue;
     const { taskId, resources } = task.accepted.task!;
-    const user = { taskId: taskId!.value!, instruction, isRunning: phaseOf(task) === "running" };
+    const user = { taskId: taskId!.value!, instruction, isRunning: phaseOf(task) === "running", isBeingKilled: task.killGraceMs !== undefined };
     for (const { volume } of volumeMountsOf(resources)) users.set(nameOf(volume), user);
   }
   return users;

@@ -9,6 +9,12 @@ export interface SetUser {
   readonly taskId: string;
   readonly instruction: CopyInstruction;
   readonly isRunning: boolean;
+  readonly isBeingKilled: boolean;
+}
+
+/** Call it for the user of volumes without a set. A seed takes long, and gives another service its first data, so it does not count. */
+export function willCreateSet({ instruction, isRunning }: SetUser): boolean {
+  return instruction.action === "write" && instruction.seed === undefined && !isRunning;
 }
 
 export function listedSet(set: VolumeSet, { role, owner }: Ownership, sizes: ListedSet["sizes"], user: SetUser | undefined): ListedSet {
@@ -25,7 +31,7 @@ export function listedSet(set: VolumeSet, { role, owner }: Ownership, sizes: Lis
     replaced: replacedOf(set),
     peer: set.state.role === "writer" ? followers?.at(-1)?.id.split("/")[0] : source?.agentId,
     isHandedOver: set.state.role === "copy" && handedOver !== undefined,
-    writer: writer && { taskId: writer.taskId, isRunning: writer.isRunning },
+    writer: writer && { taskId: writer.taskId, isRunning: writer.isRunning && !writer.isBeingKilled },
     isChanging: user !== undefined && mayChange(set, user),
   };
 }

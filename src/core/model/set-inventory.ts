@@ -24,6 +24,8 @@ export interface InventoryPage extends InventoryRequest {
   readonly address: string;
   /** Only those whose reservation has the framework's principal. */
   readonly sets: readonly ListedSet[];
+  /** The ids of tasks that are about to create a set, so that the list is not final. */
+  readonly creators?: readonly string[] | undefined;
   /** Undefined on the last page. */
   readonly next?: string | undefined;
 }
@@ -45,7 +47,7 @@ export interface ListedSet {
   readonly peer?: string | undefined;
   /** It was the writer of its generation, and its newest snapshot has all of that generation's writes. */
   readonly isHandedOver: boolean;
-  /** The task with a `write` instruction that has its volumes. */
+  /** The task with a `write` instruction that has its volumes. One that is being killed does not count as running, because its index may have moved on. */
   readonly writer?: { readonly taskId: string; readonly isRunning: boolean } | undefined;
   /** A task is about to change its role or its generation. */
   readonly isChanging: boolean;

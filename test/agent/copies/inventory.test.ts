@@ -45,3 +45,25 @@ test("21.7: many sets are listed in pages, each with the name from its instructi
   t.deepEqual([first.sets.length, second.next], [SETS_PER_PAGE, undefined]);
   t.deepEqual([...first.sets, ...second.sets].map(({ name }) => name).sort(), names.sort());
 });
+
+test("21.7: an agent names a task until that has created its set", async (t) => {
+  await using world = new MemoryHosts();
+  const host = await world.add("a");
+  const creation = Promise.withResolvers();
+  host.beforeCall = () => creation.promise;
+  const task = await host.run({ action: "write" });
+  const before = await list(world, host, { principal: "services" });
+  creation.resolve();
+  await world.pass(0);
+  const after = await list(world, host, { principal: "services" });
+  t.deepEqual([before.sets.length, before.creators], [0, [task.launchId]]);
+  t.deepEqual([after.sets.length, after.creators], [1, []]);
+});
+
+test("21.7: an instance that is being killed is not listed as running", async (t) => {
+  await using world = new MemoryHosts();
+  const { a, writer } = await copiedPair(world);
+  a.kill(writer, 60_000);
+  const { sets } = await list(world, a, { principal: "services" });
+  t.deepEqual(sets[0].writer, { taskId: writer.launchId, isRunning: false });
+});

@@ -43,6 +43,7 @@ export interface TaskScript {
   onKill(task: SimulatedTask): void;
   /** Undefined for an agent that does not answer. */
   listSets(agent: ScriptedAgent): ListedSet[] | undefined;
+  listCreators?(agent: ScriptedAgent): string[];
 }
 
 export class ScriptedAgent extends AgentDouble {
@@ -150,7 +151,7 @@ export class ScriptedAgent extends AgentDouble {
   #listSets({ frameworkId, executorId, data }: ExecutorMessage): void {
     const sets = this.#script.listSets(this);
     if (sets === undefined) return;
-    const page = encodeInventory({ ...parseInventoryRequest(data)!, address: `${this.id}:5051`, sets });
+    const page = encodeInventory({ ...parseInventoryRequest(data)!, address: `${this.id}:5051`, sets, creators: this.#script.listCreators?.(this) });
     this.#scenario.step({ kind: "agentMessage", session: this.session, frameworkId, executorId, data: page });
   }
 

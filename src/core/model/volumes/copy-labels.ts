@@ -154,7 +154,13 @@ type CopyMessage = "fetchRequest" | "fetchAnswer" | "renewRequest" | "renewAnswe
 /** The messages between agents, and those of an inventory. Each check returns the path of an invalid field, or undefined. */
 export const COPY_MESSAGES: Readonly<Record<CopyMessage, Check>> = {
   inventoryRequest: fields(inventoryRequest),
-  inventoryPage: fields({ ...inventoryRequest, address, sets: listOf(listedSet, COPY_LIMITS.snapshots), next: optional(shortText) }),
+  inventoryPage: fields({
+    ...inventoryRequest,
+    address,
+    sets: listOf(listedSet, COPY_LIMITS.snapshots),
+    creators: optional(listOf(shortText, COPY_LIMITS.snapshots)),
+    next: optional(shortText),
+  }),
   fetchRequest: fields({
     ...request,
     purpose: oneOf("round", "handover", "seed"),

@@ -14,7 +14,7 @@ export interface Question {
   from?: string | undefined;
   /** The masters have reported that it is unreachable, and not gone. */
   isUnreachable?: true;
-  /** Its answer has named an instance that this term does not know yet. */
+  /** Its answer has named an instance that this term does not know yet, or one from before the restore that has yet to create its set. */
   isIncomplete?: boolean;
 }
 

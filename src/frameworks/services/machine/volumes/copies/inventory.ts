@@ -117,6 +117,7 @@ function receivePage(state: State, agentId: string, data: Uint8Array): void {
   for (const set of page.sets) noteSet(state, { ...set, token: tokenOf(set.volumeId), agentId, address: page.address });
   if (page.id !== inventory.id) return;
   question.isIncomplete ||= page.sets.some((set) => hasUnknownInstance(state, set));
+  question.isIncomplete ||= (page.creators ?? []).some((taskId) => predatesRestore(state, parseTaskId(taskId).uuid));
   if (page.next !== undefined) {
     Object.assign(question, { from: page.next, attempts: 0 });
     return repeatQuestion(state, agentId);

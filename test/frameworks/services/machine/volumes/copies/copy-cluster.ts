@@ -1,6 +1,6 @@
 /** The harness with agents that follow section 21. The data of a volume is the number of writes that it has. */
 import assert from "node:assert/strict";
-import { listedSet } from "../../../../../../src/core/copies/listing.ts";
+import { listedSet, willCreateSet } from "../../../../../../src/core/copies/listing.ts";
 import { ownershipOf } from "../../../../../../src/core/copies/ownership.ts";
 import { historyOf, replacedOf, stateOf } from "../../../../../../src/core/copies/set-record.ts";
 import { copyLabel, instructionOf } from "../../../../../../src/core/model/volumes/copy-labels.ts";
@@ -138,9 +138,18 @@ export class CopyCluster extends SimulatedCluster {
         const set = this.sets.get(id);
         if (set?.state === undefined) return [];
         const task = this.liveTasks().find((each) => each.resources.volumes()[0]?.traits.volume!.id === id && instructionIn(each) !== undefined);
-        const user = task && !this.halted.has(task) ? { taskId: task.id, instruction: instructionIn(task), isRunning: this.#runs(task) } : undefined;
+        const user = task && !this.halted.has(task) ? this.#userOf(task) : undefined;
         return [listedSet(storedSet(set, id)!, ownershipOf(resource), [resource.scalar!.value!], user)];
       });
+  }
+
+  listCreators(agent: ScriptedAgent): string[] {
+    const tasks = this.liveTasks().filter((task) => task.agent === agent && !this.halted.has(task) && instructionIn(task) !== undefined);
+    return tasks.filter((task) => willCreateSet(this.#userOf(task)) && this.setOf(task).state === undefined).map(({ id }) => id);
+  }
+
+  #userOf(task: SimulatedTask) {
+    return { taskId: task.id, instruction: instructionIn(task), isRunning: this.#runs(task), isBeingKilled: task.killedAt !== undefined };
   }
 
   /** The running tasks work for a quarter of a second. */

@@ -16,6 +16,21 @@ test("I65, I67, I69, I72, I74, I82: sixty stories keep the promises about data, 
   );
 });
 
+const playSteps = (...steps) => play({ recoversAutomatically: false, hasBackups: false, steps });
+
+test("21.7 an inventory waits for the set that a starting instance is about to create", (t) => {
+  t.is(playSteps(["back up etcd", 0, 0], ["wipe", 4, 3], ["restore etcd", 0, 12], ["restore etcd", 0, 12]), undefined);
+});
+
+test("21.7 an instance that is being killed does not prove that its data is the newest", (t) => {
+  const wipeWhileAway = [
+    ["cut off the writer", 0, 12],
+    ["back up etcd", 0, 0],
+    ["wipe", 3, 3],
+  ];
+  t.is(playSteps(...wipeWhileAway, ["swap the hosts", 0, 0], ["restore etcd", 0, 12], ["accept", 0, 1], ["drain a copy", 10, 45]), undefined);
+});
+
 test("each planted bug of the stories still applies", (t) => {
   for (const { name, also = [], ...first } of PLANTED_BUGS) {
     for (const { file, find } of [first, ...also]) t.is(readFileSync(join(root, file), "utf8").split(find).length, 2, name);
