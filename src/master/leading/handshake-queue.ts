@@ -2,7 +2,7 @@
  * Keeps a flood of agents' handshakes from delaying the leader's other inputs (3.17). A handshake is the start or end of a session,
  * or a report. Only a few are in the inbox's queue at a time, and the others wait here in their order.
  *
- * Example: 500 reports have arrived when a confirmed agent says that its task runs. The update is handled after 32 of them.
+ * Example: 500 reports have arrived when a confirmed agent sends a status update. The update is handled after 32 of them.
  */
 import type { Input, SessionId } from "../../core/master/step/input.ts";
 import { count } from "../../core/registry/count.ts";
