@@ -41,7 +41,7 @@ function connectWithLateClose({ hostname, port }: URL): Duplex {
     const close = (): void => void outer.destroy(new Error("the connection was lost"));
     if (socket.bytesRead === 0) return close();
     lastCloseAt = Math.max(lastCloseAt, performance.now()) + CLOSE_INTERVAL_MS;
-    setTimeout(close, lastCloseAt - performance.now()).unref();
+    setTimeout(close, lastCloseAt - performance.now());
   });
   return outer;
 }
