@@ -233,8 +233,17 @@ function volumeProblems(view: ServiceView, now: number): Problem[] {
     ...filling,
     ...lacking,
     ...protection,
+    ...copies.flatMap((volumes) => inventoryProblem(view, volumes)),
     ...copies.flatMap((volumes) => [...imageProblem(view, volumes), ...failedRecoveryProblem(view, volumes), ...recoveryNotice(view, volumes, now)]),
   ];
+}
+
+/** An instance that has stopped shows the same cause in the health of its service. */
+function inventoryProblem(view: ServiceView, { index, doubt }: IndexCopiesView): Problem[] {
+  if (doubt === undefined || view.health.reason.includes(doubt)) return [];
+  const [title, cause] = [`The data of ${view.id} may not be the newest`, `instance ${index}: ${doubt}`];
+  const remedy = "Until that is decided, the instance is not updated, moved or backed up, and it does not start again if it ends.";
+  return [problemOf(view, { kind: "volume", title, cause, remedy, index })];
 }
 
 function imageProblem(view: ServiceView, { index, copies: [best] }: IndexCopiesView): Problem[] {

@@ -3,7 +3,7 @@ import { isStateful } from "../../definitions/app.ts";
 import { deleteService } from "../changes/catalog.ts";
 import { wakeHolderForImages } from "../volumes/copies/copy-images.ts";
 import { reviewSets } from "../volumes/copies/review.ts";
-import { isLaunchHeld } from "../volumes/copies/sets.ts";
+import { isLaunchHeld, isUndecided } from "../volumes/copies/sets.ts";
 import { convergeHosts } from "../every-host/converge.ts";
 import { reviewCoverage } from "../every-host/selection.ts";
 import { awaitsData, isRestoring } from "../feature.ts";
@@ -106,6 +106,8 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   resolveSurplus(state, service, mode !== "rolling");
   const { stops, launches } = planOf(state, service, mode);
   for (const [member, reason] of stops) {
+    // Its successor could not start.
+    if (reason === "updated" && isUndecided(state, service, member.index)) continue;
     if ("ended" in member) dropEnded(state, service, member.ended);
     else stopInstance(state, member.instance, reason);
   }
@@ -137,9 +139,10 @@ function advanceRollout(state: State, service: Service): void {
   const part = service.record.deployment!;
   if (needsStep(service)) advanceStep(state, service);
   else if (part.phase === "blocked") updateService(state, service, { deployment: { ...part, phase: "rolling" } });
-  // Another version cannot help an instance that waits for its owner or for a restore, so no deadline runs meanwhile.
+  // Another version cannot help an instance that waits for its owner, a restore or the inventory, so no deadline runs meanwhile.
   const lacksData = !needsStep(service) && (indexesAwaitingOwner(service).length > 0 || isRestoring(state, service));
-  if (lacksData || awaitsHolderData(state, service)) service.progress = undefined;
+  const awaitsInventory = !needsStep(service) && service.record.indexes.some((index) => isUndecided(state, service, index));
+  if (lacksData || awaitsInventory || awaitsHolderData(state, service)) service.progress = undefined;
   else watchProgress(state, service);
   wakeDependentsAfterStart(state, service);
 }

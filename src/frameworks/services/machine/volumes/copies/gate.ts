@@ -8,7 +8,7 @@ import { hostOf } from "./found-sets.ts";
 import type { Writer } from "./set-records.ts";
 import { awaitsInventory, isAgentAway, isVerified } from "./sets.ts";
 import { timeOf } from "./snapshot-times.ts";
-import { isProven, MAX_SILENT, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
+import { isInUse, isProven, MAX_SILENT, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
 
 const IN_PROGRESS = "etcd was restored, and the agents are being asked which data they have";
 
@@ -72,7 +72,7 @@ function outcomeOf(state: State, writer: Writer, choice: WriterChoice): string {
   const found = newestSetOf(state, writer, choice);
   if (found === undefined) return `to trust the backup, which names ${writer.host}, without any later writes elsewhere`;
   const data = found.state.role === "writer" ? "the data" : `the snapshot of ${new Date(timeOf(found.snapshots.at(-1)!, writer.set)).toISOString()}`;
-  return `to continue with ${data} on ${hostOf(state, found.agentId)}, without any later writes`;
+  return `to ${isInUse(found) ? "restart the instance" : "continue"} with ${data} on ${hostOf(state, found.agentId)}, without any later writes`;
 }
 
 function hostNames(state: State, agentIds: readonly string[]): string {

@@ -14,8 +14,10 @@ export interface Question {
   from?: string | undefined;
   /** The masters have reported that it is unreachable, and not gone. */
   isUnreachable?: true;
-  /** Its answer has named an instance that this term does not know yet, or one from before the restore that has yet to create its set. */
+  /** Its answer has named an instance that this term does not know yet. */
   isIncomplete?: boolean;
+  /** What the first page has reported for `Inventory.creating`. A set that is created later may belong on a page that was already sent. */
+  creating?: ReadonlySet<string>;
 }
 
 /** An agent or a master of release 0.5.0 never answers. */
@@ -27,6 +29,8 @@ export class Inventory {
   /** By agent id. */
   readonly questions = new Map<string, Question>();
   readonly listed = new Set<string>();
+  /** By agent id: the services with a task from before the restore that has yet to create its set. For all others, the agent's list is final. */
+  readonly creating = new Map<string, ReadonlySet<string>>();
   /** The agents that have not contacted the current leader, so that no request can reach them. */
   readonly unconfirmed = new Set<string>();
   readonly gone = new Set<string>();
@@ -43,7 +47,13 @@ export class Inventory {
   begin(id: string): void {
     this.id = id;
     this.listed.clear();
+    this.creating.clear();
     this.#found.clear();
+  }
+
+  /** Whether the agent has listed all sets of this service. */
+  hasListed(agentId: string, serviceId: string): boolean {
+    return this.listed.has(agentId) || this.creating.get(agentId)?.has(serviceId) === false;
   }
 
   /** Whether an answer of this agent is needed, and can be expected. */

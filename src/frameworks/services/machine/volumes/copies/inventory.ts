@@ -81,6 +81,7 @@ export function askAgain(state: State, { agentId, token, state: { lineage } }: F
   const { inventory } = state.copies;
   inventory.forget(lineage, token);
   inventory.listed.delete(agentId);
+  inventory.creating.delete(agentId);
   ask(state, agentId, RETRY_MS.first);
 }
 
@@ -117,14 +118,25 @@ function receivePage(state: State, agentId: string, data: Uint8Array): void {
   for (const set of page.sets) noteSet(state, { ...set, token: tokenOf(set.volumeId), agentId, address: page.address });
   if (page.id !== inventory.id) return;
   question.isIncomplete ||= page.sets.some((set) => hasUnknownInstance(state, set));
-  question.isIncomplete ||= (page.creators ?? []).some((taskId) => predatesRestore(state, parseTaskId(taskId).uuid));
+  const creators = (page.creators ?? []).map(parseTaskId).filter(({ uuid }) => predatesRestore(state, uuid));
+  question.creating ??= new Set(creators.map(({ serviceId }) => serviceId));
   if (page.next !== undefined) {
     Object.assign(question, { from: page.next, attempts: 0 });
     return repeatQuestion(state, agentId);
   }
   if (question.isIncomplete) return ask(state, agentId, RETRY_MS.first);
+  if (question.creating.size > 0) return awaitCreation(state, agentId, question.creating);
   inventory.listed.add(agentId);
   endQuestion(state, agentId);
+}
+
+/** The conversion of a large volume takes long, so the other services do not wait for it. */
+function awaitCreation(state: State, agentId: string, serviceIds: ReadonlySet<string>): void {
+  const { creating } = state.copies.inventory;
+  const hasChanged = creating.get(agentId)?.size !== serviceIds.size;
+  creating.set(agentId, serviceIds);
+  ask(state, agentId, RETRY_MS.first);
+  if (hasChanged) wakeAfterAnswer(state, agentId);
 }
 
 function noteSet(state: State, found: FoundSet): void {
@@ -148,12 +160,18 @@ function hasUnknownInstance(state: State, { writer }: ListedSet): boolean {
 }
 
 function endQuestion(state: State, agentId: string): void {
-  const { questions } = state.copies.inventory;
+  const { questions, creating } = state.copies.inventory;
   questions.delete(agentId);
+  creating.delete(agentId);
   state.deadlines.clear(`inventory:${agentId}`);
+  wakeAfterAnswer(state, agentId);
+}
+
+function wakeAfterAnswer(state: State, agentId: string): void {
+  const { questions, creating } = state.copies.inventory;
   wakeHolders(state, agentId);
   // A writer need not wait for its own host.
-  if (questions.size <= 1) wakeUnverified(state);
+  if (questions.size - creating.size <= 1) wakeUnverified(state);
 }
 
 function wakeHolders(state: State, agentId: string): void {

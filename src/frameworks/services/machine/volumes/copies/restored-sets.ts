@@ -6,6 +6,7 @@ import { forgetInstance } from "../../instances/instances.ts";
 import { currentLineage } from "../../instances/task-ids.ts";
 import { keys, type VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
+import { stopIndex } from "../set-aside.ts";
 import { isWriter } from "./copy-state.ts";
 import { copyFor, forgetKept, hostOf, reportedBy } from "./found-sets.ts";
 import type { FoundSet } from "./inventory-state.ts";
@@ -75,6 +76,8 @@ function isAcceptanceDue(state: State, recorded: Writer, choice: WriterChoice): 
 export function acceptInventory(state: State, service: Service, recorded: Writer, choice: WriterChoice, author: string | undefined): void {
   const found = newestSetOf(state, recorded, choice);
   declareOff(state, service, recorded, ({ agentId }) => isAgentAway(state, agentId));
+  // Only the start of an instance gives the set its new generation.
+  if (found?.writer !== undefined) stopIndex(state, service, recorded.index);
   const snapshot = found === undefined || found.state.role === "writer" ? undefined : found.snapshots.at(-1)!;
   const times = { startedAt: state.now, since: state.now, lost: snapshot === undefined ? undefined : lostSince(state, snapshot, recorded.set) };
   const places = { fromHost: recorded.host, toHost: hostOf(state, found?.agentId ?? recorded.agentId) };
@@ -121,7 +124,7 @@ function verify(state: State, service: Service, recorded: Writer, found: FoundSe
     awaitedAgents: undefined,
     chosenIn: undefined,
     acceptance: undefined,
-    isUnlisted: (found === undefined && !state.copies.inventory.listed.has(recorded.agentId)) || undefined,
+    isUnlisted: (found === undefined && !state.copies.inventory.hasListed(recorded.agentId, recorded.serviceId)) || undefined,
     // The backup may lack later launches, so their leases and serials are unknown.
     launch: isRunning ? launch : undefined,
     fetchedSerial: undefined,

@@ -65,14 +65,22 @@ export function isVerified(state: State, { set }: Writer): boolean {
   return set.verifiedIn === currentLineage(state);
 }
 
+/** Whether the inventory has yet to decide with which data this index continues. */
+export function isUndecided(state: State, { volumes }: Service, index: number): boolean {
+  const volume = volumes.get(index);
+  return isWriter(volume) && !isVerified(state, volume);
+}
+
 /** The gate of 21.7. The record of a plain volume can be wrong too, because the volume may have got snapshots after the backup was made. */
 export function awaitsInventory(state: State, volume: VolumeRecord): boolean {
   if (isWriter(volume) && !isVerified(state, volume)) return true;
   return awaitsOwnAgent(state, volume) && !isAgentAway(state, volume.agentId);
 }
 
-export function awaitsOwnAgent(state: State, { agentId, token, set }: VolumeRecord): boolean {
-  return set?.isUnlisted === true || (state.copies.inventory.awaits(agentId) && predatesRestore(state, token));
+export function awaitsOwnAgent(state: State, { agentId, serviceId, token, set }: VolumeRecord): boolean {
+  if (set?.isUnlisted === true) return true;
+  const { inventory } = state.copies;
+  return inventory.awaits(agentId) && !inventory.hasListed(agentId, serviceId) && predatesRestore(state, token);
 }
 
 /** Whether no instance may be launched in this index now. */

@@ -2,8 +2,8 @@
  * Decides from an inventory which set of a lineage is the writer (21.7). It changes nothing.
  *
  * Example: the backup records generation 1 on h1. h1 lists a writer of generation 1, h2 a writer of generation 2, and h3 a copy of
- * generation 2. The writer is h2. If h4 has not answered, it may have generation 3, so the index waits, unless an instance runs on h2:
- * no generation begins before the instance of the previous one has ended.
+ * generation 2. The writer is h2. If h4 has not answered, it may have generation 3, so the index waits. An instance that runs
+ * on h2 rules that out, but not a later lineage: a wipe does not wait for the end of an instance that is out of contact.
  */
 import { endOfGeneration } from "../../../../../core/copies/ancestry.ts";
 import { compareSnapshots, type SnapshotId } from "../../../../../core/model/volumes/copy-tasks.ts";
@@ -40,17 +40,22 @@ export function chooseWriter(state: State, recorded: Writer): WriterChoice {
   const isRecordCurrent = generation === recorded.set.generation && !wasReplaced;
   const found = latest.find((each) => each.state.role === "writer") ?? latest.find(({ isHandedOver }) => isHandedOver);
   const writer = isRecordCurrent ? "recorded" : found;
-  if (found?.state.role === "writer" && found.writer?.isRunning === true) return { sets, writer, silent: [], lost: [] };
 
   const { copies, awaitedAgents = [] } = recorded.set;
   const named = [...[recorded, ...copies].map(({ agentId }) => agentId), ...awaitedAgents, ...latest.flatMap(({ peer }) => peer ?? [])];
-  const unanswered = new Set([...named, ...inventory.questions.keys().take(MAX_SILENT + 1)]);
-  const silent = [...unanswered].filter((agentId) => !inventory.listed.has(agentId) && !inventory.gone.has(agentId));
-  const lost = [...new Set(named)].filter((agentId) => inventory.gone.has(agentId));
+  const unanswered = new Set([...named, ...inventory.questions.keys().take(MAX_SILENT + 1 + inventory.creating.size)]);
+  const silent = [...unanswered].filter((agentId) => !inventory.hasListed(agentId, recorded.serviceId) && !inventory.gone.has(agentId));
+  // No generation begins before the instance of the previous one has ended, so a gone host had no later writes to this data.
+  const lost = isInUse(found) ? [] : [...new Set(named)].filter((agentId) => inventory.gone.has(agentId));
   // Nothing starts elsewhere without a recovery, which is made for exactly the case that the recorded host is away.
   const isOnlyOwn = (agentIds: readonly string[]): boolean => agentIds.every((agentId) => agentId === recorded.agentId);
   const needsOnlyOwn = isRecordCurrent && isOnlyOwn(silent) && isOnlyOwn(lost) && isAgentAway(state, recorded.agentId);
   return needsOnlyOwn ? { sets, writer, silent: [], lost: [] } : { sets, writer, silent: silent.slice(0, MAX_SILENT), lost };
+}
+
+/** Whether an instance was writing to the set when it was listed. */
+export function isInUse(set: FoundSet | undefined): boolean {
+  return set?.state.role === "writer" && set.writer?.isRunning === true;
 }
 
 /** Whether the writer is known without the owner's acceptance. */
@@ -60,7 +65,8 @@ export function isProven({ writer, silent, lost }: WriterChoice): boolean {
 
 /** The set with which an acceptance continues. Undefined if the record stays as it is: no listed set has any data, or only its agent is too old. */
 export function newestSetOf(state: State, recorded: Writer, { sets, writer }: WriterChoice): FoundSet | undefined {
-  if (writer === "recorded" && !state.copies.inventory.listed.has(recorded.agentId) && !isAgentAway(state, recorded.agentId)) return undefined;
+  const isListed = state.copies.inventory.hasListed(recorded.agentId, recorded.serviceId);
+  if (writer === "recorded" && !isListed && !isAgentAway(state, recorded.agentId)) return undefined;
   const filled = sets.filter((set) => newestDataOf(set) !== undefined);
   return filled.sort((a, b) => compareSnapshots(newestDataOf(b)!, newestDataOf(a)!))[0];
 }

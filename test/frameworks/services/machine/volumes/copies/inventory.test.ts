@@ -9,6 +9,7 @@ import {
   switchVolumes,
   wipe,
 } from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
+import { serviceProblems } from "../../../../../../src/frameworks/services/problems.ts";
 import { TaskState } from "../../../../../../src/sdk/index.ts";
 import { CopyCluster, MINUTE, SECOND, VOLUME, withEachCrash } from "./copy-cluster.ts";
 
@@ -118,20 +119,67 @@ test("21.7: a stopped index waits while any agent is silent, and no command chan
   t.deepEqual([readyOn(cluster), cluster.view().divergedOn], [["agent1"], ["agent0"]]);
 });
 
-test("21.7: a running instance proves its writer, although another host is silent", (t) => {
+/** The instance runs on agent0, and the host of its copy has been off since before the restore. */
+function runningBesideSilentHost() {
   const cluster = CopyCluster.running();
   const restore = cluster.backUp();
   cluster.powerOff(cluster.copyHost);
   restore();
+  cluster.run(2 * MINUTE);
+  return cluster;
+}
+
+test("21.7: an instance keeps running while a host is silent, and a problem names that host", (t) => {
+  const cluster = runningBesideSilentHost();
   cluster.run(12 * MINUTE);
-  t.like(cluster.view().copies, [
-    { host: "agent2", state: "current" },
-    { host: "agent1", isUnreachable: true },
-  ]);
-  cluster.crash(cluster.liveTasks("/web")[0]);
-  cluster.run(10 * SECOND);
+  t.deepEqual([readyOn(cluster), cluster.downMs], [["agent0"], 0]);
+  const problem = serviceProblems(cluster.service(), cluster.now).find(({ title }) => title === "The data of /web may not be the newest");
+  t.regex(problem.cause, /not reported its volumes: agent1\. .*--host-is-off to restart the instance with the data on agent0/);
+});
+
+test("21.7: a rollout stops no instance whose successor would wait for a silent host, and finishes when that host returns", (t) => {
+  const cluster = runningBesideSilentHost();
+  cluster.define({ env: { VERSION: "2" } });
+  cluster.run(20 * MINUTE);
+  t.deepEqual([cluster.downMs, cluster.service().rollout.failure], [0, undefined]);
+  powerOn(cluster, cluster.agents[1]);
+  cluster.run(MINUTE);
+  t.deepEqual([readyOn(cluster), cluster.liveTasks("/web")[0].env.VERSION], [["agent0"], "2"]);
+});
+
+test("21.7: when the silent host is declared gone, a running instance gets a new copy without a restart", (t) => {
+  const cluster = runningBesideSilentHost();
+  cluster.markGone(cluster.agents[1]);
+  cluster.run(2 * MINUTE);
+  t.like(cluster.view(), { doubt: undefined, copies: [{ host: "agent2", state: "current" }] });
+  t.is(cluster.downMs, 0);
+});
+
+test("21.7: an acceptance restarts a running instance with all of its writes, and it gets a new copy", (t) => {
+  const cluster = runningBesideSilentHost();
+  acceptAsOff(cluster);
+  cluster.run(12 * MINUTE);
+  t.like(cluster.view().copies[0], { host: "agent2", state: "current" });
   t.deepEqual([readyOn(cluster), cluster.dataOf()], [["agent0"], cluster.writes]);
 });
+
+for (const [creator, expected] of [
+  ["web", []],
+  ["other", ["agent0"]],
+]) {
+  test(`21.7: a task of /${creator} that is about to create a set delays only its own service`, (t) => {
+    const cluster = CopyCluster.running();
+    const [restore, [task]] = [cluster.backUp(), cluster.liveTasks("/web")];
+    cluster.listCreators = () => [task.id.replace("web", creator)];
+    cluster.crash(task);
+    restore();
+    cluster.run(3 * MINUTE);
+    t.deepEqual(readyOn(cluster), expected);
+    cluster.listCreators = () => [];
+    cluster.run(20 * SECOND);
+    t.deepEqual([readyOn(cluster), cluster.view().copies[0].state], [["agent0"], "current"]);
+  });
+}
 
 test("21.7: an instance that only appears to run proves nothing", (t) => {
   const cluster = CopyCluster.running({}, 2);

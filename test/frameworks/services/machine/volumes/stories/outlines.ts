@@ -29,4 +29,6 @@ export const OUTLINES: readonly (readonly OutlineStep[])[] = [
   // An instance that the backup lacks runs out of contact, and the user asks for other data.
   [...DIVERGENCE, BACK_UP, ["move", 12], ["cut off the writer", 1], RESTORE, ["switch back", 12]],
   [BACK_UP, ...DIVERGENCE, ["cut off the writer", 1], RESTORE, ["accept", 12]],
+  // An instance outlives the wipe of its data, and only its host is in contact after the restore.
+  [["cut off the writer", 12], BACK_UP, ["wipe", 3], ["switch all off", 0], RESTORE, ["end the partitions", 45], ["crash the instance", 12]],
 ];

@@ -65,6 +65,13 @@ export const PLANTED_BUGS: readonly SourceBug[] = [
     breaks: ["I67"],
   },
   {
+    name: "after a restore, an index whose instance runs waits for no silent host",
+    file: `${COPIES}/writer-choice.ts`,
+    find: "return needsOnlyOwn ?",
+    replace: "return needsOnlyOwn || isInUse(found) ?",
+    breaks: ["I65"],
+  },
+  {
     name: "a copy deletes a snapshot that a recovery has left behind",
     file: "src/core/copies/retention.ts",
     find: "const id = leftBehindBy(source, copy);",

@@ -31,6 +31,20 @@ test("21.7 an instance that is being killed does not prove that its data is the 
   t.is(playSteps(...wipeWhileAway, ["swap the hosts", 0, 0], ["restore etcd", 0, 12], ["accept", 0, 1], ["drain a copy", 10, 45]), undefined);
 });
 
+test("21.7 an instance that has outlived a wipe does not prove that its data is the newest", (t) => {
+  const steps = [
+    ["cut off the writer", 0, 12],
+    ["back up etcd", 0, 0],
+    ["wipe", 3, 3],
+    ["switch off", 1, 0],
+    ["switch off", 3, 0],
+    ["restore etcd", 0, 1],
+    ["switch on", 0, 45],
+    ["crash the instance", 0, 45],
+  ];
+  t.is(playSteps(...steps), undefined);
+});
+
 test("each planted bug of the stories still applies", (t) => {
   for (const { name, also = [], ...first } of PLANTED_BUGS) {
     for (const { file, find } of [first, ...also]) t.is(readFileSync(join(root, file), "utf8").split(find).length, 2, name);

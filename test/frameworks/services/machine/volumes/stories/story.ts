@@ -53,6 +53,8 @@ const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choi
     ({ world }) => world.agents.filter(({ isReachable }) => isReachable).forEach((agent) => (world.switchOff(agent), world.switchOn(agent))),
   ],
   "lose the writer's disk": [0, ({ world }) => world.lost.size < 2 && world.loseDisk(writerOf(world))],
+  "switch all off": [0, ({ world }) => world.agents.filter(({ isReachable }) => isReachable).forEach((agent) => world.switchOff(agent))],
+  "end the partitions": [0, ({ world }) => world.agents.filter((agent) => !world.off.has(agent)).forEach((agent) => world.switchOn(agent))],
   "swap the hosts": [3, ({ world }) => swapHosts(world)],
   "drain a copy": [2, ({ world }, choice) => drain(world, copyOf(world, choice))],
   "drain the writer": [1, ({ world }) => drain(world, writerOf(world))],
