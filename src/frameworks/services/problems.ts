@@ -242,7 +242,7 @@ function volumeProblems(view: ServiceView, now: number): Problem[] {
 function inventoryProblem(view: ServiceView, { index, doubt }: IndexCopiesView): Problem[] {
   if (doubt === undefined || view.health.reason.includes(doubt)) return [];
   const [title, cause] = [`The data of ${view.id} may not be the newest`, `instance ${index}: ${doubt}`];
-  const remedy = "Until that is decided, the instance is not updated, moved or backed up, and it does not start again if it ends.";
+  const remedy = "Until that is decided, the instance is not updated, moved, backed up, recovered or started again, and its copy may fall behind.";
   return [problemOf(view, { kind: "volume", title, cause, remedy, index })];
 }
 

@@ -25,11 +25,11 @@ export function acceptWriter(state: State, service: Service, index: number, { au
   if (!isWriter(writer)) return false;
   if (isVerified(state, writer)) return isHostOff && giveUpRivals(state, writer);
   const choice = chooseWriter(state, writer);
-  if (!isHostOff && (isInProgress(state, choice) || mayRunOnSilentHost(state, writer, choice))) {
+  if (!isHostOff && (isInProgress(state, writer, choice) || mayRunOnSilentHost(state, writer, choice))) {
     updateSet(state, writer, { acceptance: { givenIn: currentLineage(state), data: acceptedDataOf(state, writer, choice), author } });
     return true;
   }
-  if (isInProgress(state, choice)) requireInventory(state, writer);
+  if (isInProgress(state, writer, choice)) requireInventory(state, writer);
   acceptInventory(state, service, writer, choice, author);
   return true;
 }

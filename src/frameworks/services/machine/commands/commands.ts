@@ -16,6 +16,7 @@ import { isStopped, needsStep } from "../rules/rollout-view.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
 import { instanceView } from "../views/instance-view.ts";
+import { requireInventory } from "../volumes/copies/gate.ts";
 import { removalKeyOf } from "../volumes/removals.ts";
 import { giveUpVolume } from "../volumes/set-aside.ts";
 
@@ -107,7 +108,9 @@ function isHeldBack(state: State, service: Service): boolean {
 
 /** Stops instances, which are then replaced. With `wipe`, the replacements get new volumes; see `giveUpVolume`. */
 export function kill(state: State, taskIds: readonly string[], wipe: boolean): InstanceView[] {
-  return instancesOf(state, taskIds).map((instance) => {
+  const instances = instancesOf(state, taskIds);
+  if (wipe) for (const { service, record } of instances) requireInventory(state, service.volumes.get(record.index));
+  return instances.map((instance) => {
     const { service, record } = instance;
     // The wipe of an earlier one may have forgotten it.
     if (instance.phase !== "ended") stopInstance(state, instance, "requested");

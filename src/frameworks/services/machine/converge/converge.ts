@@ -82,7 +82,7 @@ function reviewDataAndHealth(state: State, service: Service): void {
   reviewSets(state, service);
   for (const feature of state.features) feature.review?.(state, service);
   wakeGuests(state, service);
-  restartUnhealthy(state, service);
+  restartUnhealthy(state, service, (index) => !isUndecided(state, service, index));
 }
 
 /** Plans which instances to stop and to launch, and does so. Returns whether the deployment has nothing left to do. */
@@ -106,7 +106,6 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   resolveSurplus(state, service, mode !== "rolling");
   const { stops, launches } = planOf(state, service, mode);
   for (const [member, reason] of stops) {
-    // Its successor could not start.
     if (reason === "updated" && isUndecided(state, service, member.index)) continue;
     if ("ended" in member) dropEnded(state, service, member.ended);
     else stopInstance(state, member.instance, reason);
@@ -153,6 +152,7 @@ function withdrawFailedVersion(state: State, service: Service): void {
   const indexes = fallbackIndexesOf(service);
   for (const instance of service.instances.values()) {
     const { record } = instance;
+    if (isUndecided(state, service, record.index)) continue;
     if (record.runVersion === runVersion && record.stopReason === undefined && indexes.has(record.index)) stopInstance(state, instance, "updated");
   }
 }

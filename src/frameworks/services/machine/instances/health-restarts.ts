@@ -13,7 +13,7 @@ const RESTARTING_SHARE = 0.25;
 /** A restart holds up the others for at most this long, because its replacement may need them to be restarted too. */
 const RESTART_TIMEOUT_MS = 300_000;
 
-export function restartUnhealthy(state: State, service: Service): void {
+export function restartUnhealthy(state: State, service: Service, isReplaceable: (index: number) => boolean): void {
   const { healthRestarts, record } = service;
   for (const [index, since] of healthRestarts) if (since + RESTART_TIMEOUT_MS <= state.now) healthRestarts.delete(index);
   const limit = Math.max(1, Math.floor(record.indexes.length * RESTARTING_SHARE));
@@ -21,6 +21,7 @@ export function restartUnhealthy(state: State, service: Service): void {
   for (const instance of service.instances.values()) {
     if (!instance.needsRestart) continue;
     const { index, runVersion } = instance.record;
+    if (!isReplaceable(index)) continue;
     const needsTurn = record.proven.includes(runVersion) && !healthRestarts.has(index);
     if (needsTurn && healthRestarts.size >= limit) {
       isAnyHeld = true;

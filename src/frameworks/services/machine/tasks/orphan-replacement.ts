@@ -1,5 +1,6 @@
 /** Decides when the orphans of a service give way to its instances. The backup may be out of date, so an orphan stays in case of doubt. */
 import { isStateful } from "../../definitions/app.ts";
+import { isUndecided } from "../volumes/copies/sets.ts";
 import { holdsUpGuest } from "../volumes/guests/guest-orphans.ts";
 import { siblingsOf } from "../placement/placement.ts";
 import { acceptsAgent } from "../placement/rules.ts";
@@ -30,7 +31,8 @@ export function replaceOrphans(state: State, service: Service): void {
   const lacksReport = !isConfirmed(state, service) && state.features.some((feature) => feature.reviewOrphans?.(state, owned));
   if (lacksReport) return reviewLater(state, service);
   const wanted = new Set(indexes);
-  const holdsData = ({ record: { launch } }: DescribedOrphan): boolean => wanted.has(launch.index) && isHeld(service, launch.index);
+  const holdsData = ({ record: { launch } }: DescribedOrphan): boolean =>
+    wanted.has(launch.index) && (isHeld(service, launch.index) || isUndecided(state, service, launch.index));
   const orphans = owned.filter((orphan) => !isSpared(state, service, orphan, wanted) && !holdsData(orphan));
   if (orphans.length === 0) return;
   const ready = new Set(service.instances.values().flatMap(({ isReady, record }) => (isReady ? [record.index] : [])));

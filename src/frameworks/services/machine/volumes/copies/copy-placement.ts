@@ -68,7 +68,7 @@ export function guestProblem(state: State, service: Service, writer: Writer, off
 function obstacleOf(state: State, app: App, writer: Writer, offer: Offer, strictness: number): string | undefined {
   const agentId = offer.agentId?.value ?? "";
   if ([writer, ...writer.set.copies].some((each) => each.agentId === agentId || each.host === offer.hostname)) return "it has the data already";
-  if (state.copies.inventory.awaits(agentId)) return "it has not listed its volumes since the restore of etcd";
+  if (state.copies.inventory.awaits(agentId, writer.serviceId)) return "it has not listed its volumes since the restore of etcd";
   const unsupported = state.copies.unsupported.get(agentId);
   if (unsupported !== undefined && state.now < unsupported.until) return unsupported.reason;
   if (isTransferring(writer) && writer.set.transfer!.toAgentId !== agentId) return "the instance is being moved";

@@ -26,7 +26,7 @@ export function requireUnused(state: State, { record: { app, setAside, version }
     requireInventory(state, state.services.get(app.id)?.volumes.get(volume.index));
     if (!isWriter(volume) || isVerified(state, volume)) continue;
     const members = [volume, ...volume.set.copies];
-    const silent = members.map(({ agentId }) => agentId).filter((agentId) => inventory.awaits(agentId) && !inventory.gone.has(agentId));
+    const silent = members.map(({ agentId }) => agentId).filter((agentId) => inventory.awaits(agentId, app.id) && !inventory.gone.has(agentId));
     if (silent.length > 0) {
       throw new MesarchError("conflict", `etcd was restored, and the kept volumes may have been used again on ${hostNames(state, silent)}`, {
         remedy: "Repeat the request when that host has reported. If it is lost for good, mesarch agent gone gives up all of its volumes.",
@@ -53,7 +53,7 @@ function explain(state: State, volume: VolumeRecord): readonly [cause: string, r
   const choice = chooseWriter(state, volume);
   const { silent, lost } = choice;
   const { inventory } = state.copies;
-  if (isInProgress(state, choice)) return [IN_PROGRESS];
+  if (isInProgress(state, volume, choice)) return [IN_PROGRESS];
   const accept = `mesarch data accept ${volume.serviceId} ${volume.index}`;
   const outcome = outcomeOf(state, volume, choice);
   if (silent.length === 0) {
@@ -63,7 +63,10 @@ function explain(state: State, volume: VolumeRecord): readonly [cause: string, r
   const hosts = hostNames(state, silent);
   const cause = `etcd was restored, and newer data may be on a host that has not reported its volumes: ${hosts}`;
   if (silent.every((agentId) => inventory.isTooOld(agentId))) {
-    return [cause, `Upgrade the masters and that agent. Or make sure that the instance runs nowhere, and run ${accept} --host-is-off ${outcome}.`];
+    return [
+      cause,
+      `Upgrade the masters and that agent. Or make sure that the instance does not run there, and run ${accept} --host-is-off ${outcome}.`,
+    ];
   }
   return [cause, `Waiting for that loses nothing. Or switch ${hosts} off, and run ${accept} --host-is-off ${outcome}.`];
 }
@@ -81,9 +84,9 @@ function hostNames(state: State, agentIds: readonly string[]): string {
 }
 
 /** Whether the inventory is about to decide, or to learn more. */
-export function isInProgress(state: State, choice: WriterChoice): boolean {
+export function isInProgress(state: State, { serviceId }: Writer, choice: WriterChoice): boolean {
   const isAboutToAnswer = (agentId: string): boolean =>
-    state.copies.inventory.awaits(agentId) && state.roster.get(agentId) !== undefined && !isAgentAway(state, agentId);
+    state.copies.inventory.awaits(agentId, serviceId) && state.roster.get(agentId) !== undefined && !isAgentAway(state, agentId);
   if (state.servingSince === undefined || isProven(choice)) return true;
   return choice.silent.some(isAboutToAnswer) || choice.sets.some(({ isChanging }) => isChanging);
 }

@@ -14,7 +14,7 @@ export interface Question {
   from?: string | undefined;
   /** The masters have reported that it is unreachable, and not gone. */
   isUnreachable?: true;
-  /** Its answer has named an instance that this term does not know yet. */
+  /** Its answer has named an instance that this term does not know yet, or too many tasks that are about to create a set. */
   isIncomplete?: boolean;
   /** What the first page has reported for `Inventory.creating`. A set that is created later may belong on a page that was already sent. */
   creating?: ReadonlySet<string>;
@@ -56,9 +56,9 @@ export class Inventory {
     return this.listed.has(agentId) || this.creating.get(agentId)?.has(serviceId) === false;
   }
 
-  /** Whether an answer of this agent is needed, and can be expected. */
-  awaits(agentId: string): boolean {
-    return this.id !== undefined && !this.listed.has(agentId) && !this.isTooOld(agentId);
+  /** Whether the service needs an answer of this agent, and can expect one. */
+  awaits(agentId: string, serviceId: string): boolean {
+    return this.id !== undefined && !this.hasListed(agentId, serviceId) && !this.isTooOld(agentId);
   }
 
   isTooOld(agentId: string): boolean {

@@ -1,6 +1,6 @@
 /** Asks every agent for its volume sets after a restore of etcd (21.7). restored-sets.ts draws the conclusions. */
 import type { SetState } from "../../../../../core/model/volumes/copy-tasks.ts";
-import { encodeInventory, INVENTORY_EXECUTOR, type ListedSet, parseInventoryPage } from "../../../../../core/model/set-inventory.ts";
+import { encodeInventory, INVENTORY_EXECUTOR, type ListedSet, parseInventoryPage, SETS_PER_PAGE } from "../../../../../core/model/set-inventory.ts";
 import { type SchedulerEvent, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { backoffMs } from "../../../../../util/base/backoff.ts";
 import { parseTaskId, predatesRestore } from "../../instances/task-ids.ts";
@@ -119,6 +119,8 @@ function receivePage(state: State, agentId: string, data: Uint8Array): void {
   if (page.id !== inventory.id) return;
   question.isIncomplete ||= page.sets.some((set) => hasUnknownInstance(state, set));
   const creators = (page.creators ?? []).map(parseTaskId).filter(({ uuid }) => predatesRestore(state, uuid));
+  // A full list may leave some out.
+  question.isIncomplete ||= creators.length >= SETS_PER_PAGE;
   question.creating ??= new Set(creators.map(({ serviceId }) => serviceId));
   if (page.next !== undefined) {
     Object.assign(question, { from: page.next, attempts: 0 });

@@ -18,20 +18,20 @@ import type { SetRecord, Writer } from "./set-records.ts";
 import { forgetCopy, updateCopy, updateSet } from "./set-updates.ts";
 import { copyOf, isAgentAway, isTransferring, isVerified, launchedAt, numberAfter, volumeOf } from "./sets.ts";
 import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
-import { declareOff } from "./unrecorded-writers.ts";
+import { declareOff, stopOrphansOn } from "./unrecorded-writers.ts";
 import { acceptedDataOf, isProven, MAX_SILENT, mayRunOnSilentHost, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
 
 /** Verifies the writer as soon as that is possible. Afterwards it sorts the sets that hosts report late. */
 export function applyInventory(state: State, service: Service, volume: VolumeRecord): void {
   if (state.copies.inventory.id === undefined || !volume.isConfirmed) return;
   if (isWriter(volume) && !isVerified(state, volume)) return decide(state, service, volume);
-  if (isWriter(volume) && volume.set.isUnlisted === true && !state.copies.inventory.awaits(volume.agentId)) {
+  if (isWriter(volume) && volume.set.isUnlisted === true && !state.copies.inventory.awaits(volume.agentId, volume.serviceId)) {
     const lineage = laterLineageOf(state, volume);
     if (lineage !== undefined) return returnToLineage(state, service, volume, lineage);
     return sortSets(state, service, updateSet(state, volume, { isUnlisted: undefined }));
   }
   if (isWriter(volume)) sortSets(state, service, volume);
-  else if (!state.copies.inventory.awaits(volume.agentId)) keepUnknownLineages(state, service, volume);
+  else if (!state.copies.inventory.awaits(volume.agentId, volume.serviceId)) keepUnknownLineages(state, service, volume);
 }
 
 function decide(state: State, service: Service, stored: Writer): void {
@@ -87,6 +87,7 @@ export function acceptInventory(state: State, service: Service, recorded: Writer
   const isRaised = found !== undefined || awaitsOwnHost;
   const changes = { ...(isRaised && raised(state, recorded, choice)), ...(snapshot !== undefined && { transfer: recovery }) };
   const writer = verify(state, service, recorded, found, changes);
+  if (isRaised && service.record.indexes.includes(writer.index)) stopOrphansOn(state, writer);
   const data = times.lost === undefined ? "the data" : `the snapshot of ${new Date(times.lost.from).toISOString()}`;
   recordTransferEvent(state, writer, `continues with ${data} on ${writer.host}, without any later writes on hosts that have not reported`);
 }
@@ -107,7 +108,7 @@ function noteAwaited(state: State, writer: Writer, { writer: found, silent, lost
   const exists = (agentId: string): boolean =>
     state.roster.get(agentId) !== undefined || state.copies.inventory.questions.get(agentId)?.isUnreachable === true;
   const awaited = [...lost, ...(typeof found === "object" ? [found.agentId] : []), ...silent.filter(exists)];
-  const earlier = (writer.set.awaitedAgents ?? []).filter((agentId) => !state.copies.inventory.listed.has(agentId));
+  const earlier = (writer.set.awaitedAgents ?? []).filter((agentId) => !state.copies.inventory.hasListed(agentId, writer.serviceId));
   const awaitedAgents = [...new Set([...awaited, ...earlier])].slice(0, MAX_SILENT).sort();
   if (!state.isStoreFull && !sameContent(awaitedAgents, writer.set.awaitedAgents ?? [])) updateSet(state, writer, { awaitedAgents });
 }
@@ -137,6 +138,8 @@ function verify(state: State, service: Service, recorded: Writer, found: FoundSe
   if (isTransferring(writer)) writer = endTransfer(state, writer, "failed", "etcd was restored");
   state.copies.inventory.forget(writer.set.lineage, writer.token);
   sortSets(state, service, writer);
+  // Its orphans were spared until now.
+  state.dirty.add(service);
   return state.copies.writers.get(writer.token)!;
 }
 
@@ -152,7 +155,7 @@ function adopt(state: State, service: Service, old: Writer, found: FoundSet, cha
   const isCopy = listed?.state.role === "copy" && listed.agentId !== found.agentId;
   const copies = [...changes.copies!, ...(isCopy ? [{ ...copyFor(state, old, listed), isUnlisted: true as const }] : [])];
   const writer = promote(state, service, old, target, { ...changes, copies });
-  if (isCopy || (listed === undefined && inventory.listed.has(old.agentId))) state.delete(keys.volume(old.token));
+  if (isCopy || (listed === undefined && inventory.hasListed(old.agentId, old.serviceId))) state.delete(keys.volume(old.token));
   else keepReplaced(state, service, old, writer.set.generation);
   return writer;
 }
@@ -164,7 +167,7 @@ function sortSets(state: State, service: Service, verified: Writer): void {
   const current = (): Writer => writers.get(verified.token)!;
   const sets = inventory.setsOf(lineage).filter(({ role, owner }) => role === verified.role && owner === verified.owner);
   const isMissing = ({ token, agentId }: Pick<VolumeRecord, "token" | "agentId">): boolean =>
-    inventory.listed.has(agentId) && sets.every((set) => set.token !== token);
+    inventory.hasListed(agentId, verified.serviceId) && sets.every((set) => set.token !== token);
 
   for (const kept of [...byLineage.get(lineage)].filter((each) => !isVerified(state, each))) {
     if (isMissing(kept)) {

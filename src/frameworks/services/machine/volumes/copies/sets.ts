@@ -65,7 +65,7 @@ export function isVerified(state: State, { set }: Writer): boolean {
   return set.verifiedIn === currentLineage(state);
 }
 
-/** Whether the inventory has yet to decide with which data this index continues. */
+/** Whether the inventory has yet to decide with which data this index continues. No successor could start, so its instance is not replaced. */
 export function isUndecided(state: State, { volumes }: Service, index: number): boolean {
   const volume = volumes.get(index);
   return isWriter(volume) && !isVerified(state, volume);
@@ -78,9 +78,7 @@ export function awaitsInventory(state: State, volume: VolumeRecord): boolean {
 }
 
 export function awaitsOwnAgent(state: State, { agentId, serviceId, token, set }: VolumeRecord): boolean {
-  if (set?.isUnlisted === true) return true;
-  const { inventory } = state.copies;
-  return inventory.awaits(agentId) && !inventory.hasListed(agentId, serviceId) && predatesRestore(state, token);
+  return set?.isUnlisted === true || (state.copies.inventory.awaits(agentId, serviceId) && predatesRestore(state, token));
 }
 
 /** Whether no instance may be launched in this index now. */

@@ -5,7 +5,6 @@ import { TaskState } from "../../../../../sdk/index.ts";
 import { briefReason } from "../../../../common/waiting/brief-reason.ts";
 import { staysEnded } from "../../instances/ended.ts";
 import { forgetInstance, stopInstance } from "../../instances/instances.ts";
-import { stopOrphan } from "../../instances/orphans.ts";
 import { describeAmounts, isNothing } from "../../placement/amounts.ts";
 import { countReady, DrainCapacity } from "../../placement/drain-capacity.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
@@ -21,6 +20,7 @@ import { isCopyAvailable, isCopyAway, isDue, isTransferring, isVerified, isWrite
 import { slotWaitOf } from "./slot-waits.ts";
 import { dropWaiting } from "./task-slots.ts";
 import { endTransfer, isMove, setStage } from "./transfer-log.ts";
+import { stopOrphansOn } from "./unrecorded-writers.ts";
 import { noteUnsupported } from "./upkeep.ts";
 
 /** How long a stage waits for an offer of the target. */
@@ -99,7 +99,7 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
       if (instance.record.stopReason === undefined) stopInstance(state, instance, reason === "drain" ? "drained" : "requested");
     }
     const orphans = orphansOn(state, writer);
-    for (const orphan of orphans) if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
+    stopOrphansOn(state, writer);
     const isOrphanWriting = orphans.some(({ status }) => reason !== "declared" || status.state !== TaskState.TASK_UNREACHABLE);
     const isWritten = isOrphanWriting || launchedAt(service, writer.index).length > 0;
     const hasEnded = !isWritten || (reason === "declared" && isWriterAway(state, writer));

@@ -5,13 +5,17 @@ import { ownedOrphans } from "../../instances/orphan-traffic.ts";
 import { saveOrphan, stopOrphan } from "../../instances/orphans.ts";
 import type { Service, State } from "../../state.ts";
 import type { Writer } from "./set-records.ts";
-import { launchedAt, rivalsOf } from "./sets.ts";
+import { launchedAt, orphansOn, rivalsOf } from "./sets.ts";
 
 type HostTest = (place: { readonly agentId: string }) => boolean;
 
 /** Call it for a verified writer. */
 export function stopRivals(state: State, writer: Writer): void {
   for (const orphan of rivalsOf(state, writer)) if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
+}
+
+export function stopOrphansOn(state: State, writer: Writer): void {
+  for (const orphan of orphansOn(state, writer)) if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
 }
 
 /** Gives up the instances of this data on the hosts that an operator has declared off. */

@@ -2,7 +2,7 @@
 import type { App } from "../../../definitions/app.ts";
 import type { SharingView } from "../../../views.ts";
 import { copyWaits, recoveryAdvice } from "../copies/index-views.ts";
-import { isWriterAway } from "../copies/sets.ts";
+import { isUndecided, isWriterAway } from "../copies/sets.ts";
 import { isRestoring } from "../../feature.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { indexesAwaitingOwner } from "../losses.ts";
@@ -26,10 +26,12 @@ export function holderWait(state: State, app: App, principal: string): string | 
   return `waiting for the volumes of ${app.volumesFrom}: ${holder === undefined ? "that service does not exist" : whyNotRunning(state, holder)}`;
 }
 
-/** Whether only the owner or a restore can let the holder run. Another version of the guest would not help. */
+/** Whether only the owner, a restore or the inventory can let the holder run. Another version of the guest would not help. */
 export function awaitsHolderData(state: State, service: Service): boolean {
   const holder = holderOf(state, currentVersion(service).app, service.record.owner.principal);
-  return holder !== undefined && (indexesAwaitingOwner(holder).length > 0 || isRestoring(state, holder));
+  if (holder === undefined) return false;
+  if (indexesAwaitingOwner(holder).length > 0 || isRestoring(state, holder)) return true;
+  return holder.record.indexes.some((index) => isUndecided(state, holder, index)) && runningInstanceOf(state, holder) === undefined;
 }
 
 /** Describes what happens to the volumes of a holder, and so to its guests, while their host is out of contact. */

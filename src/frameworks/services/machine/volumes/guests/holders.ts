@@ -1,7 +1,7 @@
 /** Finds the holder of a guest, and the guests of a holder. An id can pass to another owner, so both must have the same one. */
 import { TaskState } from "../../../../../sdk/index.ts";
 import { type App, isStateful } from "../../../definitions/app.ts";
-import { isLaunchHeld } from "../copies/sets.ts";
+import { isLaunchHeld, isUndecided } from "../copies/sets.ts";
 import type { Instance } from "../../instances/instance-state.ts";
 import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../../state.ts";
@@ -31,7 +31,9 @@ export function runningHolder(state: State, app: App, principal: string): Instan
 
 export function runningInstanceOf(state: State, holder: Service): Instance | undefined {
   const volume = sharedVolumeOf(holder);
-  if (volume === undefined || isLaunchHeld(state, holder, volume.index)) return undefined;
+  if (volume === undefined) return undefined;
+  // An instance that waits for the inventory keeps serving, and so do its guests.
+  if (isLaunchHeld(state, holder, volume.index) && !isUndecided(state, holder, volume.index)) return undefined;
   return holder.instances.values().find(({ record, phase, status, hold, silence, guestsPausedUntil = 0 }) => {
     const isRunning = phase === "running" && status?.state === TaskState.TASK_RUNNING && record.stopReason === undefined;
     const isOnVolume = record.index === volume.index && record.launch?.agentId === volume.agentId;

@@ -352,3 +352,15 @@ test("release 0.3.0 cannot take over a store for as long as it has a guest", (t)
   cluster.deploy([holder({ durability: undefined })], { prune: true });
   t.is(format(cluster), "1");
 });
+
+test("21.7: a guest starts again beside a holder that waits for a silent host after a restore of etcd", (t) => {
+  const cluster = GuestCluster.usual();
+  const restore = cluster.backUp();
+  cluster.powerOff(cluster.copyHost);
+  restore();
+  cluster.run(2 * MINUTE);
+  cluster.crash(cluster.liveTasks("/worker")[0]);
+  cluster.run(20 * SECOND);
+  t.regex(cluster.view().doubt, /has not reported its volumes/);
+  t.deepEqual(cluster.listedOn("/worker"), [cluster.view().host]);
+});

@@ -10,7 +10,7 @@ import {
   wipe,
 } from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
 import { serviceProblems } from "../../../../../../src/frameworks/services/problems.ts";
-import { TaskState } from "../../../../../../src/sdk/index.ts";
+import { TaskState, TaskStatus_Reason } from "../../../../../../src/sdk/index.ts";
 import { CopyCluster, MINUTE, SECOND, VOLUME, withEachCrash } from "./copy-cluster.ts";
 
 const removals = (cluster) => cluster.machine.queries.removals().map(({ version }) => version);
@@ -120,8 +120,8 @@ test("21.7: a stopped index waits while any agent is silent, and no command chan
 });
 
 /** The instance runs on agent0, and the host of its copy has been off since before the restore. */
-function runningBesideSilentHost() {
-  const cluster = CopyCluster.running();
+function runningBesideSilentHost(fields = {}) {
+  const cluster = CopyCluster.running(fields);
   const restore = cluster.backUp();
   cluster.powerOff(cluster.copyHost);
   restore();
@@ -162,6 +162,37 @@ test("21.7: an acceptance restarts a running instance with all of its writes, an
   t.like(cluster.view().copies[0], { host: "agent2", state: "current" });
   t.deepEqual([readyOn(cluster), cluster.dataOf()], [["agent0"], cluster.writes]);
 });
+
+test("21.7: while a host is silent, neither a failing health check nor a kill with a wipe stops the instance", (t) => {
+  const cluster = runningBesideSilentHost({ healthChecks: [{ protocol: "COMMAND", command: { value: "check" }, maxConsecutiveFailures: 1 }] });
+  const [task] = cluster.liveTasks("/web");
+  t.throws(() => cluster.command((state) => commands.kill(state, [task.id], true)), { code: "conflict", message: /etcd was restored/ });
+  cluster.report(task, { healthy: false, reason: TaskStatus_Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED });
+  cluster.run(10 * MINUTE);
+  t.is(task.killedAt, undefined);
+  powerOn(cluster, cluster.agents[1]);
+  cluster.run(MINUTE);
+  t.not(task.killedAt, undefined);
+});
+
+for (const [outcome, endWait] of [
+  ["returns", (cluster) => powerOn(cluster, cluster.agents[0])],
+  ["is declared gone", (cluster) => cluster.markGone(cluster.agents[0])],
+  ["is declared off", acceptAsOff],
+]) {
+  test(`21.7: a recovered instance that the backup lacks keeps running until its earlier host ${outcome}`, (t) => {
+    const cluster = CopyCluster.running();
+    const restore = cluster.backUp();
+    recoverFrom(cluster, cluster.agents[0]);
+    cluster.downMs = 0;
+    restore();
+    cluster.run(10 * MINUTE);
+    t.is(cluster.downMs, 0);
+    endWait(cluster);
+    cluster.run(3 * MINUTE);
+    t.deepEqual([readyOn(cluster), cluster.view().copies[0].state], [["agent1"], "current"]);
+  });
+}
 
 for (const [creator, expected] of [
   ["web", []],
