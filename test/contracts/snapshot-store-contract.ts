@@ -71,6 +71,14 @@ export function snapshotStoreContract(
     t.is(await restarted.store.obstacle(), undefined);
   });
 
+  it("plain volumes have files as soon as one of them has", async (t) => {
+    const host = await restart(await make(t), []);
+    for (const volume of SET) await host.volumes.create(volume);
+    t.false(await host.store.hasFiles(SET));
+    await host.write(LOG, "rows", "1");
+    t.true(await host.store.hasFiles(SET));
+  });
+
   it("a restore replaces the files of all volumes, and an unknown snapshot changes nothing", async (t) => {
     const host = await start(t, "writer");
     await host.store.takeSnapshot(DATA, "1-1");

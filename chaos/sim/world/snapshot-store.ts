@@ -69,6 +69,7 @@ export class MemorySnapshots<State extends SetState = SetState> {
         const set = this.setOf(volume);
         return set && viewOf(set);
       },
+      hasFiles: async (volumes) => volumes.some((spec) => (this.#volumes.find(spec)?.files.size ?? 0) > 0),
       create: async (volumes, state, signal) => {
         await before("create");
         signal.throwIfAborted();

@@ -39,7 +39,8 @@ export class Instructions {
     const { lineage, generation, name, keep, seed, dissolve = false } = instruction;
     const writer: SetRecord = { lineage, generation, role: "writer", name, keep };
     const needsSeed = await this.#withSet(task, signal, async (set) => {
-      const admission = admitWrite(set, instruction);
+      const hasPlainFiles = seed !== undefined && set === undefined && (await store.hasFiles(task.volumes));
+      const admission = admitWrite(set, instruction, hasPlainFiles);
       if (admission.kind === "refuse") throw new CopyError(admission.problem);
       if (admission.kind === "convert") {
         if (!dissolve) await this.#orReport(task, signal, () => this.#create(task, writer, signal));

@@ -8,6 +8,8 @@ import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { findObstacle } from "./btrfs.ts";
 import { failure } from "./failures.ts";
+import { volumePaths } from "./layout.ts";
+import { isEmpty } from "./removal.ts";
 import { VolumeSet, type VolumeSetOptions } from "./volume-set.ts";
 
 export interface HostSnapshotsOptions extends VolumeSetOptions {
@@ -72,6 +74,18 @@ export class HostSnapshots implements SnapshotStore {
   find(volume: SetKey): StoredSet<SetState> | undefined {
     const set = this.setOf(volume);
     return set && this.#describe(set);
+  }
+
+  async hasFiles(volumes: readonly VolumeSpec[]): Promise<boolean> {
+    let isFound = false;
+    await this.#options.withVolumes(volumes, async (provide) => {
+      if (await this.#exists(volumes)) return;
+      for (const volume of volumes) {
+        await provide(volume);
+        isFound ||= !(await isEmpty(volumePaths(this.#options.workDirectory, volume).directory));
+      }
+    });
+    return isFound;
   }
 
   async create(volumes: readonly VolumeSpec[], state: SetState, signal: AbortSignal, onProgress: (bytes: number) => void = () => {}): Promise<void> {

@@ -10,11 +10,16 @@ export type WriteAdmission =
   | { readonly kind: "convert" | "seed" | "start" | "raise" }
   | { readonly kind: "restore"; readonly snapshot: SnapshotId };
 
-export function admitWrite(set: VolumeSet | undefined, instruction: Expected & Pick<WriteInstruction, "from" | "seed">): WriteAdmission {
+/** @param hasPlainFiles whether volumes without a set have files. A restored backup of etcd can ask for a seed that they received long ago. */
+export function admitWrite(
+  set: VolumeSet | undefined,
+  instruction: Expected & Pick<WriteInstruction, "from" | "seed">,
+  hasPlainFiles: boolean = false,
+): WriteAdmission {
   const { generation, from, seed } = instruction;
   if (set === undefined || (set.state.isSeeding === true && set.state.lineage === instruction.lineage)) {
     if (from !== undefined) return outdated("the volumes have no snapshots to start from");
-    if (seed !== undefined) return { kind: "seed" };
+    if (seed !== undefined && !hasPlainFiles) return { kind: "seed" };
     return set === undefined ? { kind: "convert" } : outdated("the volumes have not received their data yet");
   }
   const { state } = set;

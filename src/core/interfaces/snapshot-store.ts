@@ -37,6 +37,8 @@ export interface SnapshotStore<State extends SetState = SetState> {
   list(): Iterable<StoredSet<State>>;
   /** The set to which this volume belongs. */
   find(volume: SetKey): StoredSet<State> | undefined;
+  /** Whether any of these plain volumes has a file. */
+  hasFiles(volumes: readonly VolumeSpec[]): Promise<boolean>;
 
   /**
    * Makes a set of volumes that no task uses. For a writer, their files become its live files, and a failure leaves them as they were.

@@ -148,6 +148,16 @@ test("a sealed set keeps every snapshot, starts nothing, and can seed another li
   t.is(c.files.get("value"), "2");
 });
 
+test("plain volumes that have files start with those, and not with a seed (21.2)", async (t) => {
+  await using world = new MemoryHosts();
+  const { a, b } = await stoppedPair(world);
+  await a.once({ action: "write", dissolve: true });
+  a.files.set("value", "later");
+  const seed = { source: b.set, lineage: LINEAGE, snapshot: b.stored.at(-1) };
+  t.like(await a.run({ action: "write", seed }), { state: "TASK_RUNNING", report: { state: { role: "writer" } } });
+  t.is(a.files.get("value"), "later");
+});
+
 test("dissolving makes the volumes plain, with their files (21.2)", async (t) => {
   await using world = new MemoryHosts();
   const { a, b } = await stoppedPair(world);

@@ -29,7 +29,7 @@ export function storedSet({ state, snapshots }: ScriptedSet, id: string = "") {
 /** `seeded` returns the data of the instruction's seed. */
 export function beginWriting(set: ScriptedSet, instruction, wall: number, seeded: () => number | undefined): CopyProblem | undefined {
   const { lineage, generation, name, keep, dissolve } = instruction;
-  const admission = admitWrite(storedSet(set), instruction);
+  const admission = admitWrite(storedSet(set), instruction, set.state === undefined && set.writes > 0);
   const writer = { lineage, generation, role: "writer", name, keep } as const;
   if (admission.kind === "refuse") return admission.problem;
   if (admission.kind === "seed") {

@@ -45,6 +45,10 @@ test("21.7 an instance that has outlived a wipe does not prove that its data is 
   t.is(playSteps(...steps), undefined);
 });
 
+test("21.2 a new service keeps its writes if a restored backup asks for its seed again", (t) => {
+  t.is(playSteps(["stage", 0, 0], ["back up etcd", 0, 3], ["crash the instance", 0, 12], ["restore etcd", 0, 45]), undefined);
+});
+
 test("each planted bug of the stories still applies", (t) => {
   for (const { name, also = [], ...first } of PLANTED_BUGS) {
     for (const { file, find } of [first, ...also]) t.is(readFileSync(join(root, file), "utf8").split(find).length, 2, name);
