@@ -11,7 +11,7 @@ import { isCopyAway, isDue, isTransferring, isVerified, isWriterAway, wakeSet, w
 import { noteOldCopies } from "./snapshot-times.ts";
 import { dropWaiting } from "./task-slots.ts";
 import { advanceTransfer, forgetFailedRecovery, forgetWaiting } from "./transfers.ts";
-import { stopRivals } from "./unrecorded-writers.ts";
+import { stopRivals, stopSuperseded } from "./unrecorded-writers.ts";
 import { keepUpCopies } from "./upkeep.ts";
 
 const PROBE_INTERVAL_MS = 10_000;
@@ -25,6 +25,7 @@ export function reviewSets(state: State, service: Service): void {
       if (isWriter(writer) && writer.isConfirmed) run(writer);
     };
     applyInventory(state, service, service.volumes.get(index)!);
+    step((writer) => stopSuperseded(state, service, writer));
     const recorded = service.volumes.get(index);
     if (isWriter(recorded) && !isVerified(state, recorded)) {
       holdTasks(state, recorded);

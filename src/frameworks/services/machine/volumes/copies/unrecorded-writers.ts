@@ -3,7 +3,9 @@ import { forgetInstance } from "../../instances/instances.ts";
 import type { DescribedOrphan } from "../../instances/orphan-state.ts";
 import { ownedOrphans } from "../../instances/orphan-traffic.ts";
 import { saveOrphan, stopOrphan } from "../../instances/orphans.ts";
+import { predatesRestore } from "../../instances/task-ids.ts";
 import type { Service, State } from "../../state.ts";
+import { isHeld } from "../losses.ts";
 import type { Writer } from "./set-records.ts";
 import { launchedAt, orphansOn, rivalsOf } from "./sets.ts";
 
@@ -12,6 +14,19 @@ type HostTest = (place: { readonly agentId: string }) => boolean;
 /** Call it for a verified writer. */
 export function stopRivals(state: State, writer: Writer): void {
   for (const orphan of rivalsOf(state, writer)) if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
+}
+
+/** An instance that was out of contact during a wipe must not share the traffic with the index's later data. The restore has lost its kill. */
+export function stopSuperseded(state: State, service: Service, writer: Writer): void {
+  if (!predatesRestore(state, writer.token) || isHeld(service, writer.index)) return;
+  for (const orphan of ownedOrphans(state, writer.serviceId, writer.owner)) {
+    const { index, set, volumeToken } = orphan.record.launch;
+    if (orphan.record.isStopping === true || index !== writer.index) continue;
+    if (set === undefined || set.lineage === writer.set.lineage) continue;
+    const found = state.copies.inventory.setsOf(set.lineage).find(({ token }) => token === volumeToken);
+    if (found === undefined || found.isChanging) continue;
+    if (found.state.generation < writer.set.generation) stopOrphan(state, orphan);
+  }
 }
 
 export function stopOrphansOn(state: State, writer: Writer): void {

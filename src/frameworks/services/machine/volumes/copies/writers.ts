@@ -31,7 +31,7 @@ export function writerLaunch(state: State, { service, record: { taskId } }: Inst
   const { app } = currentVersion(service);
   const seed = volume.index === 0 ? seedOf(state, service) : undefined;
   if (volume.isUnused === true || (volume.set === undefined && seed === undefined && !needsSnapshots(app))) return { volume };
-  const set = volume.set ?? { ...newSet(state), transfer: seed && { ...service.record.seed!.transfer, toHost: volume.host } };
+  const set = volume.set ?? { ...newSet(state, volume), transfer: seed && { ...service.record.seed!.transfer, toHost: volume.host } };
   const { lineage, generation, from } = set;
   const transfer = seed && set.transfer ? { ...set.transfer, lost: lostSince(state, seed.snapshot, sourceOf(state, service)?.set) } : set.transfer;
   const leaseSeconds = leaseSecondsOf(app);
@@ -112,6 +112,14 @@ function repairRefusal(state: State, writer: Writer, { state: found, snapshots }
   }
 }
 
-function newSet(state: State): SetRecord {
-  return { lineage: state.newId(), generation: numberAfter(state), copies: [], snapshots: [], verifiedIn: currentLineage(state) };
+/** An inventory orders the lineages of an index by their generations, so the new one exceeds the kept ones, whatever the clock says. */
+function newSet(state: State, { serviceId, index }: VolumeRecord): SetRecord {
+  const kept = Array.from(state.volumes.removalsById.get(serviceId), ({ volumes }) => volumes.get(index)?.set?.generation ?? 0);
+  return {
+    lineage: state.newId(),
+    generation: numberAfter(state, Math.max(0, ...kept)),
+    copies: [],
+    snapshots: [],
+    verifiedIn: currentLineage(state),
+  };
 }

@@ -194,6 +194,26 @@ for (const [outcome, endWait] of [
   });
 }
 
+test("I65: of two instances that the backup lacks, the one that has outlived a wipe is stopped, although a host is silent", (t) => {
+  const cluster = CopyCluster.running({}, 4);
+  const restore = cluster.backUp();
+  cluster.crash(cluster.liveTasks("/web")[0]);
+  cluster.run(20 * SECOND);
+  const [earlier] = cluster.liveTasks("/web");
+  cluster.powerOff(cluster.copyHost);
+  cluster.setReachable(earlier.agent, false);
+  cluster.run(SECOND);
+  cluster.act(wipe, volumeId(cluster));
+  const later = cluster.liveTasks("/web").find((task) => task !== earlier);
+  restore();
+  powerOn(cluster, earlier.agent);
+  cluster.run(2 * MINUTE);
+  t.deepEqual(
+    cluster.liveTasks("/web").map(({ id }) => id),
+    [later.id],
+  );
+});
+
 for (const [creator, expected] of [
   ["web", []],
   ["other", ["agent0"]],

@@ -49,6 +49,29 @@ test("21.2 a new service keeps its writes if a restored backup asks for its seed
   t.is(playSteps(["stage", 0, 0], ["back up etcd", 0, 3], ["crash the instance", 0, 12], ["restore etcd", 0, 45]), undefined);
 });
 
+test("I65 accepts the late start of an instance that was launched before a wipe", (t) => {
+  const steps = [
+    ["back up etcd", 0, 0],
+    ["switch off the writer", 0, 1],
+    ["wipe", 0, 0],
+    ["cut off the writer", 0, 0],
+    ["wipe", 0, 3],
+    ["restore etcd", 0, 1],
+  ];
+  const marks = new Map();
+  t.is(play({ steps }, marks), undefined);
+  t.is(marks.get("exemption from I65: a launch from before a wipe starts late"), 1);
+});
+
+test("I65 rejects the start of the latest launch on other data, if nobody has asked for that", (t) => {
+  const steps = [
+    ["switch off the writer", 0, 1],
+    ["wipe", 0, 0],
+  ];
+  const forgetRequest = (_step, world) => (world.mayChangeLineage = false);
+  t.regex(play({ steps }, undefined, forgetRequest), /^I65/);
+});
+
 test("each planted bug of the stories still applies", (t) => {
   for (const { name, also = [], ...first } of PLANTED_BUGS) {
     for (const { file, find } of [first, ...also]) t.is(readFileSync(join(root, file), "utf8").split(find).length, 2, name);

@@ -41,6 +41,8 @@ export class World extends CopyCluster {
   /** How often each situation has occurred. */
   readonly marks: Map<string, number>;
   readonly #started = new Set<SimulatedTask>();
+  /** The instances that were launched on data which the user had asked for, in that order. */
+  readonly #requestedLaunches: SimulatedTask[] = [];
   readonly #cutSince = new Map<ScriptedAgent, number>();
   #lineage: string | undefined;
   #volumes: Volume[] = [];
@@ -134,6 +136,12 @@ export class World extends CopyCluster {
     return volumes.some(({ set }) => dataOf(set).some((data) => this.tree.contains(data, write)));
   }
 
+  override onLaunch(task: SimulatedTask): void {
+    super.onLaunch(task);
+    if (!this.isInstance(task) || task.env["MARATHON_APP_ID"] !== "/web") return;
+    if (this.mayChangeLineage || instructionIn(task).lineage === this.#lineage) this.#requestedLaunches.push(task);
+  }
+
   override settle(): void {
     super.settle();
     // The constructor of the harness settles nothing, so the fields exist.
@@ -169,9 +177,16 @@ export class World extends CopyCluster {
       this.mark(isStated ? "a start after a stated loss" : "a start on older data, because the user had destroyed the newest");
     }
     if (task.env["MARATHON_APP_ID"] !== "/web" || lineage === this.#lineage) return;
+    if (this.#wasOvertaken(task)) return this.mark("exemption from I65: a launch from before a wipe starts late");
     if (!this.mayChangeLineage) throw new Violation("I65", "an instance starts on other data without a request");
     this.#lineage = lineage;
     this.mayChangeLineage = lineage !== this.recorded?.set?.lineage;
+  }
+
+  /** Nothing can recall a launch from a host that is out of contact (21.7). The index must still continue with the later data. */
+  #wasOvertaken(task: SimulatedTask): boolean {
+    const position = this.#requestedLaunches.indexOf(task);
+    return position >= 0 && this.#requestedLaunches.slice(position + 1).some((later) => this.#started.has(later));
   }
 
   /** A recovery shows its lost interval as soon as it has begun its generation. */
