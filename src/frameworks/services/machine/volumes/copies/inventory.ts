@@ -89,13 +89,15 @@ export function askAgain(state: State, { agentId, token, state: { lineage } }: F
  * Call it with the state that an agent reports for a recorded volume. If that is newer than the record, the record is no longer trusted.
  * The backup may also be from before the volume got its lineage.
  */
-export function compareWithDisk(state: State, volume: VolumeRecord, { lineage, generation }: SetState): void {
+export function compareWithDisk(state: State, volume: VolumeRecord, { lineage, generation, role }: SetState): void {
   const { set } = volume;
   const wasVerified = set !== undefined && isVerified(state, volume as Writer);
+  // A seal shows that a later generation was decided, even if that has not begun on any disk.
+  const decided = role === "sealed" ? generation + 1 : generation;
   if (set?.lineage !== lineage && predatesRestore(state, volume.token)) {
     const relabelled = { lineage, generation: 0, copies: [], snapshots: [], verifiedIn: NOT_VERIFIED };
     updateSet(state, { ...volume, set: relabelled }, {});
-  } else if (wasVerified && set.lineage === lineage && set.replacedBy === undefined && generation > set.generation) {
+  } else if (wasVerified && set.lineage === lineage && set.replacedBy === undefined && decided > set.generation) {
     updateSet(state, volume as Writer, { verifiedIn: NOT_VERIFIED, generation, from: undefined });
   } else return;
   // The sets of a verified record were not noted.

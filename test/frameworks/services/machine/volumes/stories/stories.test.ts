@@ -49,6 +49,24 @@ test("21.2 a new service keeps its writes if a restored backup asks for its seed
   t.is(playSteps(["stage", 0, 0], ["back up etcd", 0, 3], ["crash the instance", 0, 12], ["restore etcd", 0, 45]), undefined);
 });
 
+test("21.7 the inventory decides again if the recorded host reports late that its set is sealed", (t) => {
+  const steps = [
+    ["drain a copy", 7, 12],
+    ["move", 1, 45],
+    ["switch off the writer", 10, 1],
+    ["recover", 8, 1],
+    ["switch on", 11, 45],
+    ["back up etcd", 3, 0],
+    ["switch back", 7, 3],
+    ["cut off", 0, 3],
+    ["switch off a copy", 18, 45],
+    ["restore etcd", 2, 45],
+    ["switch on", 14, 12],
+    ["switch off the writer", 11, 45],
+  ];
+  t.is(play({ recoversAutomatically: true, steps }), undefined);
+});
+
 test("I65 accepts the late start of an instance that was launched before a wipe", (t) => {
   const steps = [
     ["back up etcd", 0, 0],
