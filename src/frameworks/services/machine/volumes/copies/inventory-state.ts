@@ -16,7 +16,7 @@ export interface Question {
   isUnreachable?: true;
   /** Its answer has named an instance that this term does not know yet, or too many tasks that are about to create a set. */
   isIncomplete?: boolean;
-  /** What the first page has reported for `Inventory.creating`. A set that is created later may belong on a page that was already sent. */
+  /** The entry for `Inventory.creating`, from the first page. A set that is created later may belong on a page that was already sent. */
   creating?: ReadonlySet<string>;
 }
 

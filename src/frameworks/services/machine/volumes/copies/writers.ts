@@ -112,7 +112,7 @@ function repairRefusal(state: State, writer: Writer, { state: found, snapshots }
   }
 }
 
-/** An inventory orders the lineages of an index by their generations, so the new one exceeds the kept ones, whatever the clock says. */
+/** An inventory orders the lineages of an index by their generations, so the new one exceeds the kept ones, regardless of the clock. */
 function newSet(state: State, { serviceId, index }: VolumeRecord): SetRecord {
   const kept = Array.from(state.volumes.removalsById.get(serviceId), ({ volumes }) => volumes.get(index)?.set?.generation ?? 0);
   return {

@@ -81,7 +81,7 @@ test("I65 accepts the late start of an instance that was launched before a wipe"
   t.is(marks.get("exemption from I65: a launch from before a wipe starts late"), 1);
 });
 
-test("I65 rejects the start of the latest launch on other data, if nobody has asked for that", (t) => {
+test("I65 rejects the start of the latest launch on other data without a request", (t) => {
   const steps = [
     ["switch off the writer", 0, 1],
     ["wipe", 0, 0],
