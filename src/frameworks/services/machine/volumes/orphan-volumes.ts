@@ -13,9 +13,14 @@ const MAX_WARNINGS = 50;
 
 /** Call it before the service launches instances. */
 export function holdReplacements(state: State, service: Service, orphans: readonly DescribedOrphan[]): void {
-  const { app, runVersion } = currentVersion(service);
-  if (!isStateful(app)) return;
+  if (!isStateful(currentVersion(service).app)) return;
   const unrecorded = orphans.filter((orphan) => isNewLoss(state, service, orphan));
+  holdIndexesOf(state, service, unrecorded);
+}
+
+/** These orphans have the newest data of their indexes, on volumes that no record names. */
+export function holdIndexesOf(state: State, service: Service, unrecorded: readonly DescribedOrphan[]): void {
+  const { app, runVersion } = currentVersion(service);
   for (const orphan of unrecorded) {
     const { volumeToken, agentId, host, index, owner } = orphan.record.launch;
     const location = { agentId, host: state.roster.get(agentId)?.hostname ?? host, fields: {} };

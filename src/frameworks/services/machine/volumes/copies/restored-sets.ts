@@ -18,7 +18,7 @@ import type { SetRecord, Writer } from "./set-records.ts";
 import { forgetCopy, updateCopy, updateSet } from "./set-updates.ts";
 import { copyOf, isAgentAway, isTransferring, isVerified, launchedAt, numberAfter, volumeOf } from "./sets.ts";
 import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
-import { declareOff, stopOrphansOn } from "./unrecorded-writers.ts";
+import { declareOff, holdIfDissolved, stopOrphansOn } from "./unrecorded-writers.ts";
 import { acceptedDataOf, isProven, MAX_SILENT, mayRunOnSilentHost, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
 
 /** Verifies the writer as soon as that is possible. Afterwards it sorts the sets that hosts report late. */
@@ -38,6 +38,7 @@ function decide(state: State, service: Service, stored: Writer): void {
   const choice = chooseWriter(state, stored);
   const recorded = raiseAcceptance(state, stored, choice);
   state.copies.inventory.waiting.add(recorded.serviceId);
+  holdIfDissolved(state, service, recorded);
   const changing = choice.sets.filter(({ isChanging }) => isChanging);
   for (const set of changing) askAgain(state, set);
   // Agents that the backup lacks have had time to register when the term begins to serve.

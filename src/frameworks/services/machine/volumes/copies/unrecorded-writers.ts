@@ -6,6 +6,7 @@ import { saveOrphan, stopOrphan } from "../../instances/orphans.ts";
 import { predatesRestore } from "../../instances/task-ids.ts";
 import type { Service, State } from "../../state.ts";
 import { isHeld } from "../losses.ts";
+import { holdIndexesOf } from "../orphan-volumes.ts";
 import type { Writer } from "./set-records.ts";
 import { launchedAt, orphansOn, rivalsOf } from "./sets.ts";
 
@@ -27,6 +28,17 @@ export function stopSuperseded(state: State, service: Service, writer: Writer): 
     if (found === undefined || found.isChanging) continue;
     if (found.state.generation < writer.set.generation) stopOrphan(state, orphan);
   }
+}
+
+/** If the copies were switched off after a move, the newest data is on a plain volume, which no agent lists. Only its instance shows that. */
+export function holdIfDissolved(state: State, service: Service, writer: Writer): void {
+  const { inventory } = state.copies;
+  const dissolved = rivalsOf(state, writer).filter(({ record: { launch, isStopping, isLossRecorded } }) => {
+    if (isStopping === true || isLossRecorded === true) return false;
+    if (!inventory.hasListed(launch.agentId, writer.serviceId)) return false;
+    return inventory.setsOf(writer.set.lineage).every(({ token }) => token !== launch.volumeToken);
+  });
+  holdIndexesOf(state, service, dissolved);
 }
 
 export function stopOrphansOn(state: State, writer: Writer): void {

@@ -214,6 +214,21 @@ test("I65: of two instances that the backup lacks, the one that has outlived a w
   );
 });
 
+test("I65: an index that has moved and switched its copies off since the backup is held, and a notice names its volume", (t) => {
+  const cluster = CopyCluster.running();
+  const restore = cluster.backUp();
+  cluster.move();
+  cluster.run(MINUTE);
+  cluster.define({ durability: undefined });
+  cluster.run(MINUTE);
+  const newest = volumeId(cluster);
+  restore();
+  cluster.run(3 * MINUTE);
+  t.deepEqual(readyOn(cluster), []);
+  t.true(cluster.service().notices.some(({ message }) => message.includes(`lacks its volume ${newest} on agent1`)));
+  t.true(cluster.agents[1].total.volumes().some(({ traits }) => traits.volume.id === newest));
+});
+
 for (const [creator, expected] of [
   ["web", []],
   ["other", ["agent0"]],
