@@ -62,7 +62,7 @@ export async function startSdk({ configuration, identity, metrics, measured, fai
   const untraced = telemetryOff(log);
   const shutdown = async (): Promise<void> => {
     stopping.abort();
-    await Promise.all([tracing?.shutdown(), logging?.shutdown()]);
+    await Promise.all([tracing?.shutdown(), logging?.shutdown()]).catch((error: unknown) => stopAfterFailure(metering, error));
     // Last, as it tells of the others.
     await metering?.shutdown();
   };
@@ -140,8 +140,14 @@ async function startTracing(
       keepsFailovers: sampler({ name: "mesarch.failover", traceId: "", parent: undefined, isShared: true }),
       received: receipts && (() => receipts.received()),
     },
-    shutdown: async () => void (await Promise.all(processors.map((processor) => processor.shutdown()))),
+    shutdown: async () => void (await Promise.all(processors.map((processor) => processor.shutdown())).catch((error: unknown) => stopAfterFailure(receipts, error))),
   };
+}
+
+/** A failed flush ends a shutdown early, and the remaining part would keep exporting. Its collector may be away, so it is not awaited. */
+function stopAfterFailure(remaining: Pick<Pipeline<unknown>, "shutdown"> | undefined, error: unknown): never {
+  remaining?.shutdown().catch(() => {});
+  throw error;
 }
 
 async function startMetrics(

@@ -158,3 +158,21 @@ test.serial("enumerations are read in any case, and a timeout of 0 means no limi
   await eventually("the span", () => collector.spans.length === 1);
   t.deepEqual(telemetry.warnings(), []);
 });
+
+test.serial("a shutdown also stops the metrics, with a last export, if the spans cannot be flushed", async (t) => {
+  await using refusing = await JsonCollector.start();
+  await using collector = await JsonCollector.start();
+  refusing.status = 401;
+  const telemetry = await start(t, {
+    ...collector.env,
+    OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `${refusing.url}/v1/traces`,
+    OTEL_EXPORTER_OTLP_TIMEOUT: "60000",
+    OTEL_BSP_SCHEDULE_DELAY: "3600000",
+    OTEL_METRICS_EXPORTER: "otlp",
+    OTEL_METRIC_EXPORT_INTERVAL: "3600000",
+  });
+  telemetry.startSpan("mesarch.accept").end();
+  await telemetry[Symbol.asyncDispose]();
+  await eventually("the last export", () => collector.exports[0]);
+  t.true(telemetry.warnings().includes("telemetry could not be flushed"));
+});
