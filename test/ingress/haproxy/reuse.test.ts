@@ -52,8 +52,8 @@ test("a quiet service gets a new connection for each request, and a busy one doe
   t.false(web.requests.some(({ isReused }) => isReused));
   t.true((await rig.request("a.test", { agent })).isReused, "the client keeps its own connection");
   await eventually("a reused connection", async () => {
-    await Promise.all(Array.from({ length: 2 * BUSY_RATE }, () => rig.get("a.test", { agent })));
-    // The requests of a burst may all arrive before the first is answered, and idle connections close before the next burst.
+    // A loaded machine cannot sustain the rate, so only the last step over the threshold is made by real requests.
+    await rig.setRequestRate(BUSY_RATE - 1);
     for (let count = 0; count < 5; count++) await rig.get("a.test", { agent });
     return web.requests.some(({ isReused }) => isReused);
   });

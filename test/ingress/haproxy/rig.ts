@@ -118,10 +118,12 @@ export async function openRig(t, settings = {}) {
       return { echo, close: () => socket.destroy() };
     },
 
-    /** For the next second, both lanes of the first three slots count as busy. */
-    async seemBusy() {
+    seemBusy: () => rig.setRequestRate(1_000_000),
+
+    /** For the next second, both lanes of the first three slots count as having had this many requests. */
+    async setRequestRate(rate) {
       for (const key of [0, 1, 2].flatMap((slot) => [`slot-${slot}`, `slot-${slot}+`])) {
-        await haproxy.control.run({ line: `set table turns key ${key} data.http_req_rate 1000000` });
+        await haproxy.control.run({ line: `set table turns key ${key} data.http_req_rate ${rate}` });
       }
     },
 

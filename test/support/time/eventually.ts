@@ -19,7 +19,11 @@ export async function eventually<T>(reason: string, ask: () => T | Promise<T>, t
       failure = error;
     }
     const waited = performance.now() - start;
-    if (waited > timeoutMs) throw new Error(`not within ${timeoutMs} ms: ${reason}`, { cause: failure });
+    if (waited > timeoutMs) {
+      // AVA does not print the cause of an error.
+      const detail = failure instanceof Error ? `; the last attempt failed: ${failure.message}` : "";
+      throw new Error(`not within ${timeoutMs} ms: ${reason}${detail}`, { cause: failure });
+    }
     // Questions to a cluster take processor time: what takes long is asked for less often.
     await delay(Math.min(Math.max(LOOK_MS, waited / 4), LOOK_MAX_MS));
   }
