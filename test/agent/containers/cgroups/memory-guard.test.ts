@@ -72,7 +72,11 @@ test.serial.skipIf(Containers.missing)("in a shortage the agent kills only the r
   const { memRssBytes, memAnonBytes } = (await agent.containers.usage([greedy.runId])).get(greedy.runId);
   t.true(memRssBytes >= 80 * MIB && memAnonBytes < 32 * MIB, "resident memory includes shared memory");
 
-  greedy.order(HOST_MIB - 14 - Math.ceil(groups.outerMemoryLimits().at(-1).usedBytes() / MIB));
+  // The kernel may update the parent's statistics later than those of its children. An order based on them would exceed the limit.
+  const host = groups.outerMemoryLimits().at(-1);
+  const usedByRuns = () => [modest, slightlyOver, greedy].reduce((sum, { runId }) => sum + groups.usedMemory(runId), 0);
+  await eventually(() => host.usedBytes() >= usedByRuns(), "the parent's statistics");
+  greedy.order(HOST_MIB - 14 - Math.ceil(host.usedBytes() / MIB));
   t.like(await agent.runs.until(greedy.runId, "exited"), { killed: true, memoryShortage: true, memoryLimit: undefined });
   t.false(groups.hasOomKill(greedy.runId), "the kernel did not have to kill");
   for (const { runId } of [modest, slightlyOver]) t.like(await agent.containers.inspect(runId), { kind: "running" });
