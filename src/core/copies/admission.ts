@@ -10,7 +10,7 @@ export type WriteAdmission =
   | { readonly kind: "convert" | "seed" | "start" | "raise" }
   | { readonly kind: "restore"; readonly snapshot: SnapshotId };
 
-/** @param hasPlainFiles whether volumes without a set have files. A restored backup of etcd can ask for a seed that they received long ago. */
+/** @param hasPlainFiles whether volumes without a set have files. After a restore of etcd, the framework may request their seed again. */
 export function admitWrite(
   set: VolumeSet | undefined,
   instruction: Expected & Pick<WriteInstruction, "from" | "seed">,

@@ -137,8 +137,12 @@ export class SimulatedCluster extends Harness<Uint8Array> {
     return output.lookups.length > 0 || (output.wakeAt ?? Infinity) <= this.now;
   }
 
+  answerLookup(taskId: string): void {
+    this.machine.command(this.now, (state) => describeOrphan(state, taskId, this.findTask(taskId)));
+  }
+
   #carryOut({ writes, calls, events, lookups }: Output): void {
-    for (const taskId of lookups) this.machine.command(this.now, (state) => describeOrphan(state, taskId, this.findTask(taskId)));
+    for (const taskId of lookups) this.answerLookup(taskId);
     for (const { key, value } of writes) {
       if (this.#crashAfter-- <= 0) return this.takeOver();
       if (value === null) this.store.delete(key);

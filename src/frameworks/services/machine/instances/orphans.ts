@@ -140,7 +140,7 @@ export function dropEndedOrphan(state: State, orphan: Orphan): void {
 }
 
 /** The end of a known instance can be repeated after that was forgotten. Its volume then has a record, even if it is being destroyed. */
-function hasUnrecordedVolume({ volumes }: State, { agentId, volumeToken }: OrphanLaunch): boolean {
+export function hasUnrecordedVolume({ volumes }: State, { agentId, volumeToken }: OrphanLaunch): boolean {
   if (volumeToken === undefined || volumes.releases.has(volumeToken)) return false;
   return [...volumes.byAgent.get(agentId)].every(({ token }) => token !== volumeToken);
 }

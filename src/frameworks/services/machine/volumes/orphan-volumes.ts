@@ -18,7 +18,7 @@ export function holdReplacements(state: State, service: Service, orphans: readon
   holdIndexesOf(state, service, unrecorded);
 }
 
-/** These orphans have the newest data of their indexes, on volumes that no record names. */
+/** Records a loss for the volume of each orphan, which holds its index. */
 export function holdIndexesOf(state: State, service: Service, unrecorded: readonly DescribedOrphan[]): void {
   const { app, runVersion } = currentVersion(service);
   for (const orphan of unrecorded) {

@@ -121,7 +121,7 @@ function receivePage(state: State, agentId: string, data: Uint8Array): void {
   if (page.id !== inventory.id) return;
   question.isIncomplete ||= page.sets.some((set) => hasUnknownInstance(state, set));
   const creators = (page.creators ?? []).map(parseTaskId).filter(({ uuid }) => predatesRestore(state, uuid));
-  // A full list may leave some out.
+  // The agent names at most one page of them, so more may exist.
   question.isIncomplete ||= creators.length >= SETS_PER_PAGE;
   question.creating ??= new Set(creators.map(({ serviceId }) => serviceId));
   if (page.next !== undefined) {

@@ -7,8 +7,9 @@ import { copyFor, forgetKept, reportedBy } from "./found-sets.ts";
 import type { FoundSet } from "./inventory-state.ts";
 import { NOT_VERIFIED, type Writer } from "./set-records.ts";
 import { updateSet } from "./set-updates.ts";
-import { isVerified, setNameOf, volumeOf } from "./sets.ts";
+import { highestGenerationOf, isVerified, setNameOf, volumeOf } from "./sets.ts";
 import { recordTransferEvent } from "./transfer-log.ts";
+import { reconsiderHold } from "./unrecorded-writers.ts";
 
 /** Keeps the data that the index has had, and of which no record knows. The inventory sorts its sets if the index returns to it. */
 export function keepUnknownLineages(state: State, service: Service, volume: VolumeRecord): void {
@@ -25,11 +26,9 @@ export function keepUnknownLineages(state: State, service: Service, volume: Volu
 
 /** The other lineage that the index had last, if that was later than the recorded one. */
 export function laterLineageOf(state: State, recorded: Writer): string | undefined {
-  const { inventory, byLineage } = state.copies;
-  const generation = Math.max(recorded.set.generation, ...inventory.setsOf(recorded.set.lineage).map((each) => each.state.generation));
   const [found] = latestOfOthers(state, recorded);
-  if (found === undefined || found.state.generation <= generation) return undefined;
-  const relatives = byLineage.get(found.state.lineage).values();
+  if (found === undefined || found.state.generation <= highestGenerationOf(state, recorded)) return undefined;
+  const relatives = state.copies.byLineage.get(found.state.lineage).values();
   return relatives.some((each) => isVerified(state, each) || state.services.has(each.serviceId)) ? undefined : found.state.lineage;
 }
 
@@ -43,6 +42,7 @@ export function returnToLineage(state: State, service: Service, recorded: Writer
   const relatives = [...byLineage.get(lineage)];
   const target = relatives.find(({ set }) => set.replacedBy === undefined) ?? relatives[0]!;
   const isListed = !isVerified(state, recorded) && inventory.hasListed(recorded.agentId, recorded.serviceId) && recorded.set.address !== undefined;
+  reconsiderHold(state, recorded);
   const earlier = switchBack(state, service, removalOf(target))!;
   const writer = updateSet(state, service.volumes.get(recorded.index) as Writer, { chosenIn: undefined });
   if (isListed && inventory.setsOf(recorded.set.lineage).length === 0) forgetKept(state, earlier.volumes.get(recorded.index) as Writer);

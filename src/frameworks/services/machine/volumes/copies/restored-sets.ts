@@ -3,6 +3,7 @@ import { compareSnapshots } from "../../../../../core/model/volumes/copy-tasks.t
 import { sameContent } from "../../../../../util/base/same-content.ts";
 import { wantsCopy } from "../../../definitions/durability.ts";
 import { forgetInstance } from "../../instances/instances.ts";
+import { orphansOf } from "../../instances/orphan-traffic.ts";
 import { currentLineage } from "../../instances/task-ids.ts";
 import { keys, type VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
@@ -18,7 +19,7 @@ import type { SetRecord, Writer } from "./set-records.ts";
 import { forgetCopy, updateCopy, updateSet } from "./set-updates.ts";
 import { copyOf, isAgentAway, isTransferring, isVerified, launchedAt, numberAfter, volumeOf } from "./sets.ts";
 import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
-import { declareOff, holdIfDissolved, stopOrphansOn } from "./unrecorded-writers.ts";
+import { declareOff, holdIfDataIsUnlisted, stopOrphansOn } from "./unrecorded-writers.ts";
 import { acceptedDataOf, isProven, MAX_SILENT, mayRunOnSilentHost, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
 
 /** Verifies the writer as soon as that is possible. Afterwards it sorts the sets that hosts report late. */
@@ -38,11 +39,13 @@ function decide(state: State, service: Service, stored: Writer): void {
   const choice = chooseWriter(state, stored);
   const recorded = raiseAcceptance(state, stored, choice);
   state.copies.inventory.waiting.add(recorded.serviceId);
-  holdIfDissolved(state, service, recorded);
+  holdIfDataIsUnlisted(state, service, recorded);
   const changing = choice.sets.filter(({ isChanging }) => isChanging);
   for (const set of changing) askAgain(state, set);
+  // No list shows an instance on a plain volume, so only its lookup does.
+  const isLookingUp = orphansOf(state, recorded.serviceId).some((orphan) => state.orphans.undescribed.has(orphan));
   // Agents that the backup lacks have had time to register when the term begins to serve.
-  const isComplete = changing.length === 0 && state.servingSince !== undefined && state.roster.isListed;
+  const isComplete = changing.length === 0 && !isLookingUp && state.servingSince !== undefined && state.roster.isListed;
   const isChosen = recorded.set.chosenIn === currentLineage(state);
   const lineage = isComplete && !isChosen ? laterLineageOf(state, recorded) : undefined;
   if (lineage !== undefined) return returnToLineage(state, service, recorded, lineage);
@@ -139,7 +142,7 @@ function verify(state: State, service: Service, recorded: Writer, found: FoundSe
   if (isTransferring(writer)) writer = endTransfer(state, writer, "failed", "etcd was restored");
   state.copies.inventory.forget(writer.set.lineage, writer.token);
   sortSets(state, service, writer);
-  // Its orphans were spared until now.
+  // `replaceOrphans` skips undecided indexes, so the service needs another review.
   state.dirty.add(service);
   return state.copies.writers.get(writer.token)!;
 }

@@ -7,7 +7,7 @@ import { isWriter } from "./copy-state.ts";
 import { recoverIfLost } from "./leases.ts";
 import { applyInventory } from "./restored-sets.ts";
 import type { Writer } from "./set-records.ts";
-import { isCopyAway, isDue, isTransferring, isVerified, isWriterAway, wakeSet, wakeSetsOn } from "./sets.ts";
+import { isCopyAway, isDue, isTransferring, isUndecided, isWriterAway, wakeSet, wakeSetsOn } from "./sets.ts";
 import { noteOldCopies } from "./snapshot-times.ts";
 import { dropWaiting } from "./task-slots.ts";
 import { advanceTransfer, forgetFailedRecovery, forgetWaiting } from "./transfers.ts";
@@ -26,12 +26,11 @@ export function reviewSets(state: State, service: Service): void {
     };
     applyInventory(state, service, service.volumes.get(index)!);
     step((writer) => stopSuperseded(state, service, writer));
-    const recorded = service.volumes.get(index);
-    if (isWriter(recorded) && !isVerified(state, recorded)) {
-      holdTasks(state, recorded);
+    if (isUndecided(state, service, index)) {
+      holdTasks(state, service.volumes.get(index) as Writer);
       continue;
     }
-    step((writer) => stopRivals(state, writer));
+    step((writer) => stopRivals(state, service, writer));
     step((writer) => noteOldCopies(state, writer));
     step((writer) => forgetFailedRecovery(state, service, writer));
     step((writer) => isTransferring(writer) || recoverIfLost(state, service, writer));

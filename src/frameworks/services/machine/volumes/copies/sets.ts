@@ -90,6 +90,11 @@ export function isLaunchHeld(state: State, { volumes }: Service, index: number):
   return isTransferring(writer) && ["fencing", "stopping", "handover"].includes(writer.set.transfer!.stage);
 }
 
+/** The highest generation of the writer's lineage, in the record or in the inventory. */
+export function highestGenerationOf(state: State, { set }: Writer): number {
+  return Math.max(set.generation, ...state.copies.inventory.setsOf(set.lineage).map((each) => each.state.generation));
+}
+
 /** After a restore of etcd, the instance that writes may have no record. */
 export function orphansOn(state: State, { serviceId, owner, token }: VolumeRecord): DescribedOrphan[] {
   return ownedOrphans(state, serviceId, owner).filter(({ record }) => record.launch.volumeToken === token);

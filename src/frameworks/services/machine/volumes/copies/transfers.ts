@@ -98,9 +98,8 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
     for (const instance of launchedAt(service, writer.index)) {
       if (instance.record.stopReason === undefined) stopInstance(state, instance, reason === "drain" ? "drained" : "requested");
     }
-    const orphans = orphansOn(state, writer);
     stopOrphansOn(state, writer);
-    const isOrphanWriting = orphans.some(({ status }) => reason !== "declared" || status.state !== TaskState.TASK_UNREACHABLE);
+    const isOrphanWriting = orphansOn(state, writer).some(({ status }) => reason !== "declared" || status.state !== TaskState.TASK_UNREACHABLE);
     const isWritten = isOrphanWriting || launchedAt(service, writer.index).length > 0;
     const hasEnded = !isWritten || (reason === "declared" && isWriterAway(state, writer));
     if (!hasEnded || target?.task !== undefined) return;

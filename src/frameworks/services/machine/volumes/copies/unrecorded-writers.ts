@@ -2,22 +2,28 @@
 import { forgetInstance } from "../../instances/instances.ts";
 import type { DescribedOrphan } from "../../instances/orphan-state.ts";
 import { ownedOrphans } from "../../instances/orphan-traffic.ts";
-import { saveOrphan, stopOrphan } from "../../instances/orphans.ts";
+import { hasUnrecordedVolume, saveOrphan, stopOrphan } from "../../instances/orphans.ts";
 import { predatesRestore } from "../../instances/task-ids.ts";
 import type { Service, State } from "../../state.ts";
 import { isHeld } from "../losses.ts";
 import { holdIndexesOf } from "../orphan-volumes.ts";
 import type { Writer } from "./set-records.ts";
-import { launchedAt, orphansOn, rivalsOf } from "./sets.ts";
+import { highestGenerationOf, launchedAt, orphansOn, rivalsOf } from "./sets.ts";
 
 type HostTest = (place: { readonly agentId: string }) => boolean;
 
-/** Call it for a verified writer. */
-export function stopRivals(state: State, writer: Writer): void {
-  for (const orphan of rivalsOf(state, writer)) if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
+/** Call it for a verified writer. The instance for whose data the index is held keeps serving. */
+export function stopRivals(state: State, service: Service, writer: Writer): void {
+  for (const orphan of rivalsOf(state, writer)) {
+    if (orphan.record.isLossRecorded === true && isHeld(service, writer.index)) continue;
+    if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
+  }
 }
 
-/** An instance that was out of contact during a wipe must not share the traffic with the index's later data. The restore has lost its kill. */
+/**
+ * An instance that was out of contact during a wipe or a switch must not share the traffic with the index's later data.
+ * The restored backup lacks the request to kill it.
+ */
 export function stopSuperseded(state: State, service: Service, writer: Writer): void {
   if (!predatesRestore(state, writer.token) || isHeld(service, writer.index)) return;
   for (const orphan of ownedOrphans(state, writer.serviceId, writer.owner)) {
@@ -26,19 +32,30 @@ export function stopSuperseded(state: State, service: Service, writer: Writer): 
     if (set === undefined || set.lineage === writer.set.lineage) continue;
     const found = state.copies.inventory.setsOf(set.lineage).find(({ token }) => token === volumeToken);
     if (found === undefined || found.isChanging) continue;
-    if (found.state.generation < writer.set.generation) stopOrphan(state, orphan);
+    if (found.state.generation < highestGenerationOf(state, writer)) stopOrphan(state, orphan);
   }
 }
 
-/** If the copies were switched off after a move, the newest data is on a plain volume, which no agent lists. Only its instance shows that. */
-export function holdIfDissolved(state: State, service: Service, writer: Writer): void {
+/** Holds the index if one of its instances uses a volume that no record and no list has. That is a plain volume, which may have later data. */
+export function holdIfDataIsUnlisted(state: State, service: Service, writer: Writer): void {
   const { inventory } = state.copies;
-  const dissolved = rivalsOf(state, writer).filter(({ record: { launch, isStopping, isLossRecorded } }) => {
+  const unlisted = ownedOrphans(state, writer.serviceId, writer.owner).filter(({ record: { launch, isStopping, isLossRecorded } }) => {
+    if (launch.index !== writer.index) return false;
     if (isStopping === true || isLossRecorded === true) return false;
+    if (!hasUnrecordedVolume(state, launch)) return false;
     if (!inventory.hasListed(launch.agentId, writer.serviceId)) return false;
-    return inventory.setsOf(writer.set.lineage).every(({ token }) => token !== launch.volumeToken);
+    if (launch.set === undefined) return true;
+    return inventory.setsOf(launch.set.lineage).every(({ token }) => token !== launch.volumeToken);
   });
-  holdIndexesOf(state, service, dissolved);
+  holdIndexesOf(state, service, unlisted);
+}
+
+/** Call it before a switch, which ends the hold. The next review then holds the index again. */
+export function reconsiderHold(state: State, writer: Writer): void {
+  for (const orphan of ownedOrphans(state, writer.serviceId, writer.owner)) {
+    const { launch, isLossRecorded } = orphan.record;
+    if (launch.index === writer.index && isLossRecorded === true) saveOrphan(state, orphan, { isLossRecorded: undefined });
+  }
 }
 
 export function stopOrphansOn(state: State, writer: Writer): void {

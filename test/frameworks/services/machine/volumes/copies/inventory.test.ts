@@ -214,7 +214,44 @@ test("I65: of two instances that the backup lacks, the one that has outlived a w
   );
 });
 
-test("I65: an index that has moved and switched its copies off since the backup is held, and a notice names its volume", (t) => {
+test("I65: an instance that has outlived a switch back is stopped, although a host is silent", (t) => {
+  const cluster = CopyCluster.running({}, 5);
+  const restore = cluster.backUp();
+  cluster.act(wipe, volumeId(cluster), { keeps: true });
+  cluster.run(MINUTE);
+  const [earlier] = cluster.liveTasks("/web");
+  cluster.setReachable(earlier.agent, false);
+  cluster.powerOff(cluster.agents[4]);
+  cluster.run(SECOND);
+  cluster.act(switchVolumes, removals(cluster)[0]);
+  const later = cluster.liveTasks("/web").find((task) => task !== earlier);
+  restore();
+  powerOn(cluster, earlier.agent);
+  cluster.run(2 * MINUTE);
+  t.deepEqual(
+    cluster.liveTasks("/web").map(({ id }) => id),
+    [later.id],
+  );
+});
+
+test("I65: the hold for a plain volume that the backup lacks outlasts a return to a later lineage", (t) => {
+  const cluster = CopyCluster.running({}, 4);
+  const restore = cluster.backUp();
+  for (let count = 0; count < 2; count++) {
+    cluster.act(wipe, volumeId(cluster), { keeps: true });
+    cluster.run(MINUTE);
+  }
+  cluster.define({ durability: undefined });
+  cluster.run(MINUTE);
+  const newest = volumeId(cluster);
+  restore();
+  cluster.run(3 * MINUTE);
+  t.deepEqual(readyOn(cluster), []);
+  t.true(cluster.service().notices.some(({ message }) => message.includes(`lacks its volume ${newest}`)));
+});
+
+/** After the backup, the index moves to agent1 and switches its copies off. */
+function dissolvedAfterMove() {
   const cluster = CopyCluster.running();
   const restore = cluster.backUp();
   cluster.move();
@@ -222,11 +259,46 @@ test("I65: an index that has moved and switched its copies off since the backup 
   cluster.define({ durability: undefined });
   cluster.run(MINUTE);
   const newest = volumeId(cluster);
+  const isNamed = () => cluster.service().notices.some(({ message }) => message.includes(`lacks its volume ${newest} on agent1`));
+  return { cluster, restore, newest, isNamed };
+}
+
+for (const hasRestarted of [false, true]) {
+  test(`I65: an index whose newest data is on a plain volume that the backup lacks is held${hasRestarted ? ", also after a restart" : ""}`, (t) => {
+    const { cluster, restore, newest, isNamed } = dissolvedAfterMove();
+    if (hasRestarted) cluster.crash(cluster.liveTasks("/web")[0]);
+    cluster.run(MINUTE);
+    const [orphan] = cluster.liveTasks("/web");
+    restore();
+    cluster.run(3 * MINUTE);
+    t.deepEqual([readyOn(cluster), cluster.liveTasks("/web")], [[], [orphan]]);
+    t.true(isNamed());
+    t.true(cluster.agents[1].total.volumes().some(({ traits }) => traits.volume.id === newest));
+  });
+}
+
+test("I65: the inventory waits for the lookup of an instance on a host that returns late", (t) => {
+  const { cluster, restore, isNamed } = dissolvedAfterMove();
+  cluster.setReachable(cluster.agents[1], false);
   restore();
   cluster.run(3 * MINUTE);
-  t.deepEqual(readyOn(cluster), []);
-  t.true(cluster.service().notices.some(({ message }) => message.includes(`lacks its volume ${newest} on agent1`)));
-  t.true(cluster.agents[1].total.volumes().some(({ traits }) => traits.volume.id === newest));
+  const pending = [];
+  cluster.answerLookup = (taskId) => pending.push(taskId);
+  powerOn(cluster, cluster.agents[1]);
+  cluster.run(5 * SECOND);
+  delete cluster.answerLookup;
+  for (const taskId of pending) cluster.answerLookup(taskId);
+  cluster.run(MINUTE);
+  t.deepEqual([pending.length, isNamed()], [1, true]);
+});
+
+test("21.7: an acceptance for a silent host does not give up a plain volume that the backup lacks", (t) => {
+  const { cluster, restore, isNamed } = dissolvedAfterMove();
+  cluster.powerOff(cluster.agents[2]);
+  restore();
+  cluster.run(3 * MINUTE);
+  t.deepEqual([acceptAsOff(cluster), isNamed()], [[0], true]);
+  t.deepEqual([acceptAsOff(cluster), isNamed()], [[0], false]);
 });
 
 for (const [creator, expected] of [
