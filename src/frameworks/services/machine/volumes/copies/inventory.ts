@@ -88,16 +88,19 @@ export function askAgain(state: State, { agentId, token, state: { lineage } }: F
 /**
  * Call it with the state that an agent reports for a recorded volume. If that is newer than the record, the record is no longer trusted.
  * The backup may also be from before the volume got its lineage.
+ *
+ * @param isMereCopy whether the set has never been the writer of its generation.
  */
-export function compareWithDisk(state: State, volume: VolumeRecord, { lineage, generation, role }: SetState): void {
+export function compareWithDisk(state: State, volume: VolumeRecord, { lineage, generation, role }: SetState, isMereCopy: boolean = false): void {
   const { set } = volume;
   const wasVerified = set !== undefined && isVerified(state, volume as Writer);
   // A seal shows that a later generation was decided, even if that has not begun on any disk.
   const decided = role === "sealed" ? generation + 1 : generation;
+  const lacksWrites = isMereCopy && set?.isUnlisted === true && generation === set.generation;
   if (set?.lineage !== lineage && predatesRestore(state, volume.token)) {
     const relabelled = { lineage, generation: 0, copies: [], snapshots: [], verifiedIn: NOT_VERIFIED };
     updateSet(state, { ...volume, set: relabelled }, {});
-  } else if (wasVerified && set.lineage === lineage && set.replacedBy === undefined && decided > set.generation) {
+  } else if (wasVerified && set.lineage === lineage && set.replacedBy === undefined && (decided > set.generation || lacksWrites)) {
     updateSet(state, volume as Writer, { verifiedIn: NOT_VERIFIED, generation, from: undefined });
   } else return;
   // The sets of a verified record were not noted.
@@ -147,7 +150,7 @@ function noteSet(state: State, found: FoundSet): void {
   const { token, agentId } = found;
   const volumes = state.volumes.byAgent.get(agentId).values();
   const own = volumes.find((volume) => volume.token === token);
-  if (own !== undefined) compareWithDisk(state, own, found.state);
+  if (own !== undefined) compareWithDisk(state, own, found.state, found.state.role === "copy" && !found.isHandedOver && found.writer === undefined);
   const recorded = state.copies.writers.get(token);
   if (recorded !== undefined && isVerified(state, recorded) && copyOf(recorded, token)?.isUnlisted !== true) return;
   const isRetired = state.volumes.releases.get(token)?.record.isRetired === true;

@@ -35,10 +35,10 @@ export function chooseWriter(state: State, recorded: Writer): WriterChoice {
   const own = sets.find(({ token }) => token === recorded.token);
   const generation = Math.max(recorded.set.generation, ...sets.map((each) => each.state.generation));
   const latest = sets.filter((each) => each.state.generation === generation);
-  // A set that has begun its generation stops being the writer only by a handover, or when another one has replaced it.
-  const wasReplaced = own !== undefined && latest.includes(own) && own.state.role !== "writer" && !own.isHandedOver;
-  const isRecordCurrent = generation === recorded.set.generation && !wasReplaced;
   const found = latest.find((each) => each.state.role === "writer") ?? latest.find(({ isHandedOver }) => isHandedOver);
+  // A generation has one writer. The record names another set if it was replaced, or if an inventory had found only that set.
+  const namesOtherSet = found === undefined ? own !== undefined && latest.includes(own) : found !== own;
+  const isRecordCurrent = generation === recorded.set.generation && !namesOtherSet;
   const writer = isRecordCurrent ? "recorded" : found;
 
   const { copies, awaitedAgents = [] } = recorded.set;

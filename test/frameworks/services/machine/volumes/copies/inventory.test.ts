@@ -319,6 +319,44 @@ for (const [creator, expected] of [
   });
 }
 
+/** The inventory has returned to a later lineage of which it knew only a copy. That copy's host is off when the next term begins. */
+function recordedCopy() {
+  const cluster = CopyCluster.running({}, 4);
+  const restore = cluster.backUp();
+  cluster.act(wipe, volumeId(cluster));
+  cluster.run(MINUTE);
+  const { writerHost, copyHost } = cluster;
+  cluster.powerOff(writerHost);
+  restore();
+  cluster.run(2 * MINUTE);
+  cluster.powerOff(copyHost);
+  cluster.takeOver();
+  const powerOnInTurn = () => {
+    for (const agent of [writerHost, copyHost]) {
+      powerOn(cluster, agent);
+      cluster.run(3 * MINUTE);
+    }
+  };
+  return { cluster, writerHost, powerOnInTurn };
+}
+
+test("I69: a record that names a silent copy gives way to the writer of the same generation", (t) => {
+  const { cluster, writerHost, powerOnInTurn } = recordedCopy();
+  powerOnInTurn();
+  t.deepEqual([readyOn(cluster), cluster.view().copies[0].state], [[writerHost.id], "current"]);
+});
+
+test("I69: if the recorded host reports late that it has only a copy, the index waits for an acceptance", (t) => {
+  const { cluster, writerHost, powerOnInTurn } = recordedCopy();
+  const listSets = cluster.listSets.bind(cluster);
+  cluster.listSets = (agent) => (agent === writerHost ? [] : listSets(agent));
+  powerOnInTurn();
+  t.deepEqual(readyOn(cluster), []);
+  t.regex(waitsFor(cluster), /no host has the newest data.*data accept.*with the snapshot of/);
+  cluster.act(accept, 0);
+  t.is(readyOn(cluster).length, 1);
+});
+
 test("21.7: an instance that only appears to run proves nothing", (t) => {
   const cluster = CopyCluster.running({}, 2);
   const restore = cluster.backUp();
