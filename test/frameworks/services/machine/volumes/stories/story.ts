@@ -147,6 +147,8 @@ export function reduce(story: Story, fault: string): Story {
 function finish({ world, user }: Scene, run: (name: string, act: () => unknown, seconds: number) => void): void {
   const isWell = (): boolean => {
     const view = world.machine.isReconciled ? world.service() : undefined;
+    // A running instance and its copy can look well while the inventory still waits. That wait must end too.
+    if (view?.copies?.[0]?.doubt !== undefined) return false;
     const [best] = view?.copies?.[0]?.copies ?? [];
     return view?.counts.ready === 1 && view.copies?.[0]?.hostState === "up" && best?.state === "current" && best.isUnreachable !== true;
   };
