@@ -42,7 +42,7 @@ export function returnToLineage(state: State, service: Service, recorded: Writer
   const relatives = [...byLineage.get(lineage)];
   const target = relatives.find(({ set }) => set.replacedBy === undefined) ?? relatives[0]!;
   const isListed = !isVerified(state, recorded) && inventory.hasListed(recorded.agentId, recorded.serviceId) && recorded.set.address !== undefined;
-  reconsiderHold(state, recorded);
+  reconsiderHold(state, service, recorded);
   const earlier = switchBack(state, service, removalOf(target))!;
   const writer = updateSet(state, service.volumes.get(recorded.index) as Writer, { chosenIn: undefined });
   if (isListed && inventory.setsOf(recorded.set.lineage).length === 0) forgetKept(state, earlier.volumes.get(recorded.index) as Writer);

@@ -54,12 +54,19 @@ function decide(state: State, service: Service, stored: Writer): void {
   }
   if (!isComplete || !isProven(choice)) return noteAwaited(state, recorded, choice);
   const found = choice.writer === "recorded" ? undefined : choice.writer!;
-  const needsGeneration = found?.state.role === "copy" || (isChosen && choice.sets.length > 0);
+  // Only a new generation shows the owner's choice to the inventory of a later restore.
+  const hasSet = choice.sets.length > 0 || hasUnlistedSet(state, recorded);
+  const needsGeneration = found?.state.role === "copy" || (isChosen && hasSet);
   const changes = { ...catchUp(recorded, choice), ...(needsGeneration && raised(state, recorded, choice)) };
   const writer = verify(state, service, recorded, found, changes);
   if (writer.token !== recorded.token) {
     recordTransferEvent(state, writer, `continues on ${writer.host}, where it had gone after the restored backup of etcd was made`);
   }
+}
+
+/** Whether the recorded set has existed, and its host has not answered. */
+function hasUnlistedSet(state: State, { agentId, serviceId, set }: Writer): boolean {
+  return set.address !== undefined && !state.copies.inventory.hasListed(agentId, serviceId);
 }
 
 /** An acceptance can be given before the agents have answered. It covers no loss of the data that they list later. */

@@ -51,7 +51,8 @@ export function holdIfDataIsUnlisted(state: State, service: Service, writer: Wri
 }
 
 /** Call it before a switch, which ends the hold. The next review then holds the index again. */
-export function reconsiderHold(state: State, writer: Writer): void {
+export function reconsiderHold(state: State, service: Service, writer: Writer): void {
+  if (!service.lostVolumes.has(writer.index)) return;
   for (const orphan of ownedOrphans(state, writer.serviceId, writer.owner)) {
     const { launch, isLossRecorded } = orphan.record;
     if (launch.index === writer.index && isLossRecorded === true) saveOrphan(state, orphan, { isLossRecorded: undefined });

@@ -67,6 +67,22 @@ test("21.7 the inventory decides again if the recorded host reports late that it
   t.is(play({ recoversAutomatically: true, steps }), undefined);
 });
 
+test("I65 a switch back to a volume on a silent host outlasts a second restore", (t) => {
+  const steps = [
+    ["switch off the writer", 9, 1],
+    ["recover", 10, 12],
+    ["back up etcd", 19, 0],
+    ["wipe", 5, 12],
+    ["restore etcd", 7, 1],
+    ["follow an advice", 1, 12],
+    ["follow an advice", 14, 0],
+    ["switch back", 10, 12],
+    ["swap the hosts", 8, 12],
+    ["restore etcd", 17, 12],
+  ];
+  t.is(playSteps(...steps), undefined);
+});
+
 test("I65 accepts the late start of an instance that was launched before a wipe", (t) => {
   const steps = [
     ["back up etcd", 0, 0],
