@@ -5,7 +5,7 @@ import type { EventOf } from "../../history/event.ts";
 import type { Evidence } from "../evidence.ts";
 import { Tally, type Verdict } from "../verdict.ts";
 import { coversVolume, includesVolume } from "./requests.ts";
-import { leftBy, Writers } from "./writers.ts";
+import { followsPurgedGeneration, leftBy, Writers } from "./writers.ts";
 
 /** From the decision to delete a snapshot to its end, on a slow disk. */
 const DELETION_MS = 2_000;
@@ -30,8 +30,10 @@ function replacedData(evidence: Evidence, writers: Writers): Verdict {
         t <= start.t && (value.as === service || (value.service === service && value.index === index && value.snapshot !== undefined)),
     );
     const [foreign] = writers.gaps(found, previous === undefined ? {} : leftBy(previous, start.t));
-    if (foreign !== undefined && !isRequested && !writer.hasReturned)
-      tally.violated(`${task} started on replaced or foreign writes of ${foreign.task}`, start);
+    if (foreign !== undefined && !isRequested && !writer.hasReturned) {
+      if (followsPurgedGeneration(evidence, writer)) tally.exempted("I71: a restore revives an unsealed writer whose successors were all destroyed");
+      else tally.violated(`${task} started on replaced or foreign writes of ${foreign.task}`, start);
+    }
 
     const lost = writers.lostBy(writer);
     if (lost.length === 0) continue;

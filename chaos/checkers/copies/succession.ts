@@ -2,7 +2,7 @@
 import type { EventOf } from "../../history/event.ts";
 import type { Evidence } from "../evidence.ts";
 import { Tally, type Verdict } from "../verdict.ts";
-import { type Writer, Writers } from "./writers.ts";
+import { followsPurgedGeneration, type Writer, Writers } from "./writers.ts";
 
 /** The product's times are whole milliseconds. */
 const ROUNDING_MS = 2;
@@ -39,12 +39,16 @@ function generations(evidence: Evidence, writers: Writers): Verdict {
       if (after.generation < before.generation) tally.violated(`the generation of volume ${volume} has fallen`, earlier, change);
     }
   }
-  for (const { start, previous } of writers.all) {
+  for (const writer of writers.all) {
+    const { start, previous } = writer;
     const { task, volume, state } = start.value;
     const before = previous?.start.value;
     if (before?.state === undefined || before.volume === volume) continue;
     tally.tested();
-    if ((state?.generation ?? 0) <= before.state.generation) {
+    if ((state?.generation ?? 0) > before.state.generation) continue;
+    if (followsPurgedGeneration(evidence, writer)) {
+      tally.exempted("I68: a restore revives an unsealed writer whose successors were all destroyed");
+    } else {
       tally.violated(`${task} started on another set than ${before.task}, without a higher generation`, previous!.start, start);
     }
   }
@@ -64,6 +68,10 @@ function losses(evidence: Evidence, writers: Writers): Verdict[] {
     const [first, last] = [Math.min(...gaps.map((gap) => gap.first)), Math.max(...gaps.map((gap) => gap.last))];
     const what = `${start.value.task} did not find the writes from ${Math.round(first)} to ${Math.round(last)} ms`;
     const recoveries = recoveriesBefore(evidence, writer);
+    if (recoveries.length === 0 && followsPurgedGeneration(evidence, writer)) {
+      silent.exempted("I69: a restore revives an unsealed writer whose successors were all destroyed");
+      continue;
+    }
     if (recoveries.length === 0) {
       silent.violated(`${what}, and no recovery was announced`, previous.start, start);
       continue;

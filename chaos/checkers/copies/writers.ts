@@ -83,3 +83,16 @@ export class Writers {
 export function leftBy({ start, endedAt }: Writer, time: number): Data {
   return { ...start.value.found, [start.value.task]: Math.min(endedAt, time) };
 }
+
+/** After a restore, only the disks show a later generation (21.7). I72 checks that the owner had asked to destroy its sets. */
+export function followsPurgedGeneration(evidence: Evidence, { start, previous }: Writer): boolean {
+  const purged = previous?.start.value.state;
+  if (previous === undefined || purged === undefined) return false;
+  const isRestored = evidence.of("restored").some(({ seq }) => previous.start.seq < seq && seq < start.seq);
+  if (!isRestored) return false;
+  const changes = evidence.of("setChanged").filter(({ seq, value }) => seq < start.seq && value.state?.lineage === purged.lineage);
+  const sets = new Map(changes.map(({ value }) => [value.volume, value]));
+  if (sets.get(previous.start.value.volume)?.change !== "destroy") return false;
+  const remaining = sets.values().filter(({ change }) => change !== "destroy");
+  return remaining.every(({ state }) => state!.role !== "sealed" && state!.generation < purged.generation);
+}
