@@ -22,6 +22,8 @@ interface AcceptResponse {
   readonly accepted: readonly number[];
   /** After a restore of etcd, it explains why the index still waits. */
   readonly doubt?: string;
+  /** The acceptance was for silent hosts, and a lost volume needs another one. */
+  readonly isHeld?: true;
 }
 
 export function defineAccept(command: Command, io: Io): void {
@@ -30,8 +32,9 @@ export function defineAccept(command: Command, io: Io): void {
     .option("--host-is-off", "after a restore of etcd: state that the hosts which have not reported are off")
     .action((id: string, index: string | undefined, { hostIsOff }: { hostIsOff?: boolean }) =>
       withClient(command, io, async (client) => {
-        const { accepted, doubt } = await acceptData(client, id, index === undefined ? undefined : parseIndex(index), hostIsOff);
+        const { accepted, doubt, isHeld } = await acceptData(client, id, index === undefined ? undefined : parseIndex(index), hostIsOff);
         if (doubt !== undefined) client.note(`instance ${index} of ${id} still waits: ${doubt}`);
+        if (isHeld === true) client.note(`instance ${index} of ${id} still gets no traffic; see mesarch service status ${id}`);
         const none =
           index === undefined ? `no instance of ${id} is held; to end an import, name its index` : `no instance of ${id} was waiting for that`;
         const message = accepted.length === 0 ? none : `accepted the data of ${id}, instance ${accepted.join(", ")}`;

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { grantText } from "../../../src/core/model/access/caller.ts";
+import { HELD_LABEL, labelOf } from "../../../src/core/model/labels.ts";
 import type { Change } from "../../../src/core/registry/change.ts";
 import { isTerminal, type Offer, type Offer_Operation, type TaskStatus } from "../../../src/sdk/index.ts";
 import { frameworkInfo, type FrameworkOptions } from "../../../src/sdk/scheduler/framework.ts";
@@ -108,8 +109,8 @@ export abstract class Harness<Value> implements TaskScript {
       for (const row of rows) this.scenario.tables.apply(row);
       this.store = new Map(store);
       this.#promote({ generation: this.scenario.state.epoch.generation + 1, leaderlessMs: 1 });
-      // An agent repeats the results of checks for a new generation.
-      for (const task of this.live) if (task.status.healthy !== undefined) this.report(task, {});
+      // An agent repeats the results of checks and the state of a hold for a new generation.
+      for (const task of this.live) if (task.status.healthy !== undefined || labelOf(task.status, HELD_LABEL) !== undefined) this.report(task, {});
       this.#startInstance();
     };
   }

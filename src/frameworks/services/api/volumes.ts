@@ -41,8 +41,11 @@ export const volumeRoutes: Routes<ApiContext> = {
     const id = await changeable(context, user, name);
     const options = { author: user.principal || undefined, isHostOff: flag(request, "hostIsOff") };
     const accepted = await context.services.accept(id, index === null ? undefined : Number(index), options);
-    const views = index === null ? [] : (context.services.queries.service(id)?.copies ?? []);
-    return json({ accepted, doubt: views.find((view) => view.index === Number(index))?.doubt });
+    if (index === null) return json({ accepted });
+    const { copies = [], notices = [] } = context.services.queries.service(id) ?? {};
+    const doubt = copies.find((view) => view.index === Number(index))?.doubt;
+    const isHeld = notices.some(({ code, indexes }) => code === "volume_lost" && indexes.includes(Number(index)));
+    return json({ accepted, doubt, isHeld: isHeld || undefined });
   },
 };
 

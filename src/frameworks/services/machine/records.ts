@@ -173,6 +173,8 @@ export interface SetAside {
   readonly untilPurged?: true | undefined;
   /** The key of the removal whose volumes the index gets instead. */
   readonly successor?: string | undefined;
+  /** The owner did not ask for the switch to the successor, so it does not end a hold. */
+  readonly keepsHold?: true | undefined;
 }
 
 /** The agent of an instance or a volume. */

@@ -124,7 +124,8 @@ export function accept(state: State, id: string, index: number | undefined, { au
   const wasInDoubt = index !== undefined && acceptWriter(state, service, index, { author, isHostOff });
   const accepted = [...candidates].filter((each) => wasInDoubt || service.lostVolumes.has(each) || isImporting(service, each)).sort((a, b) => a - b);
   for (const each of accepted) {
-    // The advice about silent hosts does not name a volume that the backup lacks, so giving that up takes an acceptance of its own.
+    // The advice about silent hosts does not name a lost volume, so giving that up takes an acceptance of its own.
+    if (isHostOff === true && service.lostVolumes.has(each)) continue;
     if (wasInDoubt && service.lostVolumes.get(each)?.isUnrecorded === true) continue;
     forgetLoss(state, service, each);
     if (isImporting(service, each)) saveVolume(state, service, { ...service.volumes.get(each)!, isImporting: undefined });

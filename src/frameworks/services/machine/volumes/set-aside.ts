@@ -40,11 +40,11 @@ export function giveUpVolume(state: State, service: Service, index: number, keep
 }
 
 /** Returns the volumes of `earlier` to their index. Those that it has now are kept until they are purged. */
-export function switchBack(state: State, service: Service, earlier: Removal): Removal | undefined {
+export function switchBack(state: State, service: Service, earlier: Removal, options: Pick<SetAside, "keepsHold"> = {}): Removal | undefined {
   const { index } = earlier.record.setAside!;
   stopIndex(state, service, index);
-  const newer = service.volumes.has(index) ? setAside(state, service, { index, successor: earlier.key }) : undefined;
-  reattach(state, service, earlier);
+  const newer = service.volumes.has(index) ? setAside(state, service, { ...options, index, successor: earlier.key }) : undefined;
+  reattach(state, service, earlier, newer);
   return newer;
 }
 
@@ -55,7 +55,7 @@ export function resumeSwitch(state: State, newer: Removal): void {
   if (index === undefined || service === undefined || earlier === undefined) return;
   const volume = service.volumes.get(index);
   if (newer.volumes.size === 0 && volume !== undefined) keepVolume(state, service, newer, volume);
-  if (!service.volumes.has(index)) reattach(state, service, earlier);
+  if (!service.volumes.has(index)) reattach(state, service, earlier, newer);
 }
 
 /** The retention begins when the host offers the volumes again, however late that is. */
@@ -112,12 +112,12 @@ export function setAside(state: State, service: Service, details: SetAside, volu
   return removal;
 }
 
-function reattach(state: State, service: Service, earlier: Removal): void {
+function reattach(state: State, service: Service, earlier: Removal, newer: Removal | undefined): void {
   for (const volume of earlier.volumes.values()) {
     const resumed = resumeSet(state, volume, service.record.id);
     detachVolume(state, earlier, volume.index);
     saveVolume(state, service, { ...resumed, serviceId: service.record.id });
-    forgetLoss(state, service, volume.index);
+    if (newer?.record.setAside?.keepsHold !== true) forgetLoss(state, service, volume.index);
     stopIndex(state, service, volume.index);
   }
   uncountLocations(state, service);

@@ -11,6 +11,7 @@ import { originOf } from "../../tasks/task-requests.ts";
 import { availabilityRule } from "../../placement/rules.ts";
 import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
+import { isHeld } from "../losses.ts";
 import { RESOURCE_WAIT_MS } from "../reservation-plan.ts";
 import { reservedScalar, volumeResources } from "../volume-resources.ts";
 import { imageRequestFor, imagesKeyOf, needsOtherImages } from "./copy-images.ts";
@@ -105,10 +106,11 @@ export function newTask(
   const isPaused = purpose === "renew" || undefined;
   const imagesKey = purpose === "handover" ? undefined : imagesKeyOf(state, service, writer.index);
   const { images, credentials = [] } = imagesKey === undefined ? {} : imageRequestFor(state, service, writer.index);
+  const name = setNameOf(writer, isHeld(service, writer.index));
   const instruction: CopyInstruction =
     purpose === "handover"
       ? { ...common, action: "handover" }
-      : { ...common, action: "follow", name: setNameOf(writer), everySeconds: seconds, keep, leaseSerial, isPaused, images };
+      : { ...common, action: "follow", name, everySeconds: seconds, keep, leaseSerial, isPaused, images };
   const signature = signatureOf(state, app, writer, token, purpose);
   const task = { taskId, action: instruction.action, signature, generation, leaseSerial, launchedAt: state.now, origin: originOf(offer), rounds: 0 };
   return { task: { ...task, imagesKey }, instruction, credentials, serials: { lastSerial: leaseSerial ?? lastSerial } };

@@ -6,7 +6,7 @@ import type { Removal } from "../volume-state.ts";
 import { isWriter } from "./copy-state.ts";
 import { hostOf } from "./found-sets.ts";
 import type { Writer } from "./set-records.ts";
-import { awaitsInventory, isAgentAway, isVerified } from "./sets.ts";
+import { awaitsInventory, isAgentAway, isVerified, setNameOf } from "./sets.ts";
 import { timeOf } from "./snapshot-times.ts";
 import { isInUse, isProven, MAX_SILENT, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
 
@@ -75,7 +75,9 @@ function outcomeOf(state: State, writer: Writer, choice: WriterChoice): string {
   const found = newestSetOf(state, writer, choice);
   if (found === undefined) return `to trust the backup, which names ${writer.host}, without any later writes elsewhere`;
   const data = found.state.role === "writer" ? "the data" : `the snapshot of ${new Date(timeOf(found.snapshots.at(-1)!, writer.set)).toISOString()}`;
-  return `to ${isInUse(found) ? "restart the instance" : "continue"} with ${data} on ${hostOf(state, found.agentId)}, without any later writes`;
+  const action = isInUse(found) ? "restart the instance" : "continue";
+  const origin = found.name === setNameOf(writer, true) ? ", which began empty after a loss" : "";
+  return `to ${action} with ${data} on ${hostOf(state, found.agentId)}${origin}, without any later writes`;
 }
 
 function hostNames(state: State, agentIds: readonly string[]): string {

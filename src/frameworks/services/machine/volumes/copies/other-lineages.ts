@@ -1,6 +1,7 @@
 /** A wipe, a restore of a backup or a switch gives an index data of another lineage. A restore of etcd may have forgotten that (21.7). */
 import type { VolumeRecord } from "../../records.ts";
 import type { Service, State } from "../../state.ts";
+import { recordLoss } from "../losses.ts";
 import { setAside, switchBack } from "../set-aside.ts";
 import type { Removal } from "../volume-state.ts";
 import { copyFor, forgetKept, reportedBy } from "./found-sets.ts";
@@ -9,7 +10,6 @@ import { NOT_VERIFIED, type Writer } from "./set-records.ts";
 import { updateSet } from "./set-updates.ts";
 import { highestGenerationOf, isVerified, setNameOf, volumeOf } from "./sets.ts";
 import { recordTransferEvent } from "./transfer-log.ts";
-import { reconsiderHold } from "./unrecorded-writers.ts";
 
 /** Keeps the data that the index has had, and of which no record knows. The inventory sorts its sets if the index returns to it. */
 export function keepUnknownLineages(state: State, service: Service, volume: VolumeRecord): void {
@@ -42,16 +42,25 @@ export function returnToLineage(state: State, service: Service, recorded: Writer
   const relatives = [...byLineage.get(lineage)];
   const target = relatives.find(({ set }) => set.replacedBy === undefined) ?? relatives[0]!;
   const isListed = !isVerified(state, recorded) && inventory.hasListed(recorded.agentId, recorded.serviceId) && recorded.set.address !== undefined;
-  reconsiderHold(state, service, recorded);
-  const earlier = switchBack(state, service, removalOf(target))!;
+  if (wasHeld(state, recorded, lineage)) recordLoss(state, service, { ...recorded, set: undefined });
+  const earlier = switchBack(state, service, removalOf(target), { keepsHold: true })!;
   const writer = updateSet(state, service.volumes.get(recorded.index) as Writer, { chosenIn: undefined });
   if (isListed && inventory.setsOf(recorded.set.lineage).length === 0) forgetKept(state, earlier.volumes.get(recorded.index) as Writer);
   recordTransferEvent(state, writer, "returns to the volumes that it got after the restored backup of etcd was made");
 }
 
+/** Whether the lineage had replaced a lost volume, and nothing shows that the owner has accepted it. */
+function wasHeld(state: State, recorded: Writer, lineage: string): boolean {
+  const latest = latestOfOthers(state, recorded).find((set) => set.state.lineage === lineage);
+  if (latest?.name !== setNameOf(recorded, true)) return false;
+  // An acceptance does not restart the instance, so the set keeps its name.
+  const instance = latest.writer && state.orphans.byTaskId.get(latest.writer.taskId);
+  return instance?.isAccepted !== true;
+}
+
 /** The set with the highest generation of each other lineage that this index has had, the latest first. */
 function latestOfOthers(state: State, volume: VolumeRecord): FoundSet[] {
-  const named = state.copies.inventory.setsNamed(setNameOf(volume));
+  const named = [false, true].flatMap((isHeld) => state.copies.inventory.setsNamed(setNameOf(volume, isHeld)));
   const others = named.filter((set) => set.role === volume.role && set.owner === volume.owner && set.state.lineage !== volume.set?.lineage);
   others.sort((a, b) => b.state.generation - a.state.generation || Number(b.state.role === "writer") - Number(a.state.role === "writer"));
   return Array.from(Map.groupBy(others, (set) => set.state.lineage).values(), ([latest]) => latest!);

@@ -43,8 +43,10 @@ export function addressOf(volume: VolumeRecord, address: string): SetAddress {
 }
 
 /** Identifies the index of a set in an inventory, whatever its lineage is. */
-export function setNameOf({ serviceId, index, disks }: VolumeRecord): string {
-  return [serviceId, index, ...disks.map(({ containerPath }) => containerPath)].join(" ").slice(0, COPY_LIMITS.nameLength);
+export function setNameOf({ serviceId, index, disks }: VolumeRecord, isHeld: boolean): string {
+  // A backup of etcd may lack the hold, so the disks remember it.
+  const instance = isHeld ? `${index}-held` : index;
+  return [serviceId, instance, ...disks.map(({ containerPath }) => containerPath)].join(" ").slice(0, COPY_LIMITS.nameLength);
 }
 
 export function serviceIdOfSet(name: string = ""): string {

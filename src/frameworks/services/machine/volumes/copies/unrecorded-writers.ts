@@ -50,15 +50,6 @@ export function holdIfDataIsUnlisted(state: State, service: Service, writer: Wri
   holdIndexesOf(state, service, unlisted);
 }
 
-/** Call it before a switch, which ends the hold. The next review then holds the index again. */
-export function reconsiderHold(state: State, service: Service, writer: Writer): void {
-  if (!service.lostVolumes.has(writer.index)) return;
-  for (const orphan of ownedOrphans(state, writer.serviceId, writer.owner)) {
-    const { launch, isLossRecorded } = orphan.record;
-    if (launch.index === writer.index && isLossRecorded === true) saveOrphan(state, orphan, { isLossRecorded: undefined });
-  }
-}
-
 export function stopOrphansOn(state: State, writer: Writer): void {
   for (const orphan of orphansOn(state, writer)) if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
 }

@@ -8,6 +8,7 @@ import type { Instance } from "../../instances/instance-state.ts";
 import { currentLineage } from "../../instances/task-ids.ts";
 import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, type State } from "../../state.ts";
+import { isHeld } from "../losses.ts";
 import { saveVolume } from "../volumes.ts";
 import { isWriter } from "./copy-state.ts";
 import { compareWithDisk } from "./inventory.ts";
@@ -43,7 +44,7 @@ export function writerLaunch(state: State, { service, record: { taskId } }: Inst
       action: "write",
       lineage,
       generation,
-      name: setNameOf(volume),
+      name: setNameOf(volume, isHeld(service, volume.index)),
       from,
       seed,
       leaseSeconds,

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { listedSet, willCreateSet } from "../../../../../../src/core/copies/listing.ts";
 import { ownershipOf } from "../../../../../../src/core/copies/ownership.ts";
 import { historyOf, replacedOf, stateOf } from "../../../../../../src/core/copies/set-record.ts";
+import { HELD_LABEL } from "../../../../../../src/core/model/labels.ts";
 import { copyLabel, instructionOf } from "../../../../../../src/core/model/volumes/copy-labels.ts";
 import type { CopyInstruction, CopyProblem, CopyReport, ImagesReport } from "../../../../../../src/core/model/volumes/copy-tasks.ts";
 import { Resources } from "../../../../../../src/core/model/resources/resources.ts";
@@ -200,7 +201,8 @@ export class CopyCluster extends SimulatedCluster {
       images: instruction.images && (this.imageReports.has(task.agent.id) ? this.imageReports.get(task.agent.id) : { state: "present" }),
     };
     const isRefused = starts && problem?.code === "outdated";
-    super.report(task, { ...changes, ...(isRefused && { state: TaskState.TASK_FAILED }), labels: { labels: [copyLabel(report)] } });
+    const hold = task.status.labels?.labels.filter(({ key }) => key === HELD_LABEL) ?? [];
+    super.report(task, { ...changes, ...(isRefused && { state: TaskState.TASK_FAILED }), labels: { labels: [...hold, copyLabel(report)] } });
   }
 
   #runs(task: SimulatedTask): boolean {

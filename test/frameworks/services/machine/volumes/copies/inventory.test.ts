@@ -298,7 +298,8 @@ test("21.7: an acceptance for a silent host does not give up a plain volume that
   restore();
   cluster.run(3 * MINUTE);
   t.deepEqual([acceptAsOff(cluster), isNamed()], [[0], true]);
-  t.deepEqual([acceptAsOff(cluster), isNamed()], [[0], false]);
+  t.deepEqual([acceptAsOff(cluster), isNamed()], [[0], true], "the request is repeated after a lost reply");
+  t.deepEqual([cluster.act(accept, 0), isNamed()], [[0], false]);
 });
 
 for (const [creator, expected] of [
