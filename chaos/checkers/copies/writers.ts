@@ -1,4 +1,5 @@
 /** The instances that wrote to volumes with copies, and the data that each of them should have found. */
+import { isDeepStrictEqual } from "node:util";
 import { type Data, WRITE_MS } from "../../history/copy-events.ts";
 import type { EventOf } from "../../history/event.ts";
 import type { Evidence } from "../evidence.ts";
@@ -88,9 +89,12 @@ export function leftBy({ start, endedAt }: Writer, time: number): Data {
 export function followsPurgedGeneration(evidence: Evidence, { start, previous }: Writer): boolean {
   const purged = previous?.start.value.state;
   if (previous === undefined || purged === undefined) return false;
-  const isRestored = evidence.of("restored").some(({ seq }) => previous.start.seq < seq && seq < start.seq);
-  if (!isRestored) return false;
-  const changes = evidence.of("setChanged").filter(({ seq, value }) => seq < start.seq && value.state?.lineage === purged.lineage);
+  const restore = evidence.of("restored").findLast(({ seq }) => previous.start.seq < seq && seq < start.seq);
+  if (restore === undefined) return false;
+  let revived: Writer | undefined = previous;
+  while (revived !== undefined && revived.start.value.volume !== start.value.volume) revived = revived.previous;
+  if (revived === undefined || !isDeepStrictEqual(start.value.found, leftBy(revived, start.t))) return false;
+  const changes = evidence.of("setChanged").filter(({ seq, value }) => seq < restore.seq && value.state?.lineage === purged.lineage);
   const sets = new Map(changes.map(({ value }) => [value.volume, value]));
   if (sets.get(previous.start.value.volume)?.change !== "destroy") return false;
   const remaining = sets.values().filter(({ change }) => change !== "destroy");

@@ -67,7 +67,7 @@ test("I69: only a recovery loses writes, and only once", (t) => {
 });
 
 test("I68, I69, I71: a replaced writer continues after a restore only if no disk shows its successor", (t) => {
-  const revived = ({ isRestored = true, isPurged = true, other = stateOf("copy", 1) }): Story => {
+  const revived = ({ isRestored = true, isPurged = true, isWhole = true, other = stateOf("copy", 1) }): Story => {
     const { history, copied, all } = written();
     history.observe("recoveryRequested", FRAMEWORK, INDEX);
     starts(shown(history, "recovery", "starting", copied["a"]!, all["a"]!).after(10), "b", "h-s2", 2, copied);
@@ -75,10 +75,16 @@ test("I68, I69, I71: a replaced writer continues after a restore only if no disk
     changed(history, "h-s3", "saveState", other, copied).observe("volumesReleased", FRAMEWORK, { volumes: ["h-s2"], retentionMs: 0 });
     if (isPurged) changed(history, "h-s2", "destroy", stateOf("writer", 2), {});
     if (isRestored) history.restored(history.revision);
-    return starts(history, "c", "h-s1", 1, all);
+    return starts(history, "c", "h-s1", 1, isWhole ? all : { a: all["a"]! - 500 });
   };
   excused(t, revived({}), /I68: a restore revives.*\nI69: a restore revives.*\nI71: a restore revives/);
-  for (const options of [{ isRestored: false }, { isPurged: false }, { other: stateOf("copy", 2) }, { other: stateOf("sealed", 1) }]) {
+  for (const options of [
+    { isRestored: false },
+    { isPurged: false },
+    { isWhole: false },
+    { other: stateOf("copy", 2) },
+    { other: stateOf("sealed", 1) },
+  ]) {
     rejected(t, revived(options), "I68", /without a higher generation/);
     rejected(t, revived(options), "I69", /no recovery was announced/);
     rejected(t, revived(options), "I71", /started on replaced or foreign writes/);

@@ -173,7 +173,7 @@ export interface SetAside {
   readonly untilPurged?: true | undefined;
   /** The key of the removal whose volumes the index gets instead. */
   readonly successor?: string | undefined;
-  /** The owner did not ask for the switch to the successor, so it does not end a hold. */
+  /** The index stays held after the switch to the successor. */
   readonly keepsHold?: true | undefined;
 }
 
@@ -326,6 +326,8 @@ export interface VolumeRecord extends Location {
   readonly restoreFrom?: string | undefined;
   /** With `isLost`: the volume exists, but a restore of etcd has lost its record. Only its token and its agent are known. */
   readonly isUnrecorded?: true | undefined;
+  /** With `isLost`: only its replacement was found after a restore of etcd, so its token and its last host are unknown. */
+  readonly isInferred?: true | undefined;
   /** It is destroyed when it is next offered. */
   readonly isRetired?: boolean | undefined;
   /** Set from the first launch with snapshots until they are switched off. */

@@ -7,7 +7,7 @@ import { isWriter } from "../volumes/copies/copy-state.ts";
 import { requireInventory, requireUnused } from "../volumes/copies/gate.ts";
 import { awaySuccessorOf } from "../volumes/copies/kept-sets.ts";
 import { type AcceptOptions, acceptWriter } from "./accept-writer.ts";
-import { isLaunchHeld, isTransferring, isWriterAway } from "../volumes/copies/sets.ts";
+import { isLaunchHeld, isTransferring, isWriterAway, orphansOn } from "../volumes/copies/sets.ts";
 import { declareOff } from "../volumes/copies/unrecorded-writers.ts";
 import { reviewInstance } from "../instances/instances.ts";
 import { keys } from "../records.ts";
@@ -107,6 +107,12 @@ export function beginImport(state: State, id: string, volumeId: string): void {
   if (isWriter(volume) && (isTransferring(volume) || volume.set.from !== undefined || isLaunchHeld(state, service, volume.index))) {
     throw new MesarchError("conflict", `the volume of ${id} is being moved, or awaits a recovery`, { remedy: `See mesarch data copies ${id}.` });
   }
+  const [orphan] = orphansOn(state, volume);
+  if (orphan !== undefined) {
+    throw new MesarchError("conflict", `an instance that the restored backup lacks still writes to the volume of ${id}`, {
+      remedy: `Stop it with mesarch task kill ${orphan.record.taskId}, and repeat the request.`,
+    });
+  }
   // The stop is stored first, so that no takeover finds a running instance on a volume that is being imported.
   stopIndex(state, service, volume.index);
   saveVolume(state, service, { ...volume, isImporting: true, isUnused: undefined });
@@ -122,11 +128,16 @@ export function accept(state: State, id: string, index: number | undefined, { au
   const candidates = index === undefined ? service.lostVolumes.keys().filter((each) => !isImporting(service, each)) : [index];
   // After a restore of etcd, starting without the report of a host must be asked for by index.
   const wasInDoubt = index !== undefined && acceptWriter(state, service, index, { author, isHostOff });
-  const accepted = [...candidates].filter((each) => wasInDoubt || service.lostVolumes.has(each) || isImporting(service, each)).sort((a, b) => a - b);
+  // The advice about silent hosts does not name a lost volume, so giving that up takes an acceptance of its own.
+  const staysHeld = (each: number): boolean => {
+    const loss = service.lostVolumes.get(each);
+    if (loss === undefined) return false;
+    return isHostOff === true || (wasInDoubt && loss.isUnrecorded === true);
+  };
+  const isWaiting = (each: number): boolean => service.lostVolumes.has(each) || isImporting(service, each);
+  const accepted = [...candidates].filter((each) => wasInDoubt || (isWaiting(each) && !staysHeld(each))).sort((a, b) => a - b);
   for (const each of accepted) {
-    // The advice about silent hosts does not name a lost volume, so giving that up takes an acceptance of its own.
-    if (isHostOff === true && service.lostVolumes.has(each)) continue;
-    if (wasInDoubt && service.lostVolumes.get(each)?.isUnrecorded === true) continue;
+    if (staysHeld(each)) continue;
     forgetLoss(state, service, each);
     if (isImporting(service, each)) saveVolume(state, service, { ...service.volumes.get(each)!, isImporting: undefined });
     recordEvent(state, service, { kind: "move", message: "the data of its volume was accepted", indexes: [each], author });

@@ -5,6 +5,7 @@ import { undecidedOrphans } from "../tasks/orphan-replacement.ts";
 import { isServing, isStillHeld, orphansOf, withTraffic } from "../instances/orphan-traffic.ts";
 import { isAbandoned } from "../instances/orphans.ts";
 import { isRemoving, type Service, type State } from "../state.ts";
+import { isUndecided } from "../volumes/copies/sets.ts";
 import { awaitedOrphans } from "../volumes/orphan-volumes.ts";
 
 export function orphanViews(state: State, serviceId: string): OrphanView[] {
@@ -33,12 +34,14 @@ export function orphanNotices(state: State, serviceId: string): Notice[] {
 export function lookupNotices(state: State, service: Service): Notice[] {
   const awaited = awaitedOrphans(state, service);
   if (awaited[0] === undefined || isRemoving(service)) return [];
-  const indexes = service.record.indexes.filter((index) => !service.volumes.has(index));
+  const indexes = service.record.indexes.filter((index) => !service.volumes.has(index) || isUndecided(state, service, index));
   if (indexes.length === 0) return [];
-  const cause = `no volume is created until the masters describe the earlier instance ${awaited[0].record.taskId}, which may have data that the restored backup lacks`;
+  const isRecorded = indexes.some((index) => service.volumes.has(index));
+  const cause = `no volume is ${isRecorded ? "chosen" : "created"} until the masters describe the earlier instance ${awaited[0].record.taskId}, which may have data that the restored backup lacks`;
+  const outcome = isRecorded ? "continue without its data" : "start with empty volumes";
   // Accepting the restore does not stop an orphan before its lookup has failed.
   const remedy = awaited.some((orphan) => state.orphans.undescribed.has(orphan))
     ? ""
-    : ". The lookup has failed, and is being repeated. To give up that instance and start with empty volumes, an admin can run mesarch snapshot accept";
+    : `. The lookup has failed, and is being repeated. To give up that instance and ${outcome}, an admin can run mesarch snapshot accept`;
   return [{ code: "orphan_lookup", message: cause + remedy, indexes }];
 }

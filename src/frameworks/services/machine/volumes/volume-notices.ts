@@ -32,11 +32,12 @@ function ownerNotices(service: Service): Notice[] {
   if (lost !== undefined) {
     const volume = service.lostVolumes.get(lost[0]!)!;
     const { host, index } = volume;
+    const circumstance = volume.isInferred === true ? "after the restored backup of etcd was made" : `with ${host}`;
     const cause =
       volume.isUnrecorded === true
         ? `instance ${index} gets no traffic, because the restored backup lacks its volume ${persistenceId(volume, 0)} on ${host}. ` +
           "If the earlier instance still runs, stop it with mesarch task kill. Copy that volume with"
-        : `the data of instance ${index} was lost with ${host}, so it gets no traffic. Restore a backup into it, or copy the old disk with`;
+        : `the data of instance ${index} was lost ${circumstance}, so it gets no traffic. Restore a backup into it, or copy the old disk with`;
     const message = `${cause} mesarch data restore directory. To serve clients with the data that it has then, run mesarch data accept ${id} ${index}`;
     notices.push({ code: "volume_lost", message, indexes: lost });
   }

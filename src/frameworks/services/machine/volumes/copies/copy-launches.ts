@@ -170,5 +170,8 @@ function signatureOf(state: State, app: App, writer: Writer, token: string, purp
   const sizes = persistentVolumes(app).map(({ persistent }) => persistent.size);
   const details =
     purpose === "follow" || purpose === "renew" ? [everySeconds, keep.hourly, keep.daily, isRenewer(state, writer, token), ...sizes] : [transfer?.id];
-  return [purpose, currentLineage(state), generation, writer.token, address, ...details].join(" ");
+  const service = state.services.get(writer.serviceId);
+  // The name of the set changes when a hold ends.
+  const hold = purpose === "follow" && service !== undefined && isHeld(service, writer.index) ? ["held"] : [];
+  return [purpose, currentLineage(state), generation, writer.token, address, ...details, ...hold].join(" ");
 }

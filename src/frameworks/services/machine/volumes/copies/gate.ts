@@ -8,6 +8,7 @@ import { hostOf } from "./found-sets.ts";
 import type { Writer } from "./set-records.ts";
 import { awaitsInventory, isAgentAway, isVerified, setNameOf } from "./sets.ts";
 import { timeOf } from "./snapshot-times.ts";
+import { isLookingUp } from "./unrecorded-writers.ts";
 import { isInUse, isProven, MAX_SILENT, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
 
 const IN_PROGRESS = "etcd was restored, and the agents are being asked which data they have";
@@ -90,5 +91,6 @@ export function isInProgress(state: State, { serviceId }: Writer, choice: Writer
   const isAboutToAnswer = (agentId: string): boolean =>
     state.copies.inventory.awaits(agentId, serviceId) && state.roster.get(agentId) !== undefined && !isAgentAway(state, agentId);
   if (state.servingSince === undefined || isProven(choice)) return true;
+  if (isLookingUp(state, serviceId)) return true;
   return choice.silent.some(isAboutToAnswer) || choice.sets.some(({ isChanging }) => isChanging);
 }

@@ -10,6 +10,7 @@ import { NOT_VERIFIED, type Writer } from "./set-records.ts";
 import { updateSet } from "./set-updates.ts";
 import { highestGenerationOf, isVerified, setNameOf, volumeOf } from "./sets.ts";
 import { recordTransferEvent } from "./transfer-log.ts";
+import { isHeldForOrphan } from "./unrecorded-writers.ts";
 
 /** Keeps the data that the index has had, and of which no record knows. The inventory sorts its sets if the index returns to it. */
 export function keepUnknownLineages(state: State, service: Service, volume: VolumeRecord): void {
@@ -42,8 +43,11 @@ export function returnToLineage(state: State, service: Service, recorded: Writer
   const relatives = [...byLineage.get(lineage)];
   const target = relatives.find(({ set }) => set.replacedBy === undefined) ?? relatives[0]!;
   const isListed = !isVerified(state, recorded) && inventory.hasListed(recorded.agentId, recorded.serviceId) && recorded.set.address !== undefined;
-  if (wasHeld(state, recorded, lineage)) recordLoss(state, service, { ...recorded, set: undefined });
-  const earlier = switchBack(state, service, removalOf(target), { keepsHold: true })!;
+  const isReplacement = wasHeld(state, recorded, lineage);
+  // The recorded volume is kept, and may be lost later, so this loss needs a token of its own.
+  if (isReplacement) recordLoss(state, service, { ...recorded, token: state.newId(), set: undefined, isInferred: true });
+  const keepsHold = isReplacement || isHeldForOrphan(state, service, recorded) || undefined;
+  const earlier = switchBack(state, service, removalOf(target), { keepsHold })!;
   const writer = updateSet(state, service.volumes.get(recorded.index) as Writer, { chosenIn: undefined });
   if (isListed && inventory.setsOf(recorded.set.lineage).length === 0) forgetKept(state, earlier.volumes.get(recorded.index) as Writer);
   recordTransferEvent(state, writer, "returns to the volumes that it got after the restored backup of etcd was made");

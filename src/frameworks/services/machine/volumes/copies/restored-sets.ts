@@ -3,7 +3,6 @@ import { compareSnapshots } from "../../../../../core/model/volumes/copy-tasks.t
 import { sameContent } from "../../../../../util/base/same-content.ts";
 import { wantsCopy } from "../../../definitions/durability.ts";
 import { forgetInstance } from "../../instances/instances.ts";
-import { orphansOf } from "../../instances/orphan-traffic.ts";
 import { currentLineage } from "../../instances/task-ids.ts";
 import { keys, type VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
@@ -19,7 +18,7 @@ import type { SetRecord, Writer } from "./set-records.ts";
 import { forgetCopy, updateCopy, updateSet } from "./set-updates.ts";
 import { copyOf, isAgentAway, isTransferring, isVerified, launchedAt, numberAfter, volumeOf } from "./sets.ts";
 import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
-import { declareOff, holdIfDataIsUnlisted, stopOrphansOn } from "./unrecorded-writers.ts";
+import { declareOff, holdIfDataIsUnlisted, isLookingUp, stopOrphansOn } from "./unrecorded-writers.ts";
 import { acceptedDataOf, isProven, MAX_SILENT, mayRunOnSilentHost, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
 
 /** Verifies the writer as soon as that is possible. Afterwards it sorts the sets that hosts report late. */
@@ -42,10 +41,8 @@ function decide(state: State, service: Service, stored: Writer): void {
   holdIfDataIsUnlisted(state, service, recorded);
   const changing = choice.sets.filter(({ isChanging }) => isChanging);
   for (const set of changing) askAgain(state, set);
-  // No list shows an instance on a plain volume, so only its lookup does.
-  const isLookingUp = orphansOf(state, recorded.serviceId).some((orphan) => state.orphans.undescribed.has(orphan));
   // Agents that the backup lacks have had time to register when the term begins to serve.
-  const isComplete = changing.length === 0 && !isLookingUp && state.servingSince !== undefined && state.roster.isListed;
+  const isComplete = changing.length === 0 && !isLookingUp(state, recorded.serviceId) && state.servingSince !== undefined && state.roster.isListed;
   const isChosen = recorded.set.chosenIn === currentLineage(state);
   const lineage = isComplete && !isChosen ? laterLineageOf(state, recorded) : undefined;
   if (lineage !== undefined) return returnToLineage(state, service, recorded, lineage);

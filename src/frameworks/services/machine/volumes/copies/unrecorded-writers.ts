@@ -1,7 +1,7 @@
 /** After a restore of etcd, an instance may write without having a record. No other instance starts on its data until it has ended (21.7). */
 import { forgetInstance } from "../../instances/instances.ts";
 import type { DescribedOrphan } from "../../instances/orphan-state.ts";
-import { ownedOrphans } from "../../instances/orphan-traffic.ts";
+import { isStillHeld, orphansOf, ownedOrphans } from "../../instances/orphan-traffic.ts";
 import { hasUnrecordedVolume, saveOrphan, stopOrphan } from "../../instances/orphans.ts";
 import { predatesRestore } from "../../instances/task-ids.ts";
 import type { Service, State } from "../../state.ts";
@@ -25,7 +25,7 @@ export function stopRivals(state: State, service: Service, writer: Writer): void
  * The restored backup lacks the request to kill it.
  */
 export function stopSuperseded(state: State, service: Service, writer: Writer): void {
-  if (!predatesRestore(state, writer.token) || isHeld(service, writer.index)) return;
+  if (!predatesRestore(state, writer.token) || isHeldForOrphan(state, service, writer)) return;
   for (const orphan of ownedOrphans(state, writer.serviceId, writer.owner)) {
     const { index, set, volumeToken } = orphan.record.launch;
     if (orphan.record.isStopping === true || index !== writer.index) continue;
@@ -48,6 +48,23 @@ export function holdIfDataIsUnlisted(state: State, service: Service, writer: Wri
     return inventory.setsOf(launch.set.lineage).every(({ token }) => token !== launch.volumeToken);
   });
   holdIndexesOf(state, service, unlisted);
+}
+
+/** Whether the index is held because an instance without a record has, or had, a volume that the backup lacks. */
+export function isHeldForOrphan(state: State, service: Service, { serviceId, owner, index }: Writer): boolean {
+  if (!isHeld(service, index)) return false;
+  if (service.lostVolumes.get(index)!.isUnrecorded === true) return true;
+  return ownedOrphans(state, serviceId, owner).some(({ record }) => record.launch.index === index && record.isLossRecorded === true);
+}
+
+/** No list shows an instance on a plain volume, so only its lookup does. */
+export function isLookingUp(state: State, serviceId: string): boolean {
+  return orphansOf(state, serviceId).some(({ record }) => record.launch === undefined && record.isStopping !== true);
+}
+
+/** Call it for a verified writer. A held orphan serves nobody, and an import needs its volume. */
+export function stopHeldOrphans(state: State, service: Service, writer: Writer): void {
+  if (isHeld(service, writer.index) && orphansOn(state, writer).every(isStillHeld)) stopOrphansOn(state, writer);
 }
 
 export function stopOrphansOn(state: State, writer: Writer): void {

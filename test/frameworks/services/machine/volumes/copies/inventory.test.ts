@@ -292,13 +292,27 @@ test("I65: the inventory waits for the lookup of an instance on a host that retu
   t.deepEqual([pending.length, isNamed()], [1, true]);
 });
 
+test("I65: the inventory also waits while such a lookup fails, and a notice explains that", (t) => {
+  const { cluster, restore, isNamed } = dissolvedAfterMove();
+  cluster.setReachable(cluster.agents[1], false);
+  restore();
+  cluster.run(3 * MINUTE);
+  cluster.findTask = () => "failed";
+  powerOn(cluster, cluster.agents[1]);
+  cluster.run(MINUTE);
+  t.regex(cluster.service().notices.find(({ code }) => code === "orphan_lookup").message, /no volume is chosen until .* snapshot accept/);
+  delete cluster.findTask;
+  cluster.run(MINUTE);
+  t.deepEqual([readyOn(cluster), isNamed()], [[], true]);
+});
+
 test("21.7: an acceptance for a silent host does not give up a plain volume that the backup lacks", (t) => {
   const { cluster, restore, isNamed } = dissolvedAfterMove();
   cluster.powerOff(cluster.agents[2]);
   restore();
   cluster.run(3 * MINUTE);
   t.deepEqual([acceptAsOff(cluster), isNamed()], [[0], true]);
-  t.deepEqual([acceptAsOff(cluster), isNamed()], [[0], true], "the request is repeated after a lost reply");
+  t.deepEqual([acceptAsOff(cluster), isNamed()], [[], true], "the request is repeated after a lost reply");
   t.deepEqual([cluster.act(accept, 0), isNamed()], [[0], false]);
 });
 

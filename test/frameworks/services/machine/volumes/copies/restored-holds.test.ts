@@ -1,11 +1,12 @@
 /** Tests that a restore of etcd does not end the hold of an index whose volume was lost after the backup (21.7). */
 import test from "ava";
-import { accept } from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
+import { accept, beginImport, wipe } from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
 import { clientOf } from "../../../api/in-process.ts";
 import { CopyCluster, MINUTE, SECOND, withEachCrash } from "./copy-cluster.ts";
 
 const isServing = (cluster) => [...cluster.instances(), ...cluster.machine.queries.orphans("/web")].some(({ isReady }) => isReady);
 const isHeld = (cluster) => cluster.service().notices.some(({ code }) => code === "volume_lost");
+const volumeId = (cluster) => cluster.machine.queries.volumes("/web")[0].persistenceId;
 
 function postAccept(cluster, query) {
   const services = { queries: cluster.machine.queries, accept: (...args) => cluster.command((state) => accept(state, ...args)) };
@@ -20,7 +21,7 @@ function replacedAfterBackup() {
   for (const agent of lost) cluster.powerOff(agent);
   for (const agent of lost) cluster.markGone(agent);
   cluster.run(MINUTE);
-  return { cluster, restore };
+  return { cluster, restore, lost };
 }
 
 for (const isRunning of [true, false]) {
@@ -63,4 +64,53 @@ test("I65: a takeover at any step of the return to an empty replacement leaves i
     t.deepEqual([isHeld(cluster), isServing(cluster)], [true, false]);
   };
   t.true(withEachCrash(start, () => {}, 61 * SECOND, check) > 5);
+});
+
+test("I65: when the lost hosts are declared gone again, the hold outlasts a takeover, and an import stops the instance", (t) => {
+  const { cluster, restore, lost } = replacedAfterBackup();
+  restore();
+  cluster.run(3 * MINUTE);
+  for (const agent of lost) cluster.markGone(agent);
+  cluster.run(3 * MINUTE);
+  cluster.takeOver();
+  cluster.run(3 * MINUTE);
+  t.deepEqual([isHeld(cluster), isServing(cluster)], [true, false]);
+  cluster.act(beginImport, volumeId(cluster));
+  t.deepEqual(cluster.liveTasks("/web"), []);
+});
+
+test("I65: the copy of an accepted replacement does not hold the index, if the writer's host answers late", (t) => {
+  const { cluster, restore } = replacedAfterBackup();
+  cluster.act(accept, 0);
+  cluster.run(MINUTE);
+  const [{ agent }] = cluster.liveTasks("/web");
+  cluster.setReachable(agent, false);
+  restore();
+  cluster.run(3 * MINUTE);
+  t.false(isHeld(cluster));
+});
+
+test("I65: a hold of the backup ends with the return to data that was never held", (t) => {
+  const { cluster } = replacedAfterBackup();
+  const restore = cluster.backUp();
+  cluster.act(accept, 0);
+  cluster.act(wipe, volumeId(cluster));
+  cluster.run(MINUTE);
+  restore();
+  cluster.run(3 * MINUTE);
+  t.deepEqual([isHeld(cluster), isServing(cluster)], [false, true]);
+});
+
+test("an import is refused while an instance without a record writes to the volume", (t) => {
+  const cluster = CopyCluster.running({ durability: undefined });
+  const restore = cluster.backUp();
+  cluster.crash(cluster.liveTasks("/web")[0]);
+  cluster.run(MINUTE);
+  restore();
+  cluster.run(10 * SECOND);
+  t.throws(() => cluster.act(beginImport, volumeId(cluster)), { code: "conflict", message: /still writes to the volume/ });
+  cluster.crash(cluster.liveTasks("/web")[0]);
+  cluster.run(SECOND);
+  cluster.act(beginImport, volumeId(cluster));
+  t.true(cluster.service().notices.some(({ code }) => code === "volume_importing"));
 });
