@@ -9,7 +9,7 @@ import { currentLineage } from "../../instances/task-ids.ts";
 import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, type State } from "../../state.ts";
 import { isHeld } from "../losses.ts";
-import { saveVolume } from "../volumes.ts";
+import { retireCopies, saveVolume } from "../volumes.ts";
 import { isWriter } from "./copy-state.ts";
 import { compareWithDisk } from "./inventory.ts";
 import { lostSince } from "./promotion.ts";
@@ -67,7 +67,8 @@ export function applyWriterStatus(state: State, { service, record }: Instance, s
   const isRunning = status.state === TaskState.TASK_RUNNING;
   const isPlain = isRunning && (report === undefined ? writer.set.address === undefined : report.state === undefined);
   if (isPlain && writer.set.launch.dissolves === true) {
-    state.copies.watches.delete(writer.token);
+    // The definition may have asked for a copy again since the launch. That copy has no set to follow.
+    retireCopies(state, writer);
     return saveVolume(state, service, { ...writer, set: undefined });
   }
   if (isPlain && writer.set.transfer?.reason === "seed" && writer.set.transfer.stage === "starting") {

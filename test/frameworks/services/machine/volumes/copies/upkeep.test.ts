@@ -260,3 +260,22 @@ test("21.3: the status shows why a copy and a move wait for a slot, also after a
   cluster.run(MINUTE);
   t.deepEqual([warnings(), cluster.view().transfer!.stage], [[], "done"]);
 });
+
+test("a copy that is created while its writer becomes a plain volume is destroyed, and the index gets another", (t) => {
+  const cluster = CopyCluster.running();
+  const { report } = cluster;
+  const delayed = [];
+  cluster.report = (task, changes) => {
+    if (instructionIn(task)?.dissolve === true) delayed.push([task, changes]);
+    else report.call(cluster, task, changes);
+  };
+  cluster.define({ durability: undefined });
+  cluster.runUntil(() => delayed.length > 0 && cluster.volumeHosts.length === 1);
+  cluster.define();
+  cluster.runUntil(() => cluster.volumeHosts.length === 2);
+  delete cluster.report;
+  for (const [task, changes] of delayed) cluster.report(task, changes);
+  cluster.run(3 * MINUTE);
+  const volumes = cluster.agents.flatMap(({ total }) => total.volumes());
+  t.deepEqual([volumes.length, cluster.liveTasks().length, cluster.view().copies[0].state], [2, 2, "current"]);
+});
