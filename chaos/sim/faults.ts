@@ -205,6 +205,7 @@ export const strikes: { readonly [K in FaultName]: Strike } = {
   restoreBackup: (cluster, fault) => {
     const { masters, frameworks, commandLine } = cluster;
     for (const master of masters) master.kill();
+    commandLine.rememberFinalDrains();
     cluster.server.restoreBackup(fault.target);
     return {
       targets: ["etcd", ...masters.map(({ name }) => `master/${name}`)],

@@ -78,6 +78,11 @@ export class CommandLine {
     else void this.#takeOut(agent, forMs);
   }
 
+  /** Call it before a restore. An agent that a drain has marked gone is then declared gone again, like any other. */
+  rememberFinalDrains(): void {
+    for (const agent of this.#resources.goneByDrain()) this.#lasting.set(`gone/${agent}`, () => this.#markGone(agent));
+  }
+
   /** The registry was set back: what it may have forgotten is ordered again. */
   askAgain(): void {
     for (const ask of [...this.#lasting.values()]) ask();

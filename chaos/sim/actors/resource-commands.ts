@@ -24,6 +24,8 @@ const POLL_MS = 1_000;
 export class ResourceCommands {
   readonly #send: SendCommand;
   readonly #process: SimProcess;
+  /** The agents whose drain was to mark them gone. */
+  readonly #finalDrains = new Set<string>();
   readonly #server: SimStoreServer;
   readonly #running: Promise<void>[] = [];
   /** The commands that undo what was done, by subject. They are sent again after healing, since a restore may have brought it back. */
@@ -72,6 +74,7 @@ export class ResourceCommands {
   async #drain(agent: string, { target, forMs, safe }: Order): Promise<void> {
     const deadlineMs = DEADLINES_MS[target % DEADLINES_MS.length]!;
     const markGone = target % 10 === 9;
+    if (markGone) this.#finalDrains.add(agent);
     this.#undo.set(`drain/${agent}`, () => this.#reactivate(agent, safe === true));
     const request = drainRequest(agent, { deadlineMs, markGone, safe });
     const sent = this.#send("drain", { agent, deadlineMs, markGone, ...(safe && { safe }) }, request);
@@ -88,9 +91,17 @@ export class ResourceCommands {
     await this.#send("setActive", { agent, active: true }, { $case: "setAgentActive", value: { agentId: agent, active: true } });
   }
 
-  #isDraining(agent: string): boolean {
+  goneByDrain(): string[] {
+    return [...this.#finalDrains].filter((agent) => this.#recordOf(agent)?.standing?.$case === "goneAt");
+  }
+
+  #recordOf(agent: string): AgentRecord | undefined {
     const row = this.#server.get(`a/${agent}`);
-    const record = row && AgentRecord.decode(row.value);
+    return row && AgentRecord.decode(row.value);
+  }
+
+  #isDraining(agent: string): boolean {
+    const record = this.#recordOf(agent);
     return record?.drain?.drained === false && record.standing?.$case !== "goneAt";
   }
 
