@@ -16,7 +16,7 @@ import { keepUnknownLineages, laterLineageOf, returnToLineage } from "./other-li
 import { keepReplaced, lostSince, promote } from "./promotion.ts";
 import type { SetRecord, Writer } from "./set-records.ts";
 import { forgetCopy, updateCopy, updateSet } from "./set-updates.ts";
-import { copyOf, isAgentAway, isTransferring, isVerified, launchedAt, numberAfter, volumeOf } from "./sets.ts";
+import { copyOf, isAgentAway, isTransferring, isVerified, launchedAt, numberAfter, rivalsOf, volumeOf } from "./sets.ts";
 import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
 import { declareOff, holdIfDataIsUnlisted, isLookingUp, stopOrphansOn } from "./unrecorded-writers.ts";
 import { acceptedDataOf, isProven, MAX_SILENT, mayRunOnSilentHost, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
@@ -89,7 +89,8 @@ export function acceptInventory(state: State, service: Service, recorded: Writer
   const snapshot = found === undefined || found.state.role === "writer" ? undefined : found.snapshots.at(-1)!;
   const times = { startedAt: state.now, since: state.now, lost: snapshot === undefined ? undefined : lostSince(state, snapshot, recorded.set) };
   const places = { fromHost: recorded.host, toHost: hostOf(state, found?.agentId ?? recorded.agentId) };
-  const recovery = { id: state.newId(), reason: "declared", stage: "starting", author, ...places, ...times } as const;
+  const isLossOpen = rivalsOf(state, recorded).length > 0 || undefined;
+  const recovery = { id: state.newId(), reason: "declared", stage: "starting", author, isLossOpen, ...places, ...times } as const;
   // Without data in contact, the index waits for its recorded host. That volume must outrank the later ones when it returns.
   const awaitsOwnHost = recorded.set.address !== undefined && choice.silent.includes(recorded.agentId) && isAgentAway(state, recorded.agentId);
   const isRaised = found !== undefined || awaitsOwnHost;

@@ -128,6 +128,8 @@ export interface Transfer extends Pick<TransferView, "id" | "fromHost" | "toHost
   /** Undefined for the newest data. */
   readonly from?: SnapshotId | undefined;
   readonly author?: string | undefined;
+  /** An instance without a record still wrote when the recovery was decided, so the lost interval ends only with the launch. */
+  readonly isLossOpen?: true | undefined;
 }
 
 /** The data with which the only index of a new service starts. */

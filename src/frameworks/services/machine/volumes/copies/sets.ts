@@ -103,10 +103,13 @@ export function orphansOn(state: State, { serviceId, owner, token }: VolumeRecor
 }
 
 /** The orphans that may still write to the same data on another volume. */
-export function rivalsOf(state: State, { serviceId, owner, token, set }: Writer): DescribedOrphan[] {
-  return ownedOrphans(state, serviceId, owner).filter(
-    ({ record: { launch, isOff } }) => launch.set?.lineage === set.lineage && launch.volumeToken !== token && isOff !== true,
-  );
+export function rivalsOf(state: State, writer: Writer): DescribedOrphan[] {
+  return ownedOrphans(state, writer.serviceId, writer.owner).filter(({ record: { launch, isOff, isLossRecorded } }) => {
+    if (launch.volumeToken === writer.token || isOff === true) return false;
+    if (launch.set !== undefined) return launch.set.lineage === writer.set.lineage;
+    // A plain volume has no lineage. One for which the index was held may have been converted from a set of this lineage.
+    return isLossRecorded === true && launch.index === writer.index && predatesRestore(state, writer.token);
+  });
 }
 
 /** Orders the copy with the newest snapshot first. */

@@ -1,6 +1,5 @@
 /** After a restore of etcd, an instance may write without having a record. No other instance starts on its data until it has ended (21.7). */
 import { forgetInstance } from "../../instances/instances.ts";
-import type { DescribedOrphan } from "../../instances/orphan-state.ts";
 import { isStillHeld, orphansOf, ownedOrphans } from "../../instances/orphan-traffic.ts";
 import { hasUnrecordedVolume, saveOrphan, stopOrphan } from "../../instances/orphans.ts";
 import { predatesRestore } from "../../instances/task-ids.ts";
@@ -78,10 +77,8 @@ export function declareOff(state: State, service: Service, writer: Writer, isOff
 }
 
 export function giveUpOrphans(state: State, writer: Writer, isOff: HostTest): void {
-  const isOfData = ({ record: { launch } }: DescribedOrphan): boolean =>
-    launch.volumeToken === writer.token || launch.set?.lineage === writer.set.lineage;
-  for (const orphan of ownedOrphans(state, writer.serviceId, writer.owner)) {
-    if (!isOfData(orphan) || !isOff(orphan.record.launch)) continue;
+  for (const orphan of [...orphansOn(state, writer), ...rivalsOf(state, writer)]) {
+    if (!isOff(orphan.record.launch)) continue;
     saveOrphan(state, orphan, { isOff: true });
     if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
   }

@@ -14,7 +14,7 @@ import { isWriter } from "./copy-state.ts";
 import { compareWithDisk } from "./inventory.ts";
 import { lostSince } from "./promotion.ts";
 import { forgetSeed, seedOf, sourceOf } from "./seeds.ts";
-import type { SetRecord, Writer } from "./set-records.ts";
+import type { SetRecord, Transfer, Writer } from "./set-records.ts";
 import { updateSet } from "./set-updates.ts";
 import { isTransferring, isVerified, numberAfter, setNameOf } from "./sets.ts";
 import { endTransfer } from "./transfer-log.ts";
@@ -34,7 +34,8 @@ export function writerLaunch(state: State, { service, record: { taskId } }: Inst
   if (volume.isUnused === true || (volume.set === undefined && seed === undefined && !needsSnapshots(app))) return { volume };
   const set = volume.set ?? { ...newSet(state, volume), transfer: seed && { ...service.record.seed!.transfer, toHost: volume.host } };
   const { lineage, generation, from } = set;
-  const transfer = seed && set.transfer ? { ...set.transfer, lost: lostSince(state, seed.snapshot, sourceOf(state, service)?.set) } : set.transfer;
+  const transfer =
+    seed && set.transfer ? { ...set.transfer, lost: lostSince(state, seed.snapshot, sourceOf(state, service)?.set) } : closeLoss(state, set.transfer);
   const leaseSeconds = leaseSecondsOf(app);
   const dissolve = (!needsSnapshots(app) && set.copies.length === 0 && from === undefined && seed === undefined) || undefined;
   const grows = defaultSizedVolumes(app).size > 0;
@@ -53,6 +54,11 @@ export function writerLaunch(state: State, { service, record: { taskId } }: Inst
       keep: app.durability?.keep ?? NO_HISTORY,
     },
   };
+}
+
+function closeLoss(state: State, transfer: Transfer | undefined): Transfer | undefined {
+  if (transfer?.isLossOpen !== true) return transfer;
+  return { ...transfer, isLossOpen: undefined, lost: { from: transfer.lost!.from, until: state.now } };
 }
 
 export function isRecovered({ set }: VolumeRecord): boolean {

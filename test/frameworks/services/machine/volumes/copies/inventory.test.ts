@@ -277,6 +277,43 @@ for (const hasRestarted of [false, true]) {
   });
 }
 
+test("I67, I70: an instance on such a plain volume ends before its successor starts, and the stated loss includes its last writes", (t) => {
+  const cluster = CopyCluster.running();
+  const restore = cluster.backUp();
+  recoverFrom(cluster, cluster.agents[0]);
+  powerOn(cluster, cluster.agents[0]);
+  cluster.define({ durability: undefined });
+  cluster.run(MINUTE);
+  cluster.crash(cluster.liveTasks("/web")[0]);
+  cluster.run(MINUTE);
+  const [orphan] = cluster.liveTasks("/web");
+  restore();
+  cluster.run(3 * MINUTE);
+  acceptAsOff(cluster);
+  t.deepEqual(
+    cluster.liveTasks("/web").map(({ id }) => id),
+    [orphan.id],
+  );
+  cluster.act(accept, 0);
+  cluster.run(MINUTE);
+  t.deepEqual([readyOn(cluster), cluster.liveTasks("/web").length], [["agent0"], 1]);
+  t.true(cluster.view().transfer.lost.until >= orphan.killedAt);
+});
+
+test("I74: a copy whose host has not reported is shown as kept beside its stand-in, until that host is declared gone", (t) => {
+  const cluster = CopyCluster.running();
+  const [restore, silent] = [cluster.backUp(), cluster.copyHost];
+  cluster.powerOff(silent);
+  restore();
+  cluster.run(3 * MINUTE);
+  acceptAsOff(cluster);
+  cluster.run(11 * MINUTE);
+  t.regex(cluster.service().notices.at(-1).message, /has not reported since etcd was restored.* mesarch agent gone agent1/);
+  cluster.markGone(silent);
+  cluster.run(MINUTE);
+  t.deepEqual([cluster.service().notices, cluster.view().copies.length], [[], 1]);
+});
+
 test("I65: the inventory waits for the lookup of an instance on a host that returns late", (t) => {
   const { cluster, restore, isNamed } = dissolvedAfterMove();
   cluster.setReachable(cluster.agents[1], false);
