@@ -7,7 +7,7 @@ import { isWriter } from "../volumes/copies/copy-state.ts";
 import { requireInventory, requireUnused } from "../volumes/copies/gate.ts";
 import { awaySuccessorOf } from "../volumes/copies/kept-sets.ts";
 import { type AcceptOptions, acceptWriter } from "./accept-writer.ts";
-import { isLaunchHeld, isTransferring, isWriterAway, orphansOn } from "../volumes/copies/sets.ts";
+import { isLaunchHeld, isTransferring, isWriterAway, orphansOn, rivalsOf } from "../volumes/copies/sets.ts";
 import { declareOff } from "../volumes/copies/unrecorded-writers.ts";
 import { reviewInstance } from "../instances/instances.ts";
 import { keys } from "../records.ts";
@@ -104,14 +104,14 @@ export function beginImport(state: State, id: string, volumeId: string): void {
   if (!isCreated(volume)) {
     throw new MesarchError("conflict", `the volume of ${id} is still being created`, { remedy: "Wait until its instance has started." });
   }
-  if (isWriter(volume) && (isTransferring(volume) || volume.set.from !== undefined || isLaunchHeld(state, service, volume.index))) {
-    throw new MesarchError("conflict", `the volume of ${id} is being moved, or awaits a recovery`, { remedy: `See mesarch data copies ${id}.` });
-  }
-  const [orphan] = orphansOn(state, volume);
+  const [orphan] = [...orphansOn(state, volume), ...(isWriter(volume) ? rivalsOf(state, volume) : [])];
   if (orphan !== undefined) {
-    throw new MesarchError("conflict", `an instance that the restored backup lacks still writes to the volume of ${id}`, {
+    throw new MesarchError("conflict", `an instance that the restored backup lacks still writes to the data of ${id}`, {
       remedy: `Stop it with mesarch task kill ${orphan.record.taskId}, and repeat the request.`,
     });
+  }
+  if (isWriter(volume) && (isTransferring(volume) || volume.set.from !== undefined || isLaunchHeld(state, service, volume.index))) {
+    throw new MesarchError("conflict", `the volume of ${id} is being moved, or awaits a recovery`, { remedy: `See mesarch data copies ${id}.` });
   }
   // The stop is stored first, so that no takeover finds a running instance on a volume that is being imported.
   stopIndex(state, service, volume.index);

@@ -6,6 +6,7 @@ import { isServing, isStillHeld, orphansOf, withTraffic } from "../instances/orp
 import { isAbandoned } from "../instances/orphans.ts";
 import { isRemoving, type Service, type State } from "../state.ts";
 import { isUndecided } from "../volumes/copies/sets.ts";
+import { isLookingUp } from "../volumes/copies/unrecorded-writers.ts";
 import { awaitedOrphans } from "../volumes/orphan-volumes.ts";
 
 export function orphanViews(state: State, serviceId: string): OrphanView[] {
@@ -34,7 +35,8 @@ export function orphanNotices(state: State, serviceId: string): Notice[] {
 export function lookupNotices(state: State, service: Service): Notice[] {
   const awaited = awaitedOrphans(state, service);
   if (awaited[0] === undefined || isRemoving(service)) return [];
-  const indexes = service.record.indexes.filter((index) => !service.volumes.has(index) || isUndecided(state, service, index));
+  const delaysChoice = isLookingUp(state, service.record.id);
+  const indexes = service.record.indexes.filter((index) => !service.volumes.has(index) || (delaysChoice && isUndecided(state, service, index)));
   if (indexes.length === 0) return [];
   const isRecorded = indexes.some((index) => service.volumes.has(index));
   const cause = `no volume is ${isRecorded ? "chosen" : "created"} until the masters describe the earlier instance ${awaited[0].record.taskId}, which may have data that the restored backup lacks`;

@@ -54,6 +54,10 @@ function explain(state: State, volume: VolumeRecord): readonly [cause: string, r
   const choice = chooseWriter(state, volume);
   const { silent, lost } = choice;
   const { inventory } = state.copies;
+  if (isLookingUp(state, volume.serviceId)) {
+    const remedy = `If that takes more than a few seconds, see the notices of mesarch service status ${volume.serviceId}.`;
+    return ["etcd was restored, and the masters have not yet described an instance that the backup lacks", remedy];
+  }
   if (isInProgress(state, volume, choice)) return [IN_PROGRESS];
   const accept = `mesarch data accept ${volume.serviceId} ${volume.index}`;
   const outcome = outcomeOf(state, volume, choice);

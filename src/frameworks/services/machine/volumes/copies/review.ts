@@ -11,7 +11,7 @@ import { isCopyAway, isDue, isTransferring, isUndecided, isWriterAway, wakeSet, 
 import { noteOldCopies } from "./snapshot-times.ts";
 import { dropWaiting } from "./task-slots.ts";
 import { advanceTransfer, forgetFailedRecovery, forgetWaiting } from "./transfers.ts";
-import { stopHeldOrphans, stopRivals, stopSuperseded } from "./unrecorded-writers.ts";
+import { stopRivals, stopSuperseded } from "./unrecorded-writers.ts";
 import { keepUpCopies } from "./upkeep.ts";
 
 const PROBE_INTERVAL_MS = 10_000;
@@ -31,7 +31,6 @@ export function reviewSets(state: State, service: Service): void {
       continue;
     }
     step((writer) => stopRivals(state, service, writer));
-    step((writer) => stopHeldOrphans(state, service, writer));
     step((writer) => noteOldCopies(state, writer));
     step((writer) => forgetFailedRecovery(state, service, writer));
     step((writer) => isTransferring(writer) || recoverIfLost(state, service, writer));

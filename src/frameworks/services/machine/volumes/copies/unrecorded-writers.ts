@@ -1,6 +1,6 @@
 /** After a restore of etcd, an instance may write without having a record. No other instance starts on its data until it has ended (21.7). */
 import { forgetInstance } from "../../instances/instances.ts";
-import { isStillHeld, orphansOf, ownedOrphans } from "../../instances/orphan-traffic.ts";
+import { orphansOf, ownedOrphans } from "../../instances/orphan-traffic.ts";
 import { hasUnrecordedVolume, saveOrphan, stopOrphan } from "../../instances/orphans.ts";
 import { predatesRestore } from "../../instances/task-ids.ts";
 import type { Service, State } from "../../state.ts";
@@ -59,11 +59,6 @@ export function isHeldForOrphan(state: State, service: Service, { serviceId, own
 /** No list shows an instance on a plain volume, so only its lookup does. */
 export function isLookingUp(state: State, serviceId: string): boolean {
   return orphansOf(state, serviceId).some(({ record }) => record.launch === undefined && record.isStopping !== true);
-}
-
-/** Call it for a verified writer. A held orphan serves nobody, and an import needs its volume. */
-export function stopHeldOrphans(state: State, service: Service, writer: Writer): void {
-  if (isHeld(service, writer.index) && orphansOn(state, writer).every(isStillHeld)) stopOrphansOn(state, writer);
 }
 
 export function stopOrphansOn(state: State, writer: Writer): void {

@@ -7,7 +7,7 @@ import { leaseSecondsOf, needsSnapshots } from "../../../definitions/durability.
 import type { Instance } from "../../instances/instance-state.ts";
 import { currentLineage } from "../../instances/task-ids.ts";
 import type { VolumeRecord } from "../../records.ts";
-import { currentVersion, type State } from "../../state.ts";
+import { currentVersion, type Service, type State } from "../../state.ts";
 import { isHeld } from "../losses.ts";
 import { retireCopies, saveVolume } from "../volumes.ts";
 import { isWriter } from "./copy-state.ts";
@@ -15,7 +15,7 @@ import { compareWithDisk } from "./inventory.ts";
 import { lostSince } from "./promotion.ts";
 import { forgetSeed, seedOf, sourceOf } from "./seeds.ts";
 import type { SetRecord, Transfer, Writer } from "./set-records.ts";
-import { updateSet } from "./set-updates.ts";
+import { forgetCopy, updateSet } from "./set-updates.ts";
 import { isTransferring, isVerified, numberAfter, setNameOf } from "./sets.ts";
 import { endTransfer } from "./transfer-log.ts";
 
@@ -72,11 +72,7 @@ export function applyWriterStatus(state: State, { service, record }: Instance, s
   const report = reportIn(status);
   const isRunning = status.state === TaskState.TASK_RUNNING;
   const isPlain = isRunning && (report === undefined ? writer.set.address === undefined : report.state === undefined);
-  if (isPlain && writer.set.launch.dissolves === true) {
-    // The definition may have asked for a copy again since the launch. That copy has no set to follow.
-    retireCopies(state, writer);
-    return saveVolume(state, service, { ...writer, set: undefined });
-  }
+  if (isPlain && writer.set.launch.dissolves === true) return forgetSet(state, service, writer);
   if (isPlain && writer.set.transfer?.reason === "seed" && writer.set.transfer.stage === "starting") {
     forgetSeed(state, service);
     return void endTransfer(state, writer, "failed", `the agent on ${writer.host} cannot fetch snapshots, so the instance has started empty`);
@@ -89,6 +85,16 @@ export function applyWriterStatus(state: State, { service, record }: Instance, s
   const changes = { snapshots, replaced, problem: report.problem, wait: report.wait, ...(hasBegun && { address: report.address, from: undefined }) };
   if (!sameContent({ ...writer.set, ...changes }, writer.set)) updateSet(state, writer, changes);
   if (hasBegun && record.index === 0) forgetSeed(state, service);
+}
+
+/** Copies that were added since the dissolving launch have no set to follow. One that an inventory has found stays for the next inventory. */
+function forgetSet(state: State, service: Service, dissolved: Writer): void {
+  let writer = dissolved;
+  for (const copy of dissolved.set.copies) {
+    if (copy.outdatesDefinition === true) writer = forgetCopy(state, writer, copy);
+  }
+  retireCopies(state, writer);
+  saveVolume(state, service, { ...writer, set: undefined });
 }
 
 /** Call it when the instance has failed, and is forgotten. */

@@ -66,7 +66,7 @@ test("I65: a takeover at any step of the return to an empty replacement leaves i
   t.true(withEachCrash(start, () => {}, 61 * SECOND, check) > 5);
 });
 
-test("I65: when the lost hosts are declared gone again, the hold outlasts a takeover, and an import stops the instance", (t) => {
+test("I65: when the lost hosts are declared gone again, the hold outlasts a takeover", (t) => {
   const { cluster, restore, lost } = replacedAfterBackup();
   restore();
   cluster.run(3 * MINUTE);
@@ -75,8 +75,9 @@ test("I65: when the lost hosts are declared gone again, the hold outlasts a take
   cluster.takeOver();
   cluster.run(3 * MINUTE);
   t.deepEqual([isHeld(cluster), isServing(cluster)], [true, false]);
-  cluster.act(beginImport, volumeId(cluster));
-  t.deepEqual(cluster.liveTasks("/web"), []);
+  cluster.act(accept, 0);
+  cluster.run(2 * MINUTE);
+  t.true(isServing(cluster));
 });
 
 test("I65: the copy of an accepted replacement does not hold the index, if the writer's host answers late", (t) => {
@@ -108,7 +109,7 @@ test("an import is refused while an instance without a record writes to the volu
   cluster.run(MINUTE);
   restore();
   cluster.run(10 * SECOND);
-  t.throws(() => cluster.act(beginImport, volumeId(cluster)), { code: "conflict", message: /still writes to the volume/ });
+  t.throws(() => cluster.act(beginImport, volumeId(cluster)), { code: "conflict", message: /still writes to the data/ });
   cluster.crash(cluster.liveTasks("/web")[0]);
   cluster.run(SECOND);
   cluster.act(beginImport, volumeId(cluster));
