@@ -11,7 +11,7 @@ import type { Instance } from "../instances/instance-state.ts";
 import type { DescribedOrphan, Orphan } from "../instances/orphan-state.ts";
 import { mayServe, ownedOrphans } from "../instances/orphan-traffic.ts";
 import { isAbandoned, stopOrphan } from "../instances/orphans.ts";
-import { currentLineage } from "../instances/task-ids.ts";
+import { currentLineage, predatesRestore } from "../instances/task-ids.ts";
 
 /** A replacement that has waited for this long is taken to need the ports or resources of an orphan. */
 const REPLACEMENT_MS = 60_000;
@@ -21,6 +21,7 @@ const REVIEW_MS = 2_000;
 /** Stops the service's orphans when each of its indexes is ready, and earlier only as far as the replacements need their place. */
 export function replaceOrphans(state: State, service: Service): void {
   const { id, owner, indexes } = service.record;
+  if (isRemovalFromBackup(state, service)) return;
   holdAfterEnded(state, service);
   if (!state.orphans.byService.has(id)) return;
   const owned = ownedOrphans(state, id, owner.principal).filter(({ record }) => record.isStopping !== true);
@@ -62,6 +63,12 @@ export function undecidedOrphans(state: State, id: string): Orphan[] {
     if (orphan.record.launch === undefined) return !state.orphans.undescribed.has(orphan);
     return isSpared(state, service, orphan, wanted);
   });
+}
+
+/** A removal launches nothing. So the orphans belong to a later service with the same id, which that removal did not mean. */
+function isRemovalFromBackup(state: State, service: Service): boolean {
+  if (!isRemoving(service) || isConfirmed(state, service)) return false;
+  return predatesRestore(state, service.record.deployment!.id);
 }
 
 function isConfirmed(state: State, { record }: Service): boolean {

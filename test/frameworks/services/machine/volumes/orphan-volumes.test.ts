@@ -1,7 +1,7 @@
 /** After a restore of etcd, the volumes of instances that have ended, or that cannot be looked up. */
 import test from "ava";
 import { previewOf } from "../../../../../src/cli/services/accept-restore.ts";
-import { scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
+import { remove, scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { acceptRestore } from "../../../../../src/frameworks/services/machine/tasks/restores.ts";
 import { describeLeftovers, restoreView } from "../../../../../src/frameworks/services/features/routes/machine/leftovers.ts";
 import { accept, wipe } from "../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
@@ -60,6 +60,30 @@ for (const endsFirst of [false, true]) {
     cluster.takeOver();
     cluster.run(5 * SECOND);
     t.is(cluster.outcome(), "ready");
+  });
+}
+
+for (const hasEnded of [false, true]) {
+  test(`I65: an unfinished removal in the backup spares the ${hasEnded ? "volume" : "instance"} of a later service with the same id`, (t) => {
+    const cluster = new RestoredCluster(2);
+    cluster.apply(DATABASE);
+    cluster.run(5 * SECOND);
+    const [{ agent }] = cluster.liveTasks();
+    cluster.command((state) => remove(state, "/web", {}));
+    const restore = cluster.backUp();
+    cluster.run(30 * SECOND);
+    cluster.setReachable(agent, false);
+    cluster.apply(DATABASE);
+    cluster.run(30 * SECOND);
+    if (hasEnded) cluster.report(cluster.liveTasks()[0], { state: TaskState.TASK_GONE });
+    restore();
+    cluster.run(120 * SECOND);
+    cluster.setReachable(agent, true);
+    cluster.run(30 * SECOND);
+    t.is(cluster.liveTasks().length, hasEnded ? 0 : 1);
+    cluster.apply(DATABASE);
+    cluster.run(5 * SECOND);
+    t.is(cluster.outcome(), "held");
   });
 }
 
