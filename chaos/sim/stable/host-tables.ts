@@ -69,12 +69,15 @@ export class HostTables {
     const members = this.#members;
     let latest = this.#applied;
     let update: Promise<void> | undefined;
+    let emptyPeriods = 0;
     const applyAll = async (): Promise<boolean> => {
       const table = latest;
       if (table !== this.#applied) {
+        const startedIn = emptyPeriods;
         const finish = (): void => {
           update = undefined;
-          if (latest !== undefined) this.#apply(table);
+          // If all of its containers have left, it does not reach those that joined later.
+          if (startedIn === emptyPeriods) this.#apply(table);
         };
         update ??= act(process, finish, updateMs());
       }
@@ -99,6 +102,7 @@ export class HostTables {
       leave: (runId) =>
         act(process, () => {
           if (!members.delete(runId) || members.size > 0) return;
+          emptyPeriods += 1;
           this.#apply((latest = undefined));
           feed.interrupt();
         }),
