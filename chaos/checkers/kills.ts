@@ -28,6 +28,16 @@ export function kills(evidence: Evidence, options: CheckOptions): readonly Verdi
   return [tally.verdict()];
 }
 
+/** A restore has removed the task's row, so there was nothing to mark. The framework must repeat the kill (6.4). */
+function wasUnknownAfterRestore(evidence: Evidence, { value: { task }, invokedAt, endedAt }: Call<"kill">): boolean {
+  const commits = evidence.registry.commits.filter(({ t, value }) => {
+    return t <= endedAt && value.rows.some((change) => change.table === "task" && change.task?.task === task);
+  });
+  if (commits.length === 0 || !commits.every(({ revision }) => evidence.registry.isUndone(revision!))) return false;
+  const answers = evidence.of("update").filter(({ t, value }) => t >= invokedAt && value.task === task);
+  return answers.some(({ value }) => value.state === "TASK_UNKNOWN" || value.state === "TASK_UNREACHABLE");
+}
+
 /** While anything is broken its agent may be out of reach, so time counts from when nothing is. */
 function honoured(tally: Tally, evidence: Evidence, call: Call<"kill">, { settleMs }: CheckOptions): void {
   const { task, framework, graceMs } = call.value;
@@ -47,6 +57,8 @@ function honoured(tally: Tally, evidence: Evidence, call: Call<"kill">, { settle
   tally.tested();
   const ended = endTimes(evidence, task, launches);
   if (ended.length === 0 || Math.min(...ended) > due) {
+    if (wasUnknownAfterRestore(evidence, call))
+      return tally.exempted("I11: the kill of a task that the backup lacks was answered like a reconciliation");
     tally.violated(`the kill of ${task} was acknowledged, and ${Math.round(due - call.endedAt)} ms later it has not ended`, call.end);
   }
   for (const life of lives) {

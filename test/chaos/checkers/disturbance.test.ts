@@ -1,7 +1,7 @@
 /** I9 to I13: who may touch a task, and whether both sides agree in the end. */
 import test from "ava";
 import { calm, SMALL, type Story } from "../history-builder.ts";
-import { accepted, rejected, untested } from "../verdicts.ts";
+import { accepted, excused, rejected, untested } from "../verdicts.ts";
 
 /** A task runs while something is broken. */
 const broken = (name: string, ...targets: string[]): Story => calm().running("t1").beats("t1", 1_000).fault(name, ...targets);
@@ -77,6 +77,20 @@ test("I11: a kill that was acknowledged and is not done is found", (t) => {
   rejected(t, asked().beats("t1", 12_000), "I11", /kill of t1 was acknowledged, and 11000 ms later it has not ended/);
   untested(t, calm().running("t1").kill("t1").row("t1", { killed: true }).ok().beats("t1", 9_000), "I11");
   accepted(t, asked().beats("t1", 9_000).signal("t1").exits("t1", 143).ended("t1", "TASK_KILLED").after(20_000).commit(), "I11");
+});
+
+test("I11: a kill is void only if the restored backup lacks its task, and the framework gets a status", (t) => {
+  const killed = ({ isInBackup = false, isTold = true }): Story => {
+    const story = calm();
+    const before = story.revision;
+    story.running("t1");
+    story.restored(isInBackup ? story.revision : before).kill("t1").ok();
+    if (isTold) story.toldByMaster("t1", "TASK_UNKNOWN", "REASON_RECONCILIATION");
+    return story.beats("t1", 12_000);
+  };
+  excused(t, killed({}), /I11: the kill of a task that the backup lacks/);
+  rejected(t, killed({ isInBackup: true }), "I11", /it has not ended/);
+  rejected(t, killed({ isTold: false }), "I11", /it has not ended/);
 });
 
 test("I11: while something is broken a kill may wait", (t) => {
