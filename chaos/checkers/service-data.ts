@@ -37,7 +37,13 @@ function checkKept(tally: Tally, evidence: Evidence, kept: EventOf<"volumeKept">
  */
 function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, uses: readonly Served[], next: Served): void {
   const { service, index, volume } = next.value;
-  const gaps = lostPeriods(evidence).filter(({ until }) => until <= next.t);
+  // A restore does not undo the change to a volume with snapshots (21.7), so the requests that led to it still count.
+  const firstWriter = writers.all.find(
+    ({ start }) => start.value.state !== undefined && writers.familyOf(start.value.volume) === writers.familyOf(volume),
+  );
+  const createdAt = firstWriter?.start.t ?? Infinity;
+  const past = lostPeriods(evidence).filter(({ until }) => until <= next.t);
+  const gaps = past.filter(({ from, until }) => createdAt < from || until <= createdAt);
   const isLost = ({ t }: HistoryEvent): boolean => gaps.some(({ from, until }) => from <= t && t < until);
   const isInEffect = (request: HistoryEvent): boolean => request.seq < next.seq && !isLost(request);
   const familyOf = ({ value }: Served): string => writers.familyOf(value.volume);

@@ -61,6 +61,8 @@ export interface CopyObservations {
     readonly id: string;
     readonly kind: "move" | "recovery";
     readonly stage: string;
+    /** For a move that stops its instance: the images that the definitions of the service and its guests need now. */
+    readonly images?: readonly string[] | undefined;
     readonly toHost?: string | undefined;
     readonly lost?: { readonly from: number; readonly until: number } | undefined;
     readonly message?: string | undefined;

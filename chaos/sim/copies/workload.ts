@@ -11,7 +11,7 @@ import type { SimCluster } from "../cluster.ts";
 import { healAt } from "../plan.ts";
 import { WALL_START } from "../world/virtual-time.ts";
 import type { CopyCommand } from "./plan.ts";
-import { COPY_SERVICES, EVERY_SECONDS } from "./services.ts";
+import { COPY_SERVICES, EVERY_SECONDS, GUEST_SERVICES } from "./services.ts";
 
 interface Index extends IndexCopiesView {
   readonly service: string;
@@ -151,7 +151,8 @@ export class CopiesWorkload implements BuiltInWorkload {
         if (transfer === undefined) continue;
         const { id, kind, stage, toHost, message } = transfer;
         const lost = transfer.lost && { from: transfer.lost.from - WALL_START, until: transfer.lost.until - WALL_START };
-        this.#recordChange(`${service} ${index}`, "transferShown", { service, index, id, kind, stage, toHost, lost, message });
+        const images = kind === "move" && stage === "stopping" ? imagesOf(queries, service) : undefined;
+        this.#recordChange(`${service} ${index}`, "transferShown", { service, index, id, kind, stage, toHost, lost, message, images });
       }
     }
   }
@@ -179,4 +180,11 @@ function snapshotsOf({ queries }: Services, { service, index }: Index): string[]
 
 function pick<T>(items: readonly T[], target: number): T | undefined {
   return items[target % items.length];
+}
+
+function imagesOf(queries: Queries, service: string): string[] {
+  const views = [...COPY_SERVICES, ...GUEST_SERVICES].flatMap(({ id }) => queries.service(id) ?? []);
+  const wanted = views.filter(({ app, status }) => app.instances > 0 && status !== "removing");
+  const users = wanted.filter(({ app }) => app.id === service || app.volumesFrom === service);
+  return users.flatMap(({ app }) => app.container?.docker?.image ?? []);
 }

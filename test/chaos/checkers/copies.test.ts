@@ -275,8 +275,9 @@ test("I80: a move stops its instance only after the target's task has pulled its
   const instruction = { action: "follow", lineage: "L", generation: 1, images: [{ reference: "app", isCached: true }] };
   const follows = (history: Story): Story => history.observe("copyTask", "agent/h-s2", { task: "db_.copy-1", host: "h-s2", instruction }).after(10);
   const pulls = (history: Story, host = "h-s2"): Story => history.observe("imagePulled", `agent/${host}`, { host, reference: "app" }).after(10);
-  const stops = (history: Story, kind = "move"): Story =>
-    history.observe("transferShown", FRAMEWORK, { service: "/db", index: 0, id: "m", kind, stage: "stopping", toHost: "h-s2" });
+  const stops = (history: Story, kind = "move", images = ["app"]): Story =>
+    history.observe("transferShown", FRAMEWORK, { service: "/db", index: 0, id: "m", kind, stage: "stopping", toHost: "h-s2", images });
+  untested(t, stops(follows(calm()), "move", []), "I80");
   accepted(t, stops(pulls(follows(calm()))), "I80");
   rejected(t, stops(follows(pulls(calm()))), "I80", /before h-s2 had the image app/);
   rejected(t, stops(pulls(follows(calm()), "h-s1")), "I80", /before h-s2 had the image app/);

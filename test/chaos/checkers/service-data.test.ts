@@ -46,6 +46,19 @@ test("I65: after a restore, an index leaves the volume that the backup has only 
   accepted(t, served(acceptedByOwner(wiped()), "x"), "I65");
 });
 
+test("I65: a lost wipe still counts if the index has got a volume with snapshots through it", (t) => {
+  const set = { lineage: "L", generation: 1, role: "writer" };
+  const starts = (history: Story, state): Story =>
+    history.observe("writerStart", "agent/h-s1", { task: "b", service: "db", index: 0, host: "h-s1", volume: "w", state, found: {} });
+  const after = (lost): Story => served(acrossRestore(first(), lost), "w");
+  const wipedToSet = after((history) => starts(released(history), set));
+  const wipedToPlain = after((history) => starts(released(history), undefined));
+  const notWiped = after((history) => starts(history, set));
+  accepted(t, wipedToSet, "I65");
+  rejected(t, wipedToPlain, "I65", /without a request/);
+  rejected(t, notWiped, "I65", /without a request/);
+});
+
 test("I65: after a restore, the replacement of a volume that the backup lacks is held if an instance on that volume was reported", (t) => {
   const restored = (): Story => acrossRestore(calm(), (history) => served(history.running("a").row("a", { volumes: ["v"] }), "v"));
   const launched = (history: Story): Story => history.launched("b").row("b", { volumes: ["w"] });
