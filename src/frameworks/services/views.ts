@@ -222,6 +222,7 @@ export interface Notice {
     | "volume_lost"
     | "volume_importing"
     | "volume_kept"
+    | "volume_unusable"
     | "constraint_unmet"
     | "every_host"
     | "host_silent"

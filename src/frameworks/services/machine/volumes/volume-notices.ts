@@ -1,8 +1,10 @@
 /** Explains what the owner of a service must know or decide about its volumes. */
 import type { Notice } from "../../views.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
+import { isWriter } from "./copies/copy-state.ts";
 import { extraCopyNotices } from "./copies/extra-copies.ts";
 import { isDiverged } from "./copies/index-views.ts";
+import { isVerified } from "./copies/sets.ts";
 import { indexesAwaitingOwner, isImporting } from "./losses.ts";
 import { expiryOf } from "./removals.ts";
 import { unmetConstraints } from "./volume-constraints.ts";
@@ -13,6 +15,7 @@ const MAX_KEPT_NOTICES = 10;
 export function volumeNotices(state: State, service: Service): Notice[] {
   return [
     ...ownerNotices(service),
+    ...unusableNotices(state, service),
     ...keptNotices(state, service),
     ...extraCopyNotices(state, service),
     ...unmetConstraints(service, currentVersion(service).app),
@@ -42,6 +45,20 @@ function ownerNotices(service: Service): Notice[] {
     notices.push({ code: "volume_lost", message, indexes: lost });
   }
   return notices;
+}
+
+/** After a restore of etcd, an acceptance can leave an index with a copy that never got a snapshot. Its agent refuses every launch. */
+function unusableNotices(state: State, service: Service): Notice[] {
+  const { id } = service.record;
+  const writers = service.volumes.values().filter(isWriter);
+  const refused = writers.filter((writer) => isVerified(state, writer) && writer.set.problem?.code === "outdated");
+  const empty = refused.filter(({ set }) => [set, ...set.copies].every(({ snapshots }) => snapshots.length === 0));
+  const indexes = Array.from(empty, ({ index }) => index);
+  if (indexes.length === 0) return [];
+  const message =
+    `instance ${indexes[0]} cannot start on its volumes, and they have no snapshot. See mesarch data kept for earlier data. ` +
+    `To start empty instead, run mesarch data wipe ${id} ${indexes[0]} --keep`;
+  return [{ code: "volume_unusable", message, indexes }];
 }
 
 function keptNotices(state: State, { record: { id, owner } }: Service): Notice[] {

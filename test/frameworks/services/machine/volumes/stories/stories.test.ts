@@ -83,6 +83,20 @@ test("I65 a switch back to a volume on a silent host outlasts a second restore",
   t.is(playSteps(...steps), undefined);
 });
 
+test("I74 the advice leads on if only an empty copy is left of the latest data", (t) => {
+  const steps = [
+    ["switch off the writer", 2, 3],
+    ["back up etcd", 17, 0],
+    ["drain a copy", 11, 45],
+    ["switch off", 14, 45],
+    ["follow an advice", 8, 12],
+    ["switch on", 11, 0],
+    ["lose a disk", 7, 12],
+    ["restore etcd", 5, 12],
+  ];
+  t.is(playSteps(...steps), undefined);
+});
+
 test("I65 accepts the late start of an instance that was launched before a wipe", (t) => {
   const steps = [
     ["back up etcd", 0, 0],
