@@ -3,7 +3,7 @@
  * simulation prints the counts. Each needs the two tests that CONTRIBUTING.md describes.
  */
 export const EXEMPTIONS = [
-  "I11: the kill of a task that the backup lacks was answered like a reconciliation",
+  "I11: the kill of a task that the backup lacks was answered with TASK_UNKNOWN",
   "I47: a request after a restore covers a writer that the backup has as a copy",
   "I49: the agent has not yet checked its repaired disk",
   "I52: a new term does not serve discovery yet",

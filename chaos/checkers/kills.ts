@@ -35,7 +35,7 @@ function wasUnknownAfterRestore(evidence: Evidence, { value: { task }, invokedAt
   });
   if (commits.length === 0 || !commits.every(({ revision }) => evidence.registry.isUndone(revision!))) return false;
   const answers = evidence.of("update").filter(({ t, value }) => t >= invokedAt && value.task === task);
-  return answers.some(({ value }) => value.state === "TASK_UNKNOWN" || value.state === "TASK_UNREACHABLE");
+  return answers.some(({ value }) => value.state === "TASK_UNKNOWN");
 }
 
 /** While anything is broken its agent may be out of reach, so time counts from when nothing is. */
@@ -57,8 +57,7 @@ function honoured(tally: Tally, evidence: Evidence, call: Call<"kill">, { settle
   tally.tested();
   const ended = endTimes(evidence, task, launches);
   if (ended.length === 0 || Math.min(...ended) > due) {
-    if (wasUnknownAfterRestore(evidence, call))
-      return tally.exempted("I11: the kill of a task that the backup lacks was answered like a reconciliation");
+    if (wasUnknownAfterRestore(evidence, call)) return tally.exempted("I11: the kill of a task that the backup lacks was answered with TASK_UNKNOWN");
     tally.violated(`the kill of ${task} was acknowledged, and ${Math.round(due - call.endedAt)} ms later it has not ended`, call.end);
   }
   for (const life of lives) {

@@ -79,17 +79,18 @@ test("I11: a kill that was acknowledged and is not done is found", (t) => {
   accepted(t, asked().beats("t1", 9_000).signal("t1").exits("t1", 143).ended("t1", "TASK_KILLED").after(20_000).commit(), "I11");
 });
 
-test("I11: a kill is void only if the restored backup lacks its task, and the framework gets a status", (t) => {
-  const killed = ({ isInBackup = false, isTold = true }): Story => {
+test("I11: a kill is void only if the restored backup lacks its task, and the framework gets TASK_UNKNOWN", (t) => {
+  const killed = ({ isInBackup = false, isTold = true, answer = "TASK_UNKNOWN" }): Story => {
     const story = calm();
     const before = story.revision;
     story.running("t1");
     story.restored(isInBackup ? story.revision : before).kill("t1").ok();
-    if (isTold) story.toldByMaster("t1", "TASK_UNKNOWN", "REASON_RECONCILIATION");
+    if (isTold) story.toldByMaster("t1", answer, "REASON_RECONCILIATION");
     return story.beats("t1", 12_000);
   };
   excused(t, killed({}), /I11: the kill of a task that the backup lacks/);
   rejected(t, killed({ isInBackup: true }), "I11", /it has not ended/);
+  rejected(t, killed({ answer: "TASK_UNREACHABLE" }), "I11", /it has not ended/);
   rejected(t, killed({ isTold: false }), "I11", /it has not ended/);
 });
 
