@@ -86,7 +86,7 @@ export const taskBugs: readonly PlantedBug[] = [
     name: "a framework kills another's task",
     inRotation: true,
     file: "src/core/master/tasks/kill.ts",
-    find: "const record = state.tables.taskById(subscription.frameworkId, taskId);",
+    find: "const record = state.tables.taskById(frameworkId, taskId);",
     replace: "const record = [...state.tables.tasks.values()].find(({ info }) => info?.taskId?.value === taskId);",
     breaks: ["I26"],
     seeds: 20,

@@ -71,6 +71,7 @@ export function joinedRow(
     address: report.address,
     standing: { $case: "in", value: true },
     unreachableTimeMs: 0,
+    deferredKills: undefined,
     generation,
     bootId: report.bootId,
     shortcomings: report.shortcomings,

@@ -147,7 +147,8 @@ export function markGone(state: MasterState, tx: Tx, agentId: string): boolean {
   if (row === undefined) return false;
   if (row.standing?.$case === "goneAt") return true;
   const standing = { $case: "goneAt" as const, value: clusterClock(state, tx.now) };
-  tx.put({ table: "agents", id: agentId, record: { ...row, standing, inverseOfferResponses: undefined, unreachableTimeMs: Math.floor(wallClock(state, tx.now)) } });
+  const unreachableTimeMs = Math.floor(wallClock(state, tx.now));
+  tx.put({ table: "agents", id: agentId, record: { ...row, standing, inverseOfferResponses: undefined, deferredKills: undefined, unreachableTimeMs } });
   // An agent obeys only who leads it: one that waits for its turn is refused when it reports.
   for (const stream of state.agents.claiming(agentId)) {
     if (wasLed(stream)) refuse(state, tx, stream, Kind.KIND_GONE, GONE);

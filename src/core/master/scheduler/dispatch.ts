@@ -148,8 +148,7 @@ function handle(state: MasterState, tx: Tx, input: CallInput, subscription: Subs
       roles.suppress(state, tx, subscription, asked.suppress?.roles ?? []);
       return undefined;
     case CallType.KILL:
-      kill.killCall(state, tx, subscription, asked.kill!, input.traceparent);
-      return undefined;
+      return kill.killCall(state, tx, subscription, asked.kill!, input.traceparent);
     case CallType.SHUTDOWN:
       kill.shutdownCall(state, tx, subscription, asked.shutdown!, input.traceparent);
       return undefined;

@@ -3,21 +3,27 @@ import { isTerminal } from "../../model/task-state.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { ExecutorInfo_Type as ExecutorType, TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Call_Kill, Call_Shutdown } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { deferKill } from "./deferred-kills.ts";
 import * as delivery from "./delivery.ts";
 import { killGraceOf } from "../../model/kill-grace.ts";
 import * as reconcile from "./reconcile.ts";
 import { isToBeKilled, mayRun } from "../../registry/task-view.ts";
 import { type Subscription, type MasterState, clusterClock } from "../state/state.ts";
+import type { Answer } from "../step/output.ts";
 import type { Tx } from "../step/tx.ts";
 
 /** KILL. A task nobody knows is answered as RECONCILE would; one on another agent than named is left alone. */
-export function killCall(state: MasterState, tx: Tx, subscription: Subscription, call: Call_Kill, traceparent: string): void {
+export function killCall(state: MasterState, tx: Tx, subscription: Subscription, call: Call_Kill, traceparent: string): Answer | undefined {
   const taskId = call.taskId?.value ?? "";
   const agentId = call.agentId?.value ?? "";
-  const record = state.tables.taskById(subscription.frameworkId, taskId);
-  if (record === undefined || record.settled) return reconcile.answer(state, tx, subscription, taskId, agentId);
-  if (agentId !== "" && agentId !== record.agentId) return;
-  mark(state, tx, record, killGraceOf(call.killPolicy), traceparent);
+  const { frameworkId } = subscription;
+  const graceMs = killGraceOf(call.killPolicy);
+  const record = state.tables.taskById(frameworkId, taskId);
+  const refusal = record === undefined ? deferKill(state, tx, agentId, { frameworkId, taskId, graceMs }) : undefined;
+  if (refusal !== undefined) return refusal;
+  if (record === undefined || record.settled) reconcile.answer(state, tx, subscription, taskId, agentId);
+  else if (agentId === "" || agentId === record.agentId) mark(state, tx, record, graceMs, traceparent);
+  return undefined;
 }
 
 /** SHUTDOWN. The executor of a command task is called like it, so ending the one is ending the other. */

@@ -6,9 +6,10 @@ import { MAX_ID_BYTES } from "../../../model/ids.ts";
 import { Resources } from "../../../model/resources/resources.ts";
 import { isTerminal, stateName } from "../../../model/task-state.ts";
 import type { HeldTask, Settle } from "../../../../wire/gen/mesarch/v1/agents.ts";
-import type { TaskRecord } from "../../../../wire/gen/mesarch/v1/registry.ts";
+import type { DeferredKill, TaskRecord } from "../../../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState, TaskStatus_Reason as Reason } from "../../../../wire/gen/mesos/v1/mesos.ts";
 import { adopt, catchUp } from "./adopt.ts";
+import { deferredKillsOf } from "../../tasks/deferred-kills.ts";
 import * as history from "../../tasks/history.ts";
 import { type HeldStanding, type RowStanding, type Verdict, verdictOn } from "./table.ts";
 import { type Ending, KILLED_BEFORE_START, end } from "../../tasks/ended-by-master.ts";
@@ -107,6 +108,7 @@ export function settle(
     // What cannot be delivered any more shares that with its group. Its executor may have tasks that the registry only now heard of.
     inSteps(state, next, unstarted.values(), (each, row) => markRest(state, each, row), GROUP_COST);
     markStranded(state, next, agentId, { launchIds: listed, groups });
+    markDeferredKills(state, next, agentId);
     if (vanished > 1) problems.add(`${vanished} started tasks are no longer on it`);
     problems.tell(next, agentId);
     afterwards(state, next, (last) => {
@@ -126,6 +128,15 @@ function markStranded(state: MasterState, tx: Tx, agentId: string, listed: Liste
     if (row !== undefined && isStranded(state, row, listed)) mark(state, next, row, undefined);
   };
   inSteps(state, tx, possiblyStranded(state.tables, agentId), markIfStranded, ENTRY_COST);
+}
+
+/** The confirmation removes these kills from the agent's row, so an interrupted settlement finds them again. */
+function markDeferredKills(state: MasterState, tx: Tx, agentId: string): void {
+  const markIfReturned = (next: Tx, { frameworkId, taskId, graceMs }: DeferredKill): void => {
+    const row = state.tables.taskById(frameworkId, taskId);
+    if (row?.agentId === agentId) mark(state, next, row, graceMs);
+  };
+  inSteps(state, tx, deferredKillsOf(state, agentId), markIfReturned, ENTRY_COST);
 }
 
 function carryOut(state: MasterState, tx: Tx, orders: Orders, verdict: Verdict, launchId: string, row: TaskRecord | undefined): void {

@@ -333,7 +333,28 @@ export interface AgentRecord {
     | SubnetRecord
     | undefined;
   /** Present from a preemption on this agent until its claimant has answered the offer. Older masters ignore it. */
-  hold?: HoldRecord | undefined;
+  hold?:
+    | HoldRecord
+    | undefined;
+  /** Older masters preserve and ignore it. */
+  deferredKills?: DeferredKills | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The kills of tasks that have no row, but can return with an unreachable agent (6.4). */
+export interface DeferredKills {
+  /** The kills are valid only in this generation, and in this term of the agent. */
+  generation: number;
+  agentTerm: number;
+  kills: DeferredKill[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface DeferredKill {
+  frameworkId: string;
+  taskId: string;
+  /** Absent if the task's own grace period applies. */
+  graceMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2145,6 +2166,7 @@ function createBaseAgentRecord(): AgentRecord {
     revocable: undefined,
     network: undefined,
     hold: undefined,
+    deferredKills: undefined,
   };
 }
 
@@ -2220,6 +2242,9 @@ export const AgentRecord: MessageFns<AgentRecord> = {
     }
     if (message.hold !== undefined) {
       HoldRecord.encode(message.hold, writer.uint32(1282).fork()).join();
+    }
+    if (message.deferredKills !== undefined) {
+      DeferredKills.encode(message.deferredKills, writer.uint32(1442).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2348,6 +2373,11 @@ export const AgentRecord: MessageFns<AgentRecord> = {
             message.hold = HoldRecord.decode(reader, reader.uint32());
             continue;
           }
+          case 180: {
+            if (tag !== 1442) break;
+            message.deferredKills = DeferredKills.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2418,6 +2448,137 @@ export const AgentRecord: MessageFns<AgentRecord> = {
     message.hold = (object.hold !== undefined && object.hold !== null)
       ? HoldRecord.fromPartial(object.hold)
       : undefined;
+    message.deferredKills = (object.deferredKills !== undefined && object.deferredKills !== null)
+      ? DeferredKills.fromPartial(object.deferredKills)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseDeferredKills(): DeferredKills {
+  return { generation: 0, agentTerm: 0, kills: [] };
+}
+
+export const DeferredKills: MessageFns<DeferredKills> = {
+  encode(message: DeferredKills, writer: Writer = new Writer()): Writer {
+    if (message.generation !== 0) {
+      writer.uint32(8).uint64(message.generation);
+    }
+    if (message.agentTerm !== 0) {
+      writer.uint32(16).uint64(message.agentTerm);
+    }
+    for (const v of message.kills) {
+      DeferredKill.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): DeferredKills {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseDeferredKills();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.generation = reader.uint64Number();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.agentTerm = reader.uint64Number();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.kills = appended(message.kills, DeferredKill.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<DeferredKills>): DeferredKills {
+    return DeferredKills.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DeferredKills>): DeferredKills {
+    const message = createBaseDeferredKills();
+    message.generation = object.generation ?? 0;
+    message.agentTerm = object.agentTerm ?? 0;
+    message.kills = object.kills?.map((e) => DeferredKill.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseDeferredKill(): DeferredKill {
+  return { frameworkId: "", taskId: "", graceMs: undefined };
+}
+
+export const DeferredKill: MessageFns<DeferredKill> = {
+  encode(message: DeferredKill, writer: Writer = new Writer()): Writer {
+    if (message.frameworkId !== "") {
+      writer.uint32(10).string(message.frameworkId);
+    }
+    if (message.taskId !== "") {
+      writer.uint32(18).string(message.taskId);
+    }
+    if (message.graceMs !== undefined) {
+      writer.uint32(24).uint64(message.graceMs);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): DeferredKill {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseDeferredKill();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.frameworkId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.taskId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.graceMs = reader.uint64Number();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<DeferredKill>): DeferredKill {
+    return DeferredKill.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DeferredKill>): DeferredKill {
+    const message = createBaseDeferredKill();
+    message.frameworkId = object.frameworkId ?? "";
+    message.taskId = object.taskId ?? "";
+    message.graceMs = object.graceMs ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,80 @@
+import test from "ava";
+import { MAX_DEFERRED_KILLS } from "../../../../src/core/master/tasks/deferred-kills.ts";
+import { running } from "../kit/scenes.ts";
+
+const restoreTo = (generation) => ({ generation, lastEpochBefore: { generation: generation - 1, revision: 50 } });
+
+/** The restored backup lacks the running task t1, and its agent has become unreachable. */
+function restoredWithoutTask() {
+  const { s, agent, framework } = running();
+  const { launchId } = s.taskRow("t1");
+  s.tables.apply({ table: "tasks", id: launchId, record: undefined });
+  s.failover(restoreTo(2));
+  framework.resubscribe();
+  s.advance(80_000);
+  return { s, agent, framework, launchId };
+}
+
+function reconnect(agent) {
+  agent.connect();
+  agent.report();
+  agent.report({ listed: true }, true);
+}
+
+test("6.4 the kill of a task that the backup lacks survives a failover, and reaches the returning agent", (t) => {
+  const { s, agent, framework, launchId } = restoredWithoutTask();
+  t.is(framework.kill("t1", agent.id).code, 202);
+  t.is(framework.receivedStates("t1").at(-1), "UNREACHABLE");
+  s.failover();
+  reconnect(agent);
+  t.like(agent.received("kill"), [{ launchId, ownGrace: true }]);
+  t.is(s.agentRow(agent).deferredKills, undefined);
+});
+
+test("6.4 a repeated deferred kill is stored only if it shortens the grace period", (t) => {
+  const { s, agent, framework } = restoredWithoutTask();
+  for (const graceMs of [9_000, 9_000, 1_000, 5_000]) framework.kill("t1", agent.id, graceMs);
+  t.is(s.agentRow(agent).deferredKills.kills.length, 2);
+  reconnect(agent);
+  t.deepEqual(
+    agent.received("kill").map(({ graceMs }) => graceMs),
+    [1_000],
+  );
+});
+
+test("6.4 a deferred kill spares another framework's task with the same id", (t) => {
+  const { s, agent } = restoredWithoutTask();
+  t.is(s.subscribe({ name: "other" }).kill("t1", agent.id).code, 202);
+  reconnect(agent);
+  t.true(agent.confirmed);
+  t.deepEqual(agent.received("kill"), []);
+});
+
+test("6.4 another restore voids a deferred kill", (t) => {
+  const { s, agent, framework } = restoredWithoutTask();
+  framework.kill("t1", agent.id);
+  s.failover(restoreTo(3));
+  reconnect(agent);
+  t.true(agent.confirmed);
+  t.deepEqual(agent.received("kill"), []);
+});
+
+test("6.4 a framework at its limit of deferred kills is refused, and another is not", (t) => {
+  const { s, agent, framework, launchId } = restoredWithoutTask();
+  const other = s.subscribe({ name: "other" });
+  for (let i = 0; i < MAX_DEFERRED_KILLS; i++) t.is(other.kill(`x${i}`, agent.id).code, 202);
+  t.is(other.kill("one-more", agent.id).code, 400);
+  t.is(other.kill("x0", agent.id).code, 202);
+  t.is(framework.kill("t1", agent.id).code, 202);
+  reconnect(agent);
+  t.like(agent.received("kill"), [{ launchId }]);
+});
+
+test("6.4 without a restore, the kill of an unknown task on an unreachable agent is not stored", (t) => {
+  const { s, agent, framework } = running();
+  agent.disconnect();
+  s.advance(80_000);
+  t.is(framework.kill("t2", agent.id).code, 202);
+  t.deepEqual(framework.receivedStates("t2"), ["UNREACHABLE"]);
+  t.is(s.agentRow(agent).deferredKills, undefined);
+});
