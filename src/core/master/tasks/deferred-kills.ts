@@ -36,7 +36,8 @@ export function deferKill(state: MasterState, tx: Tx, agentId: string, kill: Def
   const stored = deferredKillsOf(state, agentId);
   const own = stored.filter(({ frameworkId }) => frameworkId === kill.frameworkId);
   if (own.some((earlier) => covers(earlier, kill))) return undefined;
-  if (own.length >= MAX_DEFERRED_KILLS || state.nearlyFull !== "") return NO_ROOM;
+  if (own.length >= MAX_DEFERRED_KILLS) return NO_ROOM;
+  if (state.nearlyFull !== "") return { code: 503, message: state.nearlyFull };
 
   const deferredKills = { generation: state.epoch.generation, agentTerm: agent.term, kills: [...stored, kill] };
   const change = { table: "agents", id: agentId, record: { ...agent, deferredKills } } as const;

@@ -19,7 +19,8 @@ export function killCall(state: MasterState, tx: Tx, subscription: Subscription,
   const { frameworkId } = subscription;
   const graceMs = killGraceOf(call.killPolicy);
   const record = state.tables.taskById(frameworkId, taskId);
-  const refusal = record === undefined ? deferKill(state, tx, agentId, { frameworkId, taskId, graceMs }) : undefined;
+  const hasRowThere = record?.agentId === agentId && !record.settled;
+  const refusal = hasRowThere ? undefined : deferKill(state, tx, agentId, { frameworkId, taskId, graceMs });
   if (refusal !== undefined) return refusal;
   if (record === undefined || record.settled) reconcile.answer(state, tx, subscription, taskId, agentId);
   else if (agentId === "" || agentId === record.agentId) mark(state, tx, record, graceMs, traceparent);

@@ -123,7 +123,8 @@ function* agents(state: MasterState, now: number): Look {
  * Unreachable and without a task, a reservation or a pending operation: if it comes back, it is taken in again like any agent without a row (9.3). Only its row
  * knows that an operator deactivated it.
  */
-function isIdle({ tables }: MasterState, id: string, { standing, deactivated, reservations }: AgentRecord): boolean {
+function isIdle({ tables }: MasterState, id: string, { standing, deactivated, reservations, deferredKills }: AgentRecord): boolean {
+  if (deferredKills !== undefined) return false;
   if ((reservations?.resources.length ?? 0) + tables.operations.pendingOn(id).records.size > 0) return false;
   return standing?.$case === "unreachableAt" && !deactivated && tables.agentIndex(id).isEmpty;
 }

@@ -1,6 +1,6 @@
 import test from "ava";
 import { MAX_DEFERRED_KILLS } from "../../../../src/core/master/tasks/deferred-kills.ts";
-import { running } from "../kit/scenes.ts";
+import { confirmedAgent, running } from "../kit/scenes.ts";
 
 const restoreTo = (generation) => ({ generation, lastEpochBefore: { generation: generation - 1, revision: 50 } });
 
@@ -41,6 +41,19 @@ test("6.4 a repeated deferred kill is stored only if it shortens the grace perio
     [1_000],
   );
 });
+
+for (const order of ["before", "after"]) {
+  test(`6.4 a kill ${order} its task id is used again elsewhere ends only the task on the named agent`, (t) => {
+    const { s, agent, framework, launchId } = restoredWithoutTask();
+    if (order === "before") framework.kill("t1", agent.id);
+    const other = confirmedAgent(s, "b");
+    framework.launch(other, "t1");
+    if (order === "after") framework.kill("t1", agent.id);
+    reconnect(agent);
+    t.like(agent.received("kill"), [{ launchId }]);
+    t.like(s.taskRow("t1"), { agentId: other.id, kill: undefined });
+  });
+}
 
 test("6.4 a deferred kill spares another framework's task with the same id", (t) => {
   const { s, agent } = restoredWithoutTask();

@@ -67,6 +67,8 @@ export function settle(
   const problems = new Problems();
   /** Of what never started one task of each group, or of each executor. */
   const unstarted = new Map<string, TaskRecord>();
+  /** The launch ids of tasks that could not be adopted, by framework id and task id. */
+  const unadopted = new Map<string, string>();
   let vanished = 0;
   state.agents.settle(stream);
   // First what is over: what was launched since a backup may have its id.
@@ -98,6 +100,7 @@ export function settle(
       if (row !== undefined && verdict.catchUp === true && agent.adopting) catchUp(state, next, agent, row, held);
       const problem = verdict.adopt === true ? adopt(state, next, agent, held) : undefined;
       if (verdict.stranger || problem !== undefined) strangers.set(held.launchId, { resources: resourcesOf(held), runId: held.runId });
+      if (problem !== undefined) unadopted.set(`${held.frameworkId}/${held.taskId}`, held.launchId);
       if (verdict.alarm !== undefined) problems.note(held, verdict.alarm);
       if (problem !== undefined) problems.note(held, `cannot be adopted: ${problem}`);
     },
@@ -108,7 +111,7 @@ export function settle(
     // What cannot be delivered any more shares that with its group. Its executor may have tasks that the registry only now heard of.
     inSteps(state, next, unstarted.values(), (each, row) => markRest(state, each, row), GROUP_COST);
     markStranded(state, next, agentId, { launchIds: listed, groups });
-    markDeferredKills(state, next, agentId);
+    applyDeferredKills(state, next, agentId, unadopted, orders);
     if (vanished > 1) problems.add(`${vanished} started tasks are no longer on it`);
     problems.tell(next, agentId);
     afterwards(state, next, (last) => {
@@ -131,12 +134,14 @@ function markStranded(state: MasterState, tx: Tx, agentId: string, listed: Liste
 }
 
 /** The confirmation removes these kills from the agent's row, so an interrupted settlement finds them again. */
-function markDeferredKills(state: MasterState, tx: Tx, agentId: string): void {
-  const markIfReturned = (next: Tx, { frameworkId, taskId, graceMs }: DeferredKill): void => {
+function applyDeferredKills(state: MasterState, tx: Tx, agentId: string, unadopted: ReadonlyMap<string, string>, orders: Orders): void {
+  const apply = (next: Tx, { frameworkId, taskId, graceMs }: DeferredKill): void => {
     const row = state.tables.taskById(frameworkId, taskId);
     if (row?.agentId === agentId) mark(state, next, row, graceMs);
+    const launchId = unadopted.get(`${frameworkId}/${taskId}`);
+    if (launchId !== undefined) orders.kill.push(launchId);
   };
-  inSteps(state, tx, deferredKillsOf(state, agentId), markIfReturned, ENTRY_COST);
+  inSteps(state, tx, deferredKillsOf(state, agentId), apply, ENTRY_COST);
 }
 
 function carryOut(state: MasterState, tx: Tx, orders: Orders, verdict: Verdict, launchId: string, row: TaskRecord | undefined): void {
