@@ -87,6 +87,26 @@ for (const hasEnded of [false, true]) {
   });
 }
 
+test("an instance that the backup's removal spares is listed as a leftover, and the acceptance stops it", (t) => {
+  const cluster = new RestoredCluster(2);
+  cluster.apply(DATABASE);
+  cluster.run(5 * SECOND);
+  const [{ agent }] = cluster.liveTasks();
+  cluster.command((state) => remove(state, "/web", {}));
+  const restore = cluster.backUp();
+  cluster.run(30 * SECOND);
+  cluster.setReachable(agent, false);
+  cluster.apply(DATABASE);
+  cluster.run(30 * SECOND);
+  restore();
+  cluster.run(12 * SECOND);
+  t.is(cluster.liveTasks().length, 1);
+  t.regex(describeLeftovers(cluster.command(restoreView)), /\/web/);
+  cluster.command(acceptRestore);
+  cluster.run(30 * SECOND);
+  t.is(cluster.liveTasks().length, 0);
+});
+
 test("an orphan that was unknown to the masters is an orphan again when it is reported as running", (t) => {
   const cluster = restored();
   cluster.run(12 * SECOND);

@@ -81,7 +81,7 @@ function outcomeOf(state: State, writer: Writer, choice: WriterChoice): string {
   if (found === undefined) return `to trust the backup, which names ${writer.host}, without any later writes elsewhere`;
   const data = found.state.role === "writer" ? "the data" : `the snapshot of ${new Date(timeOf(found.snapshots.at(-1)!, writer.set)).toISOString()}`;
   const action = isInUse(found) ? "restart the instance" : "continue";
-  const origin = found.name === setNameOf(writer, true) ? ", which began empty after a loss" : "";
+  const origin = found.name === setNameOf(writer, true) ? ", which was awaiting acceptance and may be empty" : "";
   return `to ${action} with ${data} on ${hostOf(state, found.agentId)}${origin}, without any later writes`;
 }
 

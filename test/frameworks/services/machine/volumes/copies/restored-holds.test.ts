@@ -31,7 +31,7 @@ for (const isRunning of [true, false]) {
     restore();
     if (!isRunning) cluster.crash(cluster.liveTasks("/web")[0]);
     cluster.run(3 * MINUTE);
-    if (!isRunning) t.regex(cluster.service().waiting[0].message, /the data on agent\d, which began empty after a loss/);
+    if (!isRunning) t.regex(cluster.service().waiting[0].message, /the data on agent\d, which was awaiting acceptance and may be empty/);
     t.deepEqual(await postAccept(cluster, "index=0&hostIsOff=true"), { accepted: [0], isHeld: true });
     cluster.run(MINUTE);
     t.deepEqual([isHeld(cluster), isServing(cluster)], [true, false]);
