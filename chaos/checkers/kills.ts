@@ -35,7 +35,9 @@ function wasUnknownAfterRestore(evidence: Evidence, { value: { task }, invokedAt
   });
   if (commits.length === 0 || !commits.every(({ revision }) => evidence.registry.isUndone(revision!))) return false;
   const answers = evidence.of("update").filter(({ t, value }) => t >= invokedAt && value.task === task);
-  return answers.some(({ value }) => value.state === "TASK_UNKNOWN");
+  // Over HTTP, the status can arrive after the reply. Any later status answers another call.
+  const next = answers.find(({ t }) => t > endedAt);
+  return answers.some((answer) => (answer.t <= endedAt || answer === next) && answer.value.state === "TASK_UNKNOWN");
 }
 
 /** While anything is broken its agent may be out of reach, so time counts from when nothing is. */
@@ -89,7 +91,8 @@ function wasAskedFor(evidence: Evidence, task: string, before: number): boolean 
 
 /** What its end was told of must not run on, either (9.3). */
 export function mayBeOrdered(evidence: Evidence, launch: Launch, before: number): boolean {
-  if (evidence.of("leaseExpired").some(({ t, value }) => value.task === launch.task && t <= before)) return true; // I73
+  const expiries = [...evidence.of("leaseExpired"), ...evidence.of("leaseExpiredBeforeStart")];
+  if (expiries.some(({ t, value }) => value.task === launch.task && t <= before)) return true; // I73
   const lag = before + evidence.watchLagMs;
   return mayBeKilled(evidence, launch, before) || (evidence.registry.firstEnd(launch)?.commit.t ?? Infinity) <= lag;
 }

@@ -45,6 +45,8 @@ export interface CopyObservations {
   readonly imagePulled: { readonly host: string; readonly reference: string };
   /** The watchdog has killed a task. */
   readonly leaseExpired: { readonly task: string; readonly host: string };
+  /** The watchdog had nothing to kill yet, so the agent must end the launch. */
+  readonly leaseExpiredBeforeStart: { readonly task: string; readonly host: string };
   /** A user has asked for a recovery. With `as`, another service gets the data of `snapshot`. */
   readonly recoveryRequested: {
     readonly service: string;

@@ -130,6 +130,7 @@ const observations: Readonly<Record<ObservationName, true>> = {
   guestEnd: true,
   imagePulled: true,
   leaseExpired: true,
+  leaseExpiredBeforeStart: true,
   recoveryRequested: true,
   returnRequested: true,
   transferShown: true,

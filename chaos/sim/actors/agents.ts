@@ -113,7 +113,7 @@ export class AgentHost {
         if (this.#holders.has(task)) this.#say("guestEnd", { task });
       },
     });
-    this.#leases = new SimLeases(time, this.host, (runId) => this.#say("leaseExpired", { task: this.#tasks.get(runId), host: name }));
+    this.#leases = new SimLeases(time, this.host, (runId, event) => this.#say(event, { task: this.#tasks.get(runId), host: name }));
     this.#chance = new Chance(seed, `care/${name}`);
     this.#networkHost = world.hasClusterNetwork === true ? new SimNetworkHost(name) : undefined;
     const parsed = Resources.parse(resources);

@@ -5,7 +5,10 @@ import type { Schedule, SimProcess } from "../world/virtual-time.ts";
 
 interface Lease {
   until: number;
+  hasStarted?: true;
 }
+
+type OnExpiry = (runId: string, event: "leaseExpired" | "leaseExpiredBeforeStart") => void;
 
 const KILLED_STATUS = 137;
 const CALL_MS = 1;
@@ -13,15 +16,15 @@ const CALL_MS = 1;
 export class SimLeases {
   readonly #time: Schedule;
   readonly #host: SimHost;
-  readonly #onKill: (runId: string) => void;
+  readonly #onExpiry: OnExpiry;
   /** By run. The times are those of the simulation. */
   readonly #leases = new Map<string, Lease>();
   #bootedAt: number = 0;
 
-  constructor(time: Schedule, host: SimHost, onKill: (runId: string) => void) {
+  constructor(time: Schedule, host: SimHost, onExpiry: OnExpiry) {
     this.#time = time;
     this.#host = host;
-    this.#onKill = onKill;
+    this.#onExpiry = onExpiry;
   }
 
   reboot(): void {
@@ -32,7 +35,9 @@ export class SimLeases {
   /** A run that starts after the end of its lease is killed too. */
   runStarted(runId: string): void {
     const lease = this.#leases.get(runId);
-    if (lease !== undefined && lease.until <= this.#time.now) this.#watch(runId, lease);
+    if (lease === undefined) return;
+    lease.hasStarted = true;
+    if (lease.until <= this.#time.now) this.#watch(runId, lease);
   }
 
   open(process: SimProcess): LeaseWatchdog {
@@ -71,8 +76,9 @@ export class SimLeases {
       if (this.#leases.get(runId) !== lease) return;
       if (lease.until > until) return this.#watch(runId, lease);
       this.#host.killGuests(runId);
+      if (lease.hasStarted !== true) this.#onExpiry(runId, "leaseExpiredBeforeStart");
       if (this.#host.runs.get(runId)?.state.kind !== "running") return;
-      this.#onKill(runId);
+      this.#onExpiry(runId, "leaseExpired");
       this.#host.finish(runId, KILLED_STATUS);
     });
   }

@@ -91,7 +91,15 @@ test("I11: a kill is void only if the restored backup lacks its task, and the fr
   excused(t, killed({}), /I11: the kill of a task that the backup lacks/);
   rejected(t, killed({ isInBackup: true }), "I11", /it has not ended/);
   rejected(t, killed({ answer: "TASK_UNREACHABLE" }), "I11", /it has not ended/);
+  const unknownLater = killed({ answer: "TASK_UNREACHABLE" }).toldByMaster("t1", "TASK_UNKNOWN", "REASON_RECONCILIATION");
+  rejected(t, unknownLater, "I11", /it has not ended/);
   rejected(t, killed({ isTold: false }), "I11", /it has not ended/);
+});
+
+test("I11: an agent may end a launch whose lease has expired before its start, and no other", (t) => {
+  const expired = (task: string): Story => calm().running("t1").observe("leaseExpiredBeforeStart", "agent/h-s1", { task, host: "h-s1" });
+  accepted(t, expired("t1").ordered("kill", "t1"), "I11");
+  rejected(t, expired("t2").ordered("kill", "t1"), "I11", /ordered to kill t1, and nobody had asked for it/);
 });
 
 test("I11: while something is broken a kill may wait", (t) => {
