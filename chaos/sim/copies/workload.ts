@@ -136,7 +136,9 @@ export class CopiesWorkload implements BuiltInWorkload {
     if (subject === undefined) return undefined;
     const { service, index, host } = subject;
     const { isOff: isHostOff = false, data } = this.#cluster.agents.find(({ name }) => name === host) ?? {};
-    const isRunning = data?.writers.some((task) => task.startsWith(`${service.slice(1)}.`)) === true;
+    // A new agent on the same host can run another index.
+    const siblings = services.queries.instances(service).flatMap((each) => (each.index === index ? [] : [each.taskId]));
+    const isRunning = data?.writers.some((task) => task.startsWith(`${service.slice(1)}.`) && !siblings.includes(task)) === true;
     if (subject.hostState === "gone" && isRunning && as === undefined) return undefined;
     this.framework.observe("recoveryRequested", { service, index, snapshot, as });
     return services.recover(service, { index, requestId: String(++this.#requests), from: snapshot, isHostOff, as });
