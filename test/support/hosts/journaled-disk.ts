@@ -14,6 +14,9 @@ const SHUT_DOWN = `open(my $directory, "<", $ARGV[0]) or die $!;
   my $flags = pack("I", 2);
   ioctl($directory, 0x8004587D, $flags) or die $!`;
 
+/** The exit code 1 means that errors were corrected. */
+const REPAIR = 'e2fsck -y "$0" || [ $? = 1 ]';
+
 async function run(program: string, args: readonly string[]): Promise<string> {
   return (await runProgram(program, args, { timeoutMs: TOOL_TIMEOUT_MS })).stdout;
 }
@@ -37,11 +40,12 @@ export class JournaledDisk {
     this.#mebibytes = mebibytes;
   }
 
-  /** After a power cut, this replays the journal. */
+  /** Like a boot, this replays the journal, and repairs a file system in which the kernel has found an error. */
   async mount(): Promise<void> {
     if (this.#device !== undefined) return;
     const format = ["-q", "-b", "4096", "-J", "size=16", "-E", "lazy_journal_init=1", this.#image, `${this.#mebibytes}M`];
-    if (!this.#isFormatted) await run("mkfs.ext4", format);
+    if (this.#isFormatted) await run("sh", ["-c", REPAIR, this.#image]);
+    else await run("mkfs.ext4", format);
     this.#isFormatted = true;
     const device = (await run("losetup", ["--find", "--show", this.#image])).trim();
     // A device that is detached while it is mounted is freed with its last mount.
@@ -76,6 +80,8 @@ export class JournaledDisk {
   async unmount(): Promise<void> {
     if (this.#device === undefined) return;
     const number = (await run("mountpoint", ["--fs-devno", this.#directory])).trim();
+    // Other mount namespaces can keep the device. Its cached metadata must not reach the image after the next mount.
+    await run("sync", [this.#device]);
     this.abandon();
     const backingDevices = async (): Promise<string[]> => (await run("losetup", ["--noheadings", "--output", "BACK-MAJ:MIN"])).split(/\s+/);
     await eventually(`the release of the images in ${this.#directory}`, async () => !(await backingDevices()).includes(number));
