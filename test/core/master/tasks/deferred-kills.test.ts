@@ -1,5 +1,6 @@
 import test from "ava";
 import { MAX_DEFERRED_KILLS } from "../../../../src/core/master/tasks/deferred-kills.ts";
+import { limits } from "../../../../src/core/model/bounds/limits.ts";
 import { confirmedAgent, running } from "../kit/scenes.ts";
 
 const restoreTo = (generation) => ({ generation, lastEpochBefore: { generation: generation - 1, revision: 50 } });
@@ -90,4 +91,29 @@ test("6.4 without a restore, the kill of an unknown task on an unreachable agent
   t.is(framework.kill("t2", agent.id).code, 202);
   t.deepEqual(framework.receivedStates("t2"), ["UNREACHABLE"]);
   t.is(s.agentRow(agent).deferredKills, undefined);
+});
+
+test("6.4 a deferred kill is refused while etcd is nearly full, and its retry is stored", (t) => {
+  const { s, agent, framework, launchId } = restoredWithoutTask();
+  s.step({ kind: "nearlyFull", reason: "81 of 100 bytes" });
+  t.deepEqual(framework.kill("t1", agent.id), { code: 503, message: "81 of 100 bytes" });
+  s.step({ kind: "nearlyFull", reason: "" });
+  t.is(framework.kill("t1", agent.id).code, 202);
+  reconnect(agent);
+  t.like(agent.received("kill"), [{ launchId }]);
+});
+
+test("6.4 a deferred kill outlasts the pruning of idle agents", (t) => {
+  const { s, agent, framework, launchId } = restoredWithoutTask();
+  const row = s.agentRow(agent);
+  framework.kill("t1", agent.id);
+  s.checking = false;
+  for (let i = 0; i <= limits.idleAgents; i++) {
+    const standing = { $case: "unreachableAt", value: row.standing.value + 1 + i };
+    s.tables.apply({ table: "agents", id: `idle-${i}`, record: { ...row, registrationNonce: `idle-${i}`, standing } });
+  }
+  for (let second = 0; second < 100; second++) s.advance(1_000);
+  t.false(s.tables.agents.has("idle-0"));
+  reconnect(agent);
+  t.like(agent.received("kill"), [{ launchId }]);
 });
