@@ -88,6 +88,15 @@ export const agentBugs: readonly PlantedBug[] = [
     plan: "restored-row",
   },
   {
+    name: "6.4 a deferred kill is not applied when its agent returns",
+    file: "src/core/master/agents/settlement/settle.ts",
+    find: "    applyDeferredKills(state, next, agentId, unadopted, orders);\n",
+    replace: "",
+    breaks: ["I11"],
+    seeds: 20,
+    plan: "deferred-kill",
+  },
+  {
     name: "an adopted task is named after its launch",
     file: "src/core/master/agents/settlement/adopt.ts",
     find: "    info: held.info,\n    agentId: agent.agentId,",
