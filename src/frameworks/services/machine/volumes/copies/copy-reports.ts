@@ -91,6 +91,7 @@ function applyEnd(state: State, writer: Writer, token: string, { task: { key, ha
   if (hasFailed) Object.assign(watch, { retryAt, failures: watch.failures + 1 });
   if (copy === undefined) return applySealEnd(state, writer, status);
   if (copy.task?.taskId !== key) return;
+  if (STOPPED.has(status?.state) && state.copies.inventory.hasListed(copy.agentId, writer.serviceId)) watch.wasUsedAfterListing = true;
   const writerWatch = state.copies.watch(writer.token);
   writerWatch.renewedAt = state.now;
   const cause = ((error instanceof Error ? error.message : status?.message) ?? "no reason was given").slice(0, MAX_MESSAGE_LENGTH).toWellFormed();

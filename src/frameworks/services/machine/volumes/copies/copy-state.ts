@@ -18,6 +18,8 @@ export interface Watch {
   progress?: CopyReport["progress"];
   /** For a copy: it has reported in this term, so the absence of `progress` is a fact. */
   hasReported?: true;
+  /** The copy's task has ended after its agent answered the inventory. So its volumes exist, even if the answer lacks their set. */
+  wasUsedAfterListing?: true;
   /** Since when a writer's host has been out of contact, or a copy out of service. */
   outSince?: number | undefined;
   /** For a writer: why the first task of its last new copy did not start. */

@@ -189,9 +189,10 @@ function sortSets(state: State, service: Service, verified: Writer): void {
     requestSeal(state, updateSet(state, kept, changes).token);
   }
   for (const copy of verified.set.copies.filter((each) => each.isUnlisted === true && isMissing(each))) {
-    // The first task of a copy creates its set.
-    if (copy.task === undefined) forgetCopy(state, current(), copy);
-    else updateCopy(state, current(), copy.token, { isUnlisted: undefined });
+    // The first task of a copy creates its set, and may do so after the agent has answered.
+    const hasVolumes = copy.task !== undefined || state.copies.watch(copy.token).wasUsedAfterListing === true;
+    if (hasVolumes) updateCopy(state, current(), copy.token, { isUnlisted: undefined });
+    else forgetCopy(state, current(), copy);
   }
 
   keepUnknownLineages(state, service, current());

@@ -22,6 +22,14 @@ test("21.7 an inventory waits for the set that a starting instance is about to c
   t.is(playSteps(["back up etcd", 0, 0], ["wipe", 4, 3], ["restore etcd", 0, 12], ["restore etcd", 0, 12]), undefined);
 });
 
+test("21.7 a copy stays recorded if its task creates the set after the agent's list, and ends before the verification", (t) => {
+  const recovery = [
+    ["switch off the writer", 14, 1],
+    ["recover", 14, 1],
+  ];
+  t.is(playSteps(...recovery, ["back up etcd", 5, 0], ["restore etcd", 13, 12], ["drain a copy", 8, 45]), undefined);
+});
+
 test("21.7 an instance that is being killed does not prove that its data is the newest", (t) => {
   const wipeWhileAway = [
     ["cut off the writer", 0, 12],
