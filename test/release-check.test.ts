@@ -5,6 +5,7 @@ import { join } from "node:path";
 import test from "ava";
 import { PassedSteps } from "../scripts/release/passed-steps.ts";
 import { runSteps } from "../scripts/release/run-steps.ts";
+import { compactionDeadline } from "../scripts/release/soak/compaction.ts";
 import { findGrowth } from "../scripts/release/soak/growth.ts";
 import { parseReleaseCheck } from "../scripts/release/steps.ts";
 
@@ -65,7 +66,15 @@ test("the soak reports a rising floor as a leak, and ignores peaks and noise", (
   );
   t.deepEqual(
     findGrowth(rounds).filter(({ isLeak }) => isLeak),
-    [{ name: "leak: heap KiB", before: 51_200, after: 53_248, isLeak: true }],
+    [{ name: "leak: heap KiB", before: 51_200, after: 53_248, isLeak: true, series: heaps.leak.map((size) => size * 1_024).join(" ") }],
   );
   t.throws(() => findGrowth(rounds.slice(0, 2)), { message: /three rounds/ });
+});
+
+test("the soak lets one later failover for each master delay compaction, and no more", (t) => {
+  const toMs = (minutes) => minutes * 60_000;
+  const deadline = (...failovers) => compactionDeadline(0, failovers.map(toMs), 3);
+  t.is(deadline(), toMs(12));
+  t.is(deadline(1, 2, 3, 10), toMs(12));
+  t.is(deadline(-4, 4, 8, 12, 16), toMs(19));
 });

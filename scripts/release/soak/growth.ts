@@ -14,6 +14,8 @@ export interface Growth {
   readonly before: number;
   readonly after: number;
   readonly isLeak: boolean;
+  /** The value of every round, which distinguishes a single step from steady growth. */
+  readonly series: string;
 }
 
 /**
@@ -28,6 +30,6 @@ export function findGrowth(rounds: readonly (readonly Reading[])[]): Growth[] {
     const values = readings.map(({ value }) => value);
     const before = Math.min(...values.slice(0, third));
     const after = Math.min(...values.slice(-third));
-    return { name, before, after, isLeak: after - before > TOLERANCES[readings[0]!.quantity] };
+    return { name, before, after, isLeak: after - before > TOLERANCES[readings[0]!.quantity], series: values.join(" ") };
   });
 }

@@ -44,7 +44,7 @@ process.once("SIGINT", () => process.exit(130));
 const services = await Promise.all([1, 2].map((number) => startDaemon(`services-${number}`, ["service", "serve"], ["api", "dns"])));
 const cron = await Promise.all([1, 2].map((number) => startDaemon(`cron-${number}`, ["cron", "serve"], ["api"])));
 const ingress = await startDaemon("ingress", ["ingress", `--state-dir=${ingressDirectory}`], ["http", "https", "health", "metrics"]);
-const etcd = new EtcdMeter(cluster.etcd.endpoints[0]!);
+const etcd = new EtcdMeter(cluster.etcd.endpoints[0]!, cluster.masters.length);
 const completed = { tasks: 0, runs: 0, rollouts: 0 };
 
 try {
@@ -99,7 +99,10 @@ async function runPhase(phase: Phase, rounds: number): Promise<string[]> {
     await delay(SETTLE_MS);
     readings.push(await readAll());
     const { tasks, runs, rollouts } = completed;
-    console.log(`${Math.round(process.uptime())} s  ${phase}, round ${round} of ${rounds}: ${tasks} tasks, ${runs} cron runs, ${rollouts} rollouts`);
+    const progress = `${Math.round(process.uptime())} s  ${phase}, round ${round} of ${rounds}`;
+    // On an overloaded machine the leader can change unplanned, and the heap of a new leader grows.
+    const leader = await cluster.leader();
+    console.log(`${progress}: ${tasks} tasks, ${runs} cron runs, ${rollouts} rollouts; ${leader.name} leads`);
   }
   if (!isJudged) return [];
   const growth = findGrowth(readings);
@@ -126,6 +129,7 @@ async function injectFaults(phase: Phase, round: number): Promise<void> {
     await cluster.operator.stepDown();
   }
   await cluster.whole();
+  etcd.recordFailover();
   const frozen = [services[round % 2]!, cron[round % 2]!];
   for (const instance of frozen) instance.pause();
   await delay(FREEZE_MS);

@@ -6,11 +6,10 @@ import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { eventually } from "../../../test/support/time/eventually.ts";
 import type { Member } from "../../../test/support/clusters/process-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "../../../test/support/time/timeouts.ts";
+import { compactionDeadline } from "./compaction.ts";
 import type { Reading } from "./growth.ts";
 import { FRAMEWORK_NAME } from "./workload.ts";
 
-/** The leader compacts etcd's history after five minutes. */
-const MAX_HISTORY_MS = 12 * 60_000;
 /** Agents delete sandboxes once a minute, so the number of younger files only reflects the rate of tasks. */
 const CLEAN_UP_MS = 150_000;
 const ALL_KEYS = { key: Buffer.of(0), range_end: Buffer.of(0) };
@@ -53,10 +52,17 @@ export async function readDirectory(owner: string, directory: string): Promise<R
 /** etcd's size is its current data plus its history. The history's size follows the rate of writes, so its age is checked instead. */
 export class EtcdMeter {
   readonly #endpoint: string;
+  readonly #masters: number;
+  readonly #failoverTimes: number[] = [];
   readonly #seen: { readonly at: number; readonly revision: string }[] = [];
 
-  constructor(endpoint: string) {
+  constructor(endpoint: string, masters: number) {
     this.#endpoint = endpoint;
+    this.#masters = masters;
+  }
+
+  recordFailover(): void {
+    this.#failoverTimes.push(performance.now());
   }
 
   /** Once a minute, the leader deletes the tasks and then the names of the removed frameworks that it does not keep. */
@@ -72,9 +78,9 @@ export class EtcdMeter {
   async read(): Promise<Reading[]> {
     const { kvs, header } = await callEtcd(this.#endpoint, WAIT_TIMEOUT_MS, (etcd, options) => etcd.kv.range(ALL_KEYS, options));
     this.#seen.push({ at: performance.now(), revision: header.revision });
-    const old = this.#seen.findLast(({ at }) => performance.now() - at > MAX_HISTORY_MS);
+    const old = this.#seen.findLast(({ at }) => performance.now() > compactionDeadline(at, this.#failoverTimes, this.#masters));
     if (old !== undefined && !(await this.#isCompacted(old.revision))) {
-      throw new Error(`etcd still has revision ${old.revision} after ${MAX_HISTORY_MS / 60_000} minutes`);
+      throw new Error(`etcd still has revision ${old.revision} after ${Math.round((performance.now() - old.at) / 60_000)} minutes`);
     }
     return [
       { owner: "etcd", quantity: "keys", value: kvs.length },

@@ -1,0 +1,18 @@
+/** Decides when a revision of etcd must have been compacted (13.3). */
+
+/** The leader compacts after five minutes. An unplanned failover can double that. */
+const MAX_HISTORY_MS = 12 * 60_000;
+/** Five minutes, and a margin for the leader's housekeeping. */
+const AFTER_FAILOVER_MS = 7 * 60_000;
+
+/**
+ * A new leader knows only the revisions at which its predecessors queued. If leaderships are short, it therefore learns the age of a
+ * revision only after one failover for each master.
+ *
+ * For example, with three masters and failovers in minutes 4, 8, 12 and 16, the leader of minute 0 queues in minute 4. It leads again
+ * in minute 12, and compaction reaches the revision of minute 0 five minutes later.
+ */
+export function compactionDeadline(seenAt: number, failoverTimes: readonly number[], masters: number): number {
+  const delaying = failoverTimes.filter((at) => at > seenAt).slice(0, masters);
+  return Math.max(seenAt + MAX_HISTORY_MS, ...delaying.map((at) => at + AFTER_FAILOVER_MS));
+}
