@@ -61,6 +61,8 @@ export interface ContainerRequest {
 
 export class Provisioner {
   readonly #options: ProvisionerOptions;
+  /** The calls of `freeNetworks` that are in progress. */
+  readonly #networkReleases = new Set<Promise<void>>();
 
   constructor(options: ProvisionerOptions) {
     this.#options = options;
@@ -124,6 +126,9 @@ export class Provisioner {
     const found = requestedNetworks(spec.runId, containerRequest);
     if (found === undefined) return preparation;
     if (networks === undefined) throw unsupported("networks for containers");
+    // A task's end is reported before its networks are released, so its successor may ask for an address that it still has.
+    const namesAddress = found.wanted.some(({ mac, addresses = [] }) => mac !== undefined || addresses.length > 0);
+    if (namesAddress) await Promise.allSettled(this.#networkReleases);
     const excluded = containerRequest.heldAddresses?.() ?? [];
     const requireFree = (addresses: readonly string[]): void => {
       const held = containerRequest.heldAddresses?.().find((address) => addresses.includes(address));
@@ -210,7 +215,13 @@ export class Provisioner {
   }
 
   /** Releases the networks of an ended run, which can still be inspected. Propagates the errors of `Networks`. */
-  async freeNetworks(runId: string): Promise<void> {
+  freeNetworks(runId: string): Promise<void> {
+    const release: Promise<void> = this.#leaveNetworks(runId).finally(() => this.#networkReleases.delete(release));
+    this.#networkReleases.add(release);
+    return release;
+  }
+
+  async #leaveNetworks(runId: string): Promise<void> {
     await this.#options.groupTables?.leave(runId);
     await this.#options.networks?.leave(runId);
   }
