@@ -1,7 +1,7 @@
 /** Applies the statuses of the tasks that follow, take over and seal volumes. */
 import { reportIn } from "../../../../../core/model/volumes/copy-labels.ts";
 import type { CopyReport } from "../../../../../core/model/volumes/copy-tasks.ts";
-import { showsNoRecord } from "../../../../../core/model/reconciliation.ts";
+import { isFromMaster, showsNoRecord } from "../../../../../core/model/reconciliation.ts";
 import { sameContent, type TaskChange, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { backoffMs } from "../../../../../util/base/backoff.ts";
 import { parseCopyTaskId, predatesRestore } from "../../instances/task-ids.ts";
@@ -91,7 +91,10 @@ function applyEnd(state: State, writer: Writer, token: string, { task: { key, ha
   if (hasFailed) Object.assign(watch, { retryAt, failures: watch.failures + 1 });
   if (copy === undefined) return applySealEnd(state, writer, status);
   if (copy.task?.taskId !== key) return;
-  if (STOPPED.has(status?.state) && state.copies.inventory.hasListed(copy.agentId, writer.serviceId)) watch.wasUsedAfterListing = true;
+  // The masters also report TASK_GONE for a task of the backup whose volumes were destroyed since.
+  const hasDiedWithHost = status?.state === TaskState.TASK_GONE && !isFromMaster(status);
+  const wasOnAgent = STOPPED.has(status?.state) || hasDiedWithHost;
+  if (wasOnAgent && state.copies.inventory.hasListed(copy.agentId, writer.serviceId)) watch.wasUsedAfterListing = true;
   const writerWatch = state.copies.watch(writer.token);
   writerWatch.renewedAt = state.now;
   const cause = ((error instanceof Error ? error.message : status?.message) ?? "no reason was given").slice(0, MAX_MESSAGE_LENGTH).toWellFormed();

@@ -27,7 +27,9 @@ test("21.7 a copy stays recorded if its task creates the set after the agent's l
     ["switch off the writer", 14, 1],
     ["recover", 14, 1],
   ];
-  t.is(playSteps(...recovery, ["back up etcd", 5, 0], ["restore etcd", 13, 12], ["drain a copy", 8, 45]), undefined);
+  const restored = [...recovery, ["back up etcd", 5, 0], ["restore etcd", 13, 12]];
+  t.is(playSteps(...restored, ["drain a copy", 8, 45]), undefined);
+  t.is(playSteps(...restored, ["switch off a copy", 0, 3], ["switch on", 1, 12]), undefined);
 });
 
 test("21.7 an instance that is being killed does not prove that its data is the newest", (t) => {
