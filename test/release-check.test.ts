@@ -76,5 +76,6 @@ test("the soak lets one later failover for each master delay compaction, and no 
   const deadline = (...failovers) => compactionDeadline(0, failovers.map(toMs), 3);
   t.is(deadline(), toMs(12));
   t.is(deadline(1, 2, 3, 10), toMs(12));
+  t.is(deadline(11, 15, 19), toMs(12));
   t.is(deadline(-4, 4, 8, 12, 16), toMs(19));
 });

@@ -3,7 +3,7 @@
 /** The leader compacts after five minutes. An unplanned failover can double that. */
 const MAX_HISTORY_MS = 12 * 60_000;
 /** Five minutes, and a margin for the leader's housekeeping. */
-const AFTER_FAILOVER_MS = 7 * 60_000;
+const ONE_LEADER_MS = 7 * 60_000;
 
 /**
  * A new leader knows only the revisions at which its predecessors queued. If leaderships are short, it therefore learns the age of a
@@ -13,6 +13,10 @@ const AFTER_FAILOVER_MS = 7 * 60_000;
  * in minute 12, and compaction reaches the revision of minute 0 five minutes later.
  */
 export function compactionDeadline(seenAt: number, failoverTimes: readonly number[], masters: number): number {
-  const delaying = failoverTimes.filter((at) => at > seenAt).slice(0, masters);
-  return Math.max(seenAt + MAX_HISTORY_MS, ...delaying.map((at) => at + AFTER_FAILOVER_MS));
+  let dueAt = seenAt + ONE_LEADER_MS;
+  for (const at of failoverTimes.filter((each) => each > seenAt).slice(0, masters)) {
+    // A leader that has lasted until then has compacted.
+    if (at < dueAt) dueAt = at + ONE_LEADER_MS;
+  }
+  return Math.max(seenAt + MAX_HISTORY_MS, dueAt);
 }
