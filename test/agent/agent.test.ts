@@ -208,7 +208,7 @@ test("a task has its networks until it ends; those of runs that are forgotten ar
   t.is(w.agent.containerOf(launchId(1))!.environment["MESOS_CONTAINER_IP"], "10.0.0.7", "for sessions in it, too");
   const spec = { environment: { LIBPROCESS_IP: "10.0.0.1" } } as unknown as RunSpec;
   const containerRequest = { command: { uris: [], arguments: [] }, container };
-  const provided = await new Provisioner({ isolation: new Set(), networks }).joinNetworks({ spec, containerRequest });
+  const provided = await new Provisioner({ isolation: new Set(), networks }).joinNetworks({ spec, containerRequest }, new AbortController().signal);
   t.is(provided.spec.environment["LIBPROCESS_IP"], "0.0.0.0");
   w.host.finish(launchId(1), 0);
   t.is(await left.next(), launchId(1));

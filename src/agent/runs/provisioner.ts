@@ -1,4 +1,5 @@
 /** Provisions what a run needs before it starts, apart from fetched files: image roots and networks. They outlive the agent process. */
+import { abortable } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { heldMessage } from "../../core/model/network/address-holds.ts";
 import { networkInfosOf, networksOf, runAddress } from "../../core/agent/networks.ts";
@@ -119,16 +120,16 @@ export class Provisioner {
     return { images: new Map([...references].map(([target, reference], at) => [target, () => provide(reference, at)])), references, signal };
   }
 
-  /** Joins the run's own networks, or those of its group. Propagates the errors of `Networks`. */
-  async joinNetworks(preparation: Preparation): Promise<Preparation> {
+  /** Joins the run's own networks, or those of its group. Rejects with the errors of `Networks`, or with the signal's reason. */
+  async joinNetworks(preparation: Preparation, signal: AbortSignal): Promise<Preparation> {
     const { networks } = this.#options;
     const { spec, containerRequest, provided } = preparation;
     const found = requestedNetworks(spec.runId, containerRequest);
     if (found === undefined) return preparation;
     if (networks === undefined) throw unsupported("networks for containers");
-    // A task's end is reported before its networks are released, so its successor may ask for an address that it still has.
+    // A task's end is reported before its networks are released, so the ended task may still have the requested address.
     const namesAddress = found.wanted.some(({ mac, addresses = [] }) => mac !== undefined || addresses.length > 0);
-    if (namesAddress) await Promise.allSettled(this.#networkReleases);
+    if (namesAddress) await abortable(Promise.allSettled(this.#networkReleases), signal);
     const excluded = containerRequest.heldAddresses?.() ?? [];
     const requireFree = (addresses: readonly string[]): void => {
       const held = containerRequest.heldAddresses?.().find((address) => addresses.includes(address));

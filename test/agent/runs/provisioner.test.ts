@@ -30,12 +30,16 @@ for (const [name, container] of Object.entries(NAMED_ADDRESSES)) {
       },
     };
     const provisioner = new Provisioner({ isolation: new Set(), networks });
-    const join = (runId, info) =>
-      provisioner.joinNetworks({
-        spec: { runId, environment: {} },
-        containerRequest: { command: CommandInfo.create(), container: ContainerInfo.create(info) },
-      });
+    const join = (runId, info, signal = new AbortController().signal) =>
+      provisioner.joinNetworks(
+        {
+          spec: { runId, environment: {} },
+          containerRequest: { command: CommandInfo.create(), container: ContainerInfo.create(info) },
+        },
+        signal,
+      );
     const calls = [provisioner.freeNetworks("ended"), join("successor", container), join("other", ANY_ADDRESS)];
+    await t.throwsAsync(join("cancelled", container, AbortSignal.abort(new Error("killed"))), { message: "killed" });
     await nextTurn();
     t.deepEqual(joined, ["other"]);
     left.resolve();

@@ -95,7 +95,7 @@ test("a container does not start with a held address, whether it requests it or 
   const provisioner = new Provisioner({ isolation: new Set(), networks: { join } });
   for (const address of [ADDRESS, ""]) {
     const containerRequest = { command: {}, container: instance("blog_web.1", { address }).task.container, heldAddresses: () => [ADDRESS] };
-    const joining = provisioner.joinNetworks({ spec: { runId: launchId(2), environment: {} }, containerRequest });
+    const joining = provisioner.joinNetworks({ spec: { runId: launchId(2), environment: {} }, containerRequest }, new AbortController().signal);
     await t.throwsAsync(joining, { code: "unavailable", message: /^the address 10.208.0.7 belonged to another service/ });
   }
   t.deepEqual(requests, [{ name: "cluster", ports: [], excluded: [ADDRESS] }]);

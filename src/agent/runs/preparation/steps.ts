@@ -44,7 +44,7 @@ export function preparationSteps(dependencies: StepDependencies): readonly Prepa
       provisioner.pullImages(preparation, signal, (message) => deliver({ kind: "imageAwaited", runId: preparation.spec.runId, message })),
     ),
     reportImage(provisioner, deliver),
-    forContainers((preparation) => provisioner.joinNetworks(preparation)),
+    forContainers((preparation, signal) => provisioner.joinNetworks(preparation, signal)),
     forContainers((preparation, signal) => provisioner.joinGroupTable(preparation, signal)),
     forContainers((preparation) => provisioner.joinGroupIpc(preparation)),
     forContainers((preparation) => provisioner.describeContainer(preparation)),
