@@ -61,7 +61,10 @@ function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, use
     // After a restore or a switch back, the index may have returned to an even earlier volume.
     const families = [newest, known.at(-1)!].map(familyOf);
     const isGivenUp = requests.some(({ value }) => value.volumes.some((released) => families.includes(writers.familyOf(released))));
-    if (!isGivenUp && !acceptances.some(({ seq }) => seq > newest.seq)) return report(newest, "without a request");
+    const isAccepted = acceptances.some(({ seq }) => seq > newest.seq);
+    // A use is recorded once it is stored. During an outage of etcd, that can be after the request to leave its volume.
+    const isSwitchedBack = acceptances.some(({ value: { switched = [] } }) => switched.includes(newest.value.volume) && switched.includes(volume));
+    if (!isGivenUp && !isAccepted && !isSwitchedBack) return report(newest, "without a request");
   }
 
   const last = uses.at(-1)!;

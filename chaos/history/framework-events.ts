@@ -76,8 +76,8 @@ export interface FrameworkObservations {
   readonly volumesReleased: { readonly volumes: readonly string[]; readonly copies?: readonly string[]; readonly retentionMs: number };
   /** The framework has confirmed a command, sent at `sentAt`, after which it must not destroy this volume. */
   readonly volumeKept: { readonly volume: string; readonly sentAt: number };
-  /** A user's request allows this index, or all, to serve clients from other volumes than before. */
-  readonly volumeAccepted: { readonly service: string; readonly index?: number | undefined };
+  /** A user's request allows this index, or all, to serve clients from other volumes than before. A switch back names both sides. */
+  readonly volumeAccepted: { readonly service: string; readonly index?: number | undefined; readonly switched?: readonly string[] };
   /** An admin has given up the instances and volumes that a restored backup lacks. */
   readonly restoreAccepted: { readonly framework: string };
   /** Discovery has begun to list an instance on this volume. */

@@ -136,7 +136,7 @@ export class ServiceCommands {
     const { queries } = services;
     const both = [...queries.removal(DATABASE, version)!.volumes, ...queries.volumes(DATABASE).filter(({ index }) => index === setAside!.index)];
     const sentAt = this.#now();
-    this.#framework.observe("volumeAccepted", { service: DATABASE, index: setAside!.index });
+    this.#framework.observe("volumeAccepted", { service: DATABASE, index: setAside!.index, switched: both.map(tokenOf) });
     await services.switchVolumes(DATABASE, version);
     for (const volume of both) this.#framework.observe("volumeKept", { volume: tokenOf(volume), sentAt });
     this.#framework.observe("mark", { name: "services: switch back" });
