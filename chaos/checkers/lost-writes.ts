@@ -6,6 +6,8 @@ export class LostWrites {
   readonly restore: EventOf<"restored">;
   /** The first commit that the backup lacks. */
   readonly firstCommit: EventOf<"commit"> | undefined;
+  /** When the services framework loads the backup. It keeps its old state until its next term. */
+  readonly servicesLoadedAt: number;
   readonly #evidence: Evidence;
   /** A write that was confirmed before this time is in the backup. */
   readonly #savedAt: number;
@@ -14,6 +16,8 @@ export class LostWrites {
     this.#evidence = evidence;
     this.restore = restore;
     this.firstCommit = evidence.of("commit").find(({ revision }) => revision! > restore.value.to);
+    const nextTerm = evidence.of("frameworkTerm").find(({ seq, value }) => seq > restore.seq && value.framework === "services");
+    this.servicesLoadedAt = (nextTerm ?? restore).t;
     // A real run reads its commits with a delay, so it records the time of its backup.
     this.#savedAt = evidence.of("fault").find(({ value }) => value.name === "save-backup")?.t ?? this.firstCommit?.t ?? Infinity;
   }
@@ -34,7 +38,9 @@ export class LostWrites {
       case "serviceChangeStored":
       case "serviceDeployed": {
         const request = this.#evidence.of("serviceChange").find(({ value }) => value.change === event.value.change);
-        return this.#overlaps(request?.t ?? event.t, event.t);
+        // A request that changes nothing needs no write, so the old term can confirm it after the restore.
+        const isFromOldState = this.restore.t < event.t && event.t < this.servicesLoadedAt;
+        return isFromOldState || this.#overlaps(request?.t ?? event.t, event.t);
       }
       default:
         return false;

@@ -75,13 +75,12 @@ function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, use
   else tally.exempted("I65: an empty volume replaces one that the backup lacks, and that no instance has reported");
 }
 
-/** From the first write that a backup lacks, until the framework loads that backup. It keeps its old state until its next term. */
+/** From the first write that a backup lacks, until the framework loads that backup. */
 function lostPeriods(evidence: Evidence): { readonly from: number; readonly until: number }[] {
-  const terms = evidence.of("frameworkTerm").filter(({ value }) => value.framework === "services");
   return evidence.branches.flatMap(({ lost }) => {
     if (lost === undefined) return [];
     const { restore, firstCommit = restore } = lost;
-    return { from: Math.min(firstCommit.t, restore.t), until: (terms.find(({ seq }) => seq > restore.seq) ?? restore).t };
+    return { from: Math.min(firstCommit.t, restore.t), until: lost.servicesLoadedAt };
   });
 }
 

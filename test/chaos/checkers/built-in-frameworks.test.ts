@@ -132,6 +132,22 @@ test("I48: an earlier release starts only as a fallback, in its own index or aft
   rejected(t, restarted(updated().observe("serviceDeployed", "framework/services", { change: 2 })), "I48", /had been deployed/);
 });
 
+test("I48: a stop that is confirmed after a restore counts only once the framework has loaded the backup", (t) => {
+  const change = (history: History, number: number, release?: string): History =>
+    history
+      .observe("serviceChange", "framework/services", { change: number, service: "web", release, volumes: [] })
+      .observe("serviceChangeStored", "framework/services", { change: number });
+  const restored = (): History => {
+    const history = change(calm(), 1, "1");
+    const { revision } = history;
+    return change(history.commit(), 2).restored(revision);
+  };
+  const loaded = (history: History): History =>
+    history.observe("frameworkTerm", "framework/services", { framework: "services", term: 2, generation: 2 });
+  accepted(t, instance(loaded(change(restored(), 3)), "a"), "I48");
+  rejected(t, instance(change(loaded(restored()), 3), "a"), "I48", /had been stopped/);
+});
+
 test("I37: a call that succeeds after a later term has begun is a violation", (t) => {
   const history = calm().observe("frameworkUnfenced", "framework/cron", { framework: "cron", term: 1, call: "launch" });
   rejected(t, history, "I37", /a launch of cron in term 1 succeeded after a later term had begun/);
