@@ -40,7 +40,8 @@ export class LostWrites {
         const request = this.#evidence.of("serviceChange").find(({ value }) => value.change === event.value.change);
         // A request that changes nothing needs no write, so the old term can confirm it after the restore.
         const isFromOldState = this.restore.t < event.t && event.t < this.servicesLoadedAt;
-        return isFromOldState || this.#overlaps(request?.t ?? event.t, event.t);
+        if (isFromOldState && request?.value.isUnchanged === true) return true;
+        return this.#overlaps(request?.t ?? event.t, event.t);
       }
       default:
         return false;

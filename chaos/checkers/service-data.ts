@@ -63,7 +63,7 @@ function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, use
     const isGivenUp = requests.some(({ value }) => value.volumes.some((released) => families.includes(writers.familyOf(released))));
     const isAccepted = acceptances.some(({ seq }) => seq > newest.seq);
     // A use is recorded once it is stored. During an outage of etcd, that can be after the request to leave its volume.
-    const isSwitchedBack = acceptances.some(({ value: { switched = [] } }) => switched.includes(newest.value.volume) && switched.includes(volume));
+    const isSwitchedBack = acceptances.some(({ value: { from = [], to = [] } }) => from.includes(newest.value.volume) && to.includes(volume));
     if (!isGivenUp && !isAccepted && !isSwitchedBack) return report(newest, "without a request");
   }
 

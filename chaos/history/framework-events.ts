@@ -62,6 +62,8 @@ export interface FrameworkObservations {
     readonly leaves?: string | undefined;
     /** It changes the number of instances, and keeps the release. */
     readonly isScaling?: boolean | undefined;
+    /** The service already had this release and this number of instances. */
+    readonly isUnchanged?: boolean;
     /** The volumes that the service has afterwards. */
     readonly volumes: readonly string[];
   };
@@ -76,8 +78,15 @@ export interface FrameworkObservations {
   readonly volumesReleased: { readonly volumes: readonly string[]; readonly copies?: readonly string[]; readonly retentionMs: number };
   /** The framework has confirmed a command, sent at `sentAt`, after which it must not destroy this volume. */
   readonly volumeKept: { readonly volume: string; readonly sentAt: number };
-  /** A user's request allows this index, or all, to serve clients from other volumes than before. A switch back names both sides. */
-  readonly volumeAccepted: { readonly service: string; readonly index?: number | undefined; readonly switched?: readonly string[] };
+  /** A user's request allows this index, or all, to serve clients from other volumes than before. */
+  readonly volumeAccepted: {
+    readonly service: string;
+    readonly index?: number | undefined;
+    /** The volumes that a switch back leaves. */
+    readonly from?: readonly string[];
+    /** The volumes that it returns to. */
+    readonly to?: readonly string[];
+  };
   /** An admin has given up the instances and volumes that a restored backup lacks. */
   readonly restoreAccepted: { readonly framework: string };
   /** Discovery has begun to list an instance on this volume. */

@@ -105,7 +105,7 @@ function some(chance: Chance, of: number, count: number): number[] {
   return Array.from({ length: count }, () => left.splice(chance.integer(0, left.length - 1), 1)[0]!);
 }
 
-/** Breaks it all. Returns the agents out of reach. */
+/** Breaks it all. Returns the broken agents. */
 export function breakForGood(cluster: SimCluster, { masters, agents, frameworks, strangerFirst }: Broken): SimCluster["agents"] {
   for (const index of frameworks) cluster.frameworks[index]!.retire();
   const stranger = strangerFirst === true ? masters.find(({ how }) => how === "isolated") : undefined;

@@ -55,9 +55,9 @@ export async function run(plan: Plan): Promise<Run> {
   heal(cluster);
   phase("healed");
   const brokenAgents = plan.broken === undefined ? [] : breakForGood(cluster, plan.broken);
-  const formerIds = brokenAgents.map(({ id }) => id);
+  const idsWhenBroken = brokenAgents.map(({ id }) => id);
   // An agent with a full disk can still register, and get a new id.
-  const lost = (): Set<string> => new Set([...formerIds, ...brokenAgents.map(({ id }) => id)]);
+  const lost = (): Set<string> => new Set([...idsWhenBroken, ...brokenAgents.map(({ id }) => id)]);
   const content = (): boolean => cluster.frameworks.every((framework) => framework.wishes(lost()).length === 0);
   while (!content() && time.now < endAt(plan)) await time.runUntil(Math.min(time.now + LOOK_MS, endAt(plan)));
   for (const framework of cluster.frameworks) {

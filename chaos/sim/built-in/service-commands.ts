@@ -134,11 +134,13 @@ export class ServiceCommands {
 
   async #switchBack(services: Services, { version, setAside }: RemovalRecord): Promise<void> {
     const { queries } = services;
-    const both = [...queries.removal(DATABASE, version)!.volumes, ...queries.volumes(DATABASE).filter(({ index }) => index === setAside!.index)];
+    const current = queries.volumes(DATABASE).filter(({ index }) => index === setAside!.index);
+    const from = current.map(tokenOf);
+    const to = queries.removal(DATABASE, version)!.volumes.map(tokenOf);
     const sentAt = this.#now();
-    this.#framework.observe("volumeAccepted", { service: DATABASE, index: setAside!.index, switched: both.map(tokenOf) });
+    this.#framework.observe("volumeAccepted", { service: DATABASE, index: setAside!.index, from, to });
     await services.switchVolumes(DATABASE, version);
-    for (const volume of both) this.#framework.observe("volumeKept", { volume: tokenOf(volume), sentAt });
+    for (const volume of [...to, ...from]) this.#framework.observe("volumeKept", { volume, sentAt });
     this.#framework.observe("mark", { name: "services: switch back" });
   }
 
@@ -164,7 +166,9 @@ export class ServiceCommands {
     if (isRemoved) this.#framework.observe("volumeAccepted", { service });
     const volumes = isRemoved ? [] : queries.volumes(service).map(tokenOf);
     const isScaling = release === before.release && queries.definition(service)?.app.instances !== before.count;
-    this.#framework.observe("serviceChange", { change, service, release, isScaling, leaves: isRollback ? before.release : undefined, volumes });
+    const isUnchanged = release === before.release && !isScaling;
+    const leaves = isRollback ? before.release : undefined;
+    this.#framework.observe("serviceChange", { change, service, release, isScaling, isUnchanged, leaves, volumes });
     const result = await response;
     this.#framework.observe("serviceChangeStored", { change });
     return result;

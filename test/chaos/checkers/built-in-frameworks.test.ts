@@ -132,20 +132,21 @@ test("I48: an earlier release starts only as a fallback, in its own index or aft
   rejected(t, restarted(updated().observe("serviceDeployed", "framework/services", { change: 2 })), "I48", /had been deployed/);
 });
 
-test("I48: a stop that is confirmed after a restore counts only once the framework has loaded the backup", (t) => {
-  const change = (history: History, number: number, release?: string): History =>
+test("I48: a stop that the old term confirms after a restore counts, unless it only repeats a lost stop", (t) => {
+  const change = (history: History, number: number, more = {}): History =>
     history
-      .observe("serviceChange", "framework/services", { change: number, service: "web", release, volumes: [] })
+      .observe("serviceChange", "framework/services", { change: number, service: "web", volumes: [], ...more })
       .observe("serviceChangeStored", "framework/services", { change: number });
   const restored = (): History => {
-    const history = change(calm(), 1, "1");
+    const history = change(calm(), 1, { release: "1" });
     const { revision } = history;
     return change(history.commit(), 2).restored(revision);
   };
   const loaded = (history: History): History =>
     history.observe("frameworkTerm", "framework/services", { framework: "services", term: 2, generation: 2 });
-  accepted(t, instance(loaded(change(restored(), 3)), "a"), "I48");
-  rejected(t, instance(change(loaded(restored()), 3), "a"), "I48", /had been stopped/);
+  accepted(t, instance(loaded(change(restored(), 3, { isUnchanged: true })), "a"), "I48");
+  rejected(t, instance(loaded(change(restored(), 3)), "a"), "I48", /had been stopped/);
+  rejected(t, instance(change(loaded(restored()), 3, { isUnchanged: true }), "a"), "I48", /had been stopped/);
 });
 
 test("I37: a call that succeeds after a later term has begun is a violation", (t) => {

@@ -18,11 +18,12 @@ test("I65: an index gets traffic on another volume only after a wipe or an accep
   }
 });
 
-test("I65: a switch back that precedes the first traffic allows only the change between its own volumes", (t) => {
-  const requested = (): Story => calm().observe("volumeAccepted", ACTOR, { service: "db", index: 0, switched: ["w", "v"] });
+test("I65: a switch back that precedes the first traffic allows only the change that it names", (t) => {
+  const requested = (): Story => calm().observe("volumeAccepted", ACTOR, { service: "db", index: 0, from: ["v"], to: ["w"] });
   accepted(t, served(served(requested(), "v"), "w"), "I65");
   rejected(t, served(served(requested(), "v"), "x"), "I65", /on volume x in place of v/);
   rejected(t, served(served(requested(), "x"), "w"), "I65", /on volume w in place of x/);
+  rejected(t, served(served(requested(), "w"), "v"), "I65", /on volume v in place of w/);
 });
 
 test("I65: a restore of a backup that lacks the volume allows only the next change of the volume", (t) => {
