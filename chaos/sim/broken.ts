@@ -105,8 +105,8 @@ function some(chance: Chance, of: number, count: number): number[] {
   return Array.from({ length: count }, () => left.splice(chance.integer(0, left.length - 1), 1)[0]!);
 }
 
-/** Breaks it all. Returns the broken agents. */
-export function breakForGood(cluster: SimCluster, { masters, agents, frameworks, strangerFirst }: Broken): SimCluster["agents"] {
+/** Breaks it all. Returns the agents out of reach, by their ids. */
+export function breakForGood(cluster: SimCluster, { masters, agents, frameworks, strangerFirst }: Broken): ReadonlySet<string> {
   for (const index of frameworks) cluster.frameworks[index]!.retire();
   const stranger = strangerFirst === true ? masters.find(({ how }) => how === "isolated") : undefined;
   if (stranger !== undefined) startFirst(cluster, cluster.masters[stranger.index]!);
@@ -122,7 +122,7 @@ export function breakForGood(cluster: SimCluster, { masters, agents, frameworks,
   });
   const targets = [...masters.map(({ index }) => `master/${cluster.masters[index]!.name}`), ...broken.map(({ name }) => `agent/${name}`), ...frameworks.map((index) => `framework/${cluster.frameworks[index]!.name}`)];
   cluster.write({ actor: "nemesis", kind: "fault", op: "fault", value: { name: "broken", targets, on: true } });
-  return broken;
+  return new Set(broken.map(({ id }) => id));
 }
 
 function startFirst(cluster: SimCluster, stranger: MasterNode): void {

@@ -54,14 +54,11 @@ export async function run(plan: Plan): Promise<Run> {
   undo();
   heal(cluster);
   phase("healed");
-  const brokenAgents = plan.broken === undefined ? [] : breakForGood(cluster, plan.broken);
-  const idsWhenBroken = brokenAgents.map(({ id }) => id);
-  // An agent with a full disk can still register, and get a new id.
-  const lost = (): Set<string> => new Set([...idsWhenBroken, ...brokenAgents.map(({ id }) => id)]);
-  const content = (): boolean => cluster.frameworks.every((framework) => framework.wishes(lost()).length === 0);
+  const lost = plan.broken === undefined ? new Set<string>() : breakForGood(cluster, plan.broken);
+  const content = (): boolean => cluster.frameworks.every((framework) => framework.wishes(lost).length === 0);
   while (!content() && time.now < endAt(plan)) await time.runUntil(Math.min(time.now + LOOK_MS, endAt(plan)));
   for (const framework of cluster.frameworks) {
-    write({ actor: `framework/${framework.name}`, kind: "observe", op: "wishes", value: { of: framework.name, open: framework.wishes(lost()) } });
+    write({ actor: `framework/${framework.name}`, kind: "observe", op: "wishes", value: { of: framework.name, open: framework.wishes(lost) } });
   }
   phase("settled");
   await time.runUntil(Math.max(time.now, restUntil(plan)));
