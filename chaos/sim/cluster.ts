@@ -75,7 +75,9 @@ export class SimCluster {
     const mastersWorld = { seed, time, network, server, write, options: { ...(plan.smallBatches && SMALL_BATCHES), machine, initialFormat, heartbeatMs, compactAfterMs: COMPACT_AFTER_MS, canaryMs: Math.max(defaultMasterOptions.canaryMs, 4 * heartbeatMs), suspicion: { ...defaultSuspicionSettings, silenceMs: 4 * heartbeatMs } }, storeMs: storeMs / 2, abandonedLands: plan.abandonedLands, hostChecks: plan.hostChecks };
     this.masters = Array.from({ length: plan.masters }, (_, i) => new MasterNode(mastersWorld, `m${i + 1}`));
     const addresses = this.masters.map(({ address }) => address);
-    const agentsWorld = { seed, time, network, masters: addresses, told: plan.told ?? plan.masters, write, syncMs: plan.syncMs, checksDisks: plan.faults.some(isDiskFault), hasClusterNetwork: plan.clusterNetwork !== undefined, hasCopies: plan.builtIn?.copies !== undefined };
+    const hasLastingFullDisk = plan.broken?.agents.some(({ how }) => how === "diskFull") === true;
+    const checksDisks = hasLastingFullDisk || plan.faults.some(isDiskFault);
+    const agentsWorld = { seed, time, network, masters: addresses, told: plan.told ?? plan.masters, write, syncMs: plan.syncMs, checksDisks, hasClusterNetwork: plan.clusterNetwork !== undefined, hasCopies: plan.builtIn?.copies !== undefined };
     const needsMore = plan.frameworks.some(({ inExecutors, grouped, volumes }) => (inExecutors ?? grouped ?? volumes) !== undefined);
     const forBuiltIn = agentsWorld.hasCopies ? WITH_COPIES : WITH_BUILT_IN;
     const resources = plan.builtIn !== undefined ? forBuiltIn : needsMore ? WITH_EXECUTORS : AGENT_RESOURCES;

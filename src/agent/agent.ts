@@ -622,7 +622,7 @@ export class Agent implements Component {
       log.error(`the journal is ${storage}: new tasks are refused, and running tasks continue`, { error });
       void this.#ports.sandboxes.collect();
     }
-    this.#health?.setJournalError(storage === "stalled" ? journalErrorOf(error) : undefined);
+    this.#health?.setJournalStall(storage === "stalled" ? { errorCode: journalErrorOf(error) } : undefined);
     this.#mailbox.deliver({ kind: "storage", storage });
   }
 

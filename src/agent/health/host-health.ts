@@ -20,11 +20,16 @@ export interface HostHealthOptions {
   readonly onChange: (fault: HostFault | undefined) => void;
 }
 
+export interface JournalStall {
+  /** The system's code for the cause. Undefined for a shortage, such as a full disk. */
+  readonly errorCode: string | undefined;
+}
+
 export class HostHealth {
   readonly #options: HostHealthOptions;
   /** By directory. */
   readonly #checks = new Map<string, DiskCheck>();
-  #journalError: string | undefined;
+  #journalStall: JournalStall | undefined;
   #probationEndsAt = -Infinity;
   #fault: HostFault | undefined;
 
@@ -57,9 +62,8 @@ export class HostHealth {
     this.#checks.clear();
   }
 
-  /** `code`: why the journal cannot be written, unless its disk is only full. */
-  setJournalError(code: string | undefined): void {
-    this.#journalError = code;
+  setJournalStall(stall: JournalStall | undefined): void {
+    this.#journalStall = stall;
     this.#review();
   }
 
@@ -95,13 +99,20 @@ export class HostHealth {
     const failed = this.#checks.values().filter(({ failure }) => failure !== undefined);
     const causes = [...failed.take(NAMED_DISKS)].map(({ directory, failure }) => `the disk of ${directory} ${failure}`);
     if (causes.length > 0) return causes.join("; ");
-    return this.#journalError && `the journal on the disk of ${this.#options.probe.workDirectory} cannot be written (${this.#journalError})`;
+    const code = this.#journalStall?.errorCode;
+    return code && `the journal on the disk of ${this.#options.probe.workDirectory} cannot be written (${code})`;
   }
 
   /** An impaired host gets no new tasks, but keeps those that it has. */
   #impairment(): HostFault | undefined {
     if (this.#options.clock.now() < this.#probationEndsAt) return { cause: "its disk has only just begun to work again", isDiskFailed: false };
-    const cause = this.#options.launchObstacle?.();
+    const cause = this.#options.launchObstacle?.() ?? this.#journalObstacle();
     return cause === undefined ? undefined : { cause, isDiskFailed: false };
+  }
+
+  /** Without its journal an agent cannot even refuse a launch, so the task would wait for as long as the stall lasts. */
+  #journalObstacle(): string | undefined {
+    if (this.#journalStall === undefined) return undefined;
+    return `its agent cannot write its journal: check the free space in ${this.#options.probe.workDirectory}`;
   }
 }

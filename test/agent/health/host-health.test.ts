@@ -78,11 +78,13 @@ test("8.17 a full disk, a single error and data that was always read-only are no
   t.deepEqual(causes, []);
 });
 
-test("8.17 a journal that cannot be written is a failure, unless its disk is only full", (t) => {
+test("8.17 a journal that cannot be written is a failure, but on a full disk it only stops new tasks (8.21)", (t) => {
   const { health } = open(t);
-  health.setJournalError(journalErrorOf({ code: "ENOSPC", syscall: "write" }));
+  health.setJournalStall({ errorCode: journalErrorOf({ code: "ENOSPC", syscall: "write" }) });
+  t.deepEqual(health.fault, { cause: "its agent cannot write its journal: check the free space in /work", isDiskFailed: false });
+  health.setJournalStall(undefined);
   t.is(health.fault, undefined);
-  health.setJournalError(journalErrorOf({ code: "EPERM", syscall: "open" }));
+  health.setJournalStall({ errorCode: journalErrorOf({ code: "EPERM", syscall: "open" }) });
   t.deepEqual(health.fault, { cause: "the journal on the disk of /work cannot be written (EPERM)", isDiskFailed: true });
 });
 

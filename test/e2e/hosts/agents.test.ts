@@ -202,7 +202,7 @@ test.serial.skipIf(SmallDisk.missing)(
 );
 
 test.serial.skipIf(SmallDisk.missing)(
-  "an agent that starts on a full disk follows the leader, keeps its tasks, and resumes when space is freed (8.1, 8.3, I2, I9)",
+  "an agent that starts on a full disk follows the leader, keeps its tasks, and gets no new ones until space is freed (8.1, 8.3, 8.21, I2, I9)",
   async (t) => {
     const cluster = shared();
     const [, agent] = cluster.agents as readonly [Agent, Agent];
@@ -219,6 +219,9 @@ test.serial.skipIf(SmallDisk.missing)(
     master!.start();
     await cluster.whole();
     t.deepEqual(await cluster.witnesses.disturbed(running), []);
+    await eventually("a host that takes no tasks", async () => (await cluster.operator.status()).faults?.impairedHosts.length === 1);
+    t.regex((await cluster.command("status")).out, /gets no new tasks, because its agent cannot write its journal/);
+    for (let count = 0; count < 4; count += 1) t.deepEqual(await flaws(cluster, scheduler, await jobs(cluster, scheduler, 1)), []);
     const launching = jobs(cluster, scheduler, 2, agent.name);
     cluster.witnesses.end(ending, 5);
     await cluster.witnesses.ended([ending]);
