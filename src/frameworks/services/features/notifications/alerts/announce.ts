@@ -3,7 +3,7 @@ import { PROBLEM_KINDS, type ProblemKind } from "../../../../../core/model/probl
 import { nextTokenAt, takeTokens } from "../../../../../util/base/token-bucket.ts";
 import type { Notification, NotificationItem } from "../channels/notification.ts";
 import { type Incident, type Incidents, isInfrastructure } from "./incident.ts";
-import { clip } from "./problem.ts";
+import { clip, impairmentKeyOf } from "./problem.ts";
 
 export type Draft = Pick<Notification, "event" | "title" | "items">;
 
@@ -113,11 +113,18 @@ function recoveryDraft(incidents: readonly Incident[], consequences: readonly In
 
 function recoveryTitle(incident: Incident): string {
   const { kind, subject, share, end } = incident;
-  if ((kind !== "host" && kind !== "master") || share === "summary") return `Resolved: ${nameOf(incident)}`;
+  const isOutage = (kind === "host" || kind === "master") && !isImpairment(incident);
+  if (!isOutage || share === "summary") return `Resolved: ${nameOf(incident)}`;
   return `${kind === "host" ? "Host" : "Master"} ${clip(subject, MAX_SUBJECT_BYTES)} ${end === "removed" ? "was removed" : "is back"}`;
 }
 
-function nameOf({ kind, subject, share }: Incident): string {
+function isImpairment({ key, subject }: Incident): boolean {
+  return key === impairmentKeyOf(subject);
+}
+
+function nameOf(incident: Incident): string {
+  const { kind, subject, share } = incident;
+  if (isImpairment(incident)) return `the inability to start tasks on ${clip(subject, MAX_SUBJECT_BYTES)}`;
   return `${(share === "summary" ? undefined : NAMES[kind]) ?? "the problem with"} ${clip(subject, MAX_SUBJECT_BYTES)}`;
 }
 

@@ -5,7 +5,7 @@ import { failedDiskProblem, hostName, hostProblem, hostStateOf, impairedHostProb
 import type { Problem as Listed } from "../../../../../core/model/problems/problem.ts";
 import type { AgentView, MasterView, Status } from "../../../../../sdk/index.ts";
 import type { Incident, Incidents } from "./incident.ts";
-import { type Findings, keyOf, type Tracking } from "./problem.ts";
+import { type Findings, impairmentKeyOf, keyOf, type Tracking } from "./problem.ts";
 
 export interface ClusterView {
   readonly status: Status;
@@ -51,11 +51,13 @@ function findHosts(findings: Findings, { status, agents, isPartial, agentsOn }: 
     if (findings.hosts.get(name) !== "lost") findings.hosts.set(name, state);
     const address = hostOf(record?.address ?? "");
     if (!isLoopback(address)) findings.addresses.set(address, name);
-    if (!confirmed || silence !== undefined) findings.unknown.add(keyOf("host", name));
+    if (!confirmed || silence !== undefined) findings.unknown.add(keyOf("host", name)).add(impairmentKeyOf(name));
     if (state !== "lost") continue;
     findings.addListed(silence === "diskFailed" && fault !== undefined ? failedDiskProblem(name, fault) : hostProblem(name, silence === "silent"));
   }
-  for (const { name, cause } of status.faults?.impairedHosts ?? []) findings.addListed(impairedHostProblem(name, cause));
+  for (const { name, cause } of status.faults?.impairedHosts ?? []) {
+    findings.addListed(impairedHostProblem(name, cause), { key: impairmentKeyOf(name) });
+  }
   for (const { key, kind, subject } of incidents.values()) if (kind === "host" && agentsOn(subject).length === 0) findings.removed.add(key);
   if (!isPartial) findings.sources.add("hosts");
 }

@@ -106,6 +106,11 @@ export function keyOf(kind: Problem["kind"], subject: string, index?: number): s
   return `${kind}/${subject}${index === undefined ? "" : `#${index}`}`;
 }
 
+/** A host that only takes no new tasks has its own key, so that it hides neither its later loss nor the problems of its services. */
+export function impairmentKeyOf(host: string): string {
+  return `impairment/${host}`;
+}
+
 /** Returns one printable line that takes at most `maxBytes` in JSON. */
 export function clip(text: string, maxBytes: number): string {
   let line = printable(text.slice(0, maxBytes + 1).replaceAll("\n", " "));

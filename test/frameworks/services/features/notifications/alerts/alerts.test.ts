@@ -1,5 +1,6 @@
 /** Which notifications follow from a series of findings, and how they reach the channels. */
 import test from "ava";
+import { findClusterProblems } from "../../../../../../src/frameworks/services/features/notifications/alerts/cluster-problems.ts";
 import { MemoryStore } from "../../../../../../src/sdk/index.ts";
 import { host, problem, Rig, subjectsOf } from "./rig.ts";
 
@@ -33,6 +34,30 @@ test("27.1 short outages are not reported, however many there are", async (t) =>
     await rig.run(6);
   }
   t.deepEqual(rig.inboxes.get("ops"), []);
+});
+
+test("27.2 a host that takes no new tasks hides neither a failed backup nor its own later loss", async (t) => {
+  const rig = new Rig(t);
+  const impaired = [{ name: "b", cause: "its agent cannot write its journal" }];
+  const report = (impairedHosts, agents = []) => {
+    const status = {
+      leader: "m1",
+      storeQuotaBytes: 0,
+      warnings: [],
+      faults: { warnings: [], lostHosts: [], disks: [], stoppedMembers: [], impairedHosts },
+    };
+    rig.find = (findings, incidents) => findClusterProblems(findings, { status, masters: [], agents, agentsOn: () => ["id-b"] }, incidents);
+  };
+  report(impaired);
+  t.deepEqual(await rig.titles(60), ["Host b takes no new tasks"]);
+  rig.problems = [problem("backup", "/db", onB)];
+  t.deepEqual(await rig.titles(60), ["backup /db fails"]);
+  report([], [{ id: "id-b", silence: "silent", record: { info: { hostname: "b" } } }]);
+  t.deepEqual(await rig.titles(60), ["Host b is lost"]);
+  report(impaired);
+  t.deepEqual(await rig.titles(60), ["Host b is back"]);
+  report([]);
+  t.deepEqual(await rig.titles(60), ["Resolved: the inability to start tasks on b"]);
 });
 
 test("27.1 missing data is neither a recovery nor a problem", async (t) => {

@@ -156,7 +156,7 @@ test("a host with a failed disk, and one that takes no new tasks, are notified w
   const faults = { warnings: [], lostHosts: [], disks: [], stoppedMembers: [], impairedHosts: [{ name: "b", cause: "it has no descriptors" }] };
   const { problems } = checkCluster({ agents, status: { faults } });
   t.is(problems.get("host/a").message, "a counts as lost, because the disk of /work hangs");
-  t.is(problems.get("host/b").message, "b gets no new tasks, because it has no descriptors");
+  t.is(problems.get("impairment/b").message, "b gets no new tasks, because it has no descriptors");
 });
 
 test("a missing master names its host, and has not returned just because a leader does not know it", (t) => {
