@@ -56,6 +56,8 @@ function findHosts(findings: Findings, { status, agents, isPartial, agentsOn }: 
     findings.addListed(silence === "diskFailed" && fault !== undefined ? failedDiskProblem(name, fault) : hostProblem(name, silence === "silent"));
   }
   for (const { name, cause } of status.faults?.impairedHosts ?? []) {
+    // Channels know a host only by its name, so its return is announced first.
+    if (incidents.has(keyOf("host", name))) continue;
     findings.addListed(impairedHostProblem(name, cause), { key: impairmentKeyOf(name) });
   }
   for (const { key, kind, subject } of incidents.values()) if (kind === "host" && agentsOn(subject).length === 0) findings.removed.add(key);

@@ -11,7 +11,7 @@
  * The waiting times are kept in memory only. A new term begins them again, which can delay a notification, but cannot cause one.
  */
 import { type Incident, type Incidents, newIncident } from "./incident.ts";
-import { type Findings, type HostState, keyOf, type Problem } from "./problem.ts";
+import { type Findings, type HostState, impairmentKeyOf, keyOf, type Problem } from "./problem.ts";
 import type { SharedProblem } from "./shares.ts";
 
 const MINUTE_MS = 60_000;
@@ -56,6 +56,7 @@ export class Tracker {
     for (const [key, since] of this.#unexplained) if (now - since >= RESTART_MS) incidents.delete(key);
 
     this.#open(incidents, problems, findings, now);
+    dropImpairmentsOfLostHosts(incidents);
     for (const incident of incidents.values()) {
       const { key, quietMs } = incident;
       if (now - (this.#unknown.get(key) ?? now) >= FORGET_MS) incidents.delete(key);
@@ -118,6 +119,13 @@ export class Tracker {
       if (this.#absent.has(incident.key)) incidents.set(incident.key, { ...incident, end: "recovered" });
       else incidents.delete(incident.key);
     }
+  }
+}
+
+/** A host has one incident at a time, so a recovery means that nothing is open for it. */
+function dropImpairmentsOfLostHosts(incidents: Map<string, Incident>): void {
+  for (const { key, subject } of incidents.values()) {
+    if (key === keyOf("host", subject)) incidents.delete(impairmentKeyOf(subject));
   }
 }
 

@@ -55,7 +55,7 @@ test("27.2 a host that takes no new tasks hides neither a failed backup nor its 
   report([], [{ id: "id-b", silence: "silent", record: { info: { hostname: "b" } } }]);
   t.deepEqual(await rig.titles(60), ["Host b is lost"]);
   report(impaired);
-  t.deepEqual(await rig.titles(60), ["Host b is back"]);
+  t.deepEqual(await rig.titles(60), ["Host b is back", "Host b takes no new tasks"]);
   report([]);
   t.deepEqual(await rig.titles(60), ["Resolved: the inability to start tasks on b"]);
 });
