@@ -105,12 +105,18 @@ function checkIncidents(tally: Tally, log: AlertLog, deliveries: readonly Delive
       const previous = latest.get(subject);
       latest.set(subject, delivery);
       if ((previous?.value.event ?? "recovery") !== event) continue;
+      // The loss of a host that only took no new tasks is another problem (27.2).
+      if (isImpaired(previous, subject) && !isImpaired(delivery, subject)) continue;
       if (previous === undefined ? log.isRestoredBetween(0, createdAt) : log.mayBeForgotten(previous, createdAt)) continue;
       if (event === "problem") tally.violated(`${channel} got ${subject} as a second incident`, delivery, previous);
       // A problem that waits for the rate limit may end first.
       else if (createdAt < log.limitedFrom) tally.violated(`${channel} got a recovery of ${subject}, which was not open`, delivery, previous);
     }
   }
+}
+
+function isImpaired(delivery: Delivery | undefined, subject: string): boolean {
+  return delivery?.value.impaired?.includes(subject) === true;
 }
 
 function checkServices(tally: Tally, evidence: Evidence, log: AlertLog): void {
@@ -138,7 +144,10 @@ function checkHosts(tally: Tally, evidence: Evidence, log: AlertLog): void {
   const timeline = new HostTimeline(evidence);
   for (const host of timeline.hosts) {
     const own = log.notifications.filter(({ value }) => value.subjects.includes(`host/${host}`));
-    const changes = own.map(({ value }) => ({ t: value.createdAt, isOpen: value.event === "problem" }));
+    const changes = own.map(({ value }) => ({
+      t: value.createdAt,
+      isOpen: value.event === "problem" && value.impaired?.includes(`host/${host}`) !== true,
+    }));
     const lost = timeline.due(timeline.down(host).without(timeline.canSend(host)), HOST_DEADLINE_MS);
     const rule = { during: lost.and(Periods.between(0, log.limitedFrom)), must: Periods.where(changes, ({ isOpen }) => isOpen) };
     checkRule(tally, rule, `${host} is down, but has no open problem`);

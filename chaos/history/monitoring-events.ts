@@ -9,6 +9,8 @@ export interface MonitoringObservations {
     readonly event: string;
     /** The items, such as `host/a1` or `service//web`. */
     readonly subjects: readonly string[];
+    /** The hosts among them that only take no new tasks. */
+    readonly impaired?: readonly string[];
     readonly createdAt: number;
     /** The sending term had loaded it from its store, or had seen its write confirmed. */
     readonly isStored: boolean;

@@ -142,8 +142,9 @@ export class AlertsWorkload implements BuiltInWorkload {
   ): MonitoringObservations["alertReceived"] {
     const { id, event, items, time } = notification;
     const subjects = items.map(({ kind, subject }) => keyOf(kind, subject));
+    const impaired = subjects.filter((_, index) => items[index]!.message.includes(" gets no new tasks, because "));
     const isStored = this.#stores.get(services)!.storedIds.has(id);
-    return { channel, term: termName(term), id, event, subjects, createdAt: Date.parse(time) - WALL_START, isStored };
+    return { channel, term: termName(term), id, event, subjects, impaired, createdAt: Date.parse(time) - WALL_START, isStored };
   }
 
   #crash(host: string): void {

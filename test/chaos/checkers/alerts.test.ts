@@ -41,6 +41,14 @@ test("I76: a service in the notification of a host opens no incident, but the ho
   rejected(t, receive(ofHost(), "p2", { subjects: ["host/a"] }), "I76", /host\/a as a second incident/);
 });
 
+test("I76: a host that takes no new tasks is reported again only when it is lost", (t) => {
+  const lost = { subjects: ["host/a"] };
+  const impaired = { ...lost, impaired: ["host/a"] };
+  accepted(t, receive(receive(calm(), "p1", impaired), "p2", lost), "I76");
+  rejected(t, receive(receive(calm(), "p1", lost), "p2", impaired), "I76", /second incident/);
+  rejected(t, receive(calm(), "p1 p2", impaired), "I76", /second incident/);
+});
+
 test("I76: a recovery comes without its problem only after a burst of ten notifications", (t) => {
   accepted(t, receive(calm(), "p1 r1 p2 r2 p3 r3 p4 r4 p5 r5 r6"), "I76");
   rejected(t, receive(calm(), "p1 r1 p2 r2 p3 r3 p4 r4 r5"), "I76", /which was not open/);
