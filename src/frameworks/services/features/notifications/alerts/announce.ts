@@ -113,8 +113,8 @@ function recoveryDraft(incidents: readonly Incident[], consequences: readonly In
 
 function recoveryTitle(incident: Incident): string {
   const { kind, subject, share, end } = incident;
-  const isOutage = (kind === "host" || kind === "master") && !isImpairment(incident);
-  if (!isOutage || share === "summary") return `Resolved: ${nameOf(incident)}`;
+  if (isImpairment(incident) && end !== "removed") return `Resolved: ${nameOf(incident)}`;
+  if ((kind !== "host" && kind !== "master") || share === "summary") return `Resolved: ${nameOf(incident)}`;
   return `${kind === "host" ? "Host" : "Master"} ${clip(subject, MAX_SUBJECT_BYTES)} ${end === "removed" ? "was removed" : "is back"}`;
 }
 

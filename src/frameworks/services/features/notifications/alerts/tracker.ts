@@ -29,7 +29,7 @@ const JOINING_KINDS: ReadonlySet<Problem["kind"]> = new Set(["host", "service", 
 
 export class Tracker {
   /** By key: since when a problem has been present, absent or unknown. */
-  readonly #present = new Map<string, Pick<Problem, "source"> & { readonly since: number }>();
+  readonly #present = new Map<string, Pick<Problem, "source" | "subject"> & { readonly since: number }>();
   readonly #absent = new Map<string, number>();
   readonly #unknown = new Map<string, number>();
   /** By key: since when a consequence has been failing although its lost host no longer explains that. */
@@ -46,10 +46,8 @@ export class Tracker {
   update(before: Incidents, problems: ReadonlyMap<string, SharedProblem>, findings: Findings, now: number): Incidents {
     const incidents = new Map(before);
     const isAbsent = (key: string, source: Problem["source"]): boolean => !problems.has(key) && findings.isAbsent({ key, source });
-    // A wait continues while its whole source cannot be read.
-    for (const [key, { source }] of this.#present) if (!problems.has(key) && findings.sources.has(source)) this.#present.delete(key);
+    this.#updateWaits(problems, findings, now);
     for (const [key, { at }] of this.#ended) if (now - at >= FLAP_MS) this.#ended.delete(key);
-    for (const { key, source } of problems.values()) if (!this.#present.has(key)) this.#present.set(key, { source, since: now });
     keepTimes(this.#absent, before, ({ key, source }) => isAbsent(key, source), now);
     keepTimes(this.#unknown, before, ({ key, source }) => !problems.has(key) && !isAbsent(key, source), now);
     keepTimes(this.#unexplained, before, (incident) => isUnexplained(incident, problems), now);
@@ -68,6 +66,19 @@ export class Tracker {
     }
     for (const { key, cause } of incidents.values()) if (cause !== undefined && !incidents.has(cause)) incidents.delete(key);
     return incidents;
+  }
+
+  #updateWaits(problems: ReadonlyMap<string, SharedProblem>, findings: Findings, now: number): void {
+    for (const [key, { source, subject }] of this.#present) {
+      // A wait continues while its whole source cannot be read.
+      if (problems.has(key) || !findings.sources.has(source)) continue;
+      // A host whose disk fails again and again is lost and impaired in turns, and never takes tasks.
+      if (key === impairmentKeyOf(subject) && problems.has(keyOf("host", subject))) continue;
+      this.#present.delete(key);
+    }
+    for (const { key, source, subject } of problems.values()) {
+      if (!this.#present.has(key)) this.#present.set(key, { source, subject, since: now });
+    }
   }
 
   #open(incidents: Map<string, Incident>, problems: ReadonlyMap<string, SharedProblem>, findings: Findings, now: number): void {

@@ -36,27 +36,42 @@ test("27.1 short outages are not reported, however many there are", async (t) =>
   t.deepEqual(rig.inboxes.get("ops"), []);
 });
 
+const impaired = [{ name: "b", cause: "its agent cannot write its journal" }];
+const silent = [{ id: "id-b", silence: "silent", record: { info: { hostname: "b" } } }];
+
+function report(rig, impairedHosts, agents = []) {
+  const status = {
+    leader: "m1",
+    storeQuotaBytes: 0,
+    warnings: [],
+    faults: { warnings: [], lostHosts: [], disks: [], stoppedMembers: [], impairedHosts },
+  };
+  rig.find = (findings, incidents) => findClusterProblems(findings, { status, masters: [], agents, agentsOn: () => ["id-b"] }, incidents);
+}
+
+test("27.2 a host that is briefly lost and impaired in turns is reported once", async (t) => {
+  const rig = new Rig(t);
+  const titles = [];
+  for (let i = 0; i < 10; i++) {
+    report(rig, [], silent);
+    titles.push(...(await rig.titles(10)));
+    report(rig, impaired);
+    titles.push(...(await rig.titles(10)));
+  }
+  t.deepEqual(titles, ["Host b takes no new tasks"]);
+});
+
 test("27.2 a host that takes no new tasks hides neither a failed backup nor its own later loss", async (t) => {
   const rig = new Rig(t);
-  const impaired = [{ name: "b", cause: "its agent cannot write its journal" }];
-  const report = (impairedHosts, agents = []) => {
-    const status = {
-      leader: "m1",
-      storeQuotaBytes: 0,
-      warnings: [],
-      faults: { warnings: [], lostHosts: [], disks: [], stoppedMembers: [], impairedHosts },
-    };
-    rig.find = (findings, incidents) => findClusterProblems(findings, { status, masters: [], agents, agentsOn: () => ["id-b"] }, incidents);
-  };
-  report(impaired);
+  report(rig, impaired);
   t.deepEqual(await rig.titles(60), ["Host b takes no new tasks"]);
   rig.problems = [problem("backup", "/db", onB)];
   t.deepEqual(await rig.titles(60), ["backup /db fails"]);
-  report([], [{ id: "id-b", silence: "silent", record: { info: { hostname: "b" } } }]);
+  report(rig, [], silent);
   t.deepEqual(await rig.titles(60), ["Host b is lost"]);
-  report(impaired);
+  report(rig, impaired);
   t.deepEqual(await rig.titles(60), ["Host b is back", "Host b takes no new tasks"]);
-  report([]);
+  report(rig, []);
   t.deepEqual(await rig.titles(60), ["Resolved: the inability to start tasks on b"]);
 });
 
