@@ -11,6 +11,7 @@ export const EXEMPTIONS = [
   "I68: a restore revives an unsealed writer whose successors were all destroyed",
   "I69: a restore revives an unsealed writer whose successors were all destroyed",
   "I70: the clock has jumped on the host that took the snapshot",
+  "I70: a requested return to a snapshot undoes a later recovery",
   "I71: a replaced writer serves a copy, and neither knows of the recovery",
   "I71: a restore revives an unsealed writer whose successors were all destroyed",
   "I72: a request after a restore covers a writer that the backup has as a copy",

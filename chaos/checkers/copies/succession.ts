@@ -2,7 +2,7 @@
 import type { EventOf } from "../../history/event.ts";
 import type { Evidence } from "../evidence.ts";
 import { Tally, type Verdict } from "../verdict.ts";
-import { followsPurgedGeneration, type Writer, Writers } from "./writers.ts";
+import { followsPurgedGeneration, leftBy, type Writer, Writers } from "./writers.ts";
 
 /** The product's times are whole milliseconds. */
 const ROUNDING_MS = 2;
@@ -84,6 +84,8 @@ function losses(evidence: Evidence, writers: Writers): Verdict[] {
     if (isEndCovered && first >= from - ROUNDING_MS) continue;
     if (isEndCovered && mayBeMisdated(evidence, writers, writer)) {
       stated.exempted("I70: the clock has jumped on the host that took the snapshot");
+    } else if (isEndCovered && isRequestedReturnTo(evidence, writers, writer, from)) {
+      stated.exempted("I70: a requested return to a snapshot undoes a later recovery");
     } else {
       stated.violated(`${what}, but its recovery stated ${Math.round(from)} to ${Math.round(until)} ms`, previous.start, ...recoveries, start);
     }
@@ -98,6 +100,24 @@ function mayBeMisdated(evidence: Evidence, writers: Writers, { start }: Writer):
     if (change !== "takeSnapshot" || t > start.t || writers.gaps(found, data).length + writers.gaps(data, found).length > 0) return false;
     return evidence.faults.all.some(({ name, target, from }) => name === "jumpWallClock" && target === `agent/${host}` && from < start.t);
   });
+}
+
+/**
+ * Whether a user has named a snapshot, and the writer has found exactly the live data of that time.
+ *
+ * For example, a recovery at 40 s brings back the writes from 4 to 12 s, which an earlier one had discarded. A return to the snapshot of
+ * 39 s undoes it. That removes those writes again, although they are older than the snapshot.
+ */
+function isRequestedReturnTo(evidence: Evidence, writers: Writers, { start, previous }: Writer, time: number): boolean {
+  const { service, index, found } = start.value;
+  const requests = evidence.of("recoveryRequested").filter(({ t }) => previous!.start.t < t && t < start.t);
+  const own = requests.filter(({ value }) => value.service === service && value.index === index && value.as === undefined);
+  if (own.every(({ value }) => value.snapshot === undefined)) return false;
+  let earlier = previous;
+  while (earlier !== undefined && earlier.start.t > time) earlier = earlier.previous;
+  if (earlier === undefined) return false;
+  const live = leftBy(earlier, time + ROUNDING_MS);
+  return writers.gaps(found, live).length === 0 && writers.gaps(live, found).every(({ first }) => first >= time - ROUNDING_MS);
 }
 
 function mayBeRecovered(evidence: Evidence, { start }: Writer): boolean {

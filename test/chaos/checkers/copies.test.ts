@@ -107,6 +107,26 @@ test("I70: the lost writes lie within the stated interval, whose start depends o
   rejected(t, stating(all["a"]!, all["a"]!, otherSnapshot), "I70", /but its recovery stated/);
 });
 
+test("I70: undoing a recovery removes the older writes that it brought back, and no others", (t) => {
+  const undone = (request, change = {}) => {
+    const { history, copied, all } = recovered();
+    const recovers = (id, from, more) => {
+      history.observe("recoveryRequested", FRAMEWORK, { ...INDEX, ...more });
+      return history.observe("transferShown", FRAMEWORK, { ...INDEX, id, kind: "recovery", stage: "starting", lost: { from, until: history.now } });
+    };
+    history.after(1_000).observe("writerEnd", "agent/h-s2", { task: "b" });
+    const replaced = { ...copied, b: history.events.at(-1).t };
+    starts(recovers("r2", all.a, { snapshot: "1-1" }).after(10), "c", "h-s2", 3, all);
+    history.after(1_000).observe("writerEnd", "agent/h-s2", { task: "c" });
+    return starts(recovers("r3", replaced.b, request), "d", "h-s2", 4, { ...replaced, ...change });
+  };
+  const { copied } = written();
+  excused(t, undone({ snapshot: "2-1" }), /I70: a requested return/);
+  rejected(t, undone({}), "I70", /d did not find/);
+  rejected(t, undone({ snapshot: "2-1" }, { a: copied.a - 500 }), "I70", /d did not find/);
+  rejected(t, undone({ snapshot: "2-1" }, { a: copied.a + 500 }), "I70", /d did not find/);
+});
+
 test("I71: diverged data is sent or started only on a request for its snapshot", (t) => {
   const { all, copied } = written();
   const sends = (history: Story): Story => changed(history, "h-s1", "send", stateOf("sealed", 1), all);
