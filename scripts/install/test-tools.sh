@@ -7,12 +7,12 @@ cd "$(dirname "$0")/../.." || exit
 
 install_programs() {
   containers="busybox-static btrfs-progs containerd runc docker-registry"
-  networks="containernetworking-plugins iptables libip4tc2 libip6tc2 libxtables12 libmnl0 libnetfilter-conntrack3 libnfnetlink0 libnftnl11 nftables libnftables1 libjansson4 libedit2"
+  networks="containernetworking-plugins iptables libip4tc2 libip6tc2 libxtables12 libmnl0 libnetfilter-conntrack3 libnfnetlink0 libnftnl11 nftables libnftables1 libjansson4 libedit2 libbsd0 libmd0"
   shells="zsh zsh-common fish fish-common libpcre2-32-0"
   libraries="musl musl-dev"
   # shellcheck disable=SC2086
   scripts/install/unpack-debian.sh etcd-client prometheus pebble $containers $networks $shells $libraries
-  scripts/install/common-programs.sh iproute2:bin/ip iproute2:sbin/bridge curl:usr/bin/curl jq:usr/bin/jq \
+  scripts/install/common-programs.sh iproute2:bin/ip iproute2:bin/ss iproute2:sbin/bridge curl:usr/bin/curl jq:usr/bin/jq \
     haproxy:usr/sbin/haproxy unbound:usr/sbin/unbound keepalived:usr/sbin/keepalived redis-server:usr/bin/redis-server wrk:usr/bin/wrk \
     btrfs-progs:bin/btrfs btrfs-progs:sbin/mkfs.btrfs buildah:usr/bin/buildah nginx:usr/sbin/nginx \
     wireguard-tools:usr/bin/wg wireguard-go:usr/bin/wireguard-go tcpdump:usr/bin/tcpdump
