@@ -10,6 +10,7 @@ import { missingUnless } from "../prerequisites.ts";
 const PROGRAMS = [
   "runc",
   "ip",
+  "ss",
   "bridge",
   "busybox",
   "nft",
@@ -23,7 +24,7 @@ const PROGRAMS = [
 const onHost = (path: string): string => path.replace(`${join(import.meta.dirname, "../../..")}/`, "/run/tests/");
 
 /** For `test.skipIf`. */
-export const ContainerHosts = { missing: Isolation.missing ?? NetworkTools.missing ?? Runc.missing ?? missingProgram("bridge", "busybox") };
+export const ContainerHosts = { missing: Isolation.missing ?? NetworkTools.missing ?? Runc.missing ?? missingProgram("bridge", "ss", "busybox") };
 
 /** The lines that /etc/mesarch/agent.yaml needs. */
 export const CONTAINER_AGENT = `resources: cpus:4;mem:4096\nnetwork-cni-plugins-dir: ${onHost(PLUGINS)}\n`;
