@@ -144,9 +144,9 @@ function checkHosts(tally: Tally, evidence: Evidence, log: AlertLog): void {
   const timeline = new HostTimeline(evidence);
   for (const host of timeline.hosts) {
     const own = log.notifications.filter(({ value }) => value.subjects.includes(`host/${host}`));
-    const changes = own.map(({ value }) => ({
-      t: value.createdAt,
-      isOpen: value.event === "problem" && value.impaired?.includes(`host/${host}`) !== true,
+    const changes = own.map((delivery) => ({
+      t: delivery.value.createdAt,
+      isOpen: delivery.value.event === "problem" && !isImpaired(delivery, `host/${host}`),
     }));
     const lost = timeline.due(timeline.down(host).without(timeline.canSend(host)), HOST_DEADLINE_MS);
     const rule = { during: lost.and(Periods.between(0, log.limitedFrom)), must: Periods.where(changes, ({ isOpen }) => isOpen) };

@@ -112,5 +112,7 @@ test("I76: in a stable cluster, a host that is down for 26 s has an open problem
   t.is(outcomeOf(reported(20_000)), "held");
   t.is(outcomeOf(settle(back(down(15_000)), "ops")), "untested");
   rejected(t, reported(27_000), "I76", /a is down, but has no open problem/);
+  const onlyImpaired = receive(down(20_000), "p1", { subjects, impaired: subjects });
+  rejected(t, settle(receive(back(onlyImpaired), "r1", { subjects }), "ops"), "I76", /a is down, but has no open problem/);
   rejected(t, settle(back(receive(down(20_000), "p1 r1", { subjects })), "ops"), "I76", /a is down, but has no open problem/);
 });
