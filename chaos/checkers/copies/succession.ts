@@ -95,15 +95,22 @@ function losses(evidence: Evidence, writers: Writers): Verdict[] {
 
 /** The interval begins at the time of the snapshot with which the writer started. That time comes from the host that took it. */
 function mayBeMisdated(evidence: Evidence, writers: Writers, { start }: Writer): boolean {
+  return matchingSnapshots(evidence, writers, start).some(({ value: { host } }) =>
+    evidence.faults.all.some(({ name, target, from }) => name === "jumpWallClock" && target === `agent/${host}` && from < start.t),
+  );
+}
+
+/** The earlier snapshots that have exactly the data with which a writer started. */
+function matchingSnapshots(evidence: Evidence, writers: Writers, start: Writer["start"]): EventOf<"setChanged">[] {
   const { found } = start.value;
-  return evidence.of("setChanged").some(({ t, value: { change, host, data = {} } }) => {
-    if (change !== "takeSnapshot" || t > start.t || writers.gaps(found, data).length + writers.gaps(data, found).length > 0) return false;
-    return evidence.faults.all.some(({ name, target, from }) => name === "jumpWallClock" && target === `agent/${host}` && from < start.t);
+  return evidence.of("setChanged").filter(({ t, value: { change, data = {} } }) => {
+    if (change !== "takeSnapshot" || t > start.t) return false;
+    return writers.gaps(found, data).length === 0 && writers.gaps(data, found).length === 0;
   });
 }
 
 /**
- * Whether a user has named a snapshot, and the writer has found exactly the live data of that time.
+ * Whether the writer has found the snapshot that a user named, and that is exactly the live data of the stated time.
  *
  * For example, a recovery at 40 s brings back the writes from 4 to 12 s, which an earlier one had discarded. A return to the snapshot of
  * 39 s undoes it. That removes those writes again, although they are older than the snapshot.
@@ -112,7 +119,8 @@ function isRequestedReturnTo(evidence: Evidence, writers: Writers, { start, prev
   const { service, index, found } = start.value;
   const requests = evidence.of("recoveryRequested").filter(({ t }) => previous!.start.t < t && t < start.t);
   const own = requests.filter(({ value }) => value.service === service && value.index === index && value.as === undefined);
-  if (own.every(({ value }) => value.snapshot === undefined)) return false;
+  const matching = new Set(matchingSnapshots(evidence, writers, start).map(({ value }) => value.snapshot));
+  if (!own.some(({ value }) => matching.has(value.snapshot))) return false;
   let earlier = previous;
   while (earlier !== undefined && earlier.start.t > time) earlier = earlier.previous;
   if (earlier === undefined) return false;

@@ -15,9 +15,16 @@ function starts(history: Story, task: string, host: string, generation: number, 
   return history.observe("writerStart", `agent/${host}`, { task, ...INDEX, host, volume: host, state: stateOf(role, generation), found });
 }
 
-function changed(history: Story, host: string, change: CopyObservations["setChanged"]["change"], state: SetState, holds: Data): Story {
+function changed(
+  history: Story,
+  host: string,
+  change: CopyObservations["setChanged"]["change"],
+  state: SetState,
+  holds: Data,
+  snapshot = "1-1",
+): Story {
   const snapshots = Object.keys(holds).length;
-  return history.observe("setChanged", `agent/${host}`, { host, volume: host, change, state, snapshot: "1-1", data: holds, snapshots, holds });
+  return history.observe("setChanged", `agent/${host}`, { host, volume: host, change, state, snapshot, data: holds, snapshots, holds });
 }
 
 /** Task `a` has written on `h-s1` until `all.a`. The copy on `h-s2` has its writes until `copied.a`. */
@@ -116,13 +123,16 @@ test("I70: undoing a recovery removes the older writes that it brought back, and
     };
     history.after(1_000).observe("writerEnd", "agent/h-s2", { task: "b" });
     const replaced = { ...copied, b: history.events.at(-1).t };
+    changed(history, "h-s2", "takeSnapshot", stateOf("writer", 2), { ...replaced, ...change }, "2-1");
     starts(recovers("r2", all.a, { snapshot: "1-1" }).after(10), "c", "h-s2", 3, all);
+    changed(history, "h-s2", "takeSnapshot", stateOf("writer", 3), all, "3-1");
     history.after(1_000).observe("writerEnd", "agent/h-s2", { task: "c" });
     return starts(recovers("r3", replaced.b, request), "d", "h-s2", 4, { ...replaced, ...change });
   };
   const { copied } = written();
   excused(t, undone({ snapshot: "2-1" }), /I70: a requested return/);
   rejected(t, undone({}), "I70", /d did not find/);
+  rejected(t, undone({ snapshot: "3-1" }), "I70", /d did not find/);
   rejected(t, undone({ snapshot: "2-1" }, { a: copied.a - 500 }), "I70", /d did not find/);
   rejected(t, undone({ snapshot: "2-1" }, { a: copied.a + 500 }), "I70", /d did not find/);
 });
