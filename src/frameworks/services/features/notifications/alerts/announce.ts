@@ -75,9 +75,11 @@ export function catchUpDraft(incidents: Incidents, missed: number): Draft | unde
   const draft = open.length === 0 ? undefined : problemDraft(open, consequencesOf(open, incidents));
   if (missed === 0) return draft;
   const title = `Up to ${missed} notifications could not be delivered`;
-  return draft === undefined
-    ? { event: "recovery", title: `${title}. No problem is open`, items: [] }
-    : { ...draft, title: `${title}. ${draft.title}` };
+  if (draft !== undefined) return { ...draft, title: `${title}. ${draft.title}` };
+  // An incident that waits for the rate limit follows in a notification of its own.
+  const isAnyWaiting = incidents.values().some((each) => !isEvent(each) && each.end === undefined);
+  if (isAnyWaiting) return { event: "problem", title, items: [] };
+  return { event: "recovery", title: `${title}. No problem is open`, items: [] };
 }
 
 function consequencesOf(causes: readonly Incident[], incidents: Incidents): Incident[] {

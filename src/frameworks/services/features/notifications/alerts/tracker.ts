@@ -72,8 +72,9 @@ export class Tracker {
     for (const [key, { source, subject }] of this.#present) {
       // A wait continues while its whole source cannot be read.
       if (problems.has(key) || !findings.sources.has(source)) continue;
-      // A host whose disk fails again and again is lost and impaired in turns, and never takes tasks.
-      if (key === impairmentKeyOf(subject) && problems.has(keyOf("host", subject))) continue;
+      // A host that is absent and impaired in turns never takes tasks.
+      const isHostAbsent = problems.has(keyOf("host", subject)) || findings.unknown.has(keyOf("host", subject));
+      if (key === impairmentKeyOf(subject) && isHostAbsent) continue;
       this.#present.delete(key);
     }
     for (const { key, source, subject } of problems.values()) {

@@ -1,6 +1,8 @@
 /** Which notifications follow from a series of findings, and how they reach the channels. */
 import test from "ava";
+import { catchUpDraft } from "../../../../../../src/frameworks/services/features/notifications/alerts/announce.ts";
 import { findClusterProblems } from "../../../../../../src/frameworks/services/features/notifications/alerts/cluster-problems.ts";
+import { newIncident } from "../../../../../../src/frameworks/services/features/notifications/alerts/incident.ts";
 import { MemoryStore } from "../../../../../../src/sdk/index.ts";
 import { host, problem, Rig, subjectsOf } from "./rig.ts";
 
@@ -55,6 +57,18 @@ test("27.2 a host that is briefly lost and impaired in turns is reported once", 
   for (let i = 0; i < 10; i++) {
     report(rig, [], silent);
     titles.push(...(await rig.titles(10)));
+    report(rig, impaired);
+    titles.push(...(await rig.titles(10)));
+  }
+  t.deepEqual(titles, ["Host b takes no new tasks"]);
+});
+
+test("27.2 a host that is impaired whenever its agent has reconnected is reported once", async (t) => {
+  const rig = new Rig(t);
+  const titles = [];
+  for (let i = 0; i < 10; i++) {
+    report(rig, [], [{ id: "id-b", confirmed: false, record: { info: { hostname: "b" } } }]);
+    titles.push(...(await rig.titles(5)));
     report(rig, impaired);
     titles.push(...(await rig.titles(10)));
   }
@@ -300,6 +314,14 @@ test("27.4 a channel that has missed too much gets a summary", async (t) => {
   await rig.run(300);
   t.is(rig.inboxes.get("ops").length, 101);
   t.like(rig.inboxes.get("dead"), { length: 1, 0: { title: "Up to 101 notifications could not be delivered. rollout /web fails" } });
+});
+
+test("27.4 a summary is no recovery while an incident waits for the rate limit", (t) => {
+  const waiting = newIncident(host("b"), { share: "infrastructure", quietMs: 0 });
+  const summaryOf = (incident) => catchUpDraft(new Map([[incident.key, incident]]), 101);
+  const title = "Up to 101 notifications could not be delivered";
+  t.like(summaryOf(waiting), { event: "problem", title });
+  t.like(summaryOf({ ...waiting, end: "recovered" }), { event: "recovery", title: `${title}. No problem is open` });
 });
 
 test("a channel that is added later learns of the open problems", async (t) => {
