@@ -91,10 +91,13 @@ add_stray() {
 # Requests only ever get shorter, so an earlier timer may as well run on.
 obey_kill() {
   while [ -n "$child" ] && find_last kill && [ "$found" != "$grace" ]; do
+    # In dash, a trap inside a trap makes the interrupted command appear to have failed. This loop finds the ignored requests.
+    trap '' USR1
     set_grace "$found"
     # A container has a script that delivers its stop signal: see stop-script.ts.
     [ -f "$run/stop" ] && command eval 'sh "$run/stop" "$grace" "$child"' || signal_task TERM
     start_timer
+    trap obey_kill USR1
   done
 }
 
@@ -135,17 +138,16 @@ await_session() {
 # more than this: at `set` it would hang. A request it ignored is found by the next look, and for an alarm it ignored there is
 # this timer, which is shorter.
 start_timer() {
-  [ -z "$BASH_VERSION" ] || trap '' USR1 ALRM
+  [ -z "$BASH_VERSION" ] || trap '' ALRM
   trap 'signal_group KILL "$child"; finish' EXIT
   command eval 'setsid sh -c "$timer" timer "$grace" "$$" "$ledger" & timers="$timers $!"' || signal_task KILL
   trap - EXIT
-  heed_signals
+  trap_alarm
   # Without a process to wait with, it is over at once, and its alarm may have been ignored.
   ! find_last alarm || signal_task KILL
 }
 
-heed_signals() {
-  trap obey_kill USR1
+trap_alarm() {
   trap 'signal_task KILL' ALRM
 }
 
@@ -335,7 +337,8 @@ main() {
   ledger=$run/ledger child= grace= deadline= awaited= timers= lease= is_guest= watched=
   exec 3>&2 2> /dev/null
   trap '' TERM HUP INT QUIT
-  heed_signals
+  trap obey_kill USR1
+  trap_alarm
 
   read -r boot < /proc/sys/kernel/random/boot_id
   identify

@@ -54,6 +54,20 @@ for (const shell of SHELLS) {
     });
   }
 
+  test(`a second kill during the stop script shortens the grace period, and causes no SIGTERM, with ${shell}`, async (t) => {
+    await using host = await ProcessHost.make({ shell });
+    await using containers = await host.open();
+    const runs = new ObservedRuns(containers);
+    const spec = host.shell("echo ready; exec sleep 600");
+    await containers.start(spec);
+    await eventually(async () => (await host.output(spec.runId).catch(() => "")) === "ready\n", "the start of the task");
+    const directory = join(host.runs, spec.runId);
+    const secondKill = `echo "kill 0.500" >> "${directory}/ledger"; kill -s USR1 ${await host.monitorPid(spec.runId)}`;
+    await writeFile(join(directory, "stop"), `[ "$1" = 0.500 ] || { ${secondKill}; }\n`);
+    await containers.kill(spec.runId, 3600_000);
+    t.like(await runs.until(spec.runId, "exited"), { status: 137, killed: true });
+  });
+
   test(`a timer that is over before the monitor listens again ends the task, with ${shell}`, async (t) => {
     const directory = await mkdtemp(join(tmpdir(), "mesarch-shell-"));
     t.teardown(() => rm(directory, { recursive: true }));
