@@ -70,7 +70,7 @@ const codes: { readonly [K in RefusalCode]: "not_found" | "invalid" | "refused" 
 const lists: ReadonlySet<string> = new Set(["listTasks", "listAgents", "listFrameworks", "dumpRegistry"]);
 
 /** Queries that may examine many rows. */
-const scans: ReadonlySet<string> = new Set([...lists, "explainOffers", "getTask"]);
+const scans: ReadonlySet<string> = new Set([...lists, "explainOffers", "getTask", "listDrillReports"]);
 
 type OperatorCall = NonNullable<OperatorRequest["call"]>;
 

@@ -96,6 +96,8 @@ export const rules = {
   configureNetwork: { what: "enable or disable the cluster network", may: { admin: "any" } },
   restrictAccess: { what: "choose which hosts may reach private ports", may: { admin: "any" } },
   drill: { what: "cause faults", may: { admin: "any" } },
+  storeDrillReport: { what: "store the report of a drill", may: { admin: "any" } },
+  viewDrillReports: { what: "read the reports of drills", may: { viewer: "any", ...operators } },
   viewCredentials: { what: "list tokens and identities", may: operators },
   revokeCredentials: { what: "revoke a token or an identity", may: { admin: "any" } },
   endSession: { what: "end this browser session", may: { framework: "own", viewer: "own", operator: "own", admin: "own" } },

@@ -50,7 +50,8 @@ export interface RoundReport {
 }
 
 /** held: every round within the objective, no task harmed. missed: a round took longer. failed: a task harmed, or no end. */
-export type Verdict = "held" | "missed" | "failed";
+export const verdicts = ["held", "missed", "failed"] as const;
+export type Verdict = (typeof verdicts)[number];
 
 export interface DrillReport {
   readonly kind: DrillKind;
@@ -73,6 +74,8 @@ export interface DrillReport {
   readonly findings: readonly string[];
   /** Of the rounds that came to their end. */
   readonly results: readonly RoundReport[];
+  /** The lists were shortened, so that the cluster could store the report. */
+  readonly abridged?: true;
 }
 
 export type DrillFacts = Pick<DrillReport, "kind" | "id" | "started_at" | "cluster" | "version" | "canaries" | "rounds" | "objective_ms">;

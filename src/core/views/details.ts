@@ -33,8 +33,8 @@ export function agentDetails(row: AgentRecord): AgentDetails {
   return { info, incarnation: told, address, registrationNonce: "", version: versionOf(row), ...kept };
 }
 
-export function frameworkDetails({ info, principal, suppressedRoles, standing, lostByMaster }: FrameworkRecord): FrameworkDetails {
-  return { info, principal, suppressedRoles, standing, lostByMaster };
+export function frameworkDetails({ info, principal, suppressedRoles, standing, lostByMaster, isAbandoned }: FrameworkRecord): FrameworkDetails {
+  return { info, principal, suppressedRoles, standing, lostByMaster, ...(isAbandoned && { isAbandoned }) };
 }
 
 export function leadershipDetails(row: LeaderRecord): LeadershipDetails {

@@ -6,6 +6,7 @@ import type { OperatorEvent, OperatorRequest, OperatorResponse, Status } from ".
 import { cleanText } from "../../util/base/clean-text.ts";
 import type { Caller } from "../model/access/caller.ts";
 import { assignedUser, denial, type Policy } from "../authorization/policy.ts";
+import { storedReports } from "../registry/drill-reports.ts";
 import type { OrderedRows } from "../registry/tables/rows.ts";
 import { isExecutor, type Tables } from "../registry/tables.ts";
 import { frameworkAddress } from "./framework-address.ts";
@@ -158,6 +159,8 @@ export function read(tables: Tables, call: OperatorCall, { policy, caller }: Ask
       const allowed = tables.meta?.hostAccess?.allowed ?? [];
       return { $case: "hostAccess", value: { isRestricted: access.isRestricted, allowed, sources, digest, omittedHosts } };
     }
+    case "listDrillReports":
+      return refusal(denial(policy, caller, "viewDrillReports")) ?? { $case: "drillReports", value: { reports: storedReports(tables).map(({ json }) => json) } };
     case "getMaintenanceSchedule":
       return refusal(denial(policy, caller, "viewMaintenanceSchedule")) ?? { $case: "maintenanceSchedule", value: tables.maintenance.schedule.record };
     case "listAgentMaintenance":
@@ -207,6 +210,7 @@ const TABLE_QUERIES = [
   "dumpRegistry",
   "findFramework",
   "getHostAccess",
+  "listDrillReports",
 ] as const;
 const LEADER_QUERIES = ["explainOffers", "listCredentials", "listRoles"] as const;
 

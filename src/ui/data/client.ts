@@ -27,6 +27,7 @@ interface Answers {
   explainOffers: "offerExplanations";
   getMaintenanceSchedule: "maintenanceSchedule";
   listAgentMaintenance: "agentMaintenance";
+  listDrillReports: "drillReports";
   listQuotas: "quotas";
   listRoles: "roles";
   listOperations: "operations";

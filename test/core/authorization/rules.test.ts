@@ -6,6 +6,7 @@ import { updateQuotaRequest } from "../../../src/sdk/operator/quota.ts";
 import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import test from "ava";
+import { sampleReport } from "../../support/fakes/drill-report.ts";
 import type { ServiceError } from "@grpc/grpc-js";
 import { ENROLL_PATH } from "../../../src/api/http/endpoints/enroll.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
@@ -561,6 +562,17 @@ const tries: Readonly<Record<string, Tries | string>> = {
         (response) => response.text.includes(CRASHED) || isAllowed(response),
       ),
       hangLeader: order(() => ({ $case: "hangLeader", value: {} })),
+    },
+    http: {},
+  },
+  storeDrillReport: {
+    grpc: { storeDrillReport: order(() => ({ $case: "storeDrillReport", value: { json: JSON.stringify(sampleReport()) } })) },
+    http: {},
+  },
+  viewDrillReports: {
+    grpc: {
+      listDrillReports: order(() => ({ $case: "listDrillReports", value: {} })),
+      "listDrillReports at a standby": order(() => ({ $case: "listDrillReports", value: {} }), isAllowed, "standby"),
     },
     http: {},
   },

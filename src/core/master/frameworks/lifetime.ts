@@ -44,7 +44,7 @@ export function lost(state: MasterState, tx: Tx, frameworkId: string, ours: bool
   if (state.readOnly !== "") return setAway(state, tx, frameworkId, true);
   const couldBeMany = state.subscriptions.byFramework.size + 1 >= LEAST_MASS_LOSS || state.recentLosses.at.size > 0;
   if (!ours && !couldBeMany && patienceMs(state, state.tables.frameworks.get(frameworkId)) === 0) {
-    remove(state, tx, frameworkId);
+    expire(state, tx, frameworkId);
     return;
   }
   setAway(state, tx, frameworkId, ours);
@@ -54,7 +54,7 @@ export function lost(state: MasterState, tx: Tx, frameworkId: string, ours: bool
 /** The framework announced the close of its stream. That is no sign of an outage, so only its own timeout applies (10.5). */
 export function closedExplicitly(state: MasterState, tx: Tx, frameworkId: string): void {
   if (state.readOnly !== "") setAway(state, tx, frameworkId, true);
-  else if (patienceMs(state, state.tables.frameworks.get(frameworkId)) === 0) remove(state, tx, frameworkId);
+  else if (patienceMs(state, state.tables.frameworks.get(frameworkId)) === 0) expire(state, tx, frameworkId);
   else setAway(state, tx, frameworkId, false);
 }
 
@@ -67,7 +67,7 @@ export function due(state: MasterState, tx: Tx, frameworkId: string): void {
     state.deadlines.set(`framework/${frameworkId}`, tx.now + POSTPONE_MS);
     return;
   }
-  if (record.standing?.$case === "disconnectedAt") return remove(state, tx, frameworkId);
+  if (record.standing?.$case === "disconnectedAt") return expire(state, tx, frameworkId);
   // Not back after a failover: away since this leadership began (5.2).
   putAway(tx, frameworkId, record, state.clockAtStart, true);
   state.deadlines.set(`framework/${frameworkId}`, state.startedAt + patienceMs(state, state.tables.frameworks.get(frameworkId)));
@@ -91,16 +91,22 @@ export function isOver(state: MasterState, now: number, frameworkId: string): bo
   return state.tables.frameworkIndex(frameworkId).running === 0 && hasLeft(state, now, frameworkId);
 }
 
+/** Removes a framework at the end of its failover timeout, and records whether it left work behind. A drill fails if it did. */
+function expire(state: MasterState, tx: Tx, frameworkId: string): void {
+  const { tables } = state;
+  remove(state, tx, frameworkId, tables.frameworkIndex(frameworkId).running > 0 || tables.frameworks.get(frameworkId)?.lostByMaster === true);
+}
+
 /**
  * Ends a framework for good. Its tasks are "to be killed" from here on (4.1): one write, whatever it ran. Its stream
  * gets no further event; closing it is left to the caller, who may have an answer to say first.
  */
-export function remove(state: MasterState, tx: Tx, frameworkId: string): void {
+export function remove(state: MasterState, tx: Tx, frameworkId: string, isAbandoned: boolean = false): void {
   const record = state.tables.frameworks.get(frameworkId);
   if (record === undefined || record.standing?.$case === "removedAt") return;
   const standing = { $case: "removedAt" as const, value: clusterClock(state, tx.now) };
   const unregisteredMs = Math.floor(wallClock(state, tx.now));
-  tx.put({ table: "frameworks", id: frameworkId, record: { ...record, standing, lostByMaster: false, unregisteredMs } });
+  tx.put({ table: "frameworks", id: frameworkId, record: { ...record, standing, lostByMaster: false, unregisteredMs, ...(isAbandoned && { isAbandoned }) } });
   state.deadlines.clear(`framework/${frameworkId}`);
   state.subscriptions.forgetWrite(frameworkId);
   const subscription = state.subscriptions.byFramework.get(frameworkId);

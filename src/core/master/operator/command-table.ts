@@ -7,6 +7,7 @@ import type { CommandEntry, CommandName, Rejection } from "./command.ts";
 import * as agents from "./commands/agents.ts";
 import * as credentials from "./commands/credentials.ts";
 import * as drain from "./commands/drain.ts";
+import * as drills from "./commands/drills.ts";
 import * as frameworks from "./commands/frameworks.ts";
 import * as hostAccess from "./commands/host-access.ts";
 import * as leader from "./commands/leader.ts";
@@ -26,6 +27,7 @@ const entries = {
   ...agents,
   ...credentials,
   ...drain,
+  ...drills,
   ...frameworks,
   ...hostAccess,
   ...leader,

@@ -178,3 +178,19 @@ test("3.6 nobody is removed while we are mute: nobody could come back", (t) => {
   s.advance(10_000);
   t.is(standing(s, framework), "removedAt");
 });
+
+test("10.5 a framework is listed as abandoned only if its failover timeout removed it with unfinished work", (t) => {
+  const isAbandoned = (hasTask, end) => {
+    const s = new Scenario();
+    const agent = s.agent();
+    const framework = s.subscribe({ failoverTimeout: 0 });
+    if (hasTask) framework.accept([task("t1", agent.id)]);
+    end(s, framework);
+    t.is(standing(s, framework), "removedAt");
+    return s.operator({ $case: "listFrameworks", value: {} }).response.answer.value.frameworks[0].record.isAbandoned === true;
+  };
+  t.true(isAbandoned(true, (_, framework) => framework.disconnect()));
+  t.true(isAbandoned(false, (s, framework) => (framework.disconnect(true), s.advance(700_000))));
+  t.false(isAbandoned(false, (_, framework) => framework.disconnect()));
+  t.false(isAbandoned(true, (s, { id }) => s.operator({ $case: "teardownFramework", value: { frameworkId: id } })));
+});

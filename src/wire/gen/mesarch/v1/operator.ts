@@ -113,6 +113,8 @@ export interface OperatorRequest {
     | { $case: "getHostAccess"; value: GetHostAccess }
     | { $case: "reportClusterHosts"; value: ReportClusterHosts }
     | { $case: "setRolePriority"; value: RolePriority }
+    | { $case: "storeDrillReport"; value: StoreDrillReport }
+    | { $case: "listDrillReports"; value: ListDrillReports }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -281,6 +283,23 @@ export interface HangLeader {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** The cluster keeps the latest 50 reports. Masters up to release 0.6.0 know neither this call nor the next. */
+export interface StoreDrillReport {
+  /** As in docs/reference/drills.md. At most 16 KiB. */
+  json: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListDrillReports {
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface DrillReports {
+  /** Each is a JSON document. The newest is first. */
+  reports: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface DumpRegistry {
   /** Tables by their name ("tasks", "agents", …) or by what their keys begin with ("t", "a", …); empty means all. */
   kinds: string[];
@@ -337,6 +356,7 @@ export interface OperatorResponse {
     | { $case: "frameworkAddress"; value: FrameworkAddress }
     | { $case: "stores"; value: Stores }
     | { $case: "hostAccess"; value: HostAccessView }
+    | { $case: "drillReports"; value: DrillReports }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -674,6 +694,8 @@ export interface FrameworkDetails {
     | { $case: "removedAt"; value: number }
     | undefined;
   lostByMaster: boolean;
+  /** As in FrameworkRecord. */
+  isAbandoned?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1044,6 +1066,12 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "setRolePriority":
         RolePriority.encode(message.call.value, writer.uint32(1282).fork()).join();
         break;
+      case "storeDrillReport":
+        StoreDrillReport.encode(message.call.value, writer.uint32(1442).fork()).join();
+        break;
+      case "listDrillReports":
+        ListDrillReports.encode(message.call.value, writer.uint32(1450).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1289,6 +1317,16 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
           case 160: {
             if (tag !== 1282) break;
             message.call = { $case: "setRolePriority", value: RolePriority.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 180: {
+            if (tag !== 1442) break;
+            message.call = { $case: "storeDrillReport", value: StoreDrillReport.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 181: {
+            if (tag !== 1450) break;
+            message.call = { $case: "listDrillReports", value: ListDrillReports.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -1575,6 +1613,18 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "setRolePriority": {
         if (object.call?.value !== undefined && object.call?.value !== null) {
           message.call = { $case: "setRolePriority", value: RolePriority.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "storeDrillReport": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "storeDrillReport", value: StoreDrillReport.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "listDrillReports": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "listDrillReports", value: ListDrillReports.fromPartial(object.call.value) };
         }
         break;
       }
@@ -2753,6 +2803,135 @@ export const HangLeader: MessageFns<HangLeader> = {
   },
 };
 
+function createBaseStoreDrillReport(): StoreDrillReport {
+  return { json: "" };
+}
+
+export const StoreDrillReport: MessageFns<StoreDrillReport> = {
+  encode(message: StoreDrillReport, writer: Writer = new Writer()): Writer {
+    if (message.json !== "") {
+      writer.uint32(10).string(message.json);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): StoreDrillReport {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseStoreDrillReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.json = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<StoreDrillReport>): StoreDrillReport {
+    return StoreDrillReport.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<StoreDrillReport>): StoreDrillReport {
+    const message = createBaseStoreDrillReport();
+    message.json = object.json ?? "";
+    return message;
+  },
+};
+
+function createBaseListDrillReports(): ListDrillReports {
+  return {};
+}
+
+export const ListDrillReports: MessageFns<ListDrillReports> = {
+  encode(message: ListDrillReports, writer: Writer = new Writer()): Writer {
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ListDrillReports {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseListDrillReports();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ListDrillReports>): ListDrillReports {
+    return ListDrillReports.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<ListDrillReports>): ListDrillReports {
+    const message = createBaseListDrillReports();
+    return message;
+  },
+};
+
+function createBaseDrillReports(): DrillReports {
+  return { reports: [] };
+}
+
+export const DrillReports: MessageFns<DrillReports> = {
+  encode(message: DrillReports, writer: Writer = new Writer()): Writer {
+    for (const v of message.reports) {
+      writer.uint32(10).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): DrillReports {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseDrillReports();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.reports = appended(message.reports, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<DrillReports>): DrillReports {
+    return DrillReports.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DrillReports>): DrillReports {
+    const message = createBaseDrillReports();
+    message.reports = object.reports?.map((e) => e) || [];
+    return message;
+  },
+};
+
 function createBaseDumpRegistry(): DumpRegistry {
   return { kinds: [], after: "", limit: 0 };
 }
@@ -3089,6 +3268,9 @@ export const OperatorResponse: MessageFns<OperatorResponse> = {
       case "hostAccess":
         HostAccessView.encode(message.answer.value, writer.uint32(1122).fork()).join();
         break;
+      case "drillReports":
+        DrillReports.encode(message.answer.value, writer.uint32(1442).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3205,6 +3387,11 @@ export const OperatorResponse: MessageFns<OperatorResponse> = {
           case 140: {
             if (tag !== 1122) break;
             message.answer = { $case: "hostAccess", value: HostAccessView.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 180: {
+            if (tag !== 1442) break;
+            message.answer = { $case: "drillReports", value: DrillReports.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -3333,6 +3520,12 @@ export const OperatorResponse: MessageFns<OperatorResponse> = {
       case "hostAccess": {
         if (object.answer?.value !== undefined && object.answer?.value !== null) {
           message.answer = { $case: "hostAccess", value: HostAccessView.fromPartial(object.answer.value) };
+        }
+        break;
+      }
+      case "drillReports": {
+        if (object.answer?.value !== undefined && object.answer?.value !== null) {
+          message.answer = { $case: "drillReports", value: DrillReports.fromPartial(object.answer.value) };
         }
         break;
       }
@@ -5345,6 +5538,7 @@ function createBaseFrameworkDetails(): FrameworkDetails {
     suppressedRoles: [],
     standing: undefined,
     lostByMaster: false,
+    isAbandoned: undefined,
   };
 }
 
@@ -5372,6 +5566,9 @@ export const FrameworkDetails: MessageFns<FrameworkDetails> = {
     }
     if (message.lostByMaster !== false) {
       writer.uint32(56).bool(message.lostByMaster);
+    }
+    if (message.isAbandoned !== undefined) {
+      writer.uint32(1440).bool(message.isAbandoned);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -5420,6 +5617,11 @@ export const FrameworkDetails: MessageFns<FrameworkDetails> = {
             message.lostByMaster = reader.bool();
             continue;
           }
+          case 180: {
+            if (tag !== 1440) break;
+            message.isAbandoned = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -5461,6 +5663,7 @@ export const FrameworkDetails: MessageFns<FrameworkDetails> = {
       }
     }
     message.lostByMaster = object.lostByMaster ?? false;
+    message.isAbandoned = object.isAbandoned ?? undefined;
     return message;
   },
 };

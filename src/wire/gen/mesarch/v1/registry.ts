@@ -190,7 +190,11 @@ export interface FrameworkRecord {
     | number
     | undefined;
   /** Older masters preserve and ignore it. */
-  declinedClaims?: DeclinedClaims | undefined;
+  declinedClaims?:
+    | DeclinedClaims
+    | undefined;
+  /** Its failover timeout removed it while it had running tasks, or after a master had lost it. Releases up to 0.6.0 do not set this. */
+  isAbandoned?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1522,6 +1526,7 @@ function createBaseFrameworkRecord(): FrameworkRecord {
     registeredMs: undefined,
     unregisteredMs: undefined,
     declinedClaims: undefined,
+    isAbandoned: undefined,
   };
 }
 
@@ -1558,6 +1563,9 @@ export const FrameworkRecord: MessageFns<FrameworkRecord> = {
     }
     if (message.declinedClaims !== undefined) {
       DeclinedClaims.encode(message.declinedClaims, writer.uint32(1282).fork()).join();
+    }
+    if (message.isAbandoned !== undefined) {
+      writer.uint32(1440).bool(message.isAbandoned);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1621,6 +1629,11 @@ export const FrameworkRecord: MessageFns<FrameworkRecord> = {
             message.declinedClaims = DeclinedClaims.decode(reader, reader.uint32());
             continue;
           }
+          case 180: {
+            if (tag !== 1440) break;
+            message.isAbandoned = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1667,6 +1680,7 @@ export const FrameworkRecord: MessageFns<FrameworkRecord> = {
     message.declinedClaims = (object.declinedClaims !== undefined && object.declinedClaims !== null)
       ? DeclinedClaims.fromPartial(object.declinedClaims)
       : undefined;
+    message.isAbandoned = object.isAbandoned ?? undefined;
     return message;
   },
 };

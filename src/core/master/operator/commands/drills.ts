@@ -1,0 +1,25 @@
+/** The command that stores the report of a drill. It can be repeated, but a stored report never changes. */
+import { utf8Length } from "../../../model/ids.ts";
+import { decodeReport, storedReportLimits } from "../../../model/stored-drill-report.ts";
+import { deleteReport, putReport, storedReports } from "../../../registry/drill-reports.ts";
+import { RESOURCES_FORMAT } from "../../../registry/formats.ts";
+import { type CommandEntry, done, refuse } from "../command.ts";
+
+export const storeDrillReport: CommandEntry<"storeDrillReport"> = {
+  fromGrpc: ({ json }) => ({ json }),
+  permissions: () => [["storeDrillReport"]],
+  run({ tables }, tx, { json }) {
+    const { count, bytes } = storedReportLimits;
+    if (json.length > bytes || utf8Length(json) > bytes) return refuse("invalid", `a report may take at most ${bytes} bytes`);
+    const id = decodeReport(json)?.id;
+    if (id === undefined) return refuse("invalid", "this is not the report of a drill");
+    // A drill is run to test an upgrade, so it must not raise the format and prevent the rollback.
+    if (tables.meta!.format < RESOURCES_FORMAT)
+      return refuse("conflict", "the registry's format is too old for reports: see mesarch registry convert");
+    const reports = storedReports(tables);
+    const existing = reports.find((report) => report.id === id);
+    if (existing !== undefined) return existing.json === json ? done("stored") : refuse("conflict", `another report has the id ${id}`);
+    tx.put(putReport({ id, json, version: (reports[0]?.version ?? 0) + 1 }), ...reports.slice(count - 1).map(deleteReport));
+    return done("stored");
+  },
+};

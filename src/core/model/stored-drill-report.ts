@@ -1,0 +1,85 @@
+/** The form in which the cluster stores the report of a drill: JSON of a bounded size. */
+import { type DrillReport, verdicts } from "./drill-report.ts";
+import { utf8Length } from "./ids.ts";
+
+/** All reports together fit into one response. */
+export const storedReportLimits = Object.freeze({ count: 50, bytes: 16 * 1024 });
+
+const MAX_FINDING_LENGTH = 500;
+
+/** Shortens the report's lists until it fits. The verdict and the totals still cover all rounds. */
+export function encodeReport(report: DrillReport): string {
+  let json = JSON.stringify(report);
+  for (let length = 20; length >= 0 && utf8Length(json) > storedReportLimits.bytes; length--) json = JSON.stringify(abridge(report, length));
+  return json;
+}
+
+function abridge(report: DrillReport, length: number): DrillReport {
+  const { frameworks, findings, results } = report;
+  return {
+    ...report,
+    abridged: true,
+    ...(frameworks && { frameworks: frameworks.slice(0, length) }),
+    // If a drill has ended early, its last finding is the reason.
+    findings: findings.slice(Math.max(0, findings.length - length)).map((finding) => finding.slice(0, MAX_FINDING_LENGTH)),
+    results: results.slice(0, length).map(({ frameworks: _, ...round }) => ({ ...round, findings: [] })),
+  };
+}
+
+/** Returns undefined unless the command line and the UI can show it. The fields and kinds of later releases are accepted. */
+export function decodeReport(json: string): DrillReport | undefined {
+  try {
+    const value: unknown = JSON.parse(json);
+    return isReport(value) ? (value as DrillReport) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+type Check = (value: unknown) => boolean;
+
+const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null;
+const isString = (value: unknown): value is string => typeof value === "string";
+const isNumber: Check = Number.isFinite;
+const isTime: Check = (value) => value === null || isNumber(value);
+const isPhases: Check = (value) => isObject(value) && Object.values(value).every(isNumber);
+
+function optional(check: Check): Check {
+  return (value) => value === undefined || check(value);
+}
+
+function listOf(check: Check): Check {
+  return (value) => Array.isArray(value) && value.every(check);
+}
+
+function objectWith(fields: Readonly<Record<string, Check>>): Check {
+  return (value) => isObject(value) && Object.entries(fields).every(([name, check]) => check(value[name]));
+}
+
+const isCounts = objectWith({
+  running_before: isNumber,
+  lost: isNumber,
+  killed: isNumber,
+  restarted: isNumber,
+  duplicated: isNumber,
+  ended_with_host: optional(isNumber),
+});
+
+const isReport = objectWith({
+  id: (value) => isString(value) && /^[\w-]{1,64}$/.test(value),
+  kind: isString,
+  name: optional(isString),
+  started_at: isString,
+  cluster: isString,
+  rounds: isNumber,
+  objective_ms: isNumber,
+  verdict: (value) => verdicts.some((verdict) => verdict === value),
+  failover_ms: objectWith({ p50: isTime, p99: isTime, max: isTime }),
+  tasks: isCounts,
+  frameworks: optional(listOf(objectWith({ id: isString, name: isString, outcome: isString, after_ms: isTime }))),
+  phases_ms: isPhases,
+  findings: listOf(isString),
+  results: listOf(
+    objectWith({ round: isNumber, failover_ms: isNumber, from: isString, to: isString, cause: isString, phases_ms: isPhases, tasks: isCounts }),
+  ),
+});
