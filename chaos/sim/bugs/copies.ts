@@ -36,7 +36,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
     find: "until: now }",
     replace: "until: timeOf(snapshot, set) + 3_000 }",
     breaks: ["I70"],
-    plan: "fenced-writer",
+    plan: "hung-writer",
   },
   {
     name: "a restored backup is trusted to name the writer",

@@ -66,6 +66,12 @@ export class VolumeSets {
     return this.store.saveState(key, { ...this.get(key).state, ...changes });
   }
 
+  /** Only a new serial must be durable, so a set on another disk serves its rounds while the work directory takes no writes (21.3). */
+  recordRound(key: SetKey, state: SetRecord): Promise<void> {
+    const mayBeForgotten = state.leaseSerial === this.get(key).state.leaseSerial;
+    return (mayBeForgotten ? this.store.saveStateIfPossible?.(key, state) : undefined) ?? this.store.saveState(key, state);
+  }
+
   /** Returns the id of a new snapshot of a writer, which is newer than `others`. `isIdle` states that no task uses the set. */
   async takeSnapshot(key: SetKey, { others, isIdle }: { others?: readonly SnapshotId[]; isIdle: boolean }): Promise<SnapshotId> {
     const id = nextSnapshotId(this.get(key), this.#options.clock.wall(), others);

@@ -122,6 +122,10 @@ export class HostSnapshots implements SnapshotStore {
     return explained(key, "given its new state", () => this.withSetOf(key, async (set) => required(set).saveState(state)));
   }
 
+  saveStateIfPossible(key: SetKey, state: SetState): Promise<void> {
+    return this.withSetOf(key, async (set) => required(set).saveStateIfPossible(state));
+  }
+
   takeSnapshot(key: SetKey, id: SnapshotId, isIdle = false): Promise<void> {
     return explained(key, "captured in a snapshot", () => this.#withOpenSet(key, ({ image }) => image.takeSnapshot(id), isIdle));
   }

@@ -15,6 +15,7 @@ import { join } from "node:path";
 import type { Space } from "../../core/interfaces/snapshot-store.ts";
 import type { SetState, SnapshotId } from "../../core/model/volumes/copy-tasks.ts";
 import { volumeKey, type VolumeSpec } from "../../core/model/volumes/volume-spec.ts";
+import { abortable } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { syncDirectory } from "../../util/files/replace-file.ts";
 import { runDiskScript } from "../containers/disk/disk-tools.ts";
@@ -50,6 +51,7 @@ interface Member {
 }
 
 const PROGRESS_INTERVAL_MS = 1_000;
+const OPTIONAL_WRITE_TIMEOUT_MS = 5_000;
 /** Room on the host for the metadata of a new image. */
 const NEW_IMAGE_BYTES = 16 * MEBIBYTE;
 
@@ -63,6 +65,8 @@ export class VolumeSet {
   #isEnforced: boolean | undefined;
   /** For a copy of a set that grows: what its source takes. Undefined until that has answered. */
   #sourceBytes: number | undefined;
+  /** A write of the record that its caller may have stopped waiting for. Never rejects. */
+  #optionalWrite: Promise<void> | undefined;
 
   constructor(options: VolumeSetOptions, record: SetRecord) {
     this.#options = options;
@@ -249,6 +253,15 @@ export class VolumeSet {
     return this.#save({ state });
   }
 
+  async saveStateIfPossible(state: SetState): Promise<void> {
+    const { records, onProblem } = this.#options;
+    this.#record = { ...this.#record, state };
+    if (this.#optionalWrite !== undefined) return;
+    const write = records.writeSet(this.#record).catch(onProblem);
+    this.#optionalWrite = write.finally(() => (this.#optionalWrite = undefined));
+    await abortable(this.#optionalWrite, AbortSignal.timeout(OPTIONAL_WRITE_TIMEOUT_MS)).catch(() => {});
+  }
+
   async restore(id: SnapshotId): Promise<void> {
     this.image.requireSnapshot(id);
     if (!this.directoriesOf(id).every((directory) => existsSync(directory))) {
@@ -308,6 +321,7 @@ export class VolumeSet {
 
   async #end(): Promise<void> {
     await this.image.remove();
+    await this.#optionalWrite;
     await this.#options.records.removeSet(this.#record.name);
     this.#members = [];
   }
@@ -367,6 +381,7 @@ export class VolumeSet {
   }
 
   async #save(changes: Partial<SetRecord>): Promise<void> {
+    await this.#optionalWrite;
     const record = { ...this.#record, ...changes };
     try {
       await this.#options.records.writeSet(record);

@@ -48,6 +48,8 @@ export interface SnapshotStore<State extends SetState = SetState> {
   /** Turns the live files of a set that no task uses into plain volumes again, and deletes its snapshots and state. */
   dissolve(set: SetKey, signal: AbortSignal): Promise<void>;
   saveState(set: SetKey, state: State): Promise<void>;
+  /** For a change that a restart may forget. It takes effect even if the disk of the records fails or hangs. Default: `saveState`. */
+  saveStateIfPossible?(set: SetKey, state: State): Promise<void>;
 
   /**
    * Captures the live files of all volumes at one instant, as a power cut would leave them or newer. `isIdle` states that no task uses

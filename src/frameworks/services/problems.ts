@@ -278,13 +278,16 @@ function recoveryNotice(view: ServiceView, { index, host, transfer }: IndexCopie
   const how = { automatic: `recovered automatically from the loss of ${fromHost}`, rewind: "returned to an earlier snapshot" };
   const event = `instance ${index} was ${reason === "automatic" || reason === "rewind" ? how[reason] : `recovered from the loss of ${fromHost}`}`;
   const span = lost && formatDuration(Math.max(0, Math.ceil((lost.until - lost.from) / 1_000)) * 1_000);
-  const loss = lost === undefined ? "" : `. It lost any writes from ${time(lost.from)} to ${time(lost.until)} (${span})`;
+  const loss = lost === undefined ? " with all of its data" : `. It lost any writes from ${time(lost.from)} to ${time(lost.until)} (${span})`;
   return [
     problemOf(view, {
       kind: "recovery",
       title: `Service ${view.id} was recovered on ${host}${span === undefined ? "" : `, and lost up to ${span} of writes`}`,
       cause: `${event}, and continues on ${host}${loss}`,
-      remedy: `Check what clients wrote in that time. Those writes stay on ${fromHost} for as long as its disk works.`,
+      remedy:
+        lost === undefined
+          ? `Check ${fromHost}.`
+          : `Check what clients wrote in that time. Those writes stay on ${fromHost} for as long as its disk works.`,
       commands: [command("data copies", view.id)],
       index,
       occurrence,

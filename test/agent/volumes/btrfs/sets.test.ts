@@ -277,3 +277,15 @@ test.serial.skipIf(Btrfs.missing)("missing programs are an obstacle until they a
   const output = await shell(`PATH=$PWD/bin:$PATH unshare --mount sh -ec '${HIDE}; ${process.execPath} ${script}'`, directory);
   t.regex(output, /Install the package btrfs-progs.*\nundefined$/);
 });
+
+test.serial.skipIf(Btrfs.missing)("21.3: the state of a round takes effect although its record cannot be written, and is stored later", async (t) => {
+  const host = await SetHost.start(t, "writer", { onProblem: () => {} });
+  await shell("mv volume-records away; touch volume-records", host.disks.work);
+  await t.throwsAsync(host.store.saveState(DATA, stateOf("writer", 2)));
+  await host.store.saveStateIfPossible(DATA, { ...WRITER, lastRound: 1 });
+  t.deepEqual(host.store.find(DATA).state, { ...WRITER, lastRound: 1 });
+  await shell("rm volume-records; mv away volume-records", host.disks.work);
+  await host.store.saveStateIfPossible(DATA, { ...WRITER, lastRound: 2 });
+  await host.restart();
+  t.like(host.store.find(DATA).state, { lastRound: 2 });
+});

@@ -37,10 +37,14 @@ import {
 import { wasLeftBehind } from "./snapshot-times.ts";
 import { dropWaiting, requestCopyTask } from "./task-slots.ts";
 
-/** `offers` launches nothing. It keeps the offers coming, with which copy-offers.ts reserves room or destroys the copy. `renew` follows without rounds. */
-type Purpose = "follow" | "renew" | "sync" | "handover" | "offers";
+/**
+ * `offers` launches nothing. It keeps the offers coming, with which copy-offers.ts reserves room or destroys the copy. `renew` follows without
+ * rounds. `rescue` makes rounds without renewing the lease, and `last` does so after the lease has ended.
+ */
+type Purpose = "follow" | "renew" | "sync" | "rescue" | "last" | "handover" | "offers";
 
-/** The interval while a move waits for a recent round. */
+const RENEWING: ReadonlySet<Purpose> = new Set(["follow", "renew", "sync"]);
+/** The interval while a move waits for a recent round, or a recovery for the end of the lease. */
 const SYNC_SECONDS = 5;
 /** For a handover that is still running when the definition drops its copy. */
 const FALLBACK_SETTINGS = { everySeconds: 60, keep: { hourly: 168, daily: 366 } } as const;
@@ -100,9 +104,9 @@ export function newTask(
   const { app } = currentVersion(service);
   const { lineage, generation, address, lastSerial } = writer.set;
   const common = { lineage, generation, source: addressOf(writer, address!) };
-  const leaseSerial = purpose !== "handover" && isRenewer(state, writer, token) ? numberAfter(state, lastSerial) : undefined;
+  const leaseSerial = RENEWING.has(purpose) && isRenewer(state, writer, token) ? numberAfter(state, lastSerial) : undefined;
   const { everySeconds, keep } = app.durability ?? FALLBACK_SETTINGS;
-  const seconds = purpose === "sync" ? Math.min(everySeconds, SYNC_SECONDS) : everySeconds;
+  const seconds = purpose === "follow" || purpose === "renew" ? everySeconds : Math.min(everySeconds, SYNC_SECONDS);
   const isPaused = purpose === "renew" || undefined;
   const imagesKey = purpose === "handover" ? undefined : imagesKeyOf(state, service, writer.index);
   const { images, credentials = [] } = imagesKey === undefined ? {} : imageRequestFor(state, service, writer.index);
@@ -127,8 +131,8 @@ export function taskOn(
   return { ...forOwner(copyTaskOf(app, volume.index, taskId, instruction, credentials), owner), resources: taskResources(volume, app) };
 }
 
-export function isSyncTask(state: State, app: App, writer: Writer, { token, task }: CopyRecord): boolean {
-  return task?.signature === signatureOf(state, app, writer, token, "sync");
+export function hasTaskFor(state: State, app: App, writer: Writer, { token, task }: CopyRecord, purpose: Purpose): boolean {
+  return task?.signature === signatureOf(state, app, writer, token, purpose);
 }
 
 function taskResources(volume: VolumeRecord, app: App): Resource[] {
@@ -144,6 +148,8 @@ function purposeOf(state: State, app: App, writer: Writer, copy: CopyRecord): Pu
     const isTarget = copy.token === targetOf(writer)?.token;
     if (isTarget && transfer!.stage === "reserving") return "offers";
     if (isTarget && transfer!.stage === "syncing") return "sync";
+    if (isTarget && transfer!.stage === "fencing" && transfer!.lastRound === undefined) return "rescue";
+    if (isTarget && transfer!.stage === "fencing" && transfer!.lastRound === "due") return "last";
     if (isTarget && transfer!.stage === "handover") return "handover";
     if (["fencing", "stopping", "handover"].includes(transfer!.stage)) return undefined;
   }

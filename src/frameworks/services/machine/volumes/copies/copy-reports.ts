@@ -96,7 +96,7 @@ function applyEnd(state: State, writer: Writer, token: string, { task: { key, ha
   const wasOnAgent = STOPPED.has(status?.state) || hasDiedWithHost;
   if (wasOnAgent && state.copies.inventory.hasListed(copy.agentId, writer.serviceId)) watch.wasUsedAfterListing = true;
   const writerWatch = state.copies.watch(writer.token);
-  writerWatch.renewedAt = state.now;
+  if (copy.task.leaseSerial !== undefined) writerWatch.renewedAt = state.now;
   const cause = ((error instanceof Error ? error.message : status?.message) ?? "no reason was given").slice(0, MAX_MESSAGE_LENGTH).toWellFormed();
   // A backup of etcd may lack the confirmation of a copy that has data by now.
   if (!copy.isConfirmed && copy.isUnlisted !== true && isVerified(state, writer)) {

@@ -137,7 +137,7 @@ export function recoveryAdvice(state: State, service: Service, volume: VolumeRec
     return `Its recovery from ${source} has failed: ${failedRecovery}. ${retry}`;
   }
   if (obstacle === undefined)
-    return `Otherwise it is recovered automatically from ${source} when its lease has ended, which discards the later writes`;
+    return `Otherwise it is recovered automatically from ${source} when its lease has ended, which discards the later writes unless the copy can still fetch them`;
   const note = leaseSecondsOf(currentVersion(service).app) === undefined ? "" : `It is not recovered automatically, because ${obstacle}. `;
   return `${note}To continue from ${source} without the later writes, ${recoveryStep(volume)}`;
 }

@@ -43,16 +43,14 @@ export function whyNotAutomatic(service: Service, writer: Writer): string | unde
   return fetchedSerial > abandonedSerial ? undefined : "the copy had not taken over the renewal of the lease";
 }
 
-/** Whether nothing can have renewed the lease for longer than it lasts. */
-export function isFenced(state: State, writer: Writer): boolean {
+/** The time by which the lease has certainly ended. Undefined while it may still be renewed. */
+export function fencedAt(state: State, writer: Writer): number | undefined {
   const { launch, copies, fetchedSerial = 0 } = writer.set;
-  const mayRenew = copies.some(({ task, agentId }) => {
-    return task !== undefined && ((task.leaseSerial ?? 0) >= fetchedSerial || agentId === writer.set.transfer!.toAgentId);
-  });
-  if (mayRenew || state.subscribedAt === undefined) return false;
+  const mayRenew = copies.some(({ task }) => task !== undefined && (task.leaseSerial ?? 0) >= fetchedSerial);
+  if (mayRenew || state.subscribedAt === undefined) return undefined;
   const leaseMs = launch!.leaseSeconds! * 1_000;
   const since = Math.max(state.subscribedAt, state.copies.watch(writer.token).renewedAt, writer.set.transfer!.since);
-  return isDue(state, writer, since + leaseMs + Math.max(MIN_MARGIN_MS, leaseMs * MARGIN_SHARE));
+  return since + leaseMs + Math.max(MIN_MARGIN_MS, leaseMs * MARGIN_SHARE);
 }
 
 /**

@@ -33,10 +33,11 @@ export function handOver(state: State, service: Service, old: Writer, last: Snap
 /** The old writer is off, or its lease has ended. */
 export function replaceWriter(state: State, service: Service, old: Writer): void {
   const target = targetOf(old)!;
-  const { from } = old.set.transfer!;
+  const { from, lastRound } = old.set.transfer!;
+  const recovered = lastRound === "fetched" ? undefined : (from ?? newestOf(target));
   stopIndex(state, service, old.index);
   giveUpOrphans(state, old, ({ agentId }) => agentId === old.agentId);
-  const writer = promote(state, service, old, target, nextGeneration(state, old, from ?? "latest", from ?? newestOf(target)));
+  const writer = promote(state, service, old, target, nextGeneration(state, old, from ?? "latest", recovered));
   keepReplaced(state, service, old, writer.set.generation);
   for (const instance of launchedAt(service, old.index)) forgetInstance(state, instance);
   announce(state, writer);
@@ -82,7 +83,8 @@ function nextGeneration(state: State, { set }: Writer, from: SnapshotId | "lates
 
 function announce(state: State, writer: Writer): void {
   const transfer = writer.set.transfer!;
-  if (isMove(transfer)) return recordTransferEvent(state, writer, `moved from ${transfer.fromHost} to ${writer.host} with all of its data`);
+  if (isMove(transfer) || transfer.lastRound === "fetched")
+    return recordTransferEvent(state, writer, `moved from ${transfer.fromHost} to ${writer.host} with all of its data`);
   const [from, until] = [transfer.lost!.from, transfer.lost!.until].map((time) => new Date(time).toISOString());
   const how = transfer.reason === "automatic" ? `recovered automatically after the loss of ${transfer.fromHost}` : "recovered from a snapshot";
   recordTransferEvent(state, writer, `${how}, on ${writer.host}; the writes from ${from} until ${until} are lost`);

@@ -130,6 +130,8 @@ export interface Transfer extends Pick<TransferView, "id" | "fromHost" | "toHost
   readonly author?: string | undefined;
   /** An instance without a record still wrote when the recovery was decided, so the lost interval ends only with the launch. */
   readonly isLossOpen?: true | undefined;
+  /** In an automatic recovery, once the lease has ended: the round that fetches the old instance's last writes (21.6). */
+  readonly lastRound?: "due" | "fetched" | "missed" | undefined;
 }
 
 /** The data with which the only index of a new service starts. */

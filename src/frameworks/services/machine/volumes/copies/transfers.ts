@@ -9,10 +9,10 @@ import { describeAmounts, isNothing } from "../../placement/amounts.ts";
 import { countReady, DrainCapacity } from "../../placement/drain-capacity.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { imageViewOf, launchObstacle } from "./copy-images.ts";
-import { isSyncTask } from "./copy-launches.ts";
+import { hasTaskFor } from "./copy-launches.ts";
 import { requestCopy } from "./copy-placement.ts";
 import { isDrainCancelled, isDrainPatient } from "./drains.ts";
-import { isFenced, whyNotAutomatic } from "./leases.ts";
+import { fencedAt, whyNotAutomatic } from "./leases.ts";
 import { handOver, replaceWriter, rewindInPlace } from "./promotion.ts";
 import type { CopyRecord, CopyTask, Transfer, TransferStage, Writer } from "./set-records.ts";
 import { updateSet } from "./set-updates.ts";
@@ -62,7 +62,7 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
   syncing(state, service, writer, transfer) {
     const target = targetOf(writer)!;
     const { task, problem, token } = target;
-    const isSyncing = task !== undefined && isSyncTask(state, currentVersion(service).app, writer, target);
+    const isSyncing = task !== undefined && hasTaskFor(state, currentVersion(service).app, writer, target, "sync");
     const rounds = isSyncing && problem === undefined ? task.rounds : 0;
     // Until this task has reported a round, the state of the images may be that of an earlier task.
     const image = rounds > 0 ? imageViewOf(state, service, writer, target) : undefined;
@@ -80,11 +80,13 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
     return `the copy on ${transfer.toHost} gets no snapshot: ${slotWaitOf(writer.host, target) ?? problem?.message ?? "its task has not reported one"}`;
   },
 
-  fencing(state, service, writer) {
+  fencing(state, service, writer, transfer) {
     forgetWaiting(state, service, writer);
     const obstacle = whyNotAutomatic(service, writer);
-    if (obstacle === undefined && isFenced(state, writer)) replaceWriter(state, service, writer);
-    return obstacle;
+    if (obstacle !== undefined) return obstacle;
+    const lastRound = lastRoundOf(state, service, writer, transfer);
+    const current = lastRound === transfer.lastRound ? writer : updateSet(state, writer, { transfer: { ...transfer, lastRound } });
+    if ((lastRound === "fetched" || lastRound === "missed") && targetOf(current)!.task === undefined) replaceWriter(state, service, current);
   },
 
   stopping(state, service, writer, { reason, from }) {
@@ -167,6 +169,19 @@ function obstacleOf(state: State, writer: Writer, { reason, stage, toAgentId, to
   const target: CopyRecord | undefined = targetOf(writer);
   if (target === undefined) return `the copy on ${toHost} is gone`;
   return isCopyAvailable(state, target) ? noteUnsupported(state, writer, target) : `${toHost} is out of contact, or being drained`;
+}
+
+/** A round that begins after the end of the lease has every write. Only a writer that has served a round since its loss is waited for. */
+function lastRoundOf(state: State, service: Service, writer: Writer, { lastRound }: Transfer): Transfer["lastRound"] {
+  const endedAt = fencedAt(state, writer);
+  if (endedAt === undefined || !isDue(state, writer, endedAt)) return undefined;
+  if (lastRound === "fetched" || lastRound === "missed") return lastRound;
+  const target = targetOf(writer)!;
+  const hasFetched = (target.task?.rounds ?? 0) > 0;
+  const isFetching = target.task !== undefined && (target.wait ?? state.copies.watch(target.token).progress) !== undefined;
+  if (lastRound === undefined) return hasFetched || isFetching ? "due" : "missed";
+  if (hasFetched && hasTaskFor(state, currentVersion(service).app, writer, target, "last")) return "fetched";
+  return isDue(state, writer, endedAt + (isFetching ? 5 * STALL_TIMEOUT_MS : OFFER_TIMEOUT_MS)) ? "missed" : "due";
 }
 
 /** A drain stops an instance only if the service can do without it. */

@@ -11,6 +11,18 @@ const removals = (cluster: CopyCluster) => cluster.machine.queries.removals().ma
 const events = (cluster: CopyCluster) => cluster.machine.queries.events("/web").map(({ message }) => message);
 const readyOn = (cluster: CopyCluster, id?: string) => cluster.instances(id).flatMap(({ host, isReady }) => (isReady ? [host] : []));
 
+const isLeaseRenewed = (cluster: CopyCluster) => cluster.tasksWith("follow").some((task) => instructionIn(task).leaseSerial !== undefined);
+
+/** The writer's host counts as lost, but serves its clients and its copy. Returns when the lease has ended. */
+function afterLeaseOfLiveWriter(): CopyCluster {
+  const cluster = CopyCluster.running(AUTOMATIC);
+  cluster.connection.inbox.push({ type: "hosts", hosts: [{ agentId: "agent0", state: "silent", seconds: 0 }], isComplete: true });
+  cluster.runUntil(() => !isLeaseRenewed(cluster));
+  cluster.run(59 * SECOND);
+  cluster.halted.add(cluster.tasksWith("write")[0]!);
+  return cluster;
+}
+
 function withoutWriter(fields: object = {}, agents: number = 3): CopyCluster {
   const cluster = CopyCluster.running(fields, agents);
   cluster.powerOff(cluster.writerHost);
@@ -148,11 +160,29 @@ test("the data is lost only when the copy's agent is gone too", (t) => {
 
 test("21.6: an automatic recovery waits for the lease after the end of the follow task, and is ready within two minutes", (t) => {
   const cluster = withoutWriter(AUTOMATIC);
-  const untilFence = cluster.runUntil(() => cluster.tasksWith("follow").length === 0);
+  const untilFence = cluster.runUntil(() => !isLeaseRenewed(cluster));
   const untilLaunch = cluster.runUntil(() => cluster.tasksWith("write").length > 0);
   const untilReady = cluster.runUntil(() => readyOn(cluster).length > 0);
   t.true(untilFence >= 30 * SECOND && untilLaunch >= 70 * SECOND && untilFence + untilLaunch + untilReady <= 105 * SECOND);
   t.true(events(cluster).some((message) => message.startsWith("recovered automatically after the loss of agent0")));
+});
+
+test("21.6: a lost writer that can still be copied moves with every write", (t) => {
+  const cluster = afterLeaseOfLiveWriter();
+  cluster.run(20 * SECOND);
+  t.like(cluster.view(), { host: "agent1", transfer: { stage: "done", lost: undefined } });
+  t.is(cluster.dataOf(), cluster.writes);
+  t.true(events(cluster).includes("moved from agent0 to agent1 with all of its data"));
+});
+
+test("21.6: if the last round fails, a recovery loses and states only the writes since the round before", (t) => {
+  const cluster = afterLeaseOfLiveWriter();
+  const endedAt = cluster.now;
+  cluster.roundProblem = { code: "failed", message: "its disk fails" };
+  cluster.run(50 * SECOND);
+  t.like(cluster.view(), { host: "agent1", transfer: { stage: "done" } });
+  t.true(cluster.view().transfer!.lost!.from >= endedAt - 5 * SECOND);
+  t.true(cluster.writes - cluster.dataOf()! <= 20);
 });
 
 test("a takeover begins the wait for the lease again", (t) => {
