@@ -63,6 +63,10 @@ export interface MasterOptions {
   readonly failedDisks?: (() => FailedDisk[]) | undefined;
   /** Set in a cluster that `mesarch setup` has created, where the host of each etcd member has one master. */
   readonly hasMasterPerEtcdMember?: boolean | undefined;
+  /** Whether a removal that leaves no spare master or member of etcd is a problem. */
+  readonly expectsSpareMaster?: boolean | undefined;
+  /** The voting members of etcd now, and the most that this host has known. Undefined unless the master follows etcd's membership. */
+  readonly memberCounts?: (() => { readonly left: number; readonly before: number } | undefined) | undefined;
   readonly machine: MasterSettings;
 }
 

@@ -84,6 +84,11 @@ export const masterOptions = {
     default: false,
     group: election,
   }),
+  expectSpareMaster: onOff({
+    doc: "List it as a problem if masters or members of etcd have been removed, and none is spare",
+    default: true,
+    group: election,
+  }),
 
   agentPingInterval: duration({ doc: "Longest interval of pings to each agent", default: "15s", min: 100, max: hour, group: agents }),
   agentPingTimeout: duration({

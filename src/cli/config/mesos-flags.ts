@@ -2,6 +2,7 @@
 import { limits } from "../../core/model/bounds/limits.ts";
 import { type AgentConfig, agentOptions } from "./agent-options.ts";
 import { type MasterConfig, masterOptions } from "./master-options.ts";
+import { type Environment, shownVariables } from "./shared-settings.ts";
 
 export interface MesosFlag {
   readonly name: string;
@@ -16,7 +17,7 @@ function authenticated(endpoints: readonly string[], { requireSecurity }: { read
 }
 
 /** Returns the master's options, plus the Mesos flags that have an equivalent here. `port` is added later, once the HTTP port is bound. */
-export function mesosFlags(config: MasterConfig): MesosFlag[] {
+export function mesosFlags(config: MasterConfig, env?: Environment): MesosFlag[] {
   return sorted({
     ...ownFlags(masterOptions, config),
     ...authenticated(["agents", "frameworks", "http_frameworks", "http_readonly", "http_readwrite"], config),
@@ -30,6 +31,7 @@ export function mesosFlags(config: MasterConfig): MesosFlag[] {
     max_operator_event_stream_subscribers: String(limits.operatorStreams),
     framework_sorter: "drf",
     role_sorter: "drf",
+    telemetry: env && new URLSearchParams(shownVariables(env)).toString(),
   });
 }
 

@@ -4,9 +4,11 @@ import { backgroundClock, type Clock } from "../../util/async/clock.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { replaceFile } from "../../util/files/replace-file.ts";
 import type { EtcdOptions } from "../../master/etcd/options.ts";
+import type { MasterOptions } from "../../master/options.ts";
 import type { ClusterAuthorityOptions } from "../../security/cluster-authority.ts";
 import { type EtcdAuthority, renewedEtcdCertificate } from "../../security/etcd-authority.ts";
 import type { MasterConfig } from "../config/master-options.ts";
+import { sharedSettings } from "../config/shared-settings.ts";
 import { etcdEndpoints } from "./etcd-access.ts";
 import type { ReloadContext } from "./watch-files.ts";
 
@@ -36,15 +38,28 @@ export async function keepEtcdCertificate(config: CertificateFiles, log: Log, cl
   clock.after(CHECK_INTERVAL_MS, () => void keepEtcdCertificate(config, log, clock));
 }
 
-/** Returns the option that makes the store follow etcd's membership, if there is a file for the members. */
-export function rememberEtcdMembers({ etcdMembersFile: path }: MasterConfig, log: Log): Pick<EtcdOptions, "onMembers"> {
+/**
+ * Returns the options that make the master follow etcd's membership, if there is a file for the members. A second file has the highest
+ * number of members so far, because etcd does not report that one was removed.
+ */
+export async function rememberEtcdMembers(
+  { etcdMembersFile: path }: Pick<MasterConfig, "etcdMembersFile">,
+  log: Log,
+): Promise<Pick<EtcdOptions, "onMembers"> & Pick<MasterOptions, "memberCounts">> {
   if (path === undefined) return {};
+  const peakPath = `${path}.peak`;
+  let peak = Number(/^\d{1,3}$/m.exec(await readFile(peakPath, "utf8").catch(() => ""))?.[0] ?? 0);
+  let current: number | undefined;
   let writing = Promise.resolve();
   return {
+    memberCounts: () => (current === undefined ? undefined : { left: current, before: peak }),
     onMembers: (endpoints) => {
       log.info("etcd's members", { endpoints });
+      current = endpoints.length;
+      peak = Math.max(peak, current);
       writing = writing
         .then(() => replaceFile(path, membersText(endpoints), { isDurable: true }))
+        .then(() => replaceFile(peakPath, `${peak}\n`, { isDurable: true }))
         .catch((error: unknown) => log.warn(`the members of etcd cannot be saved: ${fileTrouble(error)}`, { path }));
     },
   };
@@ -58,7 +73,13 @@ export function etcdAccessForJoins(config: MasterConfig): ClusterAuthorityOption
   if (config.etcdCaKey === undefined) return undefined;
   return async () => {
     const { certificate, key } = await readAuthority(config);
-    return { etcdCaCertificate: certificate, etcdCaKey: key, etcdEndpoints: await etcdEndpoints(config), etcdPrefix: config.etcdPrefix };
+    return {
+      etcdCaCertificate: certificate,
+      etcdCaKey: key,
+      etcdEndpoints: await etcdEndpoints(config),
+      etcdPrefix: config.etcdPrefix,
+      settings: sharedSettings(config, process.env),
+    };
   };
 }
 

@@ -137,6 +137,7 @@ function httpOptions(config: MasterConfig): NonNullable<MasterProcessOptions["ht
 
 async function processOptions(config: MasterConfig, reloadContext: ReloadContext): Promise<MasterProcessOptions> {
   const policy = await loadPolicy(config, reloadContext);
+  const { memberCounts, ...membership } = await rememberEtcdMembers(config, reloadContext.log);
   return {
     security: await masterSecurity(config, policy, reloadContext),
     listen: hostPort(config.ip, config.grpcPort),
@@ -146,6 +147,8 @@ async function processOptions(config: MasterConfig, reloadContext: ReloadContext
       name: config.name,
       version: version(),
       advertiseHost: advertisedHost(config),
+      expectsSpareMaster: config.expectSpareMaster,
+      memberCounts,
       leaseTtlSeconds: config.leaseTtl / 1000,
       heartbeatMs: config.peerHeartbeat,
       suspicion: { ...defaultSuspicionSettings, silenceMs: config.peerSilence },
@@ -170,7 +173,7 @@ async function processOptions(config: MasterConfig, reloadContext: ReloadContext
         domain: config.domain === undefined ? undefined : domainOf(config.domain),
       },
     },
-    etcd: { ...(await etcdAccess(config)), ...rememberEtcdMembers(config, reloadContext.log) },
+    etcd: { ...(await etcdAccess(config)), ...membership },
     zooKeeper: await zooKeeperAccess(config),
     allowDrills: config.allowDrills,
     program: [process.execPath, ...process.execArgv, process.argv[1]!],
@@ -185,5 +188,5 @@ function rateLimitsOf(configured: string): Promise<RateLimits> {
 function ownFacts(config: MasterConfig): OwnFacts {
   const files = new AttachedFiles();
   if (config.logFile !== undefined) files.attach("/master/log", config.logFile);
-  return { flags: mesosFlags(config), files, build: buildInfo() };
+  return { flags: mesosFlags(config, process.env), files, build: buildInfo() };
 }

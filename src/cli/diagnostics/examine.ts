@@ -24,6 +24,7 @@ import { checkHost } from "./host-checks.ts";
 import { readHostFacts } from "./host-facts.ts";
 import { type LocalDaemons, localOptions, readLocalDaemons } from "./local-daemons.ts";
 import { checkServiceNames } from "./name-checks.ts";
+import { checkMasterSettings } from "./settings-checks.ts";
 import { checkTenantIsolation } from "./tenant-checks.ts";
 import { examineNetwork } from "./network-checks.ts";
 import { workloadFindings } from "./problem-findings.ts";
@@ -55,7 +56,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
     readClusterFacts(client.operator).catch((error: Error) => error),
   ]);
   const facts = cluster instanceof Error ? undefined : cluster;
-  const isolation = checkTenantIsolation(await readDaemonFlags(client.operator, facts, daemons));
+  const flags = await readDaemonFlags(client.operator, facts, daemons);
   const network = await examineNetwork(client.operator, facts);
   const access = await examineAccess(client.operator, facts);
   const workloads: Workloads = facts === undefined ? {} : await readWorkloads(client);
@@ -70,7 +71,8 @@ export async function examine(client: Client, options: Values<typeof examineOpti
         ...(cluster instanceof Error ? [clusterFailure(cluster)] : checkCluster(cluster, now)),
         ...network,
         ...access,
-        ...isolation,
+        ...checkTenantIsolation(flags),
+        ...checkMasterSettings(flags, facts?.masters.map(({ name }) => name) ?? []),
         ...workloadFindings("services", workloadProblems("service", workloads.services)),
         ...workloadFindings("jobs", workloadProblems("job", workloads.jobs)),
         ...checkVolumes(protectionIn(workloads), now),

@@ -28,6 +28,7 @@ export type Check =
   | "cluster"
   | "clients"
   | "masters"
+  | "master-settings"
   | "agents"
   | "network"
   | "isolation"
@@ -68,6 +69,7 @@ const OPTIONAL_CHECKS: readonly Check[] = [
   "private-ports",
   "backups",
   "etcd-upgrade",
+  "master-settings",
 ];
 /** Scripts use the exit code to judge a host, so neither one tenant's failing workload nor an unauthenticated client may change it. */
 const WORKLOAD_CHECKS: readonly Check[] = ["services", "jobs", "clients", "upgrade"];

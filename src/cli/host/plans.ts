@@ -35,6 +35,7 @@ import { AFTER_DATA_LOSS, bootstrapEtcd, hasEtcdData, isBootstrapped, joinEtcd, 
 import { requireJoinable, requireMovable, requireUsableAddress } from "./etcd-preflight.ts";
 import type { Host, Step } from "./host.ts";
 import { reconfigureIngress, startIngress, stopProxy } from "./ingress.ts";
+import { inheritanceSteps } from "./inherit.ts";
 import { type ClusterKeys, installKeys, newKeys, readKeys } from "./keys.ts";
 import { HOST_DAEMONS, USERS } from "./layout.ts";
 import { readRecord } from "./record.ts";
@@ -117,10 +118,12 @@ export async function planMasterJoin(found: Host, admin: Admin, masters: readonl
   const host = isMember ? found : found.withRecord({ isolatesTenants: response.separatesUsers === true });
   const isReplacingMember = isMember && (present.etcd.certificate.trim() !== certificate.trim() || (await previousAddress(host)) !== undefined);
   if (isReplacingMember) await requireJoinable(host, { certificate, key }, etcdEndpoints);
-  const hasAgent = (await readRecord(host.paths))?.role === "agent";
+  const before = await readRecord(host.paths);
+  const hasAgent = before?.role === "agent";
   return [
     ...(host.record.isolatesTenants === true && hasAgent ? [protectAgentStep(host)] : []),
     recordStep(host),
+    ...(isMember ? [] : await inheritanceSteps(host, response.settings, hasAgent ? before.daemons : [])),
     keysStep(host, { authorityKey, etcd: { certificate, key } }),
     { title: "Join etcd as a learner, and vote after catching up", run: () => joinEtcd(host, etcdEndpoints) },
     ...masterSteps(host, admin, etcdPrefix),

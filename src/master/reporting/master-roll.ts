@@ -2,6 +2,7 @@
 import { hostOf } from "../../core/model/network/host-port.ts";
 import { describeMissingMaster, hostOfEndpoint } from "../../core/model/problems/cluster.ts";
 import type { MissingMasters } from "../../wire/gen/mesarch/v1/operator.ts";
+import type { Shrinkage } from "../../wire/gen/mesarch/v1/overview.ts";
 
 interface Master {
   readonly name: string;
@@ -13,6 +14,8 @@ const MISSING_AFTER_MS = 10_000;
 /** No command removes a master that has no etcd member of its own. */
 const REMEMBERED_MS = 24 * 3_600_000;
 const MAX_REMEMBERED = 32;
+/** With fewer members, etcd needs each one. */
+const REDUNDANT_MEMBERS = 3;
 
 export class MasterRoll {
   /** By name. */
@@ -49,6 +52,13 @@ export class MasterRoll {
     const isReplaced = ({ address }: Master): boolean => present.some((each) => each.address === address);
     const absent = seen.filter((master) => master.silentMs >= MISSING_AFTER_MS && master.silentMs < REMEMBERED_MS && !isReplaced(master));
     return { masters: absent.map(({ name, address }) => ({ name, address })), isComplete: false };
+  }
+
+  /** Finds a removal that has left no spare. A master without a member of its own counts as removed once it is no longer listed as missing. */
+  shrinkage(members: Pick<Shrinkage, "before" | "left"> | undefined, now: number): Shrinkage | undefined {
+    if (members !== undefined && members.left < Math.min(members.before, REDUNDANT_MEMBERS)) return { ...members, ofEtcd: true };
+    const isLast = this.#seen.size > 0 && this.#seen.values().every(({ seenAt }) => now - seenAt >= REMEMBERED_MS);
+    return isLast ? { before: this.#seen.size + 1, left: 1, ofEtcd: false } : undefined;
   }
 }
 

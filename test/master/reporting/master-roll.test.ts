@@ -33,3 +33,19 @@ test("without a master for each member, a master is missing for a day, or until 
   roll.noteHeartbeat(b.name, b.address, 60_000);
   t.deepEqual(roll.missing(a, [a, b], undefined, 60_000).masters, []);
 });
+
+test("a removal is reported only if it leaves fewer than three members", (t) => {
+  const isReported = (before, left) => rollOf([]).shrinkage({ before, left }, 0) !== undefined;
+  t.deepEqual([isReported(3, 2), isReported(3, 1), isReported(2, 1)], [true, true, true]);
+  t.deepEqual([isReported(1, 1), isReported(2, 2), isReported(5, 3)], [false, false, false]);
+});
+
+test("masters without members of their own count as removed when the last other one is no longer missing", (t) => {
+  const roll = rollOf([
+    [b, 0],
+    [c, 1_000],
+  ]);
+  t.is(roll.shrinkage(undefined, 86_400_000), undefined);
+  t.deepEqual(roll.shrinkage(undefined, 86_401_000), { before: 3, left: 1, ofEtcd: false });
+  t.is(rollOf([]).shrinkage(undefined, 86_401_000), undefined);
+});

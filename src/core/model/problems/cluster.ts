@@ -1,7 +1,7 @@
 /** Finds the problems of hosts, masters and etcd in a status. It also accepts the status of every earlier release. */
 import type { BackupStatus } from "../../../wire/gen/mesarch/v1/backup.ts";
 import type { MissingMaster, Status } from "../../../wire/gen/mesarch/v1/operator.ts";
-import type { DiskUse, EtcdMember, FailedDisk, Warning } from "../../../wire/gen/mesarch/v1/overview.ts";
+import type { DiskUse, EtcdMember, FailedDisk, Shrinkage, Warning } from "../../../wire/gen/mesarch/v1/overview.ts";
 import { describeDisk, isFull } from "../volumes/disk-space.ts";
 import { hostOf } from "../network/host-port.ts";
 import { failedDiskProblem, hostProblem, impairedHostProblem, otherHostsProblem } from "./hosts.ts";
@@ -51,6 +51,8 @@ export function clusterProblems(status: StatusFacts): Problem[] {
   // The master also has a warning for each of those, which names no subject.
   const others = warnings.filter((each) => !isAboutSecurity(each) && !structured.some(({ cause }) => cause.startsWith(each.message)));
   const all = [...lostHosts(status), ...structured, ...measuredProblems(status), ...others.map((each) => warningProblem(each, status.leader))];
+  // It is not in `Status.warnings`, so that a script still gets the exit code 0 from `mesarch status` after it has removed a host.
+  if (status.faults?.shrinkage !== undefined) all.push(spareProblem(status.faults.shrinkage));
   return all.sort(byImportance);
 }
 
@@ -127,6 +129,19 @@ export function masterProblem(master: MissingMaster, isManaged: boolean, isMembe
     remedy: `If its host is lost for good, see docs/cluster/hosts.md. Otherwise start it on ${name}.`,
     commands: isManaged ? [command("host start")] : [],
     runOn: name,
+  };
+}
+
+function spareProblem({ ofEtcd, before, left }: Known<Shrinkage>): Problem {
+  const [one, several] = ofEtcd ? ["member of etcd", "members"] : ["master", "masters"];
+  return {
+    kind: "cluster",
+    subject: "spare masters",
+    severity: "warning",
+    title: `No ${one} is spare`,
+    cause: `no ${one} is spare: a removal has left ${left} of ${before} ${several}, so nothing can start or change if one more fails`,
+    remedy: `Add ${ofEtcd ? "masters with members of etcd" : "masters"} until there are three: see docs/cluster/hosts.md. If this size is intended, set expect-spare-master: false on each master.`,
+    commands: [],
   };
 }
 

@@ -108,7 +108,33 @@ export interface JoinMasterResponse {
   etcdEndpoints: string[];
   etcdPrefix: string;
   /** This master runs with --separate-users, so the new one must, too. */
-  separatesUsers?: boolean | undefined;
+  separatesUsers?:
+    | boolean
+    | undefined;
+  /** Absent in releases up to 0.6.0. */
+  settings?: SharedSettings | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The settings of a master that a new one should have too. They contain no secrets. */
+export interface SharedSettings {
+  /** By their keys in master.yaml. Options that have their default values are left out. */
+  options: { [key: string]: string };
+  variables: { [key: string]: string };
+  /** The names of the options and variables that are set, but are not safe to copy. */
+  withheld: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface SharedSettings_OptionsEntry {
+  key: string;
+  value: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface SharedSettings_VariablesEntry {
+  key: string;
+  value: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -534,6 +560,7 @@ function createBaseJoinMasterResponse(): JoinMasterResponse {
     etcdEndpoints: [],
     etcdPrefix: "",
     separatesUsers: undefined,
+    settings: undefined,
   };
 }
 
@@ -556,6 +583,9 @@ export const JoinMasterResponse: MessageFns<JoinMasterResponse> = {
     }
     if (message.separatesUsers !== undefined) {
       writer.uint32(48).bool(message.separatesUsers);
+    }
+    if (message.settings !== undefined) {
+      SharedSettings.encode(message.settings, writer.uint32(58).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -599,6 +629,11 @@ export const JoinMasterResponse: MessageFns<JoinMasterResponse> = {
             message.separatesUsers = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) break;
+            message.settings = SharedSettings.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -620,6 +655,207 @@ export const JoinMasterResponse: MessageFns<JoinMasterResponse> = {
     message.etcdEndpoints = object.etcdEndpoints?.map((e) => e) || [];
     message.etcdPrefix = object.etcdPrefix ?? "";
     message.separatesUsers = object.separatesUsers ?? undefined;
+    message.settings = (object.settings !== undefined && object.settings !== null)
+      ? SharedSettings.fromPartial(object.settings)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseSharedSettings(): SharedSettings {
+  return { options: globalThis.Object.create(null), variables: globalThis.Object.create(null), withheld: [] };
+}
+
+export const SharedSettings: MessageFns<SharedSettings> = {
+  encode(message: SharedSettings, writer: Writer = new Writer()): Writer {
+    globalThis.Object.entries(message.options).forEach(([key, value]: [string, string]) => {
+      SharedSettings_OptionsEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
+    });
+    globalThis.Object.entries(message.variables).forEach(([key, value]: [string, string]) => {
+      SharedSettings_VariablesEntry.encode({ key: key as any, value }, writer.uint32(18).fork()).join();
+    });
+    for (const v of message.withheld) {
+      writer.uint32(26).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): SharedSettings {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseSharedSettings();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            const entry1 = SharedSettings_OptionsEntry.decode(reader, reader.uint32());
+            if (reader.skipsMapKey(entry1.key)) continue;
+            if (entry1.value !== undefined) {
+              message.options[entry1.key] = entry1.value;
+            }
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            const entry2 = SharedSettings_VariablesEntry.decode(reader, reader.uint32());
+            if (reader.skipsMapKey(entry2.key)) continue;
+            if (entry2.value !== undefined) {
+              message.variables[entry2.key] = entry2.value;
+            }
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.withheld = appended(message.withheld, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<SharedSettings>): SharedSettings {
+    return SharedSettings.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SharedSettings>): SharedSettings {
+    const message = createBaseSharedSettings();
+    message.options = (globalThis.Object.entries(object.options ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    message.variables = (globalThis.Object.entries(object.variables ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    message.withheld = object.withheld?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseSharedSettings_OptionsEntry(): SharedSettings_OptionsEntry {
+  return { key: "", value: "" };
+}
+
+export const SharedSettings_OptionsEntry: MessageFns<SharedSettings_OptionsEntry> = {
+  encode(message: SharedSettings_OptionsEntry, writer: Writer = new Writer()): Writer {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): SharedSettings_OptionsEntry {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseSharedSettings_OptionsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<SharedSettings_OptionsEntry>): SharedSettings_OptionsEntry {
+    return SharedSettings_OptionsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SharedSettings_OptionsEntry>): SharedSettings_OptionsEntry {
+    const message = createBaseSharedSettings_OptionsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseSharedSettings_VariablesEntry(): SharedSettings_VariablesEntry {
+  return { key: "", value: "" };
+}
+
+export const SharedSettings_VariablesEntry: MessageFns<SharedSettings_VariablesEntry> = {
+  encode(message: SharedSettings_VariablesEntry, writer: Writer = new Writer()): Writer {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): SharedSettings_VariablesEntry {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseSharedSettings_VariablesEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<SharedSettings_VariablesEntry>): SharedSettings_VariablesEntry {
+    return SharedSettings_VariablesEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SharedSettings_VariablesEntry>): SharedSettings_VariablesEntry {
+    const message = createBaseSharedSettings_VariablesEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };

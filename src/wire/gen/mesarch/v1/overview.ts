@@ -95,6 +95,16 @@ export interface Faults {
   impairedHosts: ImpairedHost[];
   /** The first few hosts with tasks of an earlier agent. */
   leftovers: LeftoverHost[];
+  /** Set if masters or members of etcd have been removed, and none of the others is spare. */
+  shrinkage?: Shrinkage | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Shrinkage {
+  /** Whether the numbers count members of etcd. Otherwise they count masters. */
+  ofEtcd: boolean;
+  before: number;
+  left: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -601,6 +611,7 @@ function createBaseFaults(): Faults {
     masterDisks: undefined,
     impairedHosts: [],
     leftovers: [],
+    shrinkage: undefined,
   };
 }
 
@@ -632,6 +643,9 @@ export const Faults: MessageFns<Faults> = {
     }
     for (const v of message.leftovers) {
       LeftoverHost.encode(v!, writer.uint32(242).fork()).join();
+    }
+    if (message.shrinkage !== undefined) {
+      Shrinkage.encode(message.shrinkage, writer.uint32(362).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -690,6 +704,11 @@ export const Faults: MessageFns<Faults> = {
             message.leftovers = appended(message.leftovers, LeftoverHost.decode(reader, reader.uint32()));
             continue;
           }
+          case 45: {
+            if (tag !== 362) break;
+            message.shrinkage = Shrinkage.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -716,6 +735,73 @@ export const Faults: MessageFns<Faults> = {
       : undefined;
     message.impairedHosts = object.impairedHosts?.map((e) => ImpairedHost.fromPartial(e)) || [];
     message.leftovers = object.leftovers?.map((e) => LeftoverHost.fromPartial(e)) || [];
+    message.shrinkage = (object.shrinkage !== undefined && object.shrinkage !== null)
+      ? Shrinkage.fromPartial(object.shrinkage)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseShrinkage(): Shrinkage {
+  return { ofEtcd: false, before: 0, left: 0 };
+}
+
+export const Shrinkage: MessageFns<Shrinkage> = {
+  encode(message: Shrinkage, writer: Writer = new Writer()): Writer {
+    if (message.ofEtcd !== false) {
+      writer.uint32(8).bool(message.ofEtcd);
+    }
+    if (message.before !== 0) {
+      writer.uint32(16).uint32(message.before);
+    }
+    if (message.left !== 0) {
+      writer.uint32(24).uint32(message.left);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Shrinkage {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseShrinkage();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.ofEtcd = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.before = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.left = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Shrinkage>): Shrinkage {
+    return Shrinkage.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Shrinkage>): Shrinkage {
+    const message = createBaseShrinkage();
+    message.ofEtcd = object.ofEtcd ?? false;
+    message.before = object.before ?? 0;
+    message.left = object.left ?? 0;
     return message;
   },
 };

@@ -1,0 +1,56 @@
+/** Adds, stops and removes the hosts of masters. Each test continues from the previous one. */
+import test from "ava";
+import { isolatedHosts, Isolation } from "../../support/hosts/isolated-hosts.ts";
+import { eventually } from "../../support/time/eventually.ts";
+
+const ONLY_MASTER = "--without agent,services,cron,ingress";
+const step = test.serial.skipIf(Isolation.missing);
+
+let site, h1, h2, h3;
+
+const output = async (host, command) => JSON.parse((await host.run(`mesarch ${command} -o json`)).out);
+const spareProblem = ({ problems }) => problems.find(({ subject }) => subject === "spare masters");
+
+test.before(async () => {
+  if (Isolation.missing) return;
+  site = await isolatedHosts(3);
+  [h1, h2, h3] = site.hosts;
+  for (const host of site.hosts) host.write("/etc/mesarch/etcd.yaml", "heartbeat-interval: 200\nelection-timeout: 2000\n");
+});
+
+test.after.always(() => site?.end());
+
+step("a new master inherits allow-drills and telemetry, and doctor names the setting that a host has kept", async (t) => {
+  h1.write("/etc/mesarch/master.yaml", "warm-up: false\npeer-heartbeat: 200ms\npeer-silence: 3s\nallow-drills: true\n");
+  h3.write("/etc/mesarch/master.yaml", "allow-drills: false\n");
+  await h1.sh(`echo OTEL_EXPORTER_OTLP_ENDPOINT=http://${h1.address}:4318 >> /etc/mesarch/environment`);
+  const [join] = /^mesarch join .*--master.*/m.exec(await h1.sh(`mesarch setup ${ONLY_MASTER}`));
+  t.is(spareProblem(await output(h1, "status")), undefined);
+  t.regex(await h2.sh(`${join} ${ONLY_MASTER} 2>&1`), /Copy the other master's settings: allow-drills, .*OTEL_EXPORTER_OTLP_ENDPOINT/);
+  await h3.sh(`${join} ${ONLY_MASTER}`);
+  const { items } = await output(h2, "doctor");
+  t.deepEqual(
+    items.filter(({ check }) => check === "master-settings").map(({ message }) => message),
+    ["allow-drills differs among the masters: true (h1, h2); false (h3)"],
+  );
+});
+
+step("host stop warns only when no spare is left, asks on a terminal, and lets a script go on", async (t) => {
+  t.is(await h3.sh("mesarch host stop 2>&1"), "master is stopped\netcd is stopped");
+  const declined = await h2.run("echo n | script -qec 'mesarch host stop' /var/tmp/terminal");
+  t.regex(declined.out, /takes etcd's quorum: it leaves 1 of 3 members[^]*Continue\?[^]*nothing was changed/);
+  t.is(declined.code, 4);
+  t.regex(await h2.sh("mesarch host stop master 2>&1"), /^warning: stopping master on h2 takes the last standby.*\nmaster is stopped$/);
+});
+
+step("after a removal the list of problems says that none is spare, also on a master that was stopped meanwhile", async (t) => {
+  await h1.sh("mesarch host remove h3 --yes");
+  await h2.sh("mesarch host start");
+  await h1.sh("mesarch host restart master");
+  const listed = await eventually("the problem", async () => {
+    const status = await output(h2, "status");
+    return spareProblem(status) && status;
+  });
+  t.regex(spareProblem(listed).cause, /no member of etcd is spare: a removal has left 2 of 3 members/);
+  t.notRegex(listed.status.warnings.join(), /spare/, "these decide the exit code");
+});
