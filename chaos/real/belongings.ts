@@ -9,6 +9,7 @@ import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { ControlGroups } from "../../src/agent/containers/cgroups/control-groups.ts";
 import { identify, isRunning, type ProcessIdentity } from "../../src/agent/containers/host/process-identity.ts";
+import { ownDirectory } from "./host/own-directory.ts";
 import { endAll, endOne, killGroup, tasksIn } from "./host/processes.ts";
 import { run } from "./host/tools.ts";
 
@@ -25,8 +26,8 @@ export type Belonging =
   | { readonly kind: "directory"; readonly path: string };
 
 const BOOK = "belongings";
-/** Holds one directory per run. */
-const ROOT = join(tmpdir(), "mesarch-chaos");
+/** Holds one directory per run. Each user has their own, because `reap` kills and deletes whatever is listed there. */
+const ROOT = join(tmpdir(), `mesarch-chaos-${process.getuid?.()}`);
 /** In memory; libfaketime leaves files there when its process is killed. */
 const MEMORY = "/dev/shm";
 const END_MS = 10_000;
@@ -45,10 +46,10 @@ export class Belongings {
 
   /** A new book; `root` is for tests. */
   static open(root = ROOT): Belongings {
-    const directory = join(root, `run-${process.pid}-${Date.now().toString(36)}`);
-    mkdirSync(directory, { recursive: true });
+    const directory = join(ownDirectory(root), `run-${process.pid}-${Date.now().toString(36)}`);
+    mkdirSync(directory, { recursive: true, mode: 0o755 });
     const belongings = new Belongings(directory);
-    appendFileSync(belongings.#book, `${JSON.stringify(identify(process.pid))}\n`);
+    appendFileSync(belongings.#book, `${JSON.stringify(identify(process.pid))}\n`, { mode: 0o600 });
     belongings.add({ kind: "directory", path: directory });
     return belongings;
   }
@@ -81,7 +82,7 @@ export class Belongings {
 /** Undoes what runs left behind whose processes are gone. Resolves with what could not be undone. */
 export async function reap(root = ROOT): Promise<string[]> {
   const problems: string[] = [];
-  for (const name of existsSync(root) ? readdirSync(root) : []) {
+  for (const name of readdirSync(ownDirectory(root))) {
     const book = join(root, name, BOOK);
     if (!existsSync(book)) continue;
     const owner = JSON.parse(readFileSync(book, "utf8").split("\n")[0]!) as ProcessIdentity;

@@ -23,9 +23,9 @@ export function prepareReport(directory: string, command: string): void {
 }
 
 /** All histories of a directory, each in a file of its own. */
-export function gather(directory: string): HistoryEvent[][] {
+export function gather(directory: string, prefix = ""): HistoryEvent[][] {
   return readdirSync(directory)
-    .filter((name) => name.endsWith(".jsonl"))
+    .filter((name) => name.startsWith(prefix) && name.endsWith(".jsonl"))
     .sort()
     .map((name) => readHistory(join(directory, name)));
 }

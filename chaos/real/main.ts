@@ -1,4 +1,4 @@
-/** `npm run chaos`: see orders.ts for what it can be told. */
+/** `mesarch chaos` and `npm run chaos`: see orders.ts for what it can be told. */
 import { MesarchError } from "../../src/util/base/errors.ts";
 import { Belongings } from "./belongings.ts";
 import { chaosRun } from "./runs/chaos-run.ts";
@@ -6,7 +6,7 @@ import { judgeAgain } from "./conclusion.ts";
 import { frameworksRun } from "./runs/frameworks-run.ts";
 import { headlineRun } from "./runs/headline-run.ts";
 import { herdRun } from "./runs/herd-run.ts";
-import { type Order, parseOrder, type RunOrder, USAGE } from "./orders.ts";
+import { EXIT_USAGE, type Order, parseOrder, type RunOrder, USAGE } from "./orders.ts";
 import { tellProbe } from "./probe.ts";
 import { restoreRun } from "./runs/restore-run.ts";
 import { onStage, openStage, STAGE_VARIABLE } from "./stage.ts";
@@ -26,7 +26,7 @@ async function main(args: readonly string[]): Promise<number> {
   } catch (error) {
     console.error(error instanceof Error ? error.message : String(error));
     console.error(USAGE);
-    return 2;
+    return EXIT_USAGE;
   }
   switch (order.kind) {
     case "help":

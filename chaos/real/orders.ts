@@ -2,36 +2,44 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { quote } from "../../src/agent/containers/monitor/launch-script.ts";
 import type { ClusterSize } from "./cluster/cluster.ts";
 import { IMPATIENT } from "./expectations.ts";
 import { FRAMEWORK_FAULT_NAMES } from "./frameworks/faults.ts";
+import { INVOCATION, IS_BUNDLED } from "./installation.ts";
 import { allFaults } from "./nemesis/catalogue.ts";
 import { processFaults } from "./nemesis/faults/processes.ts";
+import { PROOF_KINDS } from "./user-framework/proof.ts";
+import type { UserFrameworkOptions } from "./user-framework/user-framework.ts";
+
+/** `mesarch chaos` uses the same code as the other commands of `mesarch`. */
+export const EXIT_USAGE = IS_BUNDLED ? 64 : 2;
 
 export const USAGE = `usage:
-  npm run chaos -- [--time SECONDS] [--workload mixed|services|churn|executors|containers|images|volumes] [--nemesis all|NAME,NAME]
+  ${INVOCATION} [--time SECONDS] [--workload mixed|services|churn|executors|containers|images|volumes] [--nemesis all|NAME,NAME]
                    [--seed N] [--masters N] [--agents N] [--report DIR] [--loopback] [--dist] [--previous DIR]
-                   [--framework COMMAND]
+                   [--framework COMMAND [--check COMMAND] [--proof acknowledge|replace|none] [--allow-churn]]
       breaks a cluster of real processes for a while, heals it, and checks what everybody saw; with --previous, a
       checkout of an earlier version, the cluster begins as that, and is upgraded and downgraded as it runs; with
-      --framework, a shell command starts your own framework, which finds the masters in MESARCH_MASTERS
-  npm run chaos -- run headline [--tasks N] [--for SECONDS] [--report DIR] [--loopback] [--dist]
+      --framework, a shell command starts your own framework, which finds the masters in MESARCH_MASTERS; after the faults,
+      --check must exit with 0, and the framework must react to the kill of one task as --proof says
+  ${INVOCATION} run headline [--tasks N] [--for SECONDS] [--report DIR] [--loopback] [--dist]
       all masters are killed for a minute, then all of etcd: no task may notice
-  npm run chaos -- run herd [--herd-agents N] [--herd-frameworks N] [--report DIR] [--loopback] [--dist]
+  ${INVOCATION} run herd [--herd-agents N] [--herd-frameworks N] [--report DIR] [--loopback] [--dist]
       thousands of simulated agents and hundreds of frameworks come back all at once, while leaders keep dying
-  npm run chaos -- run restore [--lost SECONDS] [--report DIR] [--loopback] [--dist]
+  ${INVOCATION} run restore [--lost SECONDS] [--report DIR] [--loopback] [--dist]
       etcd is lost and restored from a backup, which knows nothing of the last seconds
-  npm run chaos -- run frameworks [--time SECONDS] [--nemesis all|NAME,NAME] [--restore] [--report DIR] [--loopback] [--dist]
+  ${INVOCATION} run frameworks [--time SECONDS] [--nemesis all|NAME,NAME] [--restore] [--report DIR] [--loopback] [--dist]
       services are updated and cron jobs run, while the instances of both frameworks, masters, agents and etcd fail
-  npm run chaos -- run starved [--for SECONDS] [--report DIR] [--loopback] [--dist]
+  ${INVOCATION} run starved [--for SECONDS] [--report DIR] [--loopback] [--dist]
       masters, agents and etcd get a twentieth of a core each from their start: the cluster must form and run tasks
-  npm run chaos -- probe [-o json]
+  ${INVOCATION} probe [-o json]
       which faults this machine can do, and why not the others
-  npm run chaos -- check FILE
+  ${INVOCATION} check FILE
       judges a history again, or the directory of a report
 
 A run ends with a summary. With --invariants, it also lists the verdict on each invariant.
-Exit code 0: all that was expected was tested, and held. 1: something did not. 2: usage. 3: the run itself failed.`;
+Exit code 0: all that was expected was tested, and held. 1: something did not. ${EXIT_USAGE}: usage. 3: the run itself failed.`;
 
 export type Workload = "mixed" | "services" | "churn" | "executors" | "containers" | "images" | "volumes";
 const WORKLOADS: readonly Workload[] = ["mixed", "services", "churn", "executors", "containers", "images", "volumes"];
@@ -55,8 +63,7 @@ export interface ChaosOrder extends Common {
   readonly nemesis: "all" | readonly string[];
   /** Checkout of an earlier version. */
   readonly previous: string | undefined;
-  /** The shell command that starts the user's framework. */
-  readonly framework: string | undefined;
+  readonly framework: UserFrameworkOptions | undefined;
 }
 
 export interface HeadlineOrder extends Common {
@@ -110,6 +117,9 @@ export function parseOrder(args: readonly string[]): Order {
       report: { type: "string" },
       previous: { type: "string" },
       framework: { type: "string" },
+      check: { type: "string" },
+      proof: { type: "string" },
+      "allow-churn": { type: "boolean" },
       invariants: { type: "boolean", default: false },
       loopback: { type: "boolean", default: false },
       dist: { type: "boolean", default: false },
@@ -123,11 +133,15 @@ export function parseOrder(args: readonly string[]): Order {
       help: { type: "boolean", short: "h", default: false },
     },
   });
-  if (values.help) return { kind: "help" };
+  if (values.help || positionals[0] === "help") return { kind: "help" };
   const [command, name, ...rest] = positionals;
   if (rest.length > 0) throw new Error(`too many words: ${rest.join(" ")}`);
   if (values.framework?.trim() === "") throw new Error("--framework: the command that starts your framework is needed");
   if (values.framework !== undefined && command !== undefined) throw new Error(`--framework cannot be used with "${command}". Put its command in quotes`);
+  if (values.check?.trim() === "") throw new Error("--check: the command that checks your framework's results is needed");
+  for (const option of ["check", "proof", "allow-churn"] as const) {
+    if (values[option] !== undefined && values.framework === undefined) throw new Error(`--${option} needs --framework`);
+  }
   if (command === "probe" && name === undefined) return { kind: "probe", json: oneOf("output", values.output, ["text", "json"]) === "json" };
   if (command === "check") {
     if (name === undefined) throw new Error("check: which history?");
@@ -158,6 +172,7 @@ export function parseOrder(args: readonly string[]): Order {
     return { kind: "headline", ...common, tasks: whole("tasks", values.tasks, 1, 5_000), forMs: whole("for", values.for, 1, 3_600) * 1_000 };
   }
   if (command !== undefined) throw new Error(`there is no command "${command}"`);
+  const proof = oneOf("proof", values.proof ?? "acknowledge", PROOF_KINDS);
   return {
     kind: "chaos",
     ...common,
@@ -165,7 +180,7 @@ export function parseOrder(args: readonly string[]): Order {
     workload: oneOf("workload", values.workload, WORKLOADS),
     nemesis: values.nemesis === "all" ? "all" : values.nemesis.split(",").map(faultName),
     previous: values.previous === undefined ? undefined : resolve(values.previous),
-    framework: values.framework,
+    framework: values.framework === undefined ? undefined : { command: values.framework, check: values.check, proof, allowsChurn: values["allow-churn"] === true },
   };
 }
 
@@ -174,7 +189,7 @@ export function commandOf(order: RunOrder): string {
   const { seed, size, loopback, built } = order;
   const common = [`--seed ${seed}`, `--masters ${size.masters}`, `--agents ${size.agents}`, ...(loopback ? ["--loopback"] : []), ...(built ? ["--dist"] : [])];
   const own = ownOptions(order);
-  return `npm run chaos -- ${[...own, ...common].join(" ")}`;
+  return `${INVOCATION} ${[...own, ...common].join(" ")}`;
 }
 
 function ownOptions(order: RunOrder): string[] {
@@ -191,10 +206,19 @@ function ownOptions(order: RunOrder): string[] {
       return ["run restore", `--lost ${order.lostMs / 1_000}`];
     case "chaos": {
       const { timeMs, workload, nemesis, previous, framework } = order;
-      const ofFramework = framework === undefined ? [] : [`--framework '${framework.replaceAll("'", "'\\''")}'`];
+      const ofFramework = framework === undefined ? [] : frameworkOptions(framework);
       return [`--time ${timeMs / 1_000}`, `--workload ${workload}`, `--nemesis ${nemesis === "all" ? "all" : nemesis.join(",")}`, ...(previous === undefined ? [] : [`--previous ${previous}`]), ...ofFramework];
     }
   }
+}
+
+function frameworkOptions({ command, check, proof, allowsChurn }: UserFrameworkOptions): string[] {
+  return [
+    `--framework ${quote(command)}`,
+    ...(check === undefined ? [] : [`--check ${quote(check)}`]),
+    ...(proof === "acknowledge" ? [] : [`--proof ${proof}`]),
+    ...(allowsChurn ? ["--allow-churn"] : []),
+  ];
 }
 
 function faultName(name: string): string {

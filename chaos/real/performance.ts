@@ -8,7 +8,7 @@ import { LOGS } from "./history-files.ts";
 import { Nemesis } from "./nemesis/nemesis.ts";
 import { ObservedCluster, type ObservedOptions } from "./observed-cluster.ts";
 import { networkOf, type Stage } from "./stage.ts";
-import { UserFramework } from "./user-framework/user-framework.ts";
+import { UserFramework, type UserFrameworkOptions } from "./user-framework/user-framework.ts";
 
 /** Where a run takes place. */
 export interface Performance {
@@ -22,10 +22,9 @@ export interface Performance {
 export interface Piece
   extends Pick<Ending, "order" | "kinds" | "settings" | "paces" | "workload" | "demanded" | "bounds">,
     Pick<ObservedOptions, "agentFlags" | "previous" | "disks" | "ownBoot" | "fakeTime" | "startsStarved" | "play"> {
-  /** The shell command that starts the user's framework. */
-  readonly framework?: string | undefined;
+  readonly framework?: UserFrameworkOptions | undefined;
   /** What is done to the cluster; `answersAgain` resolves when one more launch is durable, or it takes too long. */
-  readonly chaos: (nemesis: Nemesis, answersAgain: () => Promise<void>, observed: ObservedCluster) => Promise<void>;
+  readonly chaos: (nemesis: Nemesis, answersAgain: () => Promise<void>, observed: ObservedCluster, framework: UserFramework | undefined) => Promise<void>;
 }
 
 /** All hosts are of one kind and version, on the machine's own disks and clock. */
@@ -60,15 +59,14 @@ export async function perform({ stage, belongings, tell, signal }: Performance, 
   observed.phase("quiet");
   const missing = await observed.untilContent(piece.startsStarved === true ? STARVED_START_MS : START_MS, { underWay: true });
   if (missing.length > 0) throw new Error(`the cluster did not come up: ${missing.join("; ")}`);
-  const framework = piece.framework === undefined ? undefined : new UserFramework(piece.framework, observed, join(stage.report, LOGS));
-  if (framework !== undefined) tell("starting your framework");
+  const framework = piece.framework === undefined ? undefined : new UserFramework(piece.framework, observed, join(stage.report, LOGS), tell);
   await framework?.start(signal);
   await delay(piece.paces.quietMs, undefined, { signal }).catch(() => {});
   await observed.sampler.atRest();
   observed.phase("chaos");
   observed.sampler.begin();
   const complain = (error: unknown): void => observed.complain("nemesis", error instanceof Error ? (error.stack ?? error.message) : String(error));
-  await piece.chaos(nemesis, () => answersAgain(observed, signal), observed).catch(complain);
+  await piece.chaos(nemesis, () => answersAgain(observed, signal), observed, framework).catch(complain);
   await nemesis.healAll().catch(complain);
   await framework?.awaitSubscription(signal);
   await rest(observed, piece.paces);

@@ -5,6 +5,7 @@ import { parseArgs } from "node:util";
 import { withPlanted } from "../plant-bug.ts";
 import { frameworkBugs } from "./frameworks/planted-bugs.ts";
 import { type PlantedBug, plantedBugs } from "./planted-bugs.ts";
+import { userFrameworkBugs } from "./user-framework/planted-bugs.ts";
 
 const USAGE = `usage: npm run chaos:bugs [-- --only TEXT]
   --only TEXT   bugs with TEXT in their names
@@ -30,7 +31,7 @@ async function main(args: readonly string[]): Promise<number> {
     console.error(`${error instanceof Error ? error.message : String(error)}\n${USAGE}`);
     return 2;
   }
-  const chosen = [...plantedBugs, ...frameworkBugs].filter(({ name }) => name.includes(only));
+  const chosen = [...plantedBugs, ...frameworkBugs, ...userFrameworkBugs].filter(({ name }) => name.includes(only));
   if (chosen.length === 0) {
     console.error(`no planted bug has "${only}" in its name`);
     return 2;
@@ -48,18 +49,21 @@ async function main(args: readonly string[]): Promise<number> {
   return missed === 0 ? 0 : 1;
 }
 
-/** Returns the expected invariant that was violated. Otherwise it rejects with the run's output. */
+/** Returns the expected invariant that was violated, with its first finding. Otherwise it rejects with the run's output. */
 async function brokenIn(tree: string, { name, run, breaks }: PlantedBug): Promise<string> {
   const output = await outputOf(tree, ["chaos/real/main.ts", ...run, "--invariants", "--report", join(tree, "report")]);
   if (!/^Verdict /m.test(output)) throw new Error(`"${name}": the run failed:\n${output}`);
   const broken = breaks.find((invariant) => new RegExp(`^RED ${invariant} +violated`, "m").test(output));
   if (broken === undefined) throw new Error(`"${name}": the run did not violate ${breaks.join(" or ")}:\n${output}`);
-  return broken;
+  const finding = new RegExp(`^Violated +${broken}\\b.*\\n +(.*)`, "m").exec(output)?.[1];
+  return `${broken} (${finding})`;
 }
 
 function outputOf(tree: string, args: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, ["--disable-warning=ExperimentalWarning", ...args], { cwd: tree, stdio: ["ignore", "pipe", "pipe"] });
+    // The command of --framework runs in INIT_CWD, which npm has set to the original checkout.
+    const env = { ...process.env, INIT_CWD: tree };
+    const child = spawn(process.execPath, ["--disable-warning=ExperimentalWarning", ...args], { cwd: tree, env, stdio: ["ignore", "pipe", "pipe"] });
     let output = "";
     for (const stream of [child.stdout, child.stderr]) stream.setEncoding("utf8").on("data", (text: string) => (output += text));
     child.once("error", reject);

@@ -6,14 +6,17 @@ import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { MesarchError } from "../../src/util/base/errors.ts";
 import { Belongings, reap } from "./belongings.ts";
 import { copyCheckout } from "./checkout.ts";
-import { type ClusterSize, nodesOf } from "./cluster/cluster.ts";
+import { type ClusterSize, missingForCluster, nodesOf } from "./cluster/cluster.ts";
 import { makeNamespaces, namespaces, type NamespacePlan, OBSERVER } from "./cluster/namespaces.ts";
 import { loopback, type Network } from "./cluster/network.ts";
 import { type Ability, PREVIOUS, probe } from "./host/abilities.ts";
+import { ownDirectory } from "./host/own-directory.ts";
 import { pathWithUnpackedTools } from "./host/tools.ts";
 import { prepareReport } from "./history-files.ts";
+import { IS_BUNDLED } from "./installation.ts";
 import { commandOf, type RunOrder } from "./orders.ts";
 
 export interface Stage {
@@ -39,14 +42,16 @@ export async function networkOf({ namespaces: plan }: Stage, size: ClusterSize):
 
 /** Sets the stage, has `args` done on it by a process of its own, and clears it. Resolves with the exit code. */
 export async function onStage(order: RunOrder, args: readonly string[], tell: (line: string) => void): Promise<number> {
+  const missing = await missingForCluster();
+  if (missing.length > 0) throw new MesarchError("invalid", missing.join("\n"));
   for (const problem of await reap()) tell(`left by an earlier run: ${problem}`);
   const belongings = Belongings.open();
   try {
-    const report = resolve(order.report ?? join(tmpdir(), `mesarch-chaos-report-${order.kind}-${order.seed}`));
+    const report = resolve(order.report ?? ownDirectory(join(tmpdir(), `mesarch-chaos-report-${order.kind}-${order.seed}`)));
     prepareReport(report, commandOf(order));
     const stage = await set(order, report, belongings);
     writeFileSync(join(belongings.directory, STAGE), JSON.stringify(stage));
-    const main = copyCheckout(join(belongings.directory, CHECKOUT), order.built);
+    const main = IS_BUNDLED ? join(import.meta.dirname, "main.js") : copyCheckout(join(belongings.directory, CHECKOUT), order.built);
     return await perform(main, stage, belongings, args);
   } finally {
     for (const problem of await belongings.undo()) tell(`not undone: ${problem}`);
@@ -71,7 +76,12 @@ async function set(order: RunOrder, report: string, belongings: Belongings): Pro
 function perform(main: string, { namespaces: plan }: Stage, belongings: Belongings, args: readonly string[]): Promise<number> {
   const enter = plan === undefined ? [] : namespaces(plan).enter(OBSERVER);
   const [program, ...rest] = [...enter, process.execPath, "--disable-warning=ExperimentalWarning", main, ...args] as [string, ...string[]];
-  const env = { ...process.env, PATH: pathWithUnpackedTools(), [STAGE_VARIABLE]: belongings.directory };
+  const env = {
+    ...process.env,
+    PATH: pathWithUnpackedTools(),
+    [STAGE_VARIABLE]: belongings.directory,
+    NODE_COMPILE_CACHE: join(belongings.directory, "compile-cache"),
+  };
   const child = spawn(program, rest, { stdio: "inherit", env });
   // It heals and ends; a terminal's interrupt reaches it anyway.
   const pass = (signal: NodeJS.Signals): void => void child.kill(signal);

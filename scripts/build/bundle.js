@@ -9,8 +9,10 @@ import { commitOf } from "./commit.ts";
 
 const root = join(import.meta.dirname, "../..");
 const commands = join(root, "dist/src/cli");
+const chunks = join(root, "dist/src/bundle");
+const harness = join(root, "dist/src/chaos");
 
-rmSync(join(commands, "../bundle"), { recursive: true, force: true });
+for (const directory of [chunks, harness]) rmSync(directory, { recursive: true, force: true });
 /** Avoids ESM imports of `node:http(s)`. They evaluate every export, and `WebSocket` makes Node load its whole `fetch` client. */
 const http = {
   name: "http",
@@ -20,7 +22,7 @@ const http = {
   },
 };
 
-await build({
+const command = {
   entryPoints: [join(root, "src/cli/main.ts")],
   outdir: commands,
   // Chunk names include a content hash, so a process that keeps running during an upgrade never mixes two builds.
@@ -40,17 +42,35 @@ await build({
   define: { BUILD_COMMIT: JSON.stringify(commitOf(root) ?? "") },
   plugins: [http],
   logLevel: "warning",
+};
+await build(command);
+
+// The chaos harness patches modules of the daemons, so it is bundled with its own copy of the command. Sharing the chunks above
+// would split them further, and slow down every other command.
+const actors = ["collect-garbage", "contact-recorder", "informant", "framework", "herd", "executor"];
+await build({
+  ...command,
+  entryPoints: [
+    join(root, "chaos/real/main.ts"),
+    { in: join(root, "src/cli/main.ts"), out: "mesarch" },
+    ...actors.map((name) => join(root, `chaos/real/actors/${name}.ts`)),
+  ],
+  outdir: harness,
+  entryNames: "[name]",
+  chunkNames: "[name]-[hash]",
+  sourcemap: false,
+  // A module that can also run as a program must not do so when it is inlined into an entry point.
+  define: { ...command.define, CHAOS_BUNDLE: "true", "import.meta.main": "false" },
 });
 
 // A worker thread or process needs a file of its own, beside the chunk that starts it.
-await build({
+const workers = {
   entryPoints: [
     join(root, "src/frameworks/services/features/routes/acme/order-worker.ts"),
     join(root, "src/ingress/passwords/hash-worker.ts"),
     join(root, "src/agent/containers/channels/copy-worker.ts"),
   ],
   entryNames: "[name]",
-  outdir: join(commands, "../bundle"),
   bundle: true,
   packages: "external",
   platform: "node",
@@ -58,4 +78,5 @@ await build({
   target: "node24",
   supported: { using: true },
   logLevel: "warning",
-});
+};
+for (const outdir of [chunks, harness]) await build({ ...workers, outdir });

@@ -14,9 +14,10 @@ const assets = [
 
 for (const asset of assets) {
   // Modules look for them beside themselves, also where bundle.js puts them.
-  for (const target of [join(root, "dist", asset), join(root, "dist/src/bundle", basename(asset))]) {
+  for (const target of [join(root, "dist", asset), ...["bundle", "chaos"].map((bundle) => join(root, "dist/src", bundle, basename(asset)))]) {
     mkdirSync(dirname(target), { recursive: true });
     copyFileSync(join(root, asset), target);
   }
 }
+copyFileSync(join(root, "chaos/real/actors/witness.sh"), join(root, "dist/src/chaos/witness.sh"));
 chmodSync(join(root, "dist/src/cli/main.js"), 0o755);

@@ -65,7 +65,15 @@ function addProgram(tree: Tree, root: string): void {
   tree.copyFile(process.execPath, `${FILES}/node`);
   const packages = runtimePackages(root);
   const outermost = packages.filter((folder) => !folder.includes("/node_modules/"));
-  tree.copyBelow(FILES, root, ["package.json", "dist/src/cli/main.js", "dist/src/cli/main.js.map", "dist/src/bundle", "dist/src/ui", ...outermost]);
+  tree.copyBelow(FILES, root, [
+    "package.json",
+    "dist/src/cli/main.js",
+    "dist/src/cli/main.js.map",
+    "dist/src/bundle",
+    "dist/src/chaos",
+    "dist/src/ui",
+    ...outermost,
+  ]);
   // Types, sources and source maps are most of the files, and Node loads none of them.
   const unused = ["*.ts", "*.mts", "*.cts", "*.map", "*.md", "*.html", ".*"].flatMap((pattern) => ["-o", "-name", pattern]);
   run("find", [

@@ -57,6 +57,7 @@ export const commands: readonly CommandEntry[] = [
   { name: "registry", summary: "print or convert the registry; restore it after a loss of etcd", group: recovery, load: () => import("./commands/registry.ts") },
   { name: "leader", summary: "show past leaders; hand leadership over", group: recovery, load: () => import("./commands/leader.ts") },
   { name: "drill", summary: "inject a fault and measure the recovery; show earlier reports", group: recovery, load: () => import("./commands/drill.ts") },
+  { name: "chaos", summary: "break a throwaway cluster on this machine, and test your framework on it", group: recovery, load: () => import("./commands/chaos.ts") },
   { name: "role", summary: "list roles with their resources, and set their priorities", group: resources, load: () => import("./commands/role.ts") },
   { name: "quota", summary: "list, set and remove the guarantees and limits of roles", group: resources, load: () => import("./commands/quota.ts") },
   { name: "weight", summary: "list and set the weights of roles", group: resources, load: () => import("./commands/weight.ts") },

@@ -1,4 +1,4 @@
-/** Preloaded into a master that runs from its sources, records its contacts with agents. It takes the variables of informant.ts. */
+/** Preloaded into a master, records its contacts with agents. It takes the variables of informant.ts. */
 import { openSync, writeSync } from "node:fs";
 import type { Master } from "../../../src/master/master.ts";
 import { recordingContacts } from "../../history/agent-contacts.ts";
@@ -17,7 +17,8 @@ function record(agent: string, epoch: string): void {
   writeSync(file, `${JSON.stringify(event)}\n`);
 }
 
-const { prototype } = ((await import(`${sources}master/master.ts`)) as { Master: typeof Master }).Master;
+const loading = sources === "" ? import("../../../src/master/master.ts") : import(`${sources}master/master.ts`);
+const { prototype } = ((await loading) as { Master: typeof Master }).Master;
 const { start } = prototype;
 // Only the master's own sessions are wrapped. Its warm-up has other sessions, with invented agents and epochs.
 prototype.start = function () {

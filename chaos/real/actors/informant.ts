@@ -2,7 +2,7 @@
  * Preloaded into an agent, writes down what the agent makes durable and what it orders its containers to do, when it
  * happens: nobody outside could tell whether an update was in the journal before it was said. Changes nothing else.
  *
- * `CHAOS_SOURCES`: URL of the folder with the agent's modules; `CHAOS_HISTORY`: begins the path to write to;
+ * `CHAOS_SOURCES`: URL of the folder with the agent's modules, unset if they are bundled with this one; `CHAOS_HISTORY`: begins the path to write to;
  * `CHAOS_ACTOR`: who this is.
  */
 import { existsSync, openSync, readdirSync, writeSync } from "node:fs";
@@ -18,8 +18,13 @@ type Opened = Awaited<ReturnType<typeof DirectoryCheckpoint.open>>;
 
 const { CHAOS_SOURCES: sources = "", CHAOS_HISTORY: history = "", CHAOS_ACTOR: actor = "" } = process.env;
 /** Earlier releases, which `--previous` runs, have these modules directly below `src`. */
-const folder = existsSync(new URL(`${sources}agent/checkpoint`)) ? `${sources}agent/` : sources;
-const load = async (module: string): Promise<Record<string, unknown>> => (await import(`${folder}${module}.ts`)) as Record<string, unknown>;
+const folder = sources !== "" && existsSync(new URL(`${sources}agent/checkpoint`)) ? `${sources}agent/` : sources;
+const bundled = {
+  "checkpoint/checkpoint": () => import("../../../src/agent/checkpoint/checkpoint.ts"),
+  "containers/process-containers": () => import("../../../src/agent/containers/process-containers.ts"),
+};
+const load = async (module: keyof typeof bundled): Promise<Record<string, unknown>> =>
+  (await (sources === "" ? bundled[module]() : import(`${folder}${module}.ts`))) as Record<string, unknown>;
 
 const stateNames = new Map(Object.entries(TaskState).map(([name, value]) => [value as number, name]));
 

@@ -42,7 +42,7 @@ const SILENCE_MS = 3_000;
 
 /** A shell command that runs a witness. The labels may contain variables, and no commas. */
 export function witnessCommand(directory: string, labels: readonly string[]): string {
-  return `export WITNESSES="${directory}/${labels.join(",")}" && mkdir -p "$WITNESSES" && exec bash ${witnessScript}`;
+  return `export WITNESSES="${directory}/${labels.join(",")}" && mkdir -p "$WITNESSES" && exec bash "${witnessScript}"`;
 }
 
 export function readProcesses(directory: string): Witnessed[] {

@@ -49,6 +49,25 @@ export function* rounds(seed: number, kinds: readonly FaultKind[]): Generator<Ro
   }
 }
 
+/** The rounds of a run with the default faults. They begin with the leader's death, so that even the shortest run has a failover. */
+export function* defaultRounds(seed: number, kinds: readonly FaultKind[], masters: number): Generator<Round, never, void> {
+  // The bound on the recovery from kill-leader assumes a standby.
+  const opening = masters > 1 ? "kill-leader" : "kill-all-masters";
+  yield {
+    ...roundOf(
+      seed,
+      kinds.find(({ name }) => name === opening)!,
+    ),
+    number: 0,
+  };
+  return yield* rounds(seed, kinds);
+}
+
+/** Returns a round with only this fault. */
+export function roundOf(seed: number, kind: FaultKind): Round {
+  return rounds(seed, [kind]).next().value;
+}
+
 function shuffled<T>(all: readonly T[], chance: Chance): T[] {
   const rest = [...all];
   const order: T[] = [];

@@ -3,7 +3,7 @@ export const meanings: Readonly<Record<string, string>> = {
   history: "The history itself is whole",
   complaints: "No process complains of a bug",
   coverage: "The run did what it was for",
-  framework: "Your framework subscribes again, and its tasks survive",
+  framework: "Your framework still works after the faults, and its tasks survive",
   I1: "One writer per epoch, and epochs only grow",
   I2: "Nobody obeys an older epoch than it has answered",
   I3: "What clients are told is in the registry first",

@@ -66,7 +66,7 @@ ${untried(input)}
 function userFramework(assessment: Assessment | undefined): string {
   if (assessment === undefined) return "";
   const notJudged = `<p class="note">Not judged: ${escape(assessment.notJudged.join("; "))}. The tasks elsewhere on this page are those of the harness.</p>`;
-  return `<section><h2>Your framework</h2><p>${escape(assessment.lines.join(" "))}</p>${notJudged}</section>`;
+  return `<section><h2>Your framework</h2><p>${assessment.lines.map((line) => escape(line)).join("<br>")}</p>${notJudged}</section>`;
 }
 
 function tiles(facts: Facts): string {

@@ -3,15 +3,16 @@ import { setTimeout as delay } from "node:timers/promises";
 import { MesarchError } from "../../../src/util/base/errors.ts";
 import type { Wants } from "../actors/player.ts";
 import { LAUNCH_MODES } from "../actors/launch-modes.ts";
-import { IMPATIENT, pacesOf } from "../expectations.ts";
+import { changesLeader, IMPATIENT, pacesOf } from "../expectations.ts";
 import { find, findFakeTime, MissingTool, type Tool } from "../host/tools.ts";
 import { monotonicMs } from "../monotonic.ts";
 import { allFaults, obstacle } from "../nemesis/catalogue.ts";
 import type { FaultKind } from "../nemesis/fault.ts";
-import { rounds } from "../nemesis/plan.ts";
+import { defaultRounds, type Round, roundOf, rounds } from "../nemesis/plan.ts";
 import type { ChaosOrder, Workload } from "../orders.ts";
 import { perform, type Performance, USUAL_RESOURCES } from "../performance.ts";
 import type { Stage } from "../stage.ts";
+import { STEADY_MS } from "../user-framework/churn.ts";
 
 const WANTS: { readonly [W in Workload]: Wants } = {
   mixed: { services: 12, jobs: 3, jobBeats: [1, 20], killEveryMs: 3_000, reconcileEveryMs: 4_000, forgetsAck: 0.1 },
@@ -66,7 +67,7 @@ export async function chaosRun(order: ChaosOrder, performance: Performance): Pro
   const { stage, signal } = performance;
   for (const tool of NEEDED_TOOLS[order.workload] ?? []) if (find(tool) === undefined) throw new MissingTool(tool);
   const kinds = faultsOf(order, stage.abilities);
-  /** What was asked for by name, and had its turn. */
+  /** The faults that must have happened: the opening one, or those that were named and had their turn. */
   const demanded = new Set<string>();
   const needs = new Set(kinds.flatMap((kind) => kind.needs));
   return perform(performance, {
@@ -83,14 +84,27 @@ export async function chaosRun(order: ChaosOrder, performance: Performance): Pro
     ownBoot: needs.has("ownBoot"),
     fakeTime: needs.has("fakeTime") ? findFakeTime() : undefined,
     play: { seed: order.seed, wants: WANTS[order.workload], guests: order.workload === "mixed", failoverTimeoutSeconds: 3_600 },
-    async chaos(nemesis, answersAgain) {
-      const until = monotonicMs() + order.timeMs;
-      for (const round of rounds(order.seed, kinds)) {
-        if (monotonicMs() >= until || signal.aborted) return;
-        if (order.nemesis !== "all") for (const { kind } of round.faults) demanded.add(kind.name);
+    async chaos(nemesis, answersAgain, _observed, framework) {
+      const pause = (ms: number): Promise<void> => delay(ms, undefined, { signal }).catch(() => {});
+      const play = async (round: Round): Promise<void> => {
         await nemesis.play(round);
         await answersAgain();
-        await delay(round.pauseMs, undefined, { signal }).catch(() => {});
+        await pause(round.pauseMs);
+      };
+      const initialTasks = (await framework?.countTasks()) ?? 0;
+      const until = monotonicMs() + order.timeMs;
+      for (const round of order.nemesis === "all" ? defaultRounds(order.seed, kinds, order.size.masters) : rounds(order.seed, kinds)) {
+        if (monotonicMs() >= until || signal.aborted) break;
+        if (order.nemesis !== "all" || round.number === 0) for (const { kind } of round.faults) demanded.add(kind.name);
+        await play(round);
+      }
+      // The framework may have duplicated its tasks, or may only have been starting up. A failover at rest tells these apart.
+      const failover = kinds.find(({ name }) => changesLeader(name) && demanded.has(name));
+      if (framework === undefined || failover === undefined || signal.aborted) return;
+      if ((await framework.countTasks()) > initialTasks) {
+        performance.tell("your framework has more tasks than before the faults, so one more failover follows after a pause");
+        await pause(2 * STEADY_MS);
+        await play(roundOf(order.seed, failover));
       }
     },
   });

@@ -14,7 +14,7 @@ import { monotonicMs } from "../monotonic.ts";
 import type { FaultKind } from "../nemesis/fault.ts";
 import { processFaults } from "../nemesis/faults/processes.ts";
 import type { Nemesis } from "../nemesis/nemesis.ts";
-import { rounds } from "../nemesis/plan.ts";
+import { defaultRounds, rounds } from "../nemesis/plan.ts";
 import type { ObservedCluster } from "../observed-cluster.ts";
 import type { FrameworksOrder } from "../orders.ts";
 import { perform, type Performance, PLAIN_HOSTS, USUAL_RESOURCES } from "../performance.ts";
@@ -100,8 +100,9 @@ interface Injection {
 }
 
 /** With `restore`, the second third of the faults lies between the backup and its restore. */
-async function injectFaults({ seed, timeMs, restore }: FrameworksOrder, { nemesis, kinds, backup, answersAgain, signal }: Injection): Promise<void> {
-  const plan = rounds(seed, kinds);
+async function injectFaults(order: FrameworksOrder, { nemesis, kinds, backup, answersAgain, signal }: Injection): Promise<void> {
+  const { seed, timeMs, restore, size } = order;
+  const plan = order.nemesis === "all" ? defaultRounds(seed, kinds, size.masters) : rounds(seed, kinds);
   const parts = restore ? [backup.save, backup.restore, undefined] : [undefined];
   for (const last of parts) {
     for (const until = monotonicMs() + timeMs / parts.length; monotonicMs() < until && !signal.aborted;) {

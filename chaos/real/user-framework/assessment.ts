@@ -5,6 +5,8 @@ import { isEnd } from "../../checkers/states-table.ts";
 import { Tally, type Verdict } from "../../checkers/verdict.ts";
 import type { HistoryEvent } from "../../history/event.ts";
 import { counted, measured } from "../../../src/cli/output/render.ts";
+import { churnOf, describeChurn, type FailoverChurn } from "./churn.ts";
+import { assessLiveness } from "./liveness.ts";
 import { userFrameworkIds } from "./own-history.ts";
 import type { UserFrameworkRecord } from "./user-framework.ts";
 
@@ -15,6 +17,7 @@ export interface Assessment {
   readonly lines: readonly string[];
   /** Phrases. */
   readonly notJudged: readonly string[];
+  readonly failovers: readonly FailoverChurn[];
 }
 
 /** A launch that has been running. */
@@ -26,21 +29,30 @@ interface Run {
 }
 
 export const FRAMEWORK_VERDICT = "framework";
-const ALWAYS_UNJUDGED = ["a crash of the framework itself", "work that it repeats under a new task id", "what its tasks compute"];
+const UNJUDGED_WITHOUT_CHECK = "what its tasks compute, and whether they repeat work (--check can test that)";
 
 export function assessFramework(events: readonly HistoryEvent[], record: UserFrameworkRecord): Assessment {
   const evidence = new Evidence(events.filter(({ t }) => t <= record.readAt));
   const ids = userFrameworkIds(evidence);
   const tally = new Tally(FRAMEWORK_VERDICT);
-  const notJudged = [...ALWAYS_UNJUDGED];
+  const notJudged = ["a crash of the framework itself"];
   const lines = [...assessTasks(evidence, ids, record, tally, notJudged), ...assessSubscriptions(evidence, ids, record, tally, notJudged)];
-  const { exit } = record;
+  const { exit, check } = record;
+  const failovers = churnOf(evidence, ids, exit?.at ?? Infinity);
+  lines.push(...failovers.map(describeChurn), ...assessLiveness(evidence, ids, record, tally, notJudged));
+  for (const { atMs, violation } of failovers) {
+    if (violation === undefined || record.allowsChurn === true) continue;
+    tally.violated(`after the failover at ${Math.round(atMs / 1_000)} s it ${violation}; if that is intended, add --allow-churn`);
+  }
+  if (check === undefined) notJudged.push(UNJUDGED_WITHOUT_CHECK);
+  else if (check.status === 0) lines.push("Your check passed.");
+  else tally.violated(`the command of --check failed (${check.status}); its output is in ${check.log}`);
   if (exit !== undefined) {
     const ended = `its command ended (${exit.status}) after ${Math.round((exit.at - evidence.events[0]!.t) / 1_000)} s`;
     if (exit.status !== 0) tally.violated(`${ended}; its output is in ${record.log}`);
     if (evidence.faults.all.some(({ from }) => from > exit.at)) notJudged.unshift(`the faults after ${ended}`);
   }
-  return { verdict: tally.verdict(), lines, notJudged };
+  return { verdict: tally.verdict(), lines, notJudged, failovers };
 }
 
 function assessTasks(evidence: Evidence, ids: readonly string[], record: UserFrameworkRecord, tally: Tally, notJudged: string[]): string[] {

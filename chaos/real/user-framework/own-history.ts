@@ -7,6 +7,12 @@ export function userFrameworkIds(evidence: Evidence): string[] {
   return [...evidence.registry.frameworks.keys()].filter((id) => !own.has(id));
 }
 
+/** Returns the time of each new leader's first write, from the first subscription of these frameworks on. */
+export function failoverTimes({ registry }: Evidence, ids: readonly string[]): number[] {
+  const subscribedAt = Math.min(...ids.map((id) => registry.frameworks.get(id)![0]!.commit.t));
+  return Array.from(Map.groupBy(registry.commits, ({ epoch }) => epoch).values(), ([first]) => first!.t).filter((t) => t > subscribedAt);
+}
+
 /** Returns the history without the user's frameworks and their tasks, for the checkers that need every call and every witness. */
 export function withoutUserFramework(events: readonly HistoryEvent[]): HistoryEvent[] {
   const evidence = new Evidence(events);

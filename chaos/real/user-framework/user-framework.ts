@@ -1,5 +1,5 @@
 /** Runs the framework of `--framework` beside the harness's own, and reads what became of its tasks. */
-import { readFileSync } from "node:fs";
+import { appendFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { identify } from "../../../src/agent/containers/host/process-identity.ts";
@@ -10,15 +10,28 @@ import { withoutSettings } from "../../../src/util/base/without-settings.ts";
 import type { FrameworkView, TaskView } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { address } from "../cluster/network.ts";
+import { gather } from "../history-files.ts";
 import { killGroup, monitorsIn } from "../host/processes.ts";
 import { monotonicMs } from "../monotonic.ts";
 import type { ObservedCluster } from "../observed-cluster.ts";
+import { demandProof, type Proof, PROOF_TIMEOUT_MS, type ProofKind } from "./proof.ts";
+import { frameworksOf, tasksOf } from "./queries.ts";
+
+export interface UserFrameworkOptions {
+  /** The shell command that starts the framework. */
+  readonly command: string;
+  /** The shell command that checks its results. */
+  readonly check: string | undefined;
+  readonly proof: ProofKind;
+  /** Whether the kills and launches after a failover are only reported. */
+  readonly allowsChurn: boolean;
+}
 
 /** The facts about the framework that the history lacks. They are kept in `run.json`. */
 export interface UserFrameworkRecord {
   readonly command: string;
   readonly log: string;
-  /** On the history's clock. The harness then ended the command. */
+  /** On the history's clock. Only the proof came later. */
   readonly readAt: number;
   /** Undefined if the command was still running. `status` is an exit code or a signal. */
   readonly exit: { readonly at: number; readonly status: number | string } | undefined;
@@ -26,48 +39,69 @@ export interface UserFrameworkRecord {
   readonly connected: readonly string[];
   /** By launch id. It lacks the tasks that the masters have forgotten. */
   readonly fates: Readonly<Record<string, Fate>>;
+  readonly check?: { readonly status: number | string; readonly log: string } | undefined;
+  /** Undefined if the command had ended, and in the reports of earlier releases. */
+  readonly proof?: Proof | { readonly error: string } | "skipped" | undefined;
+  readonly mustReplace?: boolean;
+  readonly allowsChurn?: boolean;
 }
 
-const LOG = "user-framework.log";
 /** A client of the HTTP API may need three heartbeats of 15 s to notice that its leader has gone. */
 const SUBSCRIBE_MS = 90_000;
 const FIRST_TASK_MS = 30_000;
 /** The report of a task that has just ended arrives within this time. */
 const REPORT_MS = 3_000;
 const POLL_MS = 250;
-const MAX_TASKS = 10_000;
+const CHECK_MS = 120_000;
 const SHOWN_LOG_LINES = 10;
 
 export class UserFramework {
-  readonly #command: string;
+  readonly #options: UserFrameworkOptions;
   readonly #log: string;
+  readonly #checkLog: string;
   readonly #observed: ObservedCluster;
+  readonly #tell: (line: string) => void;
   readonly #process = new LocalProcess();
   #exit: UserFrameworkRecord["exit"];
 
-  constructor(command: string, observed: ObservedCluster, logs: string) {
-    this.#command = command;
+  constructor(options: UserFrameworkOptions, observed: ObservedCluster, logs: string, tell: (line: string) => void) {
+    this.#options = options;
     this.#observed = observed;
-    this.#log = join(logs, LOG);
+    this.#log = join(logs, "user-framework.log");
+    this.#checkLog = join(logs, "user-check.log");
+    this.#tell = tell;
   }
 
   /** Resolves once it has subscribed, and runs a task or has had time for that. Rejects if it does not subscribe. */
   async start(signal: AbortSignal): Promise<void> {
-    this.#spawn();
     using operator = this.#observed.operator();
-    if (!(await this.#until(async () => (await frameworksOf(operator)).length > 0, SUBSCRIBE_MS, signal))) {
+    const failures: string[] = [];
+    // Clients of the HTTP API need URLs in MESARCH_MASTERS, and `campaign` rejects them. A command does not show which kind it is.
+    for (const api of ["HTTP", "gRPC"] as const) {
+      this.#tell(`starting your framework, with the ${api} addresses in MESARCH_MASTERS`);
+      appendFileSync(this.#log, `--- MESARCH_MASTERS has the ${api} addresses\n`, { mode: 0o600 });
+      this.#exit = undefined;
+      const exited = this.#run(this.#process, this.#options.command, api, this.#log).then((status) => (this.#exit = { at: monotonicMs(), status }));
+      if (await this.#until(async () => (await frameworksOf(operator)).length > 0, SUBSCRIBE_MS, signal)) {
+        const isRunning = ({ shownState }: TaskView): boolean => shownState === TaskState.TASK_RUNNING;
+        await this.#until(async () => (await tasksOf(operator)).some(isRunning), FIRST_TASK_MS, signal);
+        return;
+      }
+      const hasTimedOut = this.#process.kill("SIGKILL");
+      const { status } = await exited;
       signal.throwIfAborted();
-      const how =
-        this.#exit === undefined ? `did not subscribe within ${SUBSCRIBE_MS / 1_000} s` : `ended (${this.#exit.status}) before it subscribed`;
-      if (this.#process.pid !== undefined) killGroup(this.#process.pid);
-      const output = readFileSync(this.#log, "utf8").trimEnd().split("\n").slice(-SHOWN_LOG_LINES).join("\n");
-      throw new MesarchError(
-        "invalid",
-        `the command of --framework ${how}. It finds the masters in MESARCH_MASTERS. The end of ${this.#log}:\n${output}`,
-      );
+      const how = hasTimedOut ? `did not subscribe within ${SUBSCRIBE_MS / 1_000} s` : `ended (${status}) before it subscribed`;
+      this.#tell(`your framework ${how}`);
+      failures.push(`the command of --framework ${how}. It finds the masters in MESARCH_MASTERS. From ${this.#log}:\n${lastLines(this.#log)}`);
     }
-    const isRunning = ({ shownState }: TaskView): boolean => shownState === TaskState.TASK_RUNNING;
-    await this.#until(async () => (await tasksOf(operator)).some(isRunning), FIRST_TASK_MS, signal);
+    throw new MesarchError("invalid", failures.join("\n\nOn the second attempt, "));
+  }
+
+  /** Returns the number of its tasks that have not ended, or NaN if no leader answers. */
+  async countTasks(): Promise<number> {
+    using operator = this.#observed.operator();
+    const tasks = await tasksOf(operator).catch(() => undefined);
+    return tasks?.filter(({ finished }) => !finished).length ?? NaN;
   }
 
   /** Gives it time to subscribe again after the last fault. */
@@ -77,39 +111,61 @@ export class UserFramework {
     await this.#until(async () => (await frameworksOf(operator)).every(isDecided), SUBSCRIBE_MS, signal);
   }
 
-  /** Reads the outcome, and then ends the command. */
+  /** Reads the outcome, and then ends the command. The proof comes last, because its kill could spoil the framework's results. */
   async finish(): Promise<UserFrameworkRecord> {
+    const check = await this.#check();
     using operator = this.#observed.operator();
     // Without a leader the run fails anyway, and its report is still wanted.
     const fates = await this.#fates(operator).catch(() => ({}));
     const connected = (await frameworksOf(operator).catch(() => [])).flatMap((framework) => (framework.connected ? [framework.id] : []));
-    const record = { command: this.#command, log: this.#log, readAt: monotonicMs(), exit: this.#exit, connected, fates };
+    const { command, proof: kind, allowsChurn } = this.#options;
+    const outcome = { command, log: this.#log, readAt: monotonicMs(), exit: this.#exit, connected, fates };
+    const proof = kind === "none" ? "skipped" : await this.#prove(operator);
     await this.#process.end("SIGKILL");
-    return record;
+    return { ...outcome, check, proof, mustReplace: kind === "replace", allowsChurn };
   }
 
-  /** It shares the host of the harness's framework, so the faults of links affect both alike. */
-  #spawn(): void {
+  async #check(): Promise<UserFrameworkRecord["check"]> {
+    if (this.#options.check === undefined) return undefined;
+    this.#tell("running your check");
+    const child = new LocalProcess();
+    const exited = this.#run(child, this.#options.check, "gRPC", this.#checkLog);
+    const status = await Promise.race([exited, delay(CHECK_MS, `no result within ${CHECK_MS / 1_000} s`, { ref: false })]);
+    await child.end("SIGKILL");
+    return { status, log: this.#checkLog };
+  }
+
+  async #prove(operator: OperatorClient): Promise<UserFrameworkRecord["proof"]> {
+    if (this.#exit !== undefined) return undefined;
+    this.#tell(`testing whether your framework still works, for up to ${PROOF_TIMEOUT_MS / 1_000} s`);
+    return demandProof(this.#options.proof, {
+      operator,
+      agentEvents: () => gather(this.#observed.histories, "agent-").flat(),
+      exitStatus: () => this.#exit?.status,
+    }).catch((error: unknown) => ({ error: error instanceof Error ? error.message : String(error) }));
+  }
+
+  /** Resolves with the exit code or signal. The command shares the host of the harness's framework, so the faults of links affect both alike. */
+  async #run(child: LocalProcess, command: string, api: "HTTP" | "gRPC", logFile: string): Promise<number | string> {
     const { network, masters, masterAddresses, frameworks, belongings } = this.#observed.cluster;
     const http = masters.map(({ node }) => address(network, node, "http"));
-    const { pid } = this.#process.spawn({
-      command: [...network.enter(frameworks[0]!.node), "/bin/sh", "-c", this.#command],
+    const { pid } = child.spawn({
+      command: [...network.enter(frameworks[0]!.node), "/bin/sh", "-c", command],
       // npm runs its scripts in the checkout, and names the caller's directory in this variable.
       cwd: process.env["INIT_CWD"] ?? process.cwd(),
       env: {
-        ...withoutSettings(process.env, "MESARCH_", "CHAOS_"),
-        MESARCH_MASTERS: http.map((each) => `http://${each}`).join(),
+        ...withoutSettings(process.env, "MESARCH_", "CHAOS_", "NODE_COMPILE_CACHE"),
+        MESARCH_MASTERS: (api === "HTTP" ? http.map((each) => `http://${each}`) : masterAddresses).join(),
         MESOS_MASTER: http.join(),
         CHAOS_GRPC_MASTERS: masterAddresses.join(),
       },
-      logFile: this.#log,
+      logFile,
     });
     const identity = pid === undefined ? undefined : identify(pid);
     if (identity !== undefined) belongings.add({ kind: "process", ...identity, isGroup: true });
-    void this.#process.exited.then(({ code, signal, error }) => {
-      this.#exit = { at: monotonicMs(), status: signal ?? code ?? String(error) };
-      if (pid !== undefined) killGroup(pid);
-    });
+    const { code, signal, error } = await child.exited;
+    if (pid !== undefined) killGroup(pid);
+    return signal ?? code ?? String(error);
   }
 
   /** A task that the masters show as running must also have its monitor on an agent. */
@@ -136,13 +192,6 @@ export class UserFramework {
   }
 }
 
-/** The harness's own frameworks have their id as their name. */
-async function frameworksOf(operator: OperatorClient): Promise<FrameworkView[]> {
-  return (await operator.frameworks()).filter(({ id, record }) => record?.info?.name !== id);
-}
-
-async function tasksOf(operator: OperatorClient): Promise<TaskView[]> {
-  const frameworks = await frameworksOf(operator);
-  const lists = await Promise.all(frameworks.map(({ id }) => operator.tasks({ frameworkId: id, finished: true, limit: MAX_TASKS })));
-  return lists.flatMap(({ tasks }) => tasks);
+function lastLines(log: string): string {
+  return readFileSync(log, "utf8").trimEnd().split("\n").slice(-SHOWN_LOG_LINES).join("\n");
 }

@@ -26,3 +26,10 @@ test("the command of a user's framework is quoted for the shell, and belongs to 
   t.throws(() => parseOrder(["run", "headline", "--framework", "x"]), { message: /--framework cannot be used with "run"/ });
   t.throws(() => parseOrder(["--framework", "python3", "main.py"]), { message: /Put its command in quotes/ });
 });
+
+test("the options for a user's framework need one, and are repeated in the report's command", (t) => {
+  const order = parseOrder(["--framework", "x", "--check", "test -e done", "--proof", "replace", "--allow-churn"]);
+  t.true(commandOf(order).includes("--framework 'x' --check 'test -e done' --proof replace --allow-churn"));
+  t.throws(() => parseOrder(["--proof", "none"]), { message: "--proof needs --framework" });
+  t.throws(() => parseOrder(["--framework", "x", "--check", " "]), { message: /^--check: / });
+});

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
 import { allFaults, obstacle } from "../../../chaos/real/nemesis/catalogue.ts";
-import { type Round, rounds } from "../../../chaos/real/nemesis/plan.ts";
+import { defaultRounds, type Round, rounds } from "../../../chaos/real/nemesis/plan.ts";
 import { commandOf, parseOrder, type RunOrder } from "../../../chaos/real/orders.ts";
 
 const kinds = allFaults(8_000);
@@ -19,6 +19,15 @@ function told(all: readonly Round[]): unknown {
 test("the same seed plans the same faults, for as long, and draws the same victims", (t) => {
   t.deepEqual(told(first(200, 7)), told(first(200, 7)));
   t.notDeepEqual(told(first(200, 7)), told(first(200, 8)));
+});
+
+test("the default faults begin with the leader's death, and continue with the seed's plan", (t) => {
+  for (let seed = 0; seed < 20; seed += 1) {
+    const [opening, ...rest] = defaultRounds(seed, kinds, 3).take(5);
+    t.deepEqual(opening.faults.map(({ kind }) => kind.name), ["kill-leader"]);
+    t.deepEqual(told(rest), told(first(4, seed)));
+  }
+  t.is(defaultRounds(1, kinds, 1).next().value.faults[0].kind.name, "kill-all-masters");
 });
 
 test("each fault has its turn before any comes again", (t) => {
