@@ -6,5 +6,5 @@ declare const CHAOS_BUNDLE: true | undefined;
 /** In the bundle, all programs and scripts are in one directory. */
 export const IS_BUNDLED: boolean = typeof CHAOS_BUNDLE !== "undefined";
 
-/** What a user types to start this harness. */
+/** The command that starts this harness. */
 export const INVOCATION: string = IS_BUNDLED ? "mesarch chaos" : "npm run chaos --";

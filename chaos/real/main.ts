@@ -1,4 +1,4 @@
-/** `mesarch chaos` and `npm run chaos`: see orders.ts for what it can be told. */
+/** `mesarch chaos` and `npm run chaos`: orders.ts defines the arguments. */
 import { MesarchError } from "../../src/util/base/errors.ts";
 import { Belongings } from "./belongings.ts";
 import { chaosRun } from "./runs/chaos-run.ts";

@@ -98,7 +98,7 @@ export async function chaosRun(order: ChaosOrder, performance: Performance): Pro
         if (order.nemesis !== "all" || round.number === 0) for (const { kind } of round.faults) demanded.add(kind.name);
         await play(round);
       }
-      // The framework may have duplicated its tasks, or may only have been starting up. A failover at rest tells these apart.
+      // The framework may have duplicated its tasks, or may only have been starting up. A failover at rest distinguishes the two.
       const failover = kinds.find(({ name }) => changesLeader(name) && demanded.has(name));
       if (framework === undefined || failover === undefined || signal.aborted) return;
       if ((await framework.countTasks()) > initialTasks) {
