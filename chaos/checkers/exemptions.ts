@@ -21,6 +21,8 @@ export const EXEMPTIONS = [
   "I81: the holds were lost with the work directory of a gone agent",
   "I81: containers still run on a host that was declared gone",
   "I81: the restored list of ingresses lacks the ingress",
+  "I88: a master's wall clock was set, and the new leader did not see the old one's end",
+  "I88: the client's own link to the leader was slow or lost packets",
 ] as const;
 
 export type Exemption = (typeof EXEMPTIONS)[number];

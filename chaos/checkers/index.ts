@@ -23,6 +23,7 @@ import { Evidence } from "./evidence.ts";
 import { executors } from "./executors.ts";
 import { frameworkTerms } from "./framework-terms.ts";
 import { frameworks } from "./frameworks.ts";
+import { gaps } from "./gaps.ts";
 import { hostDetection } from "./hosts/detection.ts";
 import { hostTakeovers } from "./hosts/takeovers.ts";
 import { failedDisks } from "./hosts/disks.ts";
@@ -66,6 +67,7 @@ export type { CheckOptions, Coverage, Finding, Policy, Verdict } from "./verdict
 const CHECKERS: readonly Checker[] = [
   assumptions,
   leadership,
+  gaps,
   registry,
   ids,
   launches,
@@ -178,6 +180,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I83",
   "I84",
   "I87",
+  "I88",
   ...Array.from({ length: 9 }, (_, index) => `I${index + 67}`),
 ]);
 

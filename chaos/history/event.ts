@@ -191,6 +191,8 @@ interface Observations extends CopyObservations, FrameworkObservations, HostObse
    * snapshot and the other was not told, and what only the other knows.
    */
   readonly compared: { readonly things: number; readonly untold: readonly string[]; readonly outdated: readonly string[] };
+  /** A client asked all masters for the status. It is served if a leader answers that can write. */
+  readonly serviceProbe: { readonly startedAt: number; readonly isServed: boolean };
   /** Free, offered and used of one agent, as its master counts. */
   readonly books: { readonly agent: string; readonly total: Amounts; readonly used: Amounts; readonly offered: Amounts; readonly free: Amounts };
   /** A process, once a second; at rest with what it holds after its garbage was collected. */
@@ -302,7 +304,14 @@ export type RowChange =
     }
   /** Without one it is 1. */
   | { readonly table: "weight"; readonly id: string; readonly weight?: number }
-  | { readonly table: "leader" | "meta"; readonly id: string };
+  | { readonly table: "leader"; readonly id: string; readonly leadership?: LeadershipRow }
+  | { readonly table: "meta"; readonly id: string };
+
+export interface LeadershipRow {
+  readonly epoch: string;
+  /** Its failover and its stalls, in milliseconds since it began. */
+  readonly gaps: readonly { readonly fromMs: number; readonly uncertainMs: number; readonly toMs: number }[];
+}
 
 /**
  * A fault, from when to when, and whom it met in which role. What strikes at once and lasts, as a kill does, is on until

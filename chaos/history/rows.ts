@@ -3,10 +3,11 @@ import type { Change } from "../../src/core/registry/change.ts";
 import { isExecutor } from "../../src/core/registry/tables.ts";
 import { stateName } from "../../src/core/model/task-state.ts";
 import type { TaskStateName } from "../../src/sdk/index.ts";
+import { epochText, NO_EPOCH } from "../../src/util/base/epoch.ts";
 import type { OperatorEvent } from "../../src/wire/gen/mesarch/v1/operator.ts";
-import type { FrameworkRecord, TaskRecord, AgentRecord, HistoryRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
+import type { FrameworkRecord, TaskRecord, AgentRecord, HistoryRecord, LeaderRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { ExecutorInfo_Type as ExecutorType, type Resource, type TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import type { Amounts, EventOf, RowChange } from "./event.ts";
+import type { Amounts, EventOf, LeadershipRow, RowChange } from "./event.ts";
 import { operationRow, reservedAmountsOf, unreservedOf, volumesOf } from "./reservations.ts";
 
 export function rowChange({ table, id, record }: Change): RowChange {
@@ -21,7 +22,7 @@ export function rowChange({ table, id, record }: Change): RowChange {
     case "history":
       return { table: "history", id, ...(record && { task: historyRow(record) }) };
     case "leaders":
-      return { table: "leader", id };
+      return { table: "leader", id, ...(record && { leadership: leadershipRow(record) }) };
     case "weights":
       return { table: "weight", id, ...(record && { weight: record.weight }) };
     case "operations":
@@ -138,4 +139,10 @@ function agentStanding({ standing }: AgentRecord): "in" | "unreachable" | "gone"
 
 function nameOf(state: number): TaskStateName {
   return stateName(state as TaskState) as TaskStateName;
+}
+
+function leadershipRow({ epoch = NO_EPOCH, phases, uncertainMs = 0, stalls }: LeaderRecord): LeadershipRow {
+  const failover = { fromMs: 0 - (phases?.loadedMs ?? 0), uncertainMs, toMs: 0 };
+  const others = stalls?.listed.map((stall) => ({ fromMs: stall.ledMs, uncertainMs: stall.uncertainMs, toMs: stall.ledMs + stall.durationMs })) ?? [];
+  return { epoch: epochText(epoch), gaps: [failover, ...others] };
 }

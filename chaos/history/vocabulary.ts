@@ -76,6 +76,7 @@ const observations: Readonly<Record<ObservationName, true>> = {
   wishes: true,
   leftover: true,
   failedParts: true,
+  serviceProbe: true,
   recovery: true,
   mark: true,
   frameworkTerm: true,

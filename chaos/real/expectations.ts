@@ -90,7 +90,7 @@ function coverageOf({ names }: Strikes, demanded: readonly string[], isLong: boo
 function expectedOf({ names, targets }: Strikes, boundsMs: Readonly<Record<string, number>>, workload: Conditions["workload"], isLong: boolean): string[] {
   const expected = [...ALWAYS];
   const hits = (prefix: string): boolean => [...targets].some((target) => target.startsWith(prefix));
-  if ([...names].some(changesLeader)) expected.push("I2", "I4", "I23");
+  if ([...names].some(changesLeader)) expected.push("I2", "I4", "I23", "I88");
   if (["master/", "etcd/", "link/", "framework/"].some(hits)) expected.push("I9");
   if (hits("agent/")) expected.push("I10");
   if (isLong) expected.push("I11", "I18", "I21", "I26");

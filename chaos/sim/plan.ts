@@ -94,6 +94,8 @@ export interface Plan {
   readonly offerTimeoutMs: number;
   /** Between masters; four times as long is silence. */
   readonly heartbeatMs: number;
+  /** A client probes the masters twice a second (I88). Other plans have none, so that their leaders can be idle. */
+  readonly probesService?: boolean;
   /** Scales the leader's batch limits and pacing down, so that a small cluster reaches them (3.19, 3.20). */
   readonly smallBatches?: true;
   /** Makes each framework's history so small that finished tasks evict one another (4.6). */
@@ -185,6 +187,7 @@ export function drawPlan(seed: number, durationMs = 600_000): Plan {
     offerTimeoutMs: shape.pick([0, 0, 20_000]),
     // The product's own 100 ms are the smaller part: with them heartbeats are most of what a run costs.
     heartbeatMs: drawHeartbeat(new Chance(seed, "heartbeats")),
+    probesService: seed % 3 === 1,
     ...(hasSmallBatches && { smallBatches: true as const }),
     ...(new Chance(seed, "format").happens(OLD_FORMAT) && { oldFormat: true as const }),
     ...(hasSmallBatches && new Chance(seed, "history").happens(SMALL_HISTORY.share) && { historySlots: SMALL_HISTORY.slots }),

@@ -8,7 +8,7 @@ import { AgentRecord, FrameworkRecord, HeadRecord, LeaderRecord, MetaRecord } fr
 import { breakForGood } from "./broken.ts";
 import { COMPACT_AFTER_MS, SimCluster } from "./cluster.ts";
 import { strikes } from "./faults.ts";
-import { keepReading } from "./actors/operators.ts";
+import { keepProbing, keepReading } from "./actors/operators.ts";
 import { keepSubscribing } from "./actors/subscribers.ts";
 import { type Action, CALM_AFTER_MS, endAt, HANDOVER_MS, healAt, type Plan } from "./plan.ts";
 import type { HistoryEvent } from "../history/event.ts";
@@ -46,6 +46,7 @@ export async function run(plan: Plan): Promise<Run> {
   cluster.start();
   if (plan.clusterNetwork !== undefined) cluster.commandLine.enableNetwork(plan.clusterNetwork);
   keepReading(cluster);
+  if (plan.probesService) keepProbing(cluster);
   keepSubscribing(cluster);
   const undo = schedule(cluster);
   for (const action of plan.actions) time.after(action.at, () => act(cluster, action));

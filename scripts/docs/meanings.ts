@@ -19,6 +19,7 @@ export const spanMeanings: Readonly<Record<keyof typeof spanKinds, string>> = {
   "mesarch.failover.loaded": "until the new leader had the whole state",
   "mesarch.failover.agents_confirmed": "until the agents had reported to the new leader",
   "mesarch.failover.first_launch": "until a new task was launched",
+  "mesarch.stall": "a time in which a leader could not serve calls, but stayed the leader",
   "mesarch.handover": "a planned change of leader as the old one saw it, from the request until the next one can lead",
   "mesarch.handover.successor": "until another master was ready to lead",
   "mesarch.handover.drained": "until all admitted calls were answered",
@@ -40,6 +41,7 @@ export const attributeMeanings: Readonly<Record<AttributeName, string>> = {
   "mesarch.registry.revision": "etcd revision of the write",
   "mesarch.failover.id": "failover, the same on all of its spans",
   "mesarch.failover.cause": "`bootstrap`, `crash`, `silence`, `stuck`, `handover` or `expiry`",
+  "mesarch.gap.uncertain_ms": "how much later than its span a failover or a stall may have begun",
   "mesarch.handover.order":
     "`stop` (the process was told to end), `operator`, `reach` (another master reaches more agents), or `disk` (a disk of the leader has failed)",
   "mesarch.tasks.carried": "number of tasks carried over",

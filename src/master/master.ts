@@ -275,8 +275,7 @@ export class Master implements AsyncDisposable {
     const { clusterId } = await bootstrap(this.#options.initialFormat, this.views, this.#deps, signal);
     this.views.clusterIs(clusterId);
     this.#deps.telemetry.clusterIs(clusterId);
-    const livedLately = await clearOwnName(this.#options, this.#deps, signal);
-    if (livedLately) this.#report.ledAt = this.#deps.clock.now() - this.#options.leaseTtlSeconds * 1000;
+    await clearOwnName(this.#options, this.#deps, signal);
     this.#scope.run((inner) => this.#lease.run(inner));
     this.#scope.run((inner) => this.#candidacy.watchQueue(inner));
     this.#scope.run((inner) => tellOutages(this.#deps, this.views, this.#lease, inner));
@@ -307,6 +306,7 @@ export class Master implements AsyncDisposable {
       leading: loop === undefined ? undefined : { ...loop.epoch },
       foldedRevision: loop?.committer.revision ?? this.#follower.revision,
       stuckMs: Math.round(loop?.committer.stuckMs(now) ?? 0),
+      serving: this.#roles.leadership?.stalls.state(now),
       agentsConnected: this.#agentsReached(),
       hostProbes: this.#hostProbes?.list(),
       backup: this.#options.backup?.(),

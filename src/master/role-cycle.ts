@@ -1,4 +1,5 @@
 /** Alternates between a master's two roles: it follows the registry until it is elected, and leads until the leadership ends. */
+import { updateKnownLeader } from "../core/election/gap-start.ts";
 import type { Fence } from "../core/interfaces/registry.ts";
 import { StoreError } from "../core/interfaces/store-errors.ts";
 import { anySignal, delay } from "../util/async/abort.ts";
@@ -99,7 +100,7 @@ export class RoleCycle {
 
   /** Leads until the leadership is over, and then deletes its key (2.8). */
   async #lead(victory: Victory, fence: Fence, signal: AbortSignal): Promise<LeadershipEnd> {
-    const { store, clock, telemetry, follower, doors, announcer, report, lease, candidacy, watchtower } = this.#deps;
+    const { store, clock, telemetry, follower, doors, announcer, report, candidacy, watchtower } = this.#deps;
     const leadership = new Leadership(this.#deps, victory, fence);
     doors.metaIs(follower.tables.meta);
     announcer.withdrawLeader();
@@ -109,8 +110,8 @@ export class RoleCycle {
       return await leadership.serve(signal);
     } finally {
       this.#leadership = undefined;
-      report.ledAt = lease.provedAt;
-      report.ownHandover = leadership.handover.isReleased ? { revision: fence.createRevision, at: clock.now() } : undefined;
+      report.lastLeader = updateKnownLeader(undefined, leadership.loop.epoch, leadership.stalls.state(clock.now()), clock.now());
+      report.handedOverRevision = leadership.handover.isReleased ? fence.createRevision : undefined;
       candidacy.forgetKey();
       watchtower.beat();
       await leadership.handover.yieldToSuccessor();

@@ -66,7 +66,7 @@ test("5.6 all masters were killed: nobody led since their last batch, and that i
   agree(t, masters, last!);
 });
 
-test("5.6 all masters were killed long after their last batch: their leases tell that they lived until lately", async (t) => {
+test("5.6 all masters were killed long after the last call: the idle leader's batches show until when it served", async (t) => {
   await using masters = await killed(60_000);
   await masters.run(1_000);
   await startAgain(masters);

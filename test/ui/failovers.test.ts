@@ -1,5 +1,6 @@
 import test from "ava";
-import { gapMs, phasesOf, termsOf, ticksOf } from "../../src/ui/pages/leadership/failovers.ts";
+import { failoverGap } from "../../src/core/model/availability.ts";
+import { phasesOf, termsOf, ticksOf } from "../../src/ui/pages/leadership/failovers.ts";
 
 const spans = (times) => phasesOf(times).map(({ id, startMs, endMs }) => `${id} ${startMs}-${endMs}`);
 const leader = (master, cause, electedAtMs, electedMs = 0): any => ({ master, cause, electedAtMs, phases: { electedMs, loadedMs: electedMs + 5 } });
@@ -19,7 +20,10 @@ test("a term ends at the first sign of the next failover, and its end is unknown
   const terms = termsOf(history, 10_000, true).map(({ leadership, startMs, endMs, end }) => `${leadership.master} ${startMs}-${endMs} ${end}`);
   t.deepEqual(terms, ["a 1000-4600 failover", "b 5000-9000 unknown", "c 9000-10000 current"]);
   t.is(termsOf(history, 10_000, false).at(-1)!.end, "unknown");
-  t.deepEqual(history.map(gapMs), [undefined, 405, undefined]);
+  t.deepEqual(
+    history.map((each) => failoverGap(each)?.durationMs),
+    [undefined, 405, undefined],
+  );
 });
 
 test("terms do not overlap or run backwards when clocks disagree", (t) => {

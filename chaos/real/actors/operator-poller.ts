@@ -11,6 +11,7 @@ import type { Amounts, Unrecorded } from "../../history/event.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import { amountsOf, newsOf } from "../../history/rows.ts";
 import { monotonicMs } from "../monotonic.ts";
+import { keepProbing } from "./service-prober.ts";
 
 export interface PollerOptions {
   readonly masters: readonly { readonly name: string; readonly address: string }[];
@@ -49,7 +50,9 @@ export class OperatorPoller {
   }
 
   start(): void {
-    this.#running = Promise.all([...this.#clients.map(({ name, client }) => this.#keepReading(name, client)), this.#follow()]);
+    const { masters, recorder } = this.#options;
+    const probing = keepProbing(masters.map(({ address }) => address), recorder, this.#stop.signal);
+    this.#running = Promise.all([...this.#clients.map(({ name, client }) => this.#keepReading(name, client)), this.#follow(), probing]);
   }
 
   async stop(): Promise<void> {

@@ -4,6 +4,8 @@ import { stateName } from "../../../src/core/model/task-state.ts";
 import type { TaskStateName } from "../../../src/sdk/index.ts";
 import type { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import type { OperatorResponse } from "../../../src/wire/gen/mesarch/v1/operator.ts";
+import { PROBE_EVERY_MS, PROBE_REQUEST, PROBE_TIMEOUT_MS, probeOutcome } from "../../history/service-probe.ts";
+import type { MasterNode } from "./masters.ts";
 import { Chance } from "../world/chance.ts";
 import type { SimCluster } from "../cluster.ts";
 
@@ -18,6 +20,20 @@ export function keepReading(cluster: SimCluster): void {
     time.after(chance.between(0.5, 1.5) * EVERY_MS, read);
   };
   time.after(EVERY_MS, read);
+}
+
+/** Probes until the run ends. No fault of the network separates this client from a master. */
+export function keepProbing(cluster: SimCluster): void {
+  const { masters, time, write, server } = cluster;
+  const call = ({ master, process }: MasterNode): Promise<OperatorResponse | undefined> =>
+    new Promise((resolve) => {
+      if (master?.leading !== true || process?.runs !== true) return resolve(undefined);
+      time.after(PROBE_TIMEOUT_MS, () => resolve(undefined));
+      master.operators.call(PROBE_REQUEST, { principal: "" }).then(resolve, () => resolve(undefined));
+    });
+  // The leaders of a wrong backup are no part of the history (9.6).
+  if (!server.mistaken) void probeOutcome(time.now, masters.map(call)).then(write);
+  time.after(PROBE_EVERY_MS, () => keepProbing(cluster));
 }
 
 function readOnce({ masters, time, write, server }: SimCluster, chance: Chance): void {

@@ -126,4 +126,31 @@ export const leadershipBugs: readonly PlantedBug[] = [
     // m2 is then cut from the store, so that operators have a minute to read its tables.
     plan: "late-election",
   },
+  {
+    name: "a gap counts from the leader's last heartbeat",
+    file: "src/core/election/gap-start.ts",
+    find: "return between(gap.fromMs, gap.uncertainMs);",
+    replace: "return between(ledMs, 0);",
+    breaks: ["I88"],
+    seeds: 2,
+    plan: "gaps",
+  },
+  {
+    name: "a gap is recorded only if the leader changes",
+    file: "src/master/leading/leadership.ts",
+    find: "onStall: (stall) => this.#writeStall(stall),",
+    replace: "onStall: () => {},",
+    breaks: ["I88"],
+    seeds: 2,
+    plan: "gaps",
+  },
+  {
+    name: "a gap counts from an idle leader's last call",
+    file: "src/core/master/leadership.ts",
+    find: "if (isDurable || state.stalled",
+    replace: "if (true || state.stalled",
+    breaks: ["I88"],
+    seeds: 2,
+    plan: "gaps",
+  },
 ];

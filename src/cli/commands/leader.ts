@@ -1,26 +1,31 @@
 /** `mesarch leader`: history, step-down. */
 import { compareEpochs, epochText, NO_EPOCH } from "../../util/base/epoch.ts";
+import { isServing } from "../../core/model/availability.ts";
 import { integer } from "../config/declare.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { measured } from "../output/render.ts";
-import { leaders } from "../output/views.ts";
+import { historySummary, historyTable } from "../output/leader-history.ts";
 
 const historyOptions = { limit: integer({ doc: "Maximum number of leaders, newest first", default: 20, min: 1, max: 999_999_999 }) };
 
 export const define: Define = (command, io) => {
-  const history = command.command("history").description("list past leaders, the cause of each change, and how long each phase of the failover took");
-  clientCommand(history, undefined, historyOptions).action(() =>
-    withClient(
-      history,
-      io,
-      async (client, { limit }) => client.list(leaders, await client.operator.leaderHistory({ limit, allowStale: true })),
-      historyOptions,
-    ),
-  );
+  const history = command
+    .command("history")
+    .description("list past leaders and the gaps in which none served calls, with their causes, and sum up the availability");
+  clientCommand(history, undefined, historyOptions).action(() => withClient(history, io, showHistory, historyOptions));
   const stepDown = command.command("step-down").description("hand leadership to a standby, and measure how long the cluster did not answer");
   clientCommand(stepDown).action(() => withClient(stepDown, io, measureStepDown));
 };
+
+async function showHistory(client: Client, { limit }: { readonly limit: number }): Promise<void> {
+  const { operator, config, io } = client;
+  const items = await operator.leaderHistory({ limit, allowStale: true });
+  if (config.output === "json" || config.output === "yaml") return client.document({ kind: "LeadershipList", items });
+  io.stdout.write(historyTable(items, config.output === "wide"));
+  const status = await operator.status({ allowStale: true }).catch(() => undefined);
+  for (const line of historySummary(items, status !== undefined && isServing(status) ? Date.now() : undefined)) client.note(line);
+}
 
 /** The gap a client sees: from the order to the first answer by the new leader. */
 async function measureStepDown(client: Client): Promise<void> {

@@ -1,4 +1,6 @@
 /** Reconstructs traces from the registry, using the span names that are exported to a collector. */
+import { failoverGap, formatGap } from "../../core/model/availability.ts";
+import { gapLength } from "./leader-history.ts";
 import { epochText, NO_EPOCH } from "../../util/base/epoch.ts";
 import { isTerminal, stateName } from "../../core/model/task-state.ts";
 import { exitStatus } from "../../sdk/tasks/tasks.ts";
@@ -52,7 +54,8 @@ export function taskTrace({ record, shownState }: TaskView): Trace {
   return { traceId: traceIdOf(traceparent), root: calledMs === undefined ? accept : call };
 }
 
-export function failoverTrace({ electedAtMs, phases = {}, cause, master, previousMaster, traceparent }: LeadershipDetails): Trace {
+export function failoverTrace(leadership: LeadershipDetails): Trace {
+  const { electedAtMs, phases = {}, cause, master, previousMaster, traceparent } = leadership;
   const startedAt = electedAtMs - (phases.electedMs ?? 0);
   const at = (ms: number | undefined): number | undefined => (ms === undefined || ms < 0 ? undefined : startedAt + ms);
   const ends = {
@@ -71,7 +74,9 @@ export function failoverTrace({ electedAtMs, phases = {}, cause, master, previou
     children: [],
   }));
   const endMs = Math.max(startedAt, ...children.map((child) => child.endMs!));
-  const note = `${cause}: ${previousMaster === "" ? "" : `from ${previousMaster} `}to ${master}`;
+  const gap = failoverGap(leadership);
+  const bounds = gap !== undefined && gap.uncertainMs > 0 ? `, a gap of ${formatGap(gap, gapLength)}` : "";
+  const note = `${cause}: ${previousMaster === "" ? "" : `from ${previousMaster} `}to ${master}${bounds}`;
   return { traceId: traceIdOf(traceparent), root: { name: "mesarch.failover", startMs: startedAt, endMs, note, children } };
 }
 

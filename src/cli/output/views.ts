@@ -2,8 +2,8 @@
 import { offerReasonText } from "../../core/model/offers/offer-reasons.ts";
 import { epochText, NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
 import { amounts } from "../../sdk/tasks/tasks.ts";
-import type { LeadershipDetails, AgentView, FrameworkView, MasterView, OfferExplanation } from "../../wire/gen/mesarch/v1/operator.ts";
-import { age, measured, measuredSize, type Kind } from "./render.ts";
+import type { AgentView, FrameworkView, MasterView, OfferExplanation } from "../../wire/gen/mesarch/v1/operator.ts";
+import { age, measuredSize, type Kind } from "./render.ts";
 import { unavailabilityNote } from "./maintenance.ts";
 
 const epoch = (value: Epoch | undefined): string => epochText(value ?? NO_EPOCH);
@@ -198,23 +198,5 @@ export const taskStats: Kind<StatsRow> = {
     { header: "SENT", value: (row) => size(row.sentBytes), align: "right", wide: true },
     { header: "PROCESSES", value: (row) => row.processes, align: "right" },
     { header: "THREADS", value: (row) => row.threads, align: "right", wide: true },
-  ],
-};
-
-export const leaders: Kind<LeadershipDetails> = {
-  name: "Leadership",
-  columns: [
-    { header: "EPOCH", value: (row) => epoch(row.epoch) },
-    { header: "MASTER", value: (row) => row.master },
-    { header: "SINCE", value: (row) => (row.electedAtMs === 0 ? undefined : new Date(row.electedAtMs).toISOString()) },
-    { header: "CAUSE", value: (row) => row.cause },
-    { header: "FROM", value: (row) => row.previousMaster },
-    { header: "DETECTED", value: (row) => measured(row.phases?.detectedMs), align: "right", wide: true },
-    { header: "DEPOSED", value: (row) => measured(row.phases?.deposedMs), align: "right", wide: true },
-    { header: "ELECTED", value: (row) => measured(row.phases?.electedMs), align: "right" },
-    { header: "LOADED", value: (row) => measured(row.phases?.loadedMs), align: "right" },
-    { header: "AGENTS", value: (row) => measured(row.phases?.agentsConfirmedMs), align: "right" },
-    { header: "FIRST LAUNCH", value: (row) => measured(row.phases?.firstLaunchMs), align: "right" },
-    { header: "TASKS", value: (row) => row.tasksCarried, align: "right" },
   ],
 };

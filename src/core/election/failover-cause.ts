@@ -1,12 +1,12 @@
 /**
- * Works out why and when the previous leader ended, for the record of a failover (5.6, D15). A queued master feeds it observations of the
+ * Works out why the previous leader ended, for the record of a failover (5.6, D15). A queued master feeds it observations of the
  * queue, and asks for the conclusion when it is elected. It is pure. All times are milliseconds on the caller's monotonic clock.
  *
  * Example: the queue is m1, m2, m3. The leader m1 crashes, and m2 passes its turn because its copy of the registry is behind. m3 observes:
  *
  *   time   first in line   evidence                           result
  *   1000   m1              m1 is alive                        m1 is the leader
- *   2000   m1              the link to m1 has closed          a crash is suspected, with its first sign at 2000
+ *   2000   m1              the link to m1 has closed          a crash at 2000 is suspected
  *   2005   m1              m1 is dead, and may be deposed     the crash is detected at 2005
  *   2010   m2              m2 is alive, and has never led     no change: m1 is still the leader to report
  *   2110   m3 itself       m2 has given up its key            no change
@@ -20,8 +20,8 @@ export type FailoverCause = "bootstrap" | "crash" | "silence" | "stuck" | "hando
 
 export interface Detection {
   readonly cause: FailoverCause;
-  /** The duration of the failover counts from here. */
-  readonly firstSignAt: number;
+  /** The last contact with a leader that crashed. */
+  readonly crashedAt?: number | undefined;
   /** When this master found that the leader could be deposed, or that its key was gone. */
   readonly detectedAt: number;
 }
@@ -48,17 +48,14 @@ export interface Observation<Candidate> {
   /** The first in line. Undefined if that is this master. */
   readonly first: Candidate | undefined;
   readonly evidenceOn: (candidate: Candidate) => Evidence;
-  /** When any leader was last known to be alive. */
-  readonly lastLeaderSignAt: number | undefined;
 }
 
 /** The facts that explain an election if this master did not observe the previous leader's end. */
 export interface Election {
   readonly electedAt: number;
   readonly isFirstLeadership: boolean;
-  /** When this master handed over, if the previous leadership was its own and ended that way. */
-  readonly ownHandoverAt: number | undefined;
-  readonly lastLeaderSignAt: number | undefined;
+  /** The previous leadership was this master's own, and ended in a handover. */
+  readonly followsOwnHandover: boolean;
 }
 
 const CAUSE_OF_VERDICT: Readonly<Record<VerdictKind, FailoverCause | undefined>> = {
@@ -97,15 +94,12 @@ export class FailoverCauseTracker<Candidate extends { readonly key: string }> {
     if (this.#leader !== undefined) this.#detectEnd(this.#leader, observation);
   }
 
-  conclude({ electedAt, isFirstLeadership, ownHandoverAt, lastLeaderSignAt }: Election): Detection {
+  conclude({ electedAt, isFirstLeadership, followsOwnHandover }: Election): Detection {
     if (this.#detection !== undefined) return this.#detection;
-    if (isFirstLeadership) return { cause: "bootstrap", firstSignAt: electedAt, detectedAt: electedAt };
+    if (isFirstLeadership) return { cause: "bootstrap", detectedAt: electedAt };
 
-    // The previous leader was already gone when this master enqueued.
-    const detectedAt = this.#queuedAt;
-    // A master that steps down without a standby succeeds itself.
-    if (ownHandoverAt !== undefined) return { cause: "handover", firstSignAt: ownHandoverAt, detectedAt };
-    return { cause: "expiry", firstSignAt: this.#estimateFirstSign(lastLeaderSignAt), detectedAt };
+    // The previous leader was already gone when this master enqueued. A master that steps down without a standby succeeds itself.
+    return { cause: followsOwnHandover ? "handover" : "expiry", detectedAt: this.#queuedAt };
   }
 
   /** The first in line is assumed to lead at the start. A later one replaces it only if it has led or failed, since it may pass its turn. */
@@ -129,15 +123,14 @@ export class FailoverCauseTracker<Candidate extends { readonly key: string }> {
     this.#detection = undefined;
   }
 
-  #detectEnd(leader: Candidate, { now, first, evidenceOn, lastLeaderSignAt }: Observation<Candidate>): void {
+  #detectEnd(leader: Candidate, { now, first, evidenceOn }: Observation<Candidate>): void {
     const evidence = evidenceOn(leader);
-    const firstSignAt = evidence.lastContactAt ?? this.#estimateFirstSign(lastLeaderSignAt);
     const hasKey = leader.key === first?.key;
 
     if (hasKey && !evidence.isDeposable) {
       // It still leads, or has recovered.
       const cause = CAUSE_OF_VERDICT[evidence.suspectedVerdict ?? "alive"];
-      this.#suspected = cause === undefined ? undefined : { cause, firstSignAt };
+      this.#suspected = cause === undefined ? undefined : describeEnd(cause, evidence);
       this.#detection = undefined;
       return;
     }
@@ -146,21 +139,20 @@ export class FailoverCauseTracker<Candidate extends { readonly key: string }> {
     // A leader that still sends heartbeats may have lost its lease, so only its own announcement makes this a handover.
     const isHandover = hasKey ? evidence.isHandingOver : evidence.hasHandedOver;
     if (isHandover) {
-      this.#detection = { cause: "handover", firstSignAt: now, detectedAt: now };
+      this.#detection = { cause: "handover", detectedAt: now };
     } else if (hasKey) {
       const cause = CAUSE_OF_VERDICT[evidence.verdict] ?? "silence";
-      this.#detection = { cause, firstSignAt, detectedAt: now };
+      this.#detection = { ...describeEnd(cause, evidence), detectedAt: now };
     } else if (this.#suspected !== undefined) {
       this.#detection = { ...this.#suspected, detectedAt: now };
     } else {
-      this.#detection = { cause: "expiry", firstSignAt, detectedAt: now };
+      this.#detection = { cause: "expiry", detectedAt: now };
     }
   }
+}
 
-  /** A leader that sent this master no heartbeat is assumed to have ended at its last sign, and before this master enqueued. */
-  #estimateFirstSign(lastLeaderSignAt: number | undefined): number {
-    return Math.min(lastLeaderSignAt ?? Infinity, this.#queuedAt);
-  }
+function describeEnd(cause: FailoverCause, { lastContactAt }: Evidence): Omit<Detection, "detectedAt"> {
+  return cause === "crash" ? { cause, crashedAt: lastContactAt } : { cause };
 }
 
 function hasLedOrFailed({ isLastLeader, verdict }: Evidence): boolean {

@@ -6,10 +6,8 @@ import { resourcesOf } from "../registry/tables/tasks.ts";
 import { Resources } from "../model/resources/resources.ts";
 import { limits } from "../model/bounds/limits.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
-import type { AgentRecord, FrameworkRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { isConsumptionCounted } from "../registry/recount-consumption.ts";
 import { totalOf } from "../registry/agent-total.ts";
-import { drainPhaseOf } from "../registry/tables/agents.ts";
 import { count } from "../registry/count.ts";
 import { AgentIndex, type Holding, hostsOf } from "../registry/indexes.ts";
 import { executorIdOf, isExecutor, type Tables, taskIdOf } from "../registry/tables.ts";
@@ -97,10 +95,6 @@ function checkBooks(tables: Tables, report: Report): void {
   const generations = Map.groupBy(members, ({ generation }) => generation);
   const { generations: kept } = tables.agents;
   report("members are counted right by generation", sameSet(generations, kept) && [...generations].every(([one, { length }]) => kept.get(one) === length), "");
-  const rows: (AgentRecord | FrameworkRecord)[] = [...tables.agents.values(), ...tables.frameworks.values()];
-  const timed = rows.filter(({ standing }) => standing?.$case === "disconnectedAt" || standing?.$case === "unreachableAt");
-  const deadlines = timed.length + [...tables.agents.values()].filter((agent) => drainPhaseOf(agent) === "waiting").length;
-  report("11.1 durable deadlines are counted right", deadlines === tables.timed, `${tables.timed}, not ${deadlines}`);
 }
 
 function checkTaskCounts(tables: Tables, report: Report): void {

@@ -21,7 +21,7 @@ import * as claims from "./claims/upkeep.ts";
 
 type Of<K extends Input["kind"]> = Extract<Input, { kind: K }>;
 
-/** The cluster clock becomes durable at least this often while anything durable waits for it (11.1). */
+/** A leader writes at least this often. That stores the cluster clock (11.1), and shows after a power cut until when it served (5.6). */
 const CLOCK_MS = 5_000;
 
 /** At promotion. The tables are complete, so nothing is computed per task (5.1). */
@@ -83,7 +83,7 @@ export function record(state: MasterState, tx: Tx, input: Of<"leaderRecord">): v
   if (state.readOnly !== "") return;
   const { tables, counters } = state;
   const own = ownRecord(state);
-  const number = own?.number ?? nextNumber(state);
+  const number = own?.number ?? (tables.newestLeader?.number ?? -1) + 1;
   counters.leader = number + 1;
   const written: LeaderRecord = {
     ...input.record,
@@ -92,7 +92,8 @@ export function record(state: MasterState, tx: Tx, input: Of<"leaderRecord">): v
     agentsKnown: own?.agentsKnown ?? (input.record.agentsKnown || tables.agentsIn),
   };
   tx.put({ table: "leaders", id: slotOf(number), record: written });
-  notices.leader(state, tx, written);
+  // A stall is no change of leader.
+  if (own === undefined || own.stalls === written.stalls) notices.leader(state, tx, written);
   liveness.noteConfirmed(state, tx);
 }
 
@@ -105,7 +106,7 @@ export function clockDue(state: MasterState, tx: Tx): void {
   const isDurable = age < CLOCK_MS;
   state.deadlines.set("clock", tx.now + (isDurable ? CLOCK_MS - age : CLOCK_MS));
   const own = ownRecord(state);
-  if (isDurable || state.tables.timed === 0 || state.stalled || state.readOnly !== "" || own === undefined) return;
+  if (isDurable || state.stalled || state.readOnly !== "" || own === undefined) return;
   tx.put({ table: "leaders", id: slotOf(own.number), record: own });
 }
 
@@ -122,15 +123,8 @@ function recount(state: MasterState, tx: Tx): void {
 function ownRecord(state: MasterState): LeaderRecord | undefined {
   const { counters, tables, epoch } = state;
   if (counters.leader > 0) return tables.leaders.get(slotOf(counters.leader - 1));
-  let newest: LeaderRecord | undefined;
-  for (const leader of tables.leaders.values()) if (leader.number >= (newest?.number ?? 0)) newest = leader;
+  const newest = tables.newestLeader;
   return newest?.epoch !== undefined && compareEpochs(newest.epoch, epoch) === 0 ? newest : undefined;
-}
-
-function nextNumber(state: MasterState): number {
-  let next = 0;
-  for (const { number } of state.tables.leaders.values()) next = Math.max(next, number + 1);
-  return next;
 }
 
 function slotOf(number: number): string {

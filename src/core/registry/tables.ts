@@ -148,9 +148,10 @@ export class Tables {
     return Object.values(this.states).reduce((sum, counts) => sum + counts.values().reduce((of, each) => of + each, 0), 0);
   }
 
-  /** Number of rows with a deadline in the cluster clock: frameworks that are away, unreachable agents, drains (11.1). */
-  get timed(): number {
-    return this.frameworks.away + (this.agents.standings.get("unreachableAt") ?? 0) + (this.agents.drains.get("waiting") ?? 0);
+  get newestLeader(): LeaderRecord | undefined {
+    let newest: LeaderRecord | undefined;
+    for (const leader of this.leaders.values()) if (newest === undefined || leader.number > newest.number) newest = leader;
+    return newest;
   }
 
   /** The row of a task that is not forgotten yet, by the framework's own id for it. */

@@ -39,6 +39,7 @@ export function frameworkDetails({ info, principal, suppressedRoles, standing, l
 
 export function leadershipDetails(row: LeaderRecord): LeadershipDetails {
   const { epoch, master, cause, previousMaster, previousEpoch, electedAtMs, phases, tasksCarried, agentsKnown } = row;
-  const { traceparent, number, clusterClock, drill } = row;
-  return { epoch, master, cause, previousMaster, previousEpoch, electedAtMs, phases, tasksCarried, agentsKnown, traceparent, number, clusterClock, drill };
+  const { traceparent, number, clusterClock, drill, uncertainMs, stalls } = row;
+  const gaps = { drill, uncertainMs, stalls };
+  return { epoch, master, cause, previousMaster, previousEpoch, electedAtMs, phases, tasksCarried, agentsKnown, traceparent, number, clusterClock, ...gaps };
 }

@@ -16,6 +16,7 @@
  * A wrong accusation costs only a change of leader, because every write of a leader is fenced (3.2).
  */
 import { type Detection, FailoverCauseTracker } from "../../core/election/failover-cause.ts";
+import { findGapStart, type GapStart } from "../../core/election/gap-start.ts";
 import type { Candidate, Fence, Store } from "../../core/interfaces/registry.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
@@ -24,7 +25,7 @@ import { type Clock, untilTick } from "../../util/async/clock.ts";
 import { Wakeup } from "../../util/async/wakeup.ts";
 import type { MasterReport } from "../reporting/master-report.ts";
 import type { Follower } from "../standby/follower.ts";
-import { describeElection, describeQueue } from "./failover-evidence.ts";
+import { describeElection, describeGap, describeQueue } from "./failover-evidence.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
 import type { KnownCandidate, Watchtower } from "./watchtower.ts";
 
@@ -52,6 +53,8 @@ export interface Victory extends Detection {
   /** The previous leader, if this campaign saw its key. */
   readonly previous: KnownCandidate | undefined;
   readonly electedAt: number;
+  /** When a leader last served calls. */
+  readonly gapStart: GapStart;
 }
 
 export type CampaignResult =
@@ -312,6 +315,7 @@ export class Campaign {
   #victory(revision: number): Victory {
     const election = describeElection(this.#deps);
     const detection = this.#failover.conclude(election);
-    return { kind: "leading", revision, previous: this.#failover.leader, electedAt: election.electedAt, ...detection };
+    const gapStart = findGapStart(describeGap(this.#deps, election.electedAt, detection.crashedAt));
+    return { kind: "leading", revision, previous: this.#failover.leader, electedAt: election.electedAt, gapStart, ...detection };
   }
 }

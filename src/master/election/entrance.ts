@@ -51,17 +51,12 @@ async function patiently<T>({ clock, telemetry }: MasterDeps, signal: AbortSigna
   }
 }
 
-/**
- * Keys of the own name are an earlier life's, or another master's with this name: the former go, the latter is refused.
- * Returns whether there was any: that life ended within its lease.
- */
-export async function clearOwnName(options: MasterOptions, deps: MasterDeps, signal: AbortSignal): Promise<boolean> {
+/** Keys of the own name are an earlier life's, or another master's with this name: the former go, the latter is refused. */
+export async function clearOwnName(options: MasterOptions, deps: MasterDeps, signal: AbortSignal): Promise<void> {
   const { store, peers } = deps;
-  let found = false;
   for (const candidate of await patiently(deps, signal, () => store.candidates(signal))) {
     const record = decodeCandidate(candidate.key, candidate.value);
     if (record?.master !== options.name) continue;
-    found = true;
     // This process holds the port of its own address, so nobody else can be there.
     const outcome = record.address === options.address ? "refused" : await peers.probe(record.address, PROBE_MS);
     if (outcome === "accepted") {
@@ -71,7 +66,6 @@ export async function clearOwnName(options: MasterOptions, deps: MasterDeps, sig
     }
     if (outcome === "refused") await patiently(deps, signal, () => store.remove(candidate.key, candidate.createRevision, signal));
   }
-  return found;
 }
 
 /** Waits until the registry is loaded and, if it was set back, an operator has said that this was meant (9.6, 13.2). */

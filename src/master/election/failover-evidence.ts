@@ -1,5 +1,6 @@
-/** Collects the inputs of `FailoverCauseTracker` from this master's heartbeats, its copy of the registry and its clock. */
+/** Collects the inputs of `FailoverCauseTracker` and `findGapStart` from this master's heartbeats, its copy of the registry and its clock. */
 import type { Election, Observation } from "../../core/election/failover-cause.ts";
+import type { GapEvidence } from "../../core/election/gap-start.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import type { MasterReport } from "../reporting/master-report.ts";
 import type { Follower } from "../standby/follower.ts";
@@ -17,7 +18,6 @@ export function describeQueue(sources: Sources, first: KnownCandidate | undefine
   return {
     now: clock.now(),
     first,
-    lastLeaderSignAt: lastLeaderSignAt(sources),
     evidenceOn: (candidate) => {
       const hasSentHeartbeat = watchtower.lastHeardMs(candidate.record.master) !== undefined;
       return {
@@ -36,20 +36,16 @@ export function describeQueue(sources: Sources, first: KnownCandidate | undefine
 /** Call it at the moment of the election. */
 export function describeElection(sources: Sources): Election {
   const { head, leaders } = sources.follower.tables;
-  const { ownHandover } = sources.report;
-  const followsOwnHandover = ownHandover !== undefined && ownHandover.revision === head?.epoch?.revision;
+  const { handedOverRevision } = sources.report;
   return {
     electedAt: sources.clock.now(),
     isFirstLeadership: head?.epoch === undefined && leaders.size === 0,
-    ownHandoverAt: followsOwnHandover ? ownHandover.at : undefined,
-    lastLeaderSignAt: lastLeaderSignAt(sources),
+    followsOwnHandover: handedOverRevision !== undefined && handedOverRevision === head?.epoch?.revision,
   };
 }
 
-/** The later of two times: when this process last knew a leader, and when the last batch was written (5.6). */
-function lastLeaderSignAt({ clock, follower, report }: Sources): number | undefined {
-  const batchWallMs = follower.tables.head?.wallMs;
-  const batchAgeMs = batchWallMs === undefined ? Infinity : clock.wall() - batchWallMs;
-  const latest = Math.max(report.ledAt, clock.now() - batchAgeMs);
-  return latest === -Infinity ? undefined : latest;
+export function describeGap({ clock, follower, report, watchtower }: Sources, now: number, crashedAt: number | undefined): GapEvidence {
+  const { head, meta, newestLeader } = follower.tables;
+  const times = { now, wallMs: clock.wall(), heartbeatMs: watchtower.heartbeatMs, crashedAt };
+  return { ...times, leader: report.lastLeader, head, generation: meta?.generation ?? 0, newestRow: newestLeader };
 }

@@ -111,6 +111,10 @@ export class Watchtower implements AsyncDisposable {
     this.#reconsider();
   }
 
+  get heartbeatMs(): number {
+    return this.#options.heartbeatMs;
+  }
+
   get candidates(): readonly KnownCandidate[] {
     return this.#candidates;
   }

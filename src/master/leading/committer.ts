@@ -2,6 +2,7 @@
  * Runs a leadership's transactions, one at a time (3.1). It adds the head row to each batch, tracks the committed
  * revision, and keeps the time at which etcd last proved the leadership.
  */
+import { recordedUntilMs } from "../../core/election/gap-start.ts";
 import type { BarrierResult, Batch, BatchResult } from "../../core/interfaces/registry.ts";
 import { MAKE_ROOM, StoreFull } from "../../core/interfaces/store-errors.ts";
 import { limits } from "../../core/model/bounds/limits.ts";
@@ -90,9 +91,10 @@ export class Committer {
 
   /** Commits the batch, or sends a barrier if it has no writes. The result goes to `onResult`. */
   async commit(batch: LeaderBatch, clusterClock: number): Promise<void> {
-    const { registry, fence, clock, signal, telemetry } = this.#options;
+    const { registry, fence, clock, signal, telemetry, stalls } = this.#options;
     const sentAt = clock.now();
     this.#sentAt = sentAt;
+    stalls?.sent(sentAt);
     const { result, written }: Outcome =
       batch.writes.length === 0 ? { result: await registry.barrier(fence, signal) } : await this.#write(batch, clusterClock);
     if (signal.aborted) return;
@@ -108,6 +110,7 @@ export class Committer {
       telemetry.instruments.commitDuration.record(durationMs / 1000, { outcome: result.kind });
       telemetry.instruments.batchRows.record(batch.writes.length);
     }
+    if (result.kind === "committed" || result.kind === "passed" || result.kind === "noSpace") stalls?.answered(result.kind, clock.now());
     this.#options.onResult(batch, result);
   }
 
@@ -117,7 +120,7 @@ export class Committer {
   }
 
   #head(batch: LeaderBatch, clusterClock: number): HeadRecord {
-    const { epoch, machine, clock, follower } = this.#options;
+    const { epoch, machine, clock, follower, stalls } = this.#options;
     return {
       epoch,
       master: machine.leadership.master,
@@ -125,6 +128,7 @@ export class Committer {
       ...announcement(follower.tables.meta?.format ?? 0, batch.writes),
       clusterClock,
       wallMs: Math.floor(clock.wall()),
+      ledMs: stalls?.ledMs(clock.now()),
       after: this.headModRevision,
       tracedUntil: this.tracedUntil ?? follower.tables.head?.tracedUntil,
     };
@@ -157,13 +161,14 @@ export class Committer {
   }
 
   #advance({ batch, head, revision }: Written, durationMs: number): void {
-    const { follower, telemetry, clock, epoch, updates } = this.#options;
+    const { follower, telemetry, clock, epoch, updates, stalls } = this.#options;
     this.revision = revision;
     this.headModRevision = revision;
     this.#batchNumber += 1;
     this.bytesCommitted += batch.bytes;
     this.commitTimes.add(durationMs);
     follower.tables.head = head;
+    for (const { change } of batch.writes) if (change?.table === "leaders") stalls?.stored(recordedUntilMs(change.record!));
     reportCommit(telemetry, batch.writes, { from: head.wallMs!, to: clock.wall(), revision, epoch }, updates);
   }
 

@@ -1,4 +1,5 @@
 /** What a leader's loop is given, and how it can end. */
+import type { StallTracker } from "../../core/election/stall-tracker.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import type { Input } from "../../core/master/step/input.ts";
 import type { MachineOptions } from "../../core/master/machine.ts";
@@ -42,6 +43,8 @@ export interface LeaderLoopOptions {
   readonly telemetry: Telemetry;
   /** Undefined where nothing is traced. */
   readonly updates?: UpdateTraces | undefined;
+  /** Undefined where no gaps are recorded. */
+  readonly stalls?: StallTracker | undefined;
   /** No answer for this long: stalled (3.6). */
   readonly stallAfterMs: number;
   /** No answer for this long: over (2.8). The lease's TTL. */

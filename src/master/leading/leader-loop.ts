@@ -5,6 +5,7 @@
  * When the leadership ends, for any reason, the loop undoes the uncommitted writes and sends nothing more. The tables
  * then hold exactly the last state that is known to be in the registry.
  */
+import { TICK_MS } from "../../core/election/stall-tracker.ts";
 import { MAKE_ROOM } from "../../core/interfaces/store-errors.ts";
 import { failureReplies } from "../../core/master/failure-replies.ts";
 import { MasterMachine } from "../../core/master/machine.ts";
@@ -107,7 +108,7 @@ export class LeaderLoop {
   /** Serves until the leadership ends. */
   async run(): Promise<LeadershipEnd> {
     const { clock, canaryMs } = this.#options;
-    const stopWatchdog = startWatchdog(clock, Math.min(100, canaryMs), (now) => this.#tick(now), this.#fail);
+    const stopWatchdog = startWatchdog(clock, Math.min(TICK_MS, canaryMs), (now) => this.#tick(now), this.#fail);
     try {
       while (await this.#inbox.ready()) {
         // Uncommitted work is bounded. Beyond the bound the inbox fills up, and senders have to wait (13.4).
@@ -148,6 +149,7 @@ export class LeaderLoop {
   /** Stops admitting inputs. Resolves when the admitted ones are durable and their messages are sent (2.15). */
   async drain(signal: AbortSignal): Promise<void> {
     this.#isHandingOver = true;
+    this.#options.stalls?.stop(this.#options.clock.now(), false);
     // A handover does not wait for the end of a pause.
     this.#flush();
     if (this.#isEnded || this.#checkDrained()) return;
@@ -163,6 +165,7 @@ export class LeaderLoop {
   end(end: LeadershipEnd): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
+    this.#options.stalls?.stop(this.#options.clock.now(), end.kind === "deposed");
     this.#onProgress();
     this.#onDrained();
     this.#abort.abort(new DOMException(`leadership ${epochText(this.epoch)} is over`, "AbortError"));
@@ -326,6 +329,7 @@ export class LeaderLoop {
     const { committer } = this;
     const { stallAfterMs, expireAfterMs, canaryMs } = this.#options;
     this.#stalls.poll(now);
+    this.#options.stalls?.tick(now);
     if (committer.proofAgeMs(now) >= expireAfterMs) return this.end({ kind: "expired" });
     if (!this.#stalls.isStalled && committer.stuckMs(now) >= stallAfterMs) this.#setStalled(true);
     if (this.#fullStore.isDue(now)) this.#flush();

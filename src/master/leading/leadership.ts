@@ -13,6 +13,7 @@ import { epochText } from "../../util/base/epoch.ts";
 import { sameContent } from "../../util/base/same-content.ts";
 import { memoized } from "../../util/base/memoized.ts";
 import type { Random } from "../../util/base/random.ts";
+import { type Gap, StallTracker } from "../../core/election/stall-tracker.ts";
 import { ITSELF } from "../../core/model/access/caller.ts";
 import type { Output } from "../../core/master/step/output.ts";
 import type { Compatibility } from "../../core/master/step/settings.ts";
@@ -25,7 +26,8 @@ import type { MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { RegistryWriter } from "../registry-writer.ts";
 import { BatchMarks } from "./batch-marks.ts";
 import type { Victory } from "../election/campaign.ts";
-import { FailoverRecord, TOLD_AFTER_MS, traceparentOfLeadership } from "../reporting/failover-record.ts";
+import { StallRecord } from "../reporting/stall-record.ts";
+import { drillIn, FailoverRecord, TOLD_AFTER_MS, traceparentOfLeadership } from "../reporting/failover-record.ts";
 import type { Follower } from "../standby/follower.ts";
 import { Handover } from "./handover.ts";
 import { Housekeeping } from "./housekeeping.ts";
@@ -70,10 +72,15 @@ export interface LeadershipDeps {
 
 /** The record of a failover is written when all agents are confirmed, or after this. */
 const RECORD_AFTER_MS = 500;
+/** A gap of this length is recorded in the first batch, so that it is not lost with this leader (5.6). */
+const LONG_GAP_MS = 1_000;
 
 export class Leadership {
   readonly loop: LeaderLoop;
   readonly handover: Handover;
+  readonly stalls: StallTracker;
+  readonly #stallRecord = new StallRecord();
+  readonly #followsLongGap: boolean;
   readonly #deps: LeadershipDeps;
   readonly #marks: BatchMarks;
   readonly #failover: FailoverRecord;
@@ -94,6 +101,16 @@ export class Leadership {
     this.#updates = telemetry.enabled ? new UpdateTraces(telemetry, follower.tables, () => clock.wall(), epoch) : undefined;
     const ofQueue = memoized((candidates: readonly KnownCandidate[]) => compatibilityOf(candidates, deps.seal));
     const compatibility = (): Compatibility => ofQueue(deps.watchtower.candidates);
+    const beganAt = clock.now();
+    const { earliestAt, latestAt } = victory.gapStart;
+    this.#followsLongGap = beganAt - earliestAt >= LONG_GAP_MS;
+    this.stalls = new StallTracker({
+      beganAt,
+      stallAfterMs: options.stallAfterMs,
+      failover: this.#followsLongGap ? { fromMs: earliestAt - beganAt, uncertainMs: latestAt - earliestAt } : undefined,
+      onStall: (stall) => this.#writeStall(stall),
+      onRecovered: () => this.#exportStalls(),
+    });
     this.loop = new LeaderLoop({
       machine: {
         leadership: {
@@ -123,6 +140,7 @@ export class Leadership {
       clock,
       telemetry,
       updates: this.#updates,
+      stalls: this.stalls,
       stallAfterMs: options.stallAfterMs,
       expireAfterMs: options.leaseTtlSeconds * 1000,
       canaryMs: options.canaryMs,
@@ -144,6 +162,7 @@ export class Leadership {
     const { loop } = this;
     const ended = loop.run();
     this.#deps.hostProbes?.cancel();
+    if (this.#followsLongGap) this.#writeFailover();
     // The takeover path (5.1): agents hear `lead`, clients hear where to go, held calls are served. Nothing else here.
     const access = this.#access();
     doors.agents.begin(access);
@@ -175,6 +194,7 @@ export class Leadership {
       housekeeping.stop();
       this.#deps.hostProbes?.cancel();
       this.#failover.close();
+      this.#exportStalls();
       this.#updates?.close();
       doors.agents.end();
       doors.schedulers.end();
@@ -251,14 +271,29 @@ export class Leadership {
     this.loop.deliver({ kind: "hostProbed", agentId, outcome });
   }
 
-  /** Its record is written once more: that makes the cluster clock durable, and tells until when this leader lived (5.6, 13.3). */
+  /** Writes the record once more, because its cause may have been corrected. */
   #endOfFailover(): void {
     this.#failover.close();
     this.#writeFailover();
   }
 
   #writeFailover(): void {
-    this.loop.deliver({ kind: "leaderRecord", record: this.#failover.described() });
+    this.loop.deliver({ kind: "leaderRecord", record: { ...this.#failover.described(), stalls: this.#stallRecord.stalls } });
+  }
+
+  #writeStall(stall: Gap): void {
+    const { clock, follower } = this.#deps;
+    const ageMs = this.stalls.ledMs(clock.now()) - stall.fromMs;
+    this.#stallRecord.add(stall, Math.round(clock.wall() - ageMs), drillIn(follower.tables));
+    this.#writeFailover();
+  }
+
+  /** Call it only while the tables have no uncommitted stall. One that is never stored becomes part of the next leader's failover. */
+  #exportStalls(): void {
+    const { follower, telemetry, options } = this.#deps;
+    const row = follower.tables.newestLeader;
+    const epoch = epochText(this.loop.epoch);
+    if (row?.epoch !== undefined && epochText(row.epoch) === epoch) this.#stallRecord.export(row.stalls, telemetry, options.name, epoch);
   }
 
   /** What a leadership writes at its beginning may have found no room then. */

@@ -13,6 +13,8 @@ import type { Victory } from "../election/campaign.ts";
 /** Traces of carried tasks a failover's trace links to, and how many tasks are looked at for them. */
 const LINKS = 32;
 const LOOKED_AT = 10_000;
+/** Any framework can set the label, and each stall repeats it. */
+const DRILL_ID_CHARACTERS = 64;
 /** When the trace of a failover is written at the latest. */
 export const TOLD_AFTER_MS = 10_000;
 
@@ -38,7 +40,8 @@ export class FailoverRecord {
     this.#options = options;
     const now = clock.now();
     const wall = clock.wall();
-    const last = newestLeader(tables);
+    const last = tables.newestLeader;
+    const { earliestAt, latestAt } = victory.gapStart;
     this.#record = {
       epoch: { ...epoch },
       master,
@@ -47,14 +50,15 @@ export class FailoverRecord {
       previousEpoch: last?.epoch,
       electedAtMs: Math.round(wall - (now - victory.electedAt)),
       phases: {
-        detectedMs: victory.detectedAt - victory.firstSignAt,
+        detectedMs: Math.max(0, victory.detectedAt - earliestAt),
         // One transaction deposes and elects.
-        deposedMs: victory.electedAt - victory.firstSignAt,
-        electedMs: victory.electedAt - victory.firstSignAt,
-        loadedMs: now - victory.firstSignAt,
+        deposedMs: victory.electedAt - earliestAt,
+        electedMs: victory.electedAt - earliestAt,
+        loadedMs: now - earliestAt,
         agentsConfirmedMs: undefined,
         firstLaunchMs: undefined,
       },
+      uncertainMs: latestAt - earliestAt,
       tasksCarried: tables.taskCount,
       agentsKnown: tables.agents.size,
       traceparent: "",
@@ -72,7 +76,7 @@ export class FailoverRecord {
   /** A later phase is reached; each counts once. True if the record changed. */
   reached(milestone: Milestone): boolean {
     const phases = this.#record.phases!;
-    const at = this.#options.clock.now() - this.#options.victory.firstSignAt;
+    const at = this.#options.clock.now() - this.#options.victory.gapStart.earliestAt;
     if (milestone === "agentsConfirmed" && phases.agentsConfirmedMs === undefined) this.#set({ ...phases, agentsConfirmedMs: at });
     else if (milestone === "firstLaunch" && phases.firstLaunchMs === undefined) this.#set({ ...phases, firstLaunchMs: at });
     else return false;
@@ -143,6 +147,7 @@ export function timesOf(tables: Tables, record: LeaderRecord): FailoverTimes {
     master,
     previousMaster: previousMaster || undefined,
     startedAt,
+    uncertainMs: record.uncertainMs,
     phases: Object.fromEntries(Object.entries(ends).flatMap(([phase, end]) => (end.at === undefined ? [] : [[phase, end.at]]))),
     traceparent: traceparentIn(tables, record),
     carried: carried?.traceparents,
@@ -165,12 +170,6 @@ export function wholeMs(phases: object): object {
   return Object.fromEntries(Object.entries(phases).flatMap(([phase, ms]) => (typeof ms === "number" ? [[phase, Math.round(ms)]] : [])));
 }
 
-function newestLeader(tables: Tables): LeaderRecord | undefined {
-  let newest: LeaderRecord | undefined;
-  for (const leader of tables.leaders.values()) if (newest === undefined || leader.number > newest.number) newest = leader;
-  return newest;
-}
-
 /** One of each trace that is kept. The oldest come first, and those of the present leader last. */
 function carriedTraces(tables: Tables, clockBefore: number): string[] {
   const traces = new Map<string, string>();
@@ -185,12 +184,12 @@ function carriedTraces(tables: Tables, clockBefore: number): string[] {
 }
 
 /** A drill's canaries are those of a framework that names it. */
-function drillIn({ frameworks }: Tables): string | undefined {
+export function drillIn({ frameworks }: Tables): string | undefined {
   let looked = 0;
   for (const id of frameworks.present) {
     const label = frameworks.get(id)?.info?.labels?.labels.find(({ key }) => key === DRILL_LABEL);
     looked += 1;
-    if (label !== undefined || looked >= LOOKED_AT) return label?.value;
+    if (label !== undefined || looked >= LOOKED_AT) return label?.value?.slice(0, DRILL_ID_CHARACTERS);
   }
   return undefined;
 }

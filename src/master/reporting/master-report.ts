@@ -3,6 +3,7 @@ import type { Clock } from "../../util/async/clock.ts";
 import { runInTurns } from "../../util/async/in-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { epochText } from "../../util/base/epoch.ts";
+import { type KnownLeader, olderLeader, updateKnownLeader } from "../../core/election/gap-start.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Caller } from "../../core/model/access/caller.ts";
 import { fillingDisks } from "../../core/model/volumes/disk-space.ts";
@@ -56,10 +57,10 @@ export interface MasterReportOptions {
 }
 
 export class MasterReport {
-  /** When a leader was last known: this process, its earlier life or another (5.6). */
-  ledAt = -Infinity;
-  /** Set if this process ended its last leadership by a handover: the revision of that epoch, and the time. */
-  ownHandover: { readonly revision: number; readonly at: number } | undefined;
+  /** The last leader that this process has received a heartbeat from, or has been itself (5.6). */
+  lastLeader: KnownLeader | undefined;
+  /** Set if this process ended its last leadership by a handover: the revision of that epoch. */
+  handedOverRevision: number | undefined;
   readonly #options: MasterReportOptions;
   readonly #peers = new Map<string, PeerHeartbeat>();
   readonly #alarms = new Map<string, { message: string; at: number }>();
@@ -81,7 +82,11 @@ export class MasterReport {
     const loop = this.#options.leadership();
     if (loop !== undefined) this.#lag.sample(loop.committer.revision, this.#options.clock.now());
     if (beat.leading !== undefined) {
-      this.ledAt = this.#options.clock.now();
+      const now = this.#options.clock.now();
+      this.lastLeader =
+        beat.serving === undefined
+          ? olderLeader(beat.leading, beat.stuckMs, now)
+          : updateKnownLeader(this.lastLeader, beat.leading, beat.serving, now);
       const epoch = epochText(beat.leading);
       const first = epoch === this.#leader.epoch ? this.#leader.first : beat.foldedRevision;
       this.#leader = { epoch, key: beat.candidateKey, first, last: beat.foldedRevision };
@@ -306,7 +311,8 @@ export class MasterReport {
 
   /** How old is what a standby knows while nobody leads. */
   #outage(obstacle: string | undefined): string[] {
-    const seconds = Math.floor((this.#options.clock.now() - this.ledAt) / 1_000);
+    const { beganAt = -Infinity, ledMs = 0 } = this.lastLeader ?? {};
+    const seconds = Math.floor((this.#options.clock.now() - beganAt - ledMs) / 1_000);
     const known = obstacle === undefined ? [] : [obstacle];
     if (seconds < OUTAGE_SECONDS) return known;
     return [...known, `no leader has been heard${Number.isFinite(seconds) ? ` for ${seconds} s` : ""}: this is the last known state`];

@@ -105,7 +105,7 @@ class WarmUpCluster {
       revision: this.#revision,
       cause: "crash",
       previous: undefined,
-      firstSignAt: now,
+      gapStart: { earliestAt: now, latestAt: now },
       detectedAt: now,
       electedAt: now,
     } as const;

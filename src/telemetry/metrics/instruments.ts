@@ -106,10 +106,11 @@ export const taskStates = Object.freeze([
 export const masterMetrics = Object.freeze({
   leaderStatus: upDownCounter("mesarch.leader.status", "{leader}", "1 on the leading master, 0 on a standby"),
   failoverDuration: histogram(
-    "mesarch.failover.duration", "s", "Time from the old leader's last sign of life to the end of a phase",
+    "mesarch.failover.duration", "s", "Time from when a leader last served calls to the end of a phase",
     FAILOVER_SECONDS, { phase: failoverPhases },
   ),
   failovers: counter("mesarch.failover.total", "{failover}", "Leadership takeovers, by cause", { cause: CAUSES }),
+  stallDuration: histogram("mesarch.stall.duration", "s", "Time in which a leader could not serve calls, but stayed the leader", FAILOVER_SECONDS),
   standbyLag: gauge("mesarch.standby.lag", "{revision}", "Registry revisions by which this standby lags behind the leader's last write"),
   commitDuration: histogram(
     "mesarch.registry.commit.duration", "s", "Duration of a registry commit, by outcome",

@@ -11,8 +11,10 @@ export interface FailoverRecord {
   /** The new leader's epoch, `<generation>-<revision>`. */
   readonly epoch: string;
   readonly master: string;
-  /** Last sign of life of the old leader, in milliseconds since the Unix epoch. */
+  /** When a leader last served calls, in milliseconds since the Unix epoch. */
   readonly startedAt: number;
+  /** The gap may have begun up to this much later. */
+  readonly uncertainMs?: number | undefined;
   /** When each phase ended, in milliseconds since the Unix epoch. A phase that did not happen is absent. */
   readonly phases: { readonly [P in FailoverPhase]?: number };
   /** Of the root span, if others may write it, too; those of the phases follow from it. */
@@ -54,6 +56,7 @@ export function traceFailover(telemetry: Telemetry, failover: FailoverRecord): s
       "mesarch.master.id": failover.master,
       "mesarch.master.previous": failover.previousMaster,
       "mesarch.tasks.carried": failover.tasksCarried,
+      "mesarch.gap.uncertain_ms": failover.uncertainMs && Math.round(failover.uncertainMs),
       "mesarch.drill.id": failover.drill,
     },
   });

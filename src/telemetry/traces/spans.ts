@@ -67,6 +67,7 @@ export const spanKinds = Object.freeze({
   "mesarch.failover.loaded": "internal",
   "mesarch.failover.agents_confirmed": "internal",
   "mesarch.failover.first_launch": "internal",
+  "mesarch.stall": "internal",
   "mesarch.handover": "internal",
   "mesarch.handover.successor": "internal",
   "mesarch.handover.drained": "internal",
@@ -82,7 +83,7 @@ export function spanKind(name: SpanName): SpanKind {
 
 /** What is rare and always wanted, with the call that orders it: kept by every sampler that keeps anything at all. */
 export function isAlwaysSampled(name: string): boolean {
-  return name.startsWith("mesarch.failover") || name.startsWith("mesarch.handover") || name === "mesarch.call STEP_DOWN";
+  return name.startsWith("mesarch.failover") || name.startsWith("mesarch.handover") || name === "mesarch.stall" || name === "mesarch.call STEP_DOWN";
 }
 
 /** What happens to an update between its arrival and its acknowledgement. */
@@ -108,6 +109,8 @@ export type AttributeName =
   | "mesarch.registry.revision"
   | "mesarch.failover.id"
   | "mesarch.failover.cause"
+  /** A failover or a stall may have begun up to this much later than its span. */
+  | "mesarch.gap.uncertain_ms"
   /** What ordered a handover: stop, operator or reach. */
   | "mesarch.handover.order"
   | "mesarch.tasks.carried"

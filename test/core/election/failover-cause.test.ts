@@ -26,37 +26,37 @@ const cases = [
   {
     title: "a candidate that passes its turn changes neither the cause nor the previous leader",
     observations: [m1Leads, at(2000, "m1", { m1: linkClosed }), m1IsDead, at(2010, "m2", { m1: dead }), at(2110, "m3", { m1: dead })],
-    expected: { leader: "m1", cause: "crash", firstSignAt: 2000, detectedAt: 2005 },
+    expected: { leader: "m1", cause: "crash", crashedAt: 2000, detectedAt: 2005 },
   },
   {
-    title: "silence counts from the last heartbeat, and is detected only once",
+    title: "silence is detected only once",
     observations: [m1Leads, at(2400, "m1", { m1: silent }), at(2500, "m1", { m1: dead })],
-    expected: { leader: "m1", cause: "silence", firstSignAt: 2000, detectedAt: 2400 },
+    expected: { leader: "m1", cause: "silence", detectedAt: 2400 },
   },
   {
     title: "a stuck leader is recorded as stuck",
     observations: [m1Leads, at(2050, "m1", { m1: { ...dead, verdict: "stuck" } })],
-    expected: { leader: "m1", cause: "stuck", firstSignAt: 2000, detectedAt: 2050 },
+    expected: { leader: "m1", cause: "stuck", detectedAt: 2050 },
   },
   {
-    title: "a handover counts from its announcement",
+    title: "a handover is detected at its announcement",
     observations: [m1Leads, at(2050, "m1", { m1: handingOver })],
-    expected: { leader: "m1", cause: "handover", firstSignAt: 2050, detectedAt: 2050 },
+    expected: { leader: "m1", cause: "handover", detectedAt: 2050 },
   },
   {
     title: "an announced handover overrides a suspicion, even if the key is already gone",
     observations: [at(2000, "m1", { m1: linkClosed }), at(2050, "m3", { m1: handedOver })],
-    expected: { leader: "m1", cause: "handover", firstSignAt: 2050, detectedAt: 2050 },
+    expected: { leader: "m1", cause: "handover", detectedAt: 2050 },
   },
   {
     title: "a key that disappears without an announcement is an expiry, even if its master is alive",
     observations: [m1Leads, at(2050, "m3", { m1: leading })],
-    expected: { leader: "m1", cause: "expiry", firstSignAt: 2000, detectedAt: 2050 },
+    expected: { leader: "m1", cause: "expiry", detectedAt: 2050 },
   },
   {
     title: "a suspicion explains a key that another master has deleted",
     observations: [at(2000, "m1", { m1: linkClosed }), at(2003, "m3")],
-    expected: { leader: "m1", cause: "crash", firstSignAt: 2000, detectedAt: 2003 },
+    expected: { leader: "m1", cause: "crash", crashedAt: 2000, detectedAt: 2003 },
   },
   {
     title: "a leader that recovers clears the suspicion and the detection",
@@ -66,55 +66,44 @@ const cases = [
       at(2500, "m1", { m1: leading }),
       at(8000, "m3", { m1: { ...leading, lastContactAt: 7900 } }),
     ],
-    expected: { leader: "m1", cause: "expiry", firstSignAt: 7900, detectedAt: 8000 },
+    expected: { leader: "m1", cause: "expiry", detectedAt: 8000 },
   },
   {
     title: "a successor that fails before it leads becomes the previous leader",
     observations: [m1IsDead, at(2400, "m2", { m2: { ...silent, isLastLeader: false } })],
-    expected: { leader: "m2", cause: "silence", firstSignAt: 2000, detectedAt: 2400 },
+    expected: { leader: "m2", cause: "silence", detectedAt: 2400 },
   },
   {
     title: "a successor that leads and hands over between two observations becomes the previous leader",
     observations: [m1IsDead, at(2010, "m2"), at(3000, "m3", { m2: handedOver })],
-    expected: { leader: "m2", cause: "handover", firstSignAt: 3000, detectedAt: 3000 },
+    expected: { leader: "m2", cause: "handover", detectedAt: 3000 },
   },
   {
     title: "a healthy standby that was first in line is not recorded as the previous leader",
     observations: [at(1000, "m2"), at(1100, "m3")],
-    facts: { ownHandoverAt: 400 },
-    expected: { leader: undefined, cause: "handover", firstSignAt: 400, detectedAt: QUEUED_AT },
+    facts: { followsOwnHandover: true },
+    expected: { leader: undefined, cause: "handover", detectedAt: QUEUED_AT },
   },
   {
-    title: "the end of a leader that sent no heartbeat counts from the last sign of a leader",
+    title: "the end of a leader that sent no heartbeat is an expiry",
     observations: [at(1000, "m1", { m1: neverHeard }), at(5000, "m3", { m1: neverHeard })],
-    facts: { lastLeaderSignAt: 100 },
-    expected: { leader: "m1", cause: "expiry", firstSignAt: 100, detectedAt: 5000 },
+    expected: { leader: "m1", cause: "expiry", detectedAt: 5000 },
   },
   {
     title: "a leader that was gone before this master enqueued has expired",
-    facts: { lastLeaderSignAt: 100 },
-    expected: { leader: undefined, cause: "expiry", firstSignAt: 100, detectedAt: QUEUED_AT },
-  },
-  {
-    title: "a batch from a fast wall clock does not put the first sign after the detection",
-    facts: { lastLeaderSignAt: 60_000 },
-    expected: { leader: undefined, cause: "expiry", firstSignAt: QUEUED_AT, detectedAt: QUEUED_AT },
-  },
-  {
-    title: "without any sign of the previous leader, the failover counts from enqueueing",
-    expected: { leader: undefined, cause: "expiry", firstSignAt: QUEUED_AT, detectedAt: QUEUED_AT },
+    expected: { leader: undefined, cause: "expiry", detectedAt: QUEUED_AT },
   },
   {
     title: "the first leadership of a registry is a bootstrap",
     facts: { isFirstLeadership: true },
-    expected: { leader: undefined, cause: "bootstrap", firstSignAt: ELECTED_AT, detectedAt: ELECTED_AT },
+    expected: { leader: undefined, cause: "bootstrap", detectedAt: ELECTED_AT },
   },
 ];
 
 for (const { title, observations = [at(QUEUED_AT, "m3")], facts = {}, expected } of cases) {
   test(`${title} (5.6)`, (t) => {
     const tracker = new FailoverCauseTracker(QUEUED_AT);
-    for (const observation of observations) tracker.observe({ ...observation, lastLeaderSignAt: facts.lastLeaderSignAt });
+    for (const observation of observations) tracker.observe(observation);
     const detection = tracker.conclude({ electedAt: ELECTED_AT, isFirstLeadership: false, ...facts });
     t.deepEqual({ leader: tracker.leader?.key, ...detection }, expected);
   });

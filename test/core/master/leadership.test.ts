@@ -15,10 +15,10 @@ test("5.2 a leadership writes its record, completes it later, and the next one t
   t.deepEqual([...s.tables.leaders.keys()], ["0", "1"]);
 });
 
-test("11.1 while a durable deadline runs, something is written every 5 s, so that the clock is durable", (t) => {
+test("11.1 with or without a durable deadline, something is written every 5 s, so that the clock is durable", (t) => {
   const { s, agent } = running();
   s.step({ kind: "leaderRecord", record: record("bootstrap") });
-  t.is(writes(s, 20_000), 0);
+  t.is(writes(s, 20_000), 4);
   agent.disconnect();
   s.advance(80_000);
   t.is(s.agentRow(agent).standing!.$case, "unreachableAt");

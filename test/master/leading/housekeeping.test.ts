@@ -175,7 +175,8 @@ test("13.3 above 80 % of the store's quota nothing is launched, until 75 % are r
   const accept = { offerIds: [{ value: "none" }], operations: [{ type: 1, launch: { taskInfos: [{ name: "t", taskId: { value: "t" } }] } }] };
   /** Answers to an ACCEPT that launches, and to a call that does not, once the leader has seen the store so full. */
   const answers = async (share: number): Promise<(number | undefined)[]> => {
-    server.quotaBytes = Math.round(server.usedBytes / share);
+    // The idle leader keeps writing, so the quota follows the size.
+    Object.defineProperty(server, "quotaBytes", { get: () => Math.round(server.usedBytes / share) });
     await masters.run(10_000);
     const calls = [{ type: Call_Type.ACCEPT, accept } as never, { type: Call_Type.REVIVE }].map((call) => scheduler.call(call));
     await masters.run(50);

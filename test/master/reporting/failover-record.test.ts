@@ -24,7 +24,7 @@ test("D15, 5.1 tasks carried over are looked at after the takeover, and not all 
   tables.tasks.values = () => values().map((record) => ((looked += 1), record));
 
   const telemetry = new TelemetryRecorder();
-  const victory = { kind: "leading", revision: 5, cause: "crash", previous: undefined, firstSignAt: 0, detectedAt: 0, electedAt: 0 } as const;
+  const victory = { kind: "leading", revision: 5, cause: "crash", previous: undefined, gapStart: { earliestAt: 0, latestAt: 0 }, detectedAt: 0, electedAt: 0 } as const;
   const epoch = { generation: 1, revision: 4 };
   const record = new FailoverRecord({ clock: new ManualClock(), telemetry, victory, epoch, master: "m", tables });
   t.is(looked, 0);
@@ -45,7 +45,7 @@ test("5.7 links are one for each trace that is kept, and found when a failover i
     tables.apply({ table: "tasks", id: record.launchId, record });
   }
   const telemetry = new TelemetryRecorder();
-  const victory = { kind: "leading", revision: 5, cause: "crash", previous: undefined, firstSignAt: 0, detectedAt: 0, electedAt: 0 } as const;
+  const victory = { kind: "leading", revision: 5, cause: "crash", previous: undefined, gapStart: { earliestAt: 0, latestAt: 0 }, detectedAt: 0, electedAt: 0 } as const;
   const record = new FailoverRecord({ clock: new ManualClock(), telemetry, victory, epoch: { generation: 1, revision: 4 }, master: "m", tables });
   const { traceparent, drill } = record.described();
   for (const id of ids) tables.apply({ table: "tasks", id, record: undefined });
@@ -63,7 +63,7 @@ test("5.7 links are one for each trace that is kept, and found when a failover i
 test("5.7 a first launch long after a failover is on record, and whoever tells the failover tells the same", (t) => {
   const [own, next] = [new TelemetryRecorder(), new TelemetryRecorder()];
   const [clock, tables] = [new ManualClock(), new Tables()];
-  const victory = { kind: "leading", revision: 5, cause: "crash", previous: undefined, firstSignAt: 0, detectedAt: 0, electedAt: 0 } as const;
+  const victory = { kind: "leading", revision: 5, cause: "crash", previous: undefined, gapStart: { earliestAt: 0, latestAt: 0 }, detectedAt: 0, electedAt: 0 } as const;
   const record = new FailoverRecord({ clock, telemetry: own, victory, epoch: { generation: 1, revision: 4 }, master: "m", tables });
   clock.advance(500);
   record.reached("agentsConfirmed");

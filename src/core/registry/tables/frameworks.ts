@@ -7,8 +7,6 @@ export class FrameworkTable extends OrderedRows<FrameworkRecord> {
   readonly present = new Set<string>();
   /** Ids of the frameworks that are not removed, by name. */
   readonly #byName = new Map<string, Set<string>>();
-  /** Number of those that are away, since when the row says (11.1). */
-  away = 0;
   /** Those that are removed by the time of it. */
   readonly #removals = new SortedIds();
 
@@ -17,7 +15,6 @@ export class FrameworkTable extends OrderedRows<FrameworkRecord> {
     if (record === undefined || record.standing?.$case === "removedAt") this.present.delete(id);
     else this.present.add(id);
     this.#indexName(id, nameOf(before), nameOf(record));
-    this.away += Number(isAway(record)) - Number(isAway(before));
     const [old, next] = [removalOf(before), removalOf(record)];
     if (old !== next) {
       if (old !== undefined) this.#removals.delete(id, old);
@@ -49,10 +46,6 @@ export class FrameworkTable extends OrderedRows<FrameworkRecord> {
 
 function nameOf(record: FrameworkRecord | undefined): string | undefined {
   return record?.standing?.$case === "removedAt" ? undefined : record?.info?.name;
-}
-
-function isAway(record: FrameworkRecord | undefined): boolean {
-  return record?.standing?.$case === "disconnectedAt";
 }
 
 function removalOf(record: FrameworkRecord | undefined): number | undefined {

@@ -14,7 +14,7 @@ export const PHASES = {
 
 export interface Phase {
   readonly id: keyof typeof PHASES;
-  /** Milliseconds since the first sign of the fault. */
+  /** Milliseconds since a leader last served calls. */
   readonly startMs: number;
   readonly endMs: number;
 }
@@ -46,12 +46,6 @@ export function phasesOf(times: Leadership["phases"]): Phase[] {
 /** After a start without a predecessor, the new leader cannot know when the previous one stopped. */
 export function isFailover({ cause }: Leadership): boolean {
   return cause !== "bootstrap";
-}
-
-/** How long no master answered calls, from the first sign of the fault. */
-export function gapMs(leadership: Leadership): number | undefined {
-  const loadedMs = leadership.phases?.loadedMs;
-  return isFailover(leadership) && loadedMs !== undefined && loadedMs >= 0 ? loadedMs : undefined;
 }
 
 export interface Term {

@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { percentile } from "../../../core/model/drill-report.ts";
+import { failoverGap, gapsOf } from "../../../core/model/availability.ts";
 import { epochText, NO_EPOCH } from "../../../util/base/epoch.ts";
 import { Action } from "../../components/action.tsx";
 import { Badge } from "../../components/badge.tsx";
@@ -12,9 +12,10 @@ import { command } from "../../data/client.ts";
 import { may } from "../../data/permissions.ts";
 import { useList } from "../../data/use-list.ts";
 import type { Live } from "../../data/use-live.ts";
-import { formatCount, formatMeasured, formatNumber, formatTime, NONE } from "../../format.ts";
+import { formatCount, formatNumber, formatTime } from "../../format.ts";
 import { links } from "../../links.ts";
-import { gapMs, isFailover, type Leadership, phasesOf } from "./failovers.ts";
+import { isFailover, type Leadership, phasesOf } from "./failovers.ts";
+import { AvailabilityStat, gapText, StallsCard } from "./gaps.tsx";
 import { type Leaders, type Master, useLeaders } from "./masters.tsx";
 import { CauseBadge, CAUSES, PhaseBar, Waterfall } from "./phases.tsx";
 import { Timeline } from "./timeline.tsx";
@@ -27,9 +28,6 @@ const RANGES = new Map([
   ["24h", { title: "Last 24 hours", spanMs: 24 * 60 * MINUTE_MS }],
   ["7d", { title: "Last 7 days", spanMs: 7 * 24 * 60 * MINUTE_MS }],
 ]);
-
-const measured = (ms: number | null | undefined): string =>
-  typeof ms === "number" ? formatMeasured(ms) : NONE;
 
 export function LeadershipPage(): JSX.Element {
   const live = useLeaders(HISTORY_LIMIT);
@@ -68,7 +66,8 @@ function LeadershipDetails({ masters, history }: Leaders): JSX.Element {
   const { filters, update } = useList();
   const selected =
     history.find(({ number }) => String(number) === filters["failover"]) ?? history[0];
-  const gaps = history.flatMap((leadership) => gapMs(leadership) ?? []);
+  const gaps = history.flatMap(gapsOf).sort((a, b) => a.durationMs - b.durationMs);
+  const spanMs = RANGES.get(filters["range"] ?? "")?.spanMs;
   const failovers = history.filter(isFailover);
   const leader = masters.find(({ role }) => role === "leader");
   const range = (
@@ -102,18 +101,19 @@ function LeadershipDetails({ masters, history }: Leaders): JSX.Element {
           )}{" "}
           unplanned
         </Stat>
-        <Stat label="Median gap" value={measured(percentile(gaps, 0.5))}>
-          without a leader
+        <Stat label="Median gap" value={gapText(gaps[Math.ceil(gaps.length / 2) - 1])}>
+          without service
         </Stat>
-        <Stat label="Longest gap" value={measured(percentile(gaps, 1))}>
-          without a leader
+        <Stat label="Longest gap" value={gapText(gaps.at(-1))}>
+          without service
         </Stat>
+        <AvailabilityStat history={history} spanMs={spanMs} />
       </div>
       <Card title="Timeline" aside={range}>
         <Timeline
           history={history}
           masters={masters}
-          spanMs={RANGES.get(filters["range"] ?? "")?.spanMs}
+          spanMs={spanMs}
           selected={selected?.number}
           onSelect={(number) => update({ failover: String(number) })}
         />
@@ -127,6 +127,7 @@ function LeadershipDetails({ masters, history }: Leaders): JSX.Element {
           empty={<div class="card-body muted">No master has led yet.</div>}
         />
       </Card>
+      <StallsCard history={history} />
     </>
   );
 }
@@ -223,8 +224,8 @@ export function FailoverList({ label, history, selected, empty }: FailoverListPr
       header: "Gap",
       id: "gap",
       align: "right",
-      sortBy: (each) => gapMs(each) ?? 0,
-      cell: (each) => measured(gapMs(each)),
+      sortBy: (each) => failoverGap(each)?.durationMs ?? 0,
+      cell: (each) => <span class="nowrap">{gapText(failoverGap(each))}</span>,
     },
     {
       header: "Tasks",

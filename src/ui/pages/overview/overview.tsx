@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { failoverGap } from "../../../core/model/availability.ts";
 import { isAboutSecurity } from "../../../core/model/problems/cluster.ts";
 import type { EtcdMember } from "../../../wire/gen/mesarch/v1/overview.ts";
 import { Badge, Notice } from "../../components/badge.tsx";
@@ -12,16 +13,10 @@ import { type AnswerOf, type Json, query } from "../../data/client.ts";
 import { connection } from "../../data/connection.ts";
 import { isStale } from "../../data/staleness.ts";
 import { useLive } from "../../data/use-live.ts";
-import {
-  formatCount,
-  formatEnum,
-  formatMeasured,
-  formatNumber,
-  formatSize,
-  NONE,
-} from "../../format.ts";
+import { formatCount, formatEnum, formatNumber, formatSize, NONE } from "../../format.ts";
 import { links } from "../../links.ts";
-import { gapMs, isFailover } from "../leadership/failovers.ts";
+import { isFailover } from "../leadership/failovers.ts";
+import { gapText } from "../leadership/gaps.tsx";
 import { type Leaders, MasterTable, useLeaders } from "../leadership/masters.tsx";
 import { Timeline } from "../leadership/timeline.tsx";
 import { Attention } from "./attention.tsx";
@@ -159,7 +154,7 @@ function Figures({
   // Only a leader knows the connections of agents and frameworks.
   const knowsConnections = leader !== "" && !isStale.value;
   const failover = leaders?.history.find(isFailover);
-  const gap = failover && gapMs(failover);
+  const gap = failover && failoverGap(failover);
   return (
     <div class="stats">
       <Stat label="Leader" value={leader || "None"} href={links.leadership()}>
@@ -226,7 +221,7 @@ function Figures({
       </Stat>
       <Stat
         label="Last failover"
-        value={gap === undefined ? NONE : formatMeasured(gap)}
+        value={gapText(gap)}
         href={failover && links.leadership({ failover: String(failover.number) })}
       >
         {failover === undefined ? "none so far" : <Time ms={failover.electedAtMs} />}

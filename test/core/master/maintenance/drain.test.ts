@@ -110,7 +110,7 @@ test("17.4 a drain ends before its deadline if the frameworks move their tasks",
   framework.acknowledge();
   t.is(drainState(s), DrainState.DRAINED);
   t.is(rescinded(framework).length, 1);
-  t.is(s.tables.timed, 0);
+  t.is(s.tables.agents.drains.get("waiting") ?? 0, 0);
 });
 
 test("17.4 a repeated drain can bring the deadline forward, but not postpone it", (t) => {

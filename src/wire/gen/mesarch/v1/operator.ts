@@ -49,7 +49,7 @@ import {
 import { ApplyOperation, ListOperations, Operations, OperationView } from "./operations.ts";
 import { Faults, Overview } from "./overview.ts";
 import { ListQuotas, ListRoles, QuotaViews, RoleQuota, RoleViews, UpdateQuota } from "./quota.ts";
-import { Authorities, EpochId, OwnerRecord, RolePriority } from "./registry.ts";
+import { Authorities, EpochId, OwnerRecord, RolePriority, Stalls } from "./registry.ts";
 
 export const protobufPackage = "mesarch.v1";
 
@@ -721,11 +721,19 @@ export interface LeadershipDetails {
     | number
     | undefined;
   /** Id of the drill that brought it about. */
-  drill?: string | undefined;
+  drill?:
+    | string
+    | undefined;
+  /** The gap may have begun up to this much later than `phases` assumes (5.6). Absent in the records of 0.6.0 and earlier. */
+  uncertainMs?:
+    | number
+    | undefined;
+  /** Absent if it had none. */
+  stalls?: Stalls | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/** How long each part of a failover took, in milliseconds since the first sign of it. Negative or absent: not known. */
+/** How long each part of a failover took, in milliseconds since a leader last served calls. Negative or absent: not known. */
 export interface LeadershipPhases {
   detectedMs?: number | undefined;
   deposedMs?: number | undefined;
@@ -5683,6 +5691,8 @@ function createBaseLeadershipDetails(): LeadershipDetails {
     number: 0,
     clusterClock: undefined,
     drill: undefined,
+    uncertainMs: undefined,
+    stalls: undefined,
   };
 }
 
@@ -5726,6 +5736,12 @@ export const LeadershipDetails: MessageFns<LeadershipDetails> = {
     }
     if (message.drill !== undefined) {
       writer.uint32(114).string(message.drill);
+    }
+    if (message.uncertainMs !== undefined) {
+      writer.uint32(121).double(message.uncertainMs);
+    }
+    if (message.stalls !== undefined) {
+      Stalls.encode(message.stalls, writer.uint32(130).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -5804,6 +5820,16 @@ export const LeadershipDetails: MessageFns<LeadershipDetails> = {
             message.drill = reader.string();
             continue;
           }
+          case 15: {
+            if (tag !== 121) break;
+            message.uncertainMs = reader.double();
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) break;
+            message.stalls = Stalls.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -5838,6 +5864,10 @@ export const LeadershipDetails: MessageFns<LeadershipDetails> = {
     message.number = object.number ?? 0;
     message.clusterClock = object.clusterClock ?? undefined;
     message.drill = object.drill ?? undefined;
+    message.uncertainMs = object.uncertainMs ?? undefined;
+    message.stalls = (object.stalls !== undefined && object.stalls !== null)
+      ? Stalls.fromPartial(object.stalls)
+      : undefined;
     return message;
   },
 };

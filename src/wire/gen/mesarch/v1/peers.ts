@@ -69,7 +69,27 @@ export interface PeerHeartbeat {
     | ClientWarnings
     | undefined;
   /** Absent while the disks with the sender's logs and keys take writes (2.22). */
-  failedDisks?: FailedDisks | undefined;
+  failedDisks?:
+    | FailedDisks
+    | undefined;
+  /** Set while leading. Absent from 0.6.0 and earlier. */
+  serving?: ServingState | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Whether a leader serves calls (5.6). All times are milliseconds since its leadership began. */
+export interface ServingState {
+  ledMs: number;
+  /** Absent while it serves, and the registry has all its gaps. */
+  gap?: UnstoredGap | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface UnstoredGap {
+  /** When a leader last served. Negative if that was an earlier leader. */
+  fromMs: number;
+  /** The gap may have begun up to this much later. */
+  uncertainMs: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -145,6 +165,7 @@ function createBasePeerHeartbeat(): PeerHeartbeat {
     telemetryFailure: undefined,
     clientWarnings: undefined,
     failedDisks: undefined,
+    serving: undefined,
   };
 }
 
@@ -212,6 +233,9 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     }
     if (message.failedDisks !== undefined) {
       FailedDisks.encode(message.failedDisks, writer.uint32(170).fork()).join();
+    }
+    if (message.serving !== undefined) {
+      ServingState.encode(message.serving, writer.uint32(178).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -330,6 +354,11 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
             message.failedDisks = FailedDisks.decode(reader, reader.uint32());
             continue;
           }
+          case 22: {
+            if (tag !== 178) break;
+            message.serving = ServingState.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -378,6 +407,119 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     message.failedDisks = (object.failedDisks !== undefined && object.failedDisks !== null)
       ? FailedDisks.fromPartial(object.failedDisks)
       : undefined;
+    message.serving = (object.serving !== undefined && object.serving !== null)
+      ? ServingState.fromPartial(object.serving)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseServingState(): ServingState {
+  return { ledMs: 0, gap: undefined };
+}
+
+export const ServingState: MessageFns<ServingState> = {
+  encode(message: ServingState, writer: Writer = new Writer()): Writer {
+    if (message.ledMs !== 0) {
+      writer.uint32(8).uint64(message.ledMs);
+    }
+    if (message.gap !== undefined) {
+      UnstoredGap.encode(message.gap, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ServingState {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseServingState();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.ledMs = reader.uint64Number();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.gap = UnstoredGap.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ServingState>): ServingState {
+    return ServingState.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ServingState>): ServingState {
+    const message = createBaseServingState();
+    message.ledMs = object.ledMs ?? 0;
+    message.gap = (object.gap !== undefined && object.gap !== null) ? UnstoredGap.fromPartial(object.gap) : undefined;
+    return message;
+  },
+};
+
+function createBaseUnstoredGap(): UnstoredGap {
+  return { fromMs: 0, uncertainMs: 0 };
+}
+
+export const UnstoredGap: MessageFns<UnstoredGap> = {
+  encode(message: UnstoredGap, writer: Writer = new Writer()): Writer {
+    if (message.fromMs !== 0) {
+      writer.uint32(9).double(message.fromMs);
+    }
+    if (message.uncertainMs !== 0) {
+      writer.uint32(17).double(message.uncertainMs);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): UnstoredGap {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseUnstoredGap();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 9) break;
+            message.fromMs = reader.double();
+            continue;
+          }
+          case 2: {
+            if (tag !== 17) break;
+            message.uncertainMs = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<UnstoredGap>): UnstoredGap {
+    return UnstoredGap.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UnstoredGap>): UnstoredGap {
+    const message = createBaseUnstoredGap();
+    message.fromMs = object.fromMs ?? 0;
+    message.uncertainMs = object.uncertainMs ?? 0;
     return message;
   },
 };

@@ -161,7 +161,11 @@ export interface HeadRecord {
     | number
     | undefined;
   /** Replaces `ops` from format 4 on. It excludes deletions of state rows, which need not exist (3.10). */
-  countedOps?: number | undefined;
+  countedOps?:
+    | number
+    | undefined;
+  /** Milliseconds since this leadership began (5.6). Absent from 0.6.0 and earlier. */
+  ledMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -599,7 +603,29 @@ export interface HistoryRecord {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/** How long each part of a failover took, in milliseconds since the first sign of it. Negative or absent: not known. */
+/** The times in which a master led, but could not serve calls (5.10). */
+export interface Stalls {
+  /** The latest and the longest ones, oldest first. */
+  listed: Stall[];
+  /** The number of the others, and the sum of their durations. */
+  omitted: number;
+  omittedMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Stall {
+  /** When the leader last served: in milliseconds since 1970, and since its leadership began. */
+  beganAtMs: number;
+  ledMs: number;
+  durationMs: number;
+  /** The stall may have begun up to this much later. */
+  uncertainMs: number;
+  /** Id of the drill that was running. */
+  drill?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** How long each part of a failover took, in milliseconds since a leader last served calls. Negative or absent: not known. */
 export interface FailoverPhases {
   detectedMs?: number | undefined;
   deposedMs?: number | undefined;
@@ -643,7 +669,15 @@ export interface LeaderRecord {
     | Traces
     | undefined;
   /** Id of the drill that brought it about. */
-  drill?: string | undefined;
+  drill?:
+    | string
+    | undefined;
+  /** The gap may have begun up to this much later than `phases` assumes (5.6). Absent in the records of 0.6.0 and earlier. */
+  uncertainMs?:
+    | number
+    | undefined;
+  /** Absent if it had none. */
+  stalls?: Stalls | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1397,6 +1431,7 @@ function createBaseHeadRecord(): HeadRecord {
     after: undefined,
     tracedUntil: undefined,
     countedOps: undefined,
+    ledMs: undefined,
   };
 }
 
@@ -1428,6 +1463,9 @@ export const HeadRecord: MessageFns<HeadRecord> = {
     }
     if (message.countedOps !== undefined) {
       writer.uint32(72).uint32(message.countedOps);
+    }
+    if (message.ledMs !== undefined) {
+      writer.uint32(80).uint64(message.ledMs);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1486,6 +1524,11 @@ export const HeadRecord: MessageFns<HeadRecord> = {
             message.countedOps = reader.uint32();
             continue;
           }
+          case 10: {
+            if (tag !== 80) break;
+            message.ledMs = reader.uint64Number();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1512,6 +1555,7 @@ export const HeadRecord: MessageFns<HeadRecord> = {
     message.after = object.after ?? undefined;
     message.tracedUntil = object.tracedUntil ?? undefined;
     message.countedOps = object.countedOps ?? undefined;
+    message.ledMs = object.ledMs ?? undefined;
     return message;
   },
 };
@@ -3917,6 +3961,152 @@ export const HistoryRecord: MessageFns<HistoryRecord> = {
   },
 };
 
+function createBaseStalls(): Stalls {
+  return { listed: [], omitted: 0, omittedMs: 0 };
+}
+
+export const Stalls: MessageFns<Stalls> = {
+  encode(message: Stalls, writer: Writer = new Writer()): Writer {
+    for (const v of message.listed) {
+      Stall.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.omitted !== 0) {
+      writer.uint32(16).uint32(message.omitted);
+    }
+    if (message.omittedMs !== 0) {
+      writer.uint32(25).double(message.omittedMs);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Stalls {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseStalls();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.listed = appended(message.listed, Stall.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.omitted = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 25) break;
+            message.omittedMs = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Stalls>): Stalls {
+    return Stalls.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Stalls>): Stalls {
+    const message = createBaseStalls();
+    message.listed = object.listed?.map((e) => Stall.fromPartial(e)) || [];
+    message.omitted = object.omitted ?? 0;
+    message.omittedMs = object.omittedMs ?? 0;
+    return message;
+  },
+};
+
+function createBaseStall(): Stall {
+  return { beganAtMs: 0, ledMs: 0, durationMs: 0, uncertainMs: 0, drill: undefined };
+}
+
+export const Stall: MessageFns<Stall> = {
+  encode(message: Stall, writer: Writer = new Writer()): Writer {
+    if (message.beganAtMs !== 0) {
+      writer.uint32(9).double(message.beganAtMs);
+    }
+    if (message.ledMs !== 0) {
+      writer.uint32(17).double(message.ledMs);
+    }
+    if (message.durationMs !== 0) {
+      writer.uint32(25).double(message.durationMs);
+    }
+    if (message.uncertainMs !== 0) {
+      writer.uint32(33).double(message.uncertainMs);
+    }
+    if (message.drill !== undefined) {
+      writer.uint32(42).string(message.drill);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Stall {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseStall();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 9) break;
+            message.beganAtMs = reader.double();
+            continue;
+          }
+          case 2: {
+            if (tag !== 17) break;
+            message.ledMs = reader.double();
+            continue;
+          }
+          case 3: {
+            if (tag !== 25) break;
+            message.durationMs = reader.double();
+            continue;
+          }
+          case 4: {
+            if (tag !== 33) break;
+            message.uncertainMs = reader.double();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) break;
+            message.drill = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Stall>): Stall {
+    return Stall.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Stall>): Stall {
+    const message = createBaseStall();
+    message.beganAtMs = object.beganAtMs ?? 0;
+    message.ledMs = object.ledMs ?? 0;
+    message.durationMs = object.durationMs ?? 0;
+    message.uncertainMs = object.uncertainMs ?? 0;
+    message.drill = object.drill ?? undefined;
+    return message;
+  },
+};
+
 function createBaseFailoverPhases(): FailoverPhases {
   return {
     detectedMs: undefined,
@@ -4077,6 +4267,8 @@ function createBaseLeaderRecord(): LeaderRecord {
     clusterClock: undefined,
     carriedTraces: undefined,
     drill: undefined,
+    uncertainMs: undefined,
+    stalls: undefined,
   };
 }
 
@@ -4123,6 +4315,12 @@ export const LeaderRecord: MessageFns<LeaderRecord> = {
     }
     if (message.drill !== undefined) {
       writer.uint32(114).string(message.drill);
+    }
+    if (message.uncertainMs !== undefined) {
+      writer.uint32(121).double(message.uncertainMs);
+    }
+    if (message.stalls !== undefined) {
+      Stalls.encode(message.stalls, writer.uint32(130).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -4206,6 +4404,16 @@ export const LeaderRecord: MessageFns<LeaderRecord> = {
             message.drill = reader.string();
             continue;
           }
+          case 15: {
+            if (tag !== 121) break;
+            message.uncertainMs = reader.double();
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) break;
+            message.stalls = Stalls.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -4243,6 +4451,10 @@ export const LeaderRecord: MessageFns<LeaderRecord> = {
       ? Traces.fromPartial(object.carriedTraces)
       : undefined;
     message.drill = object.drill ?? undefined;
+    message.uncertainMs = object.uncertainMs ?? undefined;
+    message.stalls = (object.stalls !== undefined && object.stalls !== null)
+      ? Stalls.fromPartial(object.stalls)
+      : undefined;
     return message;
   },
 };

@@ -1,0 +1,59 @@
+/** The history of leaders for people: one line for each failover and each stall, and the availability. */
+import { availabilityOf, failoverGap, formatAvailability, formatGap, type RecordedGap } from "../../core/model/availability.ts";
+import { epochText, NO_EPOCH } from "../../util/base/epoch.ts";
+import type { LeadershipDetails } from "../../wire/gen/mesarch/v1/operator.ts";
+import { age, type Column, counted, measured, table } from "./render.ts";
+
+/** The line of a stall has only some of a leadership's fields. */
+interface Line extends Partial<LeadershipDetails> {
+  /** When the gap ended. */
+  readonly sinceMs: number;
+  readonly gap: RecordedGap | undefined;
+}
+
+const COLUMNS: readonly Column<Line>[] = [
+  { header: "EPOCH", value: (row) => epochText(row.epoch ?? NO_EPOCH) },
+  { header: "MASTER", value: (row) => row.master },
+  { header: "SINCE", value: (row) => (row.sinceMs === 0 ? undefined : new Date(row.sinceMs).toISOString()) },
+  { header: "CAUSE", value: (row) => row.cause },
+  { header: "FROM", value: (row) => row.previousMaster },
+  { header: "DETECTED", value: (row) => measured(row.phases?.detectedMs), align: "right", wide: true },
+  { header: "DEPOSED", value: (row) => measured(row.phases?.deposedMs), align: "right", wide: true },
+  { header: "ELECTED", value: (row) => measured(row.phases?.electedMs), align: "right" },
+  { header: "LOADED", value: (row) => measured(row.phases?.loadedMs), align: "right" },
+  { header: "AGENTS", value: (row) => measured(row.phases?.agentsConfirmedMs), align: "right" },
+  { header: "FIRST LAUNCH", value: (row) => measured(row.phases?.firstLaunchMs), align: "right" },
+  { header: "TASKS", value: (row) => row.tasksCarried, align: "right" },
+  { header: "GAP", value: (row) => row.gap && formatGap(row.gap, gapLength), align: "right" },
+  { header: "DRILL", value: (row) => row.gap?.drill },
+];
+
+export function gapLength(ms: number): string {
+  return ms < 100_000 ? measured(ms)! : age(ms);
+}
+
+export function historyTable(history: readonly LeadershipDetails[], isWide: boolean): string {
+  return table(COLUMNS, history.flatMap(linesOf), isWide);
+}
+
+function linesOf(leadership: LeadershipDetails): Line[] {
+  const { epoch, master, stalls, electedAtMs } = leadership;
+  const stallLines = stalls?.listed.map((gap) => ({ epoch, master, cause: "stall", sinceMs: gap.beganAtMs + gap.durationMs, gap })) ?? [];
+  return [...stallLines.reverse(), { ...leadership, sinceMs: electedAtMs, gap: failoverGap(leadership) }];
+}
+
+/** `nowMs` is undefined if no leader serves. */
+export function historySummary(history: readonly LeadershipDetails[], nowMs: number | undefined): string[] {
+  const warnings = nowMs === undefined ? ["No leader serves calls now. That gap is recorded when it ends. See: mesarch status"] : [];
+  const sum = availabilityOf(history, nowMs);
+  if (sum === undefined) return warnings;
+
+  const omitted = history.reduce((count, { stalls }) => count + (stalls?.omitted ?? 0), 0);
+  const span = nowMs === undefined ? `the ${age(sum.spanMs)} up to the last record` : `the last ${age(sum.spanMs)}`;
+  const parts = [
+    sum.gaps === 0 ? "no gap" : `${counted(sum.gaps, "gap")} of ${formatGap(sum, gapLength)} in all`,
+    ...(sum.drillMs > 0 ? [`of which ${gapLength(sum.drillMs)} in drills`] : []),
+    ...(omitted > 0 ? [`including ${counted(omitted, "shorter stall")} not listed`] : []),
+  ];
+  return [`Available for ${sum.uncertainMs > 0 ? "at least " : ""}${formatAvailability(sum)} of ${span}: ${parts.join(", ")}.`, ...warnings];
+}

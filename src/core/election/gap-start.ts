@@ -1,0 +1,91 @@
+/**
+ * Works out when the gap before a new leadership began: when a leader last served calls (5.6). It is pure.
+ *
+ *   a leader served        it had stopped          elected
+ *   ------|......................|====================|--->
+ *      earliestAt             latestAt
+ *
+ *   the last leader                              earliest                       latest
+ *   sent this process no heartbeat               its last batch, by wall clock  when its next batch was due
+ *   reported a gap that its row lacks            as it reported                 as it reported
+ *   reported a gap that its row has              its last batch                 when its next batch was due
+ *   crashed right after a heartbeat              when its link closed           the same
+ *   fell silent, and may only have been cut off  its last heartbeat or batch    when its next batch was due
+ *
+ * Times that end in `At` are on this process's monotonic clock. Only the first case depends on the masters' wall clocks.
+ */
+import { compareEpochs, type Epoch, NO_EPOCH } from "../../util/base/epoch.ts";
+import type { ServingState } from "../../wire/gen/mesarch/v1/peers.ts";
+import type { HeadRecord, LeaderRecord } from "../../wire/gen/mesarch/v1/registry.ts";
+
+export interface GapStart {
+  readonly earliestAt: number;
+  readonly latestAt: number;
+}
+
+/** The latest state of a leader that this process knows: from a heartbeat, or from the end of its own leadership. */
+export interface KnownLeader extends ServingState {
+  readonly epoch: Epoch;
+  readonly beganAt: number;
+}
+
+export interface GapEvidence {
+  readonly now: number;
+  readonly wallMs: number;
+  readonly heartbeatMs: number;
+  readonly leader: KnownLeader | undefined;
+  readonly crashedAt: number | undefined;
+  readonly head: HeadRecord | undefined;
+  /** The registry's generation, which a restore raises. */
+  readonly generation: number;
+  readonly newestRow: LeaderRecord | undefined;
+}
+
+/** A leader writes every 5 s of the cluster clock, which counts whole seconds (11.1). */
+const BATCH_INTERVAL_MAX_MS = 6_000;
+/** How much slower than this master's clock the leader's may run. */
+const DRIFT_MAX = 0.01;
+
+/** The quickest heartbeat relates the two clocks, so one that has waited in a queue does not count as recent. */
+export function updateKnownLeader(known: KnownLeader | undefined, epoch: Epoch, state: ServingState, now: number): KnownLeader {
+  const isSame = known !== undefined && compareEpochs(known.epoch, epoch) === 0;
+  const expectedAt = isSame ? known.beganAt + DRIFT_MAX * (state.ledMs - known.ledMs) : Infinity;
+  return { ...state, epoch, beganAt: Math.min(expectedAt, now - state.ledMs) };
+}
+
+/** A leader of 0.6.0 or earlier reports only how long its transaction has been unanswered. It counts as having served until it sent that. */
+export function olderLeader(epoch: Epoch, stuckMs: number, now: number): KnownLeader {
+  return { epoch, beganAt: now - stuckMs, ledMs: 0 };
+}
+
+/** The end of a row's last gap, in milliseconds since its leadership began. */
+export function recordedUntilMs({ stalls }: LeaderRecord): number {
+  const last = stalls?.listed.at(-1);
+  return last === undefined ? 0 : last.ledMs + last.durationMs;
+}
+
+export function findGapStart(evidence: GapEvidence): GapStart {
+  const { leader, head, now } = evidence;
+  const knowsLastLeader = leader !== undefined && compareEpochs(leader.epoch, head?.epoch ?? NO_EPOCH) >= 0;
+  const start = knowsLastLeader ? fromLeader(leader, evidence) : fromWallClock(evidence);
+  return { earliestAt: Math.min(start.earliestAt, now), latestAt: Math.min(start.latestAt, now) };
+}
+
+function fromWallClock({ head, generation, now, wallMs }: GapEvidence): GapStart {
+  const earliestAt = now - (wallMs - (head?.wallMs ?? wallMs));
+  // Leaders up to 0.6.0 write nothing while they are idle, and a restore has lost the last batches.
+  const isLastBatch = head?.ledMs !== undefined && head.epoch?.generation === generation;
+  return { earliestAt, latestAt: isLastBatch ? earliestAt + BATCH_INTERVAL_MAX_MS : now };
+}
+
+function fromLeader({ epoch, beganAt, ledMs, gap }: KnownLeader, { head, newestRow, crashedAt, heartbeatMs }: GapEvidence): GapStart {
+  const isOwn = (other: Epoch = NO_EPOCH): boolean => compareEpochs(other, epoch) === 0;
+  const between = (fromMs: number, uncertainMs: number): GapStart => ({ earliestAt: beganAt + fromMs, latestAt: beganAt + fromMs + uncertainMs });
+  const batchMs = (isOwn(head?.epoch) ? head?.ledMs : undefined) ?? 0;
+  const recordedMs = newestRow !== undefined && isOwn(newestRow.epoch) ? recordedUntilMs(newestRow) : -Infinity;
+
+  if (gap !== undefined && gap.fromMs >= recordedMs) return between(gap.fromMs, gap.uncertainMs);
+  if (gap !== undefined) return between(batchMs, BATCH_INTERVAL_MAX_MS);
+  if (crashedAt !== undefined && crashedAt - (beganAt + ledMs) <= 2 * heartbeatMs) return { earliestAt: crashedAt, latestAt: crashedAt };
+  return between(Math.max(ledMs, batchMs), BATCH_INTERVAL_MAX_MS);
+}

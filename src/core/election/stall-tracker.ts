@@ -1,0 +1,143 @@
+/**
+ * Finds the gaps inside one leadership, which are called stalls (5.10). It is pure.
+ *
+ *   answered      sent                    answered    the row is stored
+ *   ---|-----------|=========================|---------------|--->
+ *      | uncertain |                         |
+ *      |<------------- the stall ----------->|
+ *
+ *   the leader                                a stall begins            and ends
+ *   waits too long for a transaction          at the previous answer    at its answer
+ *   is refused a write for lack of space      at the previous answer    at the next commit
+ *   does not run for too long                 when it last ran          when it runs again
+ *
+ * Stalls with no quick answer between them are one. Until a gap is stored, `state` includes it, so that a successor can record it instead.
+ */
+import type { ServingState, UnstoredGap } from "../../wire/gen/mesarch/v1/peers.ts";
+
+/** All times count in milliseconds from the beginning of the leadership. */
+export interface Gap extends UnstoredGap {
+  readonly toMs: number;
+}
+
+export interface StallTrackerOptions {
+  /** The beginning of the leadership, on the clock of each `now`. */
+  readonly beganAt: number;
+  readonly stallAfterMs: number;
+  /** The gap before this leadership, if a successor must continue it unless this leadership's row is stored. */
+  readonly failover: UnstoredGap | undefined;
+  /** The stall must be stored. One that grows is passed again, with the same `fromMs`. */
+  readonly onStall: (stall: Gap) => void;
+  /** All stalls so far are over and stored. */
+  readonly onRecovered: () => void;
+}
+
+/** The longest interval between two calls of `tick` in a process that runs. */
+export const TICK_MS = 100;
+/** On a slow etcd, storing a stall prolongs it. So a growing stall is stored only this often. */
+const STORE_INTERVAL_MS = 5_000;
+
+export class StallTracker {
+  readonly #options: StallTrackerOptions;
+  #ranMs = 0;
+  #servedMs = 0;
+  /** When the transaction in flight was sent. In a full store, when the first refused one was. */
+  #waitingSinceMs: number | undefined;
+  #isStoreFull = false;
+  #isStopped = false;
+  /** The latest stall, until a quick answer follows it. */
+  #growing: Gap | undefined;
+  /** The end of the last stall that was passed to `onStall`. */
+  #passedUntilMs = 0;
+  #unstored: Gap | undefined;
+  #isRecovering = false;
+
+  constructor(options: StallTrackerOptions) {
+    this.#options = options;
+    this.#unstored = options.failover && { ...options.failover, toMs: 0 };
+  }
+
+  ledMs(now: number): number {
+    return Math.floor(now - this.#options.beganAt);
+  }
+
+  state(now: number): ServingState {
+    const ledMs = this.ledMs(now);
+    return { ledMs, gap: this.#unstored ?? this.#longWait(ledMs) ?? this.#pause(ledMs) };
+  }
+
+  tick(now: number): void {
+    const ledMs = this.ledMs(now);
+    // A pause during a transaction is part of the wait for it.
+    const pause = this.#waitingSinceMs === undefined ? this.#pause(ledMs) : undefined;
+    this.#ranMs = ledMs;
+    if (pause !== undefined && !this.#isStopped) this.#add({ ...pause, toMs: ledMs });
+  }
+
+  sent(now: number): void {
+    this.tick(now);
+    this.#waitingSinceMs ??= this.ledMs(now);
+  }
+
+  answered(result: "committed" | "passed" | "noSpace", now: number): void {
+    // Barriers pass in a full store, too.
+    if (result !== "passed") this.#isStoreFull = result === "noSpace";
+    if (this.#isStoreFull || this.#isStopped) return;
+    const ledMs = this.ledMs(now);
+    const wait = this.#longWait(ledMs);
+    this.#waitingSinceMs = undefined;
+    this.#ranMs = ledMs;
+    this.#servedMs = ledMs;
+    if (wait === undefined) this.#recover();
+    else this.#add({ ...wait, toMs: ledMs });
+  }
+
+  /** This leadership's row has been committed with the gaps up to that time. */
+  stored(untilMs: number): void {
+    const gap = this.#unstored;
+    if (gap === undefined || untilMs <= gap.fromMs) return;
+    this.#unstored = untilMs >= gap.toMs ? undefined : { fromMs: untilMs, uncertainMs: 0, toMs: gap.toMs };
+  }
+
+  /** The leader admits no more calls. If etcd has rejected its transaction, it may have lost its key at any time since the previous one. */
+  stop(now: number, wasRejected: boolean): void {
+    const { ledMs, gap = wasRejected ? this.#wait() : undefined } = this.state(now);
+    this.#unstored = { fromMs: ledMs, uncertainMs: 0, ...gap, toMs: Infinity };
+    this.#isStopped = true;
+  }
+
+  #add(part: Gap): void {
+    const { toMs } = part;
+    const isNew = this.#growing === undefined;
+    this.#growing = { ...(this.#growing ?? part), toMs };
+    this.#unstored = { ...(this.#unstored ?? part), toMs };
+    this.#servedMs = toMs;
+    this.#isRecovering = true;
+    if (isNew || toMs - this.#passedUntilMs >= STORE_INTERVAL_MS) this.#pass(this.#growing);
+  }
+
+  #recover(): void {
+    if (this.#growing !== undefined && this.#growing.toMs > this.#passedUntilMs) this.#pass(this.#growing);
+    this.#growing = undefined;
+    if (!this.#isRecovering || this.#unstored !== undefined) return;
+    this.#isRecovering = false;
+    this.#options.onRecovered();
+  }
+
+  #pass(stall: Gap): void {
+    this.#passedUntilMs = stall.toMs;
+    this.#options.onStall(stall);
+  }
+
+  #wait(): UnstoredGap | undefined {
+    return this.#waitingSinceMs === undefined ? undefined : { fromMs: this.#servedMs, uncertainMs: this.#waitingSinceMs - this.#servedMs };
+  }
+
+  #longWait(ledMs: number): UnstoredGap | undefined {
+    return ledMs - (this.#waitingSinceMs ?? ledMs) >= this.#options.stallAfterMs ? this.#wait() : undefined;
+  }
+
+  #pause(ledMs: number): UnstoredGap | undefined {
+    return ledMs - this.#ranMs >= this.#options.stallAfterMs + TICK_MS ? { fromMs: this.#ranMs, uncertainMs: TICK_MS } : undefined;
+  }
+}

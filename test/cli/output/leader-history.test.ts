@@ -1,0 +1,54 @@
+import test from "ava";
+import { historySummary, historyTable } from "../../../src/cli/output/leader-history.ts";
+import { availabilityOf } from "../../../src/core/model/availability.ts";
+
+const START = 1_700_000_000_000;
+const leadership = (cause, afterMs, gapMs, more) => ({
+  master: "m1",
+  cause,
+  electedAtMs: START + afterMs,
+  phases: { electedMs: gapMs, loadedMs: gapMs },
+  ...more,
+});
+const stalls = { listed: [{ beganAtMs: START + 500_000, durationMs: 3_000, uncertainMs: 1_000 }], omitted: 0, omittedMs: 0 };
+const history = [
+  leadership("silence", 600_000, 400, { uncertainMs: 398, drill: "d1" }),
+  leadership("expiry", 400_000, 196_500, { uncertainMs: 6_000, stalls }),
+  leadership("crash", 100_000, 100, { uncertainMs: 0 }),
+  leadership("bootstrap", 0, 0),
+];
+
+test("the history shows each gap with its bounds, and marks drills", (t) => {
+  const cells = historyTable(history, false)
+    .trimEnd()
+    .split("\n")
+    .map((line) => line.split(/ {2,}/));
+  t.deepEqual(
+    cells.map((line) => [line[3], ...line.slice(-2)]),
+    [
+      ["CAUSE", "GAP", "DRILL"],
+      ["silence", "up to 400ms", "d1"],
+      ["stall", "2.00s to 3.00s", "-"],
+      ["expiry", "3m10s to 3m16s", "-"],
+      ["crash", "100ms", "-"],
+      ["bootstrap", "-", "-"],
+    ],
+  );
+});
+
+test("the summary has the availability over the time that is shown", (t) => {
+  t.deepEqual(historySummary(history, START + 1_000_000), [
+    "Available for at least 80 % of the last 16m40s: 4 gaps of 3m12s to 3m20s in all, of which 400ms in drills.",
+  ]);
+  t.deepEqual(historySummary(history.slice(-1), START + 60_000), ["Available for 100 % of the last 1m: no gap."]);
+});
+
+test("without a leader, the time since the last record does not count as available", (t) => {
+  const [sum, warning] = historySummary(history, undefined);
+  t.regex(sum, /66\.666 % of the 10m up to the last record/);
+  t.regex(warning, /^No leader serves calls now/);
+});
+
+test("a span counts only its own part of a gap", (t) => {
+  t.like(availabilityOf(history, START + 1_000_000, START + 390_000), { spanMs: 610_000, gaps: 3, durationMs: 13_400, uncertainMs: 1_398 });
+});

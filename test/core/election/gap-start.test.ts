@@ -1,0 +1,40 @@
+import test from "ava";
+import { findGapStart, olderLeader, updateKnownLeader } from "../../../src/core/election/gap-start.ts";
+
+const epoch = { generation: 1, revision: 5 };
+const WALL_AHEAD_MS = 1_000_000;
+const head = { epoch, ledMs: 18_000, wallMs: WALL_AHEAD_MS + 19_000 };
+const leader = { epoch, beganAt: 1_000, ledMs: 20_000 };
+const stalled = { ...leader, gap: { fromMs: 16_000, uncertainMs: 900 } };
+const evidence = { now: 60_000, wallMs: WALL_AHEAD_MS + 60_000, heartbeatMs: 100, generation: 1, head, leader, newestRow: { epoch } };
+
+const cases = [
+  ["without a heartbeat, the last batch bounds the beginning", { leader: undefined }, [19_000, 25_000]],
+  ["a later leader that sent no heartbeat counts by its batch", { head: { ...head, epoch: { ...epoch, revision: 9 } } }, [19_000, 25_000]],
+  ["after a restore, the beginning has no upper bound", { leader: undefined, generation: 2 }, [19_000, 60_000]],
+  ["the last batch of an earlier release gives no upper bound", { leader: undefined, head: { ...head, ledMs: undefined } }, [19_000, 60_000]],
+  ["a wall clock that is behind gives no negative gap", { leader: undefined, wallMs: 0 }, [60_000, 60_000]],
+  ["a reported gap counts, even if the leader then crashes", { leader: stalled, crashedAt: 21_050 }, [17_000, 17_900]],
+  [
+    "a stored stall does not count twice",
+    { leader: stalled, newestRow: { epoch, stalls: { listed: [{ ledMs: 16_000, durationMs: 2_000 }] } } },
+    [19_000, 25_000],
+  ],
+  ["a crash has an exact beginning", { crashedAt: 21_050 }, [21_050, 21_050]],
+  ["a hang before the crash is part of the gap", { crashedAt: 24_000 }, [21_000, 27_000]],
+  ["a silent leader that still wrote has served, whatever its wall clock says", { head: { epoch, ledMs: 50_000, wallMs: 0 } }, [51_000, 57_000]],
+  [
+    "a stuck leader of an earlier release counts from its transaction",
+    { leader: olderLeader(epoch, 4_000, 21_000), head: { epoch } },
+    [17_000, 23_000],
+  ],
+];
+
+for (const [title, given, [earliestAt, latestAt]] of cases) {
+  test(`5.6 ${title}`, (t) => t.deepEqual(findGapStart({ ...evidence, ...given }), { earliestAt, latestAt }));
+}
+
+test("5.6 a heartbeat that has waited in a queue counts from when it was sent", (t) => {
+  const late = updateKnownLeader(leader, epoch, { ledMs: 20_100 }, 59_000);
+  t.is(findGapStart({ ...evidence, leader: late }).earliestAt, 21_101);
+});
