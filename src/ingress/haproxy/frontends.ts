@@ -3,6 +3,7 @@ import { hostPort } from "../../core/model/network/host-port.ts";
 import type { Plan } from "../plan.ts";
 import { ALL_ADDRESSES, type IngressSettings, ownPorts } from "../settings.ts";
 import { forwardingRules } from "./forwarding-rules.ts";
+import { IS_GRPC_CALL, reroutingServers } from "./http2.ts";
 import { clientLimitRules } from "./max-connections.ts";
 import { CERTIFICATE_LIST, FLAGS_FILE, FRONTEND_PREFIX, mapFile, READY, SUCCESSOR } from "./names.ts";
 import { MISDIRECTED_RULE, passthroughRules, TERMINATION_SOCKET } from "./passthrough-config.ts";
@@ -112,7 +113,7 @@ export function successor(settings: IngressSettings): string {
 backend ${SUCCESSOR}
   # Only the current worker knows the service, so it writes the access log.
   http-response set-log-level silent
-  server current unix@successor.sock
+${reroutingServers("current", IS_GRPC_CALL)}
 
 frontend from-old-workers
   bind unix@successor.sock mode 600

@@ -5,6 +5,7 @@
  * table, and the request is routed again. Later requests find the digest, and do not need the daemon. A new secret has other digests.
  */
 import { DIGEST_BYTES } from "../../frameworks/routing/table.ts";
+import { reroutingServers, STAYS_ON_HTTP2 } from "./http2.ts";
 import { CONFIG_DIRECTORY } from "./names.ts";
 import { respond } from "./responses.ts";
 
@@ -42,7 +43,7 @@ backend ${PASSWORD_BACKEND}
   http-request track-sc1 var(txn.digest)
   # The second pass writes the access log.
   http-response set-log-level silent
-  server again unix@successor.sock
+${reroutingServers("again", STAYS_ON_HTTP2)}
 
 backend password-checker
   mode tcp

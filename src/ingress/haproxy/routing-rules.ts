@@ -6,7 +6,7 @@ import { BACKEND_CHOICE, SERVER_CHOICE } from "./keep-alive-config.ts";
 import { FLAGS_FILE, mapFile, SUCCESSOR } from "./names.ts";
 import { MISDIRECTED_RULE } from "./passthrough-config.ts";
 import { respond } from "./responses.ts";
-import { FIRST_STEP_RULES, grpcErrorRules, ONE_STEP_RULE } from "./second-step.ts";
+import { FIRST_STEP_RULES, ONE_STEP_RULE } from "./second-step.ts";
 
 /**
  * `txn.site` is the host of the routes that apply: the request's own, its wildcard, or else `*`. `map_beg` finds the longest prefix.
@@ -45,7 +45,6 @@ ${SERVER_CHOICE}
   ${respond(404, "no service has a route for this host and path")} unless { var(txn.backend) -m found }
 ${featureChecks(settings.responseTimeoutMs)}
 ${admission}
-${grpcErrorRules(step, settings)}
 ${featureChanges()}
 ${SERVER_CHOICE}
 ${BACKEND_CHOICE}

@@ -18,16 +18,19 @@
 import { ONE_STEP_MARK } from "../route-maps.ts";
 import type { IngressSettings } from "../settings.ts";
 import { httpShareRules } from "./connection-shares.ts";
+import { STAYS_ON_HTTP2 } from "./http2.ts";
 import { RELAY, SECOND_STEP } from "./names.ts";
 
 export const SECOND_STEP_SOCKET = `unix@${SECOND_STEP}.sock`;
 const RELAY_SOCKET = `unix@${RELAY}.sock`;
 const SERVER_OPTIONS = "send-proxy-v2 pool-max-conn 0";
 const SLOT_HEADER = "x-forwarded-mesarch-slot";
-const HAS_GRPC_STATUS = "{ res.fhdr(grpc-status) -m found }";
 
 /** The second step reports a timeout, so the first one waits longer, by more than the attempts to connect usually take. */
 const TIMEOUT_MARGIN_MS = 30_000;
+
+/** It exceeds `MAX_WRITE_BYTES`, so an upload always gets a new connection to its instance. */
+const MIN_UPLOAD_BYTES = 65_536;
 
 /** The requests that take no second step. */
 const EXCEPTIONS = [
@@ -40,27 +43,22 @@ const EXCEPTIONS = [
   "!{ var(txn.backend),nbsrv gt 0 }",
 ];
 
+/** The writes that a second step would damage. Each gets a new connection to its instance, so later releases send the 502 anyway. */
+const DIRECT_WRITES = [
+  // In 2.6.12 no stream counts as a first request, so a second step over HTTP/2 would not help.
+  STAYS_ON_HTTP2,
+  // With HAProxy 2.6, each step can lose an instance's early refusal of an upload.
+  `{ fc_http_major 1 } { http_first_req } { req.hdr_val(content-length) ge ${MIN_UPLOAD_BYTES} }`,
+];
+
 /** It removes the mark of a route that allows duplicate writes from `txn.backend`. */
 export const ONE_STEP_RULE = `  http-request set-var(txn.backend) var(txn.backend),set-var(txn.one_step),bytes(1) if { var(txn.backend) -m beg '${ONE_STEP_MARK}' }`;
 
 /** They end the first step of a write, if `txn.backend` is a slot. */
 export const FIRST_STEP_RULES = `  http-request set-var(txn.target) var(txn.backend) unless ${EXCEPTIONS.join(" || ")}
+  http-request unset-var(txn.target) if ${DIRECT_WRITES.join(" || ")}
   http-request set-var(txn.backend) str(${SECOND_STEP}) if { var(txn.target) -m found }
   http-request allow if { var(txn.target) -m found }`;
-
-/**
- * gRPC reports an error in headers that end the stream. Between the steps, HTTP/1.1 would add an empty body, which gRPC clients do not
- * accept. With the status 204 it adds none. That status would also drop a real body, so the second step waits for the first byte or the end.
- */
-export function grpcErrorRules(step: "first" | "second", settings: IngressSettings): string {
-  if (step === "first") return `  http-response set-status 200 if { status 204 } ${HAS_GRPC_STATUS}`;
-  return emptyBodyRules(`{ var(txn.h2c) -m found } { status 200 } ${HAS_GRPC_STATUS}`, settings);
-}
-
-function emptyBodyRules(condition: string, { responseTimeoutMs }: IngressSettings): string {
-  return `  http-response wait-for-body time ${Math.ceil(responseTimeoutMs)} at-least 1 if ${condition}
-  http-response set-status 204 if ${condition} { res.body_len eq 0 }`;
-}
 
 /** For the backends of the second step, to which the first one reports a cancelled request only by closing its connection. */
 export const PASS_ON_CANCELLATION = "  option abortonclose";
@@ -78,9 +76,9 @@ ${relay(settings)}
 }
 
 /**
- * If an instance resets a request that has not ended, HAProxy 2 skips all handling of the response. The second step then sends no 502,
- * and does not apply `grpcErrorRules`, although gRPC servers reset each call that they refuse early. So such a request passes a relay,
- * which sees an orderly close instead of the reset, and does both. Its connection counts for the owner's share, like that of a step.
+ * If an instance resets a request that has not ended, HAProxy 2 skips all handling of the response. The second step then sends no 502.
+ * So such a request passes a relay, which sees an orderly close instead of the reset, and sends the 502. Its connection counts for the
+ * owner's share, like that of a step.
  */
 function relay(settings: IngressSettings): string {
   const isComplete = "{ req.hdr_val(content-length),set-var(txn.size) -m found } { req.body_len,sub(txn.size) ge 0 }";
@@ -96,7 +94,6 @@ listen ${RELAY}
   http-request set-var(txn.backend) req.fhdr(${SLOT_HEADER})
   http-request del-header ${SLOT_HEADER}
 ${httpShareRules(settings)}
-${emptyBodyRules(`{ status 200 } ${HAS_GRPC_STATUS}`, settings)}
   server second-step ${SECOND_STEP_SOCKET} ${SERVER_OPTIONS}`;
 }
 
