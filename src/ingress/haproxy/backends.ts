@@ -4,13 +4,12 @@ import type { IngressSettings } from "../settings.ts";
 import { tcpShareRules } from "./connection-shares.ts";
 import { portRules, STICKY_RULE } from "./feature-rules.ts";
 import { frontend } from "./frontends.ts";
-import { HTTP2_SERVER_OPTIONS } from "./http2.ts";
 import { PASSIVE_CHECK } from "./passive-check.ts";
 import { PASS_ON_CANCELLATION } from "./second-step.ts";
 
 /** Servers that are added at run time ignore `default-server`, so each has its own options. */
 export function serverOptions(server: string, { isH2c }: PlannedBackend): string {
-  return `${isLastResort(server) ? "backup" : PASSIVE_CHECK}${isH2c ? ` ${HTTP2_SERVER_OPTIONS}` : ""}`;
+  return `${isLastResort(server) ? "backup" : PASSIVE_CHECK}${isH2c ? " proto h2" : ""}`;
 }
 
 export function* pools({ backends, slotCount, slots, ports, tcpPorts, hasPassthrough }: Plan, settings: IngressSettings): Generator<string> {

@@ -7,6 +7,7 @@ import type { IngressSettings } from "../settings.ts";
 import { pools } from "./backends.ts";
 import { SHARES_TABLE } from "./connection-shares.ts";
 import { ownFrontends, secondStep, successor } from "./frontends.ts";
+import { ONE_STREAM_PER_CONNECTION } from "./http2.ts";
 import { keepAliveSections, PURGE_INTERVAL_MS } from "./keep-alive-config.ts";
 import { maxClients, maxConnections } from "./max-connections.ts";
 import { ACCESS_MAP, CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
@@ -70,6 +71,7 @@ global
   tune.bufsize ${bufferBytes(maxHeaderSize)}
   tune.maxrewrite ${HEADER_RESERVE}
   tune.http.maxhdr ${MAX_HEADERS}
+${ONE_STREAM_PER_CONNECTION}
 .if version_atleast(3.0)
   tune.memory.hot-size ${THREAD_CACHE_BYTES}
 .endif

@@ -43,7 +43,7 @@ const EXCEPTIONS = [
   "!{ var(txn.backend),nbsrv gt 0 }",
 ];
 
-/** The writes that a second step would damage. Each gets a new connection to its instance, so later releases send the 502 anyway. */
+/** The writes that a second step would damage. Later releases give each a new connection to its instance, and so send the 502 anyway. */
 const DIRECT_WRITES = [
   // In 2.6.12 no stream counts as a first request, so a second step over HTTP/2 would not help.
   STAYS_ON_HTTP2,

@@ -121,18 +121,17 @@ test("an open gRPC call outlasts a reload, and only its instance counts as drain
 });
 
 test("a call fails if its instance closes the connection, and only HAProxy 2.6 lets the client repeat it", async (t) => {
-  const streams = [];
+  const paths = [];
   const { rig, call, unary } = await grpcService(t, (stream, headers) => {
-    streams.push(stream.resume());
-    if (headers[":path"] === "/test.Shop/Crash") stream.once("end", () => stream.session.destroy());
+    paths.push(headers[":path"]);
+    if (headers[":path"] === "/test.Shop/Crash") stream.resume().once("end", () => stream.session.destroy());
   });
-  const bystander = call().on("error", () => {});
-  await eventually("the open call", () => streams[0]);
+  // The next call could share the connection of this one.
+  call().on("error", () => {});
+  await eventually("the open call", () => paths[0]);
   await t.throwsAsync(unary("/test.Shop/Crash"), { code: grpc.status.UNAVAILABLE });
   const { stdout } = spawnSync(rig.options.program, ["-v"], { encoding: "utf8" });
-  t.true(streams.length - 1 <= (stdout.startsWith("HAProxy version 2.6.") ? 2 : 1));
-  streams[0].respond({ "content-type": "application/grpc", "grpc-status": "5" }, { endStream: true });
-  t.like(await once(bystander, "error"), [{ code: grpc.status.NOT_FOUND }]);
+  t.true(paths.filter((path) => path === "/test.Shop/Crash").length <= (stdout.startsWith("HAProxy version 2.6.") ? 2 : 1));
 });
 
 test("a write over HTTP/1.1 gets 502 if an instance with HTTP/2 closes the connection", async (t) => {
@@ -157,16 +156,20 @@ test("a response with a gRPC status in its headers keeps its body", async (t) =>
 });
 
 for (const when of ["before", "after"]) {
-  test(`a silent instance learns that a call was cancelled ${when} its response began`, async (t) => {
-    let served;
-    const { call } = await grpcService(t, (stream) => stream.resume().once("end", () => (served = stream)));
+  test(`a silent instance learns that a call was cancelled ${when} its response began, and other calls go on`, async (t) => {
+    const streams = [];
+    const { call } = await grpcService(t, (stream) => stream.resume().once("end", () => streams.push(stream)));
+    const bystander = once(call(), "error");
+    await eventually("the other call", () => streams[0]);
     const started = call().on("error", () => {});
-    await eventually("the call", () => served);
+    const served = await eventually("the call", () => streams[1]);
     if (when === "after") {
       served.respond({ "content-type": "application/grpc" });
       await once(started, "metadata");
     }
     started.cancel();
-    t.true(await eventually("the end of the call", () => served.closed));
+    await eventually("the end of the call", () => served.closed);
+    streams[0].respond({ "content-type": "application/grpc", "grpc-status": "5" }, { endStream: true });
+    t.like(await bystander, [{ code: grpc.status.NOT_FOUND }]);
   });
 }
