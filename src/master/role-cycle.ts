@@ -48,7 +48,7 @@ export class RoleCycle {
   async resign(): Promise<void> {
     const leadership = this.#leadership;
     if (leadership === undefined) return this.#deps.candidacy.withdraw();
-    await leadership.handover.run("stop");
+    await leadership.resign();
     await leadership.handover.yieldToSuccessor();
   }
 

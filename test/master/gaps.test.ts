@@ -56,6 +56,16 @@ test("5.6 a power cut of an idle cluster counts in full, although etcd has kept 
   assertOneGap(t, await history(masters), faultAt, 60_000, 6_000);
 });
 
+test("5.6 a restart of the only master counts from its stop", async (t) => {
+  await using masters = await idle(["m1"]);
+  const faultAt = masters.clock.wall();
+  void masters.leader().master.stop();
+  await masters.run(1_000);
+  masters.kill("m1");
+  masters.add("m1");
+  assertOneGap(t, await history(masters), faultAt, 1_000, 1_100);
+});
+
 test("5.6 a crash counts from the moment of the crash", async (t) => {
   await using masters = await idle();
   const faultAt = masters.clock.wall();

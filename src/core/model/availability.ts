@@ -8,11 +8,11 @@ export interface LeadershipGaps {
   readonly phases?: { readonly electedMs?: number | undefined; readonly loadedMs?: number | undefined } | undefined;
   readonly uncertainMs?: number | undefined;
   readonly drill?: string | undefined;
-  readonly stalls?: (Omit<Stalls, "listed"> & { readonly listed: readonly Stall[] }) | undefined;
+  readonly stalls?: (Pick<Stalls, "omitted" | "omittedMs"> & { readonly listed: readonly RecordedGap[] }) | undefined;
 }
 
 /** A time without service. It lasted at most `durationMs`, and may have begun up to `uncertainMs` later. */
-export type RecordedGap = Omit<Stall, "ledMs">;
+export type RecordedGap = Pick<Stall, "beganAtMs" | "durationMs" | "uncertainMs" | "drill">;
 type Length = Pick<RecordedGap, "durationMs" | "uncertainMs">;
 
 export interface Availability extends Length {
@@ -70,7 +70,7 @@ export function formatAvailability({ spanMs, durationMs }: Availability): string
 
 /** Bounds that differ by less than this share are shown as one figure. */
 const PRECISION = 0.005;
-/** A lower bound below this share of the upper one says nothing. */
+/** A lower bound below this share of the upper one is left out. */
 const NEGLIGIBLE = 0.1;
 
 /** "110ms", "up to 430ms" or "34.10s to 35.20s". */

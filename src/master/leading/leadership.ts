@@ -204,6 +204,12 @@ export class Leadership {
     }
   }
 
+  /** Hands over because the process stops. Without a standby, only a last batch can show the next leader when this one ended (5.6). */
+  resign(): Promise<void> {
+    if (this.#deps.watchtower.candidates.length === 1) this.#writeFailover();
+    return this.handover.run("stop");
+  }
+
   #access(): LeadershipAccess {
     const { loop } = this;
     return {
