@@ -67,6 +67,7 @@ const SERVICE_FEATURES: Readonly<Record<string, readonly string[]>> = {
   usage: ["routes"],
   autoscale: ["usage"],
   images: [],
+  traces: [],
   notifications: ["routes", "capacity"],
 };
 const featurePath = (name: string): string => `frameworks/services/features/${name}`;

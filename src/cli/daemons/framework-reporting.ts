@@ -3,10 +3,11 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { originOf } from "../../api/call-traces.ts";
 import { errorTable, toMesarchError } from "../../util/base/errors.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
-import type { Reporting } from "../../frameworks/common/framework.ts";
+import type { Reporting, SpanExport } from "../../frameworks/common/framework.ts";
 import { type Sample, WORKLOAD_METRICS } from "../../frameworks/common/workload-metrics.ts";
 import type { Gauge, Instruments } from "../../telemetry/metrics/instruments.ts";
-import { endCall, failCall, type Telemetry } from "../../telemetry/telemetry.ts";
+import { endCall, failCall, failure, type Telemetry } from "../../telemetry/telemetry.ts";
+import { isSampled } from "../../telemetry/traces/traceparent.ts";
 
 const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"]);
 /** The metrics of one collection share a reading. */
@@ -24,19 +25,23 @@ export function frameworkReporting(telemetry: Telemetry, audit: ServerSecurity["
     observeWorkloads: (read) => observeWorkloads(instruments, read),
     metricsPage: () => telemetry.metricsPage(),
     exportFailure: () => telemetry.exportFailure(),
+    spans: spanExport(telemetry),
     async request({ method: given, path, headers, user, address }, handle) {
       const method = METHODS.has(given) ? given : "OTHER";
       const isChange = method !== "GET" && method !== "HEAD";
-      const { traceparent, traceBaggage } = originOf((name) => headers[name]?.toString());
+      const { traceparent, traceBaggage } = originOf((header) => headers[header]?.toString());
       const options = { parent: traceparent || undefined, tracestate: traceBaggage?.tracestate, attributes: { "url.path": path.slice(0, 256) } };
-      const span = isChange ? telemetry.startSpan(`mesarch.call ${method}`, options) : undefined;
+      const name = `mesarch.call ${method}` as const;
+      const span = isChange ? telemetry.startSpan(name, options) : undefined;
+      const identity = span?.traceparent;
+      const exported = telemetry.enabled && isSampled(identity) ? { ...options, name, identity: identity!, startTime: Date.now() } : undefined;
       const startedAt = performance.now();
       const record = (status: number, message?: string): void => {
         instruments.frameworkRequests.record((performance.now() - startedAt) / 1_000, { method, status: `${Math.floor(status / 100)}xx` });
         if (isChange || status === 403) audit?.({ principal: user.principal }, address)(method, { path }, status, message);
       };
       try {
-        const response = await handle(span?.traceparent);
+        const response = await handle({ traceparent: identity, tracestate: options.tracestate, span: exported });
         record(response.status);
         if (span !== undefined) endCall(span, response.status, "");
         return response;
@@ -47,6 +52,17 @@ export function frameworkReporting(telemetry: Telemetry, audit: ServerSecurity["
         throw error;
       }
     },
+  };
+}
+
+function spanExport(telemetry: Telemetry): SpanExport {
+  return {
+    record({ name, endTime, error, ...options }) {
+      const span = telemetry.startSpan(name, options);
+      if (error === undefined) span.end(undefined, endTime);
+      else span.fail(failure(error, error), endTime);
+    },
+    received: () => (telemetry.enabled ? telemetry.received() : Promise.resolve()),
   };
 }
 

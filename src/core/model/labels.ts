@@ -92,6 +92,9 @@ export function labelOf(message: Labelled | undefined, key: string): string | un
   return label && (label.value ?? "");
 }
 
+/** A task label with a W3C traceparent, which replaces that of the task's ACCEPT. One call can thus launch the tasks of several traces. */
+export const TRACEPARENT_LABEL = "mesarch.traceparent";
+
 /** A task label with the name of a service's instance, such as `/shop/web #0`. The task's own name has Marathon's form, for Mesos-DNS. */
 export const INSTANCE_LABEL = "mesarch.instance";
 

@@ -10,6 +10,33 @@ export interface Log {
   error(message: string, fields?: Readonly<Record<string, unknown>>): void;
 }
 
+/** Its ids are W3C traceparents, and its times are milliseconds since 1970. */
+export interface FrameworkSpan {
+  readonly name: `mesarch.call ${string}` | "mesarch.deployment" | "mesarch.deployment.instance" | "mesarch.deployment.step";
+  readonly identity: string;
+  readonly parent: string | undefined;
+  readonly tracestate: string | undefined;
+  readonly startTime: number;
+  readonly endTime?: number;
+  readonly attributes: Readonly<Record<string, string | number | undefined>>;
+  /** The code of its failure. */
+  readonly error?: string | undefined;
+}
+
+export interface SpanExport {
+  record(span: FrameworkSpan): void;
+  /** Resolves when the collector has all spans so far, which may never happen. */
+  received(): Promise<void>;
+}
+
+/** The validated trace context for the work that a request causes. */
+export interface RequestTrace {
+  readonly traceparent: string | undefined;
+  readonly tracestate: string | undefined;
+  /** The request's own span, if this process exports it. */
+  readonly span: FrameworkSpan | undefined;
+}
+
 /** The daemon implements this with the same telemetry as masters and agents. */
 export interface Reporting {
   readonly log: Log;
@@ -19,8 +46,9 @@ export interface Reporting {
   observe(read: () => Iterable<ObjectCount>): () => void;
   /** The same for the metrics of each service or job. */
   observeWorkloads(read: () => Promise<readonly Sample[]>): () => void;
-  /** Traces, measures and audits one request. `handle` receives the traceparent for the work that the request causes. */
-  request(request: ApiRequest, handle: (traceparent: string | undefined) => Promise<ApiResponse>): Promise<ApiResponse>;
+  /** Traces, measures and audits one request. */
+  request(request: ApiRequest, handle: (trace: RequestTrace) => Promise<ApiResponse>): Promise<ApiResponse>;
+  readonly spans: SpanExport;
   /** All metrics of the process, in Prometheus' format. */
   metricsPage(): Promise<string>;
   /** Why the process's exports to OpenTelemetry fail. */
@@ -34,6 +62,7 @@ export interface FrameworkContext {
   readonly log: Log;
   readonly count: Reporting["count"];
   readonly exportFailure: Reporting["exportFailure"];
+  readonly spans: SpanExport;
   /** The principal of the framework itself. Empty on a cluster without authentication. */
   readonly principal: string;
   /** The URL of this instance's API. */
@@ -45,7 +74,7 @@ export interface FrameworkContext {
 export interface ActiveFramework {
   /** Resolves or rejects when it has stopped, which it does when the term ends. If it stops earlier, the instance gives up the term. */
   readonly done: Promise<void>;
-  handle(request: ApiRequest, traceparent: string | undefined): Promise<ApiResponse>;
+  handle(request: ApiRequest, trace: RequestTrace): Promise<ApiResponse>;
   counts(): Iterable<ObjectCount>;
   measure(): Promise<readonly Sample[]>;
 }

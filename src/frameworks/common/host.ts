@@ -124,6 +124,7 @@ export async function hostFramework(framework: Framework, options: HostOptions):
     cluster,
     count: (event) => reporting.count(event),
     exportFailure: () => reporting.exportFailure(),
+    spans: reporting.spans,
     principal: options.principal,
     url,
   };
@@ -181,9 +182,9 @@ async function handle(request: ApiRequest, active: () => Serving | undefined, tu
     if (waited >= TAKEOVER_WAIT_MS || request.signal.aborted) return refusal();
     await sleep(POLL_MS);
   }
-  return reporting.request(request, async (traceparent) => {
+  return reporting.request(request, async (trace) => {
     await authorizeBody(request);
-    const response = await turns.serve(request, async () => available()?.handle(request, traceparent) ?? refusal());
+    const response = await turns.serve(request, async () => available()?.handle(request, trace) ?? refusal());
     return turns.paced(request, response);
   });
 }

@@ -1,4 +1,5 @@
 /** The views and events of the services framework. Times are milliseconds since 1970; versions are ISO 8601 times, as in Marathon. */
+import type { RequestTrace } from "../common/framework.ts";
 import type { LeftOutEdits } from "../../core/model/containers/local-mounts.ts";
 import type { Health, HealthState } from "../../core/model/workload-health.ts";
 import type { Owner, Project, Silence, TaskStateName } from "../../sdk/index.ts";
@@ -474,6 +475,8 @@ export interface ChangeOptions {
   readonly authorized?: ChangeResult | undefined;
   /** The caller, if the masters have just recorded its rights. All of its services get its default user. */
   readonly renewedOwner?: Owner | undefined;
+  /** Undefined for a change that the framework makes by itself. */
+  readonly trace?: RequestTrace | undefined;
   /** The caller's principal, for the history. */
   readonly author?: string | undefined;
   /** The services for which the caller may not reserve a volume. Their `imageVolumes` is dropped. */

@@ -171,7 +171,11 @@ const pendingLaunches = new WeakMap<SchedulerSession, Promise<void>>();
 export async function makeCall(session: SchedulerSession, call: TrackerCall): Promise<void> {
   switch (call.type) {
     case "accept": {
-      const accepted = session.accept(call.offerId, call.operations, { timeoutMs: LONG_TIMEOUT_MS, refuseSeconds: call.refuseSeconds });
+      const accepted = session.accept(call.offerId, call.operations, {
+        ...call.trace,
+        timeoutMs: LONG_TIMEOUT_MS,
+        refuseSeconds: call.refuseSeconds,
+      });
       const answered = Promise.allSettled([pendingLaunches.get(session), accepted]).then(() => {});
       pendingLaunches.set(session, answered);
       return accepted;
@@ -179,7 +183,7 @@ export async function makeCall(session: SchedulerSession, call: TrackerCall): Pr
     case "decline":
       return session.decline(call.offerId, { refuseSeconds: call.refuseSeconds });
     case "kill":
-      return session.kill(call.taskId, { timeoutMs: LONG_TIMEOUT_MS, graceMs: call.graceMs });
+      return session.kill(call.taskId, { ...call.trace, timeoutMs: LONG_TIMEOUT_MS, graceMs: call.graceMs });
     case "acknowledge":
       return session.acknowledge(call.status);
     case "reconcile":

@@ -4,6 +4,7 @@ import type { DeepPartial } from "../messages.ts";
 import type { LaunchOrigin, TaskReference } from "../scheduler/calls.ts";
 import type { Priority } from "../../core/model/offers/priority.ts";
 import type { Claim, ClaimTerms } from "../scheduler/claims.ts";
+import type { TraceHeaders } from "../tracing.ts";
 
 /**
  * When a task is launched again, with a new task id.
@@ -171,11 +172,17 @@ export type TaskChange =
   /** An update shows a live task that the tracker does not know. After a restart, it can be a late update of a task that has ended. */
   | { readonly type: "orphan"; readonly status: TaskStatus };
 
-/** Each is named after the method of `SchedulerSession` that makes it. */
+/** Each is named after the method of `SchedulerSession` that makes it. A framework may add `trace` before it passes one to `makeCall`. */
 export type TrackerCall =
-  | { readonly type: "accept"; readonly offerId: string; readonly operations: readonly Offer_Operation[]; readonly refuseSeconds: number }
+  | {
+      readonly type: "accept";
+      readonly offerId: string;
+      readonly operations: readonly Offer_Operation[];
+      readonly refuseSeconds: number;
+      readonly trace?: TraceHeaders;
+    }
   | { readonly type: "decline"; readonly offerId: string; readonly refuseSeconds: number }
-  | { readonly type: "kill"; readonly taskId: string; readonly graceMs: number | undefined }
+  | { readonly type: "kill"; readonly taskId: string; readonly graceMs: number | undefined; readonly trace?: TraceHeaders }
   | { readonly type: "acknowledge"; readonly status: TaskStatus }
   | { readonly type: "reconcile"; readonly tasks: readonly TaskReference[] }
   | { readonly type: "claim"; readonly claims: readonly Claim[] }

@@ -60,6 +60,9 @@ export const spanKinds = Object.freeze({
   "mesarch.task.run": "internal",
   "mesarch.status": "producer",
   "mesarch.update": "consumer",
+  "mesarch.deployment": "internal",
+  "mesarch.deployment.instance": "internal",
+  "mesarch.deployment.step": "internal",
   "mesarch.failover": "internal",
   "mesarch.failover.detected": "internal",
   "mesarch.failover.deposed": "internal",
@@ -106,6 +109,10 @@ export type AttributeName =
   | "mesarch.update.repeats"
   /** Of an update: whether its framework has acknowledged it. */
   | "mesarch.update.acknowledged"
+  | "mesarch.deployment.id"
+  | "mesarch.deployment.outcome"
+  | "mesarch.service.id"
+  | "mesarch.instance.index"
   | "mesarch.registry.revision"
   | "mesarch.failover.id"
   | "mesarch.failover.cause"

@@ -2,6 +2,7 @@
  * Launching one task (6.1, 10.3): a row per task, written before anybody hears of it. A task id that is known already
  * is answered, never launched again, so that an ACCEPT repeated after an unknown outcome does no harm.
  */
+import { labelOf, TRACEPARENT_LABEL } from "../../model/labels.ts";
 import { newNameError } from "../../model/ids.ts";
 import { limits } from "../../model/bounds/limits.ts";
 import { remainderAfter } from "../../model/resources/fits.ts";
@@ -220,15 +221,22 @@ function unallocated(resources: readonly Resource[]): Resource[] {
     .map((resource) => (resource.allocationInfo === undefined ? resource : { ...resource, allocationInfo: undefined }));
 }
 
+/** The value is stored and given to the task, so a malformed one is ignored (13.11). */
+function ownTraceOf(info: TaskInfo): LaunchTrace | undefined {
+  const traceparent = labelOf(info, TRACEPARENT_LABEL) ?? "";
+  return /^00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$/.test(traceparent) ? { traceparent } : undefined;
+}
+
 export function stagingRecord(
   state: MasterState,
   now: number,
   info: TaskInfo,
   { frameworkId, agentId, role }: Grant,
-  trace: LaunchTrace,
+  callTrace: LaunchTrace,
   runGrant: RunGrant | undefined,
   inheritedPriority: string = priorityOfRole(state.tables.meta, role),
 ): TaskRecord {
+  const trace = ownTraceOf(info) ?? callTrace;
   return {
     launchId: state.random.hex(16),
     frameworkId,

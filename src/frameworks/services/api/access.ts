@@ -1,6 +1,7 @@
 /** Applies a caller's permissions to what the API shows and changes. The masters make each decision. */
 import type { OutputStream } from "../../../core/model/last-output.ts";
 import { MesarchError, type OwnedTarget, type Owner, type User } from "../../../sdk/index.ts";
+import type { RequestTrace } from "../../common/framework.ts";
 import { takeTurn } from "../../common/turns.ts";
 import type { SnapshotCache } from "../../common/waiting/snapshot.ts";
 import { type App, isStateful } from "../definitions/app.ts";
@@ -24,6 +25,8 @@ export interface ApiContext {
   /** Without it, waiting instances have only the task tracker's reason. */
   readonly cluster?: SnapshotCache;
   readonly exportFailure?: () => string | undefined;
+  /** The trace context of the request that is being handled. */
+  readonly trace?: RequestTrace;
   /** Runs a change while the uploaded images that it names cannot be removed. */
   readonly uploads?:
     | {
@@ -204,7 +207,7 @@ async function commandAs(
     await takeTurn();
     // The command fails if its effects are no longer those of the dry run.
     const commit = (): Promise<ChangeResult> =>
-      run({ ...options, ...rights, authorized: planned, renewedOwner, withoutImageVolumes, deferLaunchCheck: () => {} });
+      run({ ...options, ...rights, trace: context.trace, authorized: planned, renewedOwner, withoutImageVolumes, deferLaunchCheck: () => {} });
     // A dry run precedes the upload of the images.
     const uploads = options.dryRun === true ? undefined : context.uploads;
     const result = await (uploads?.withImagesOf(planned.changes, project?.owner ?? user.principal, project?.id, commit) ?? commit());

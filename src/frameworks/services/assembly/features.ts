@@ -6,5 +6,6 @@ import type { Feature } from "../machine/feature.ts";
 import { isolation } from "../features/isolation/feature.ts";
 import { routes } from "../features/routes/feature.ts";
 import { names } from "../features/names/feature.ts";
+import { traces } from "../features/traces/feature.ts";
 
-export const features: readonly Feature[] = [backups, isolation, routes, names, autoscale, capacity];
+export const features: readonly Feature[] = [backups, isolation, routes, names, autoscale, capacity, traces];

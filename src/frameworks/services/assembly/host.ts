@@ -35,6 +35,7 @@ import { runHeartbeats } from "../features/notifications/channels/heartbeat.ts";
 import { StoredChannels } from "../features/notifications/channels/stored-channels.ts";
 import { routingProblems } from "../features/routes/problems.ts";
 import { Services, servicesInfo } from "../services.ts";
+import { exportSpans } from "../features/traces/exporter.ts";
 import { UsageStore } from "../features/usage/usage-store.ts";
 
 export interface ServicesHostOptions {
@@ -123,7 +124,7 @@ export function servicesFramework(
     ],
     peerEndpoints: [...images.peerEndpoints, ...usageStore.peerEndpoints],
     acceptsDeployers: true,
-    async start(term, { log, count, principal, url, cluster, exportFailure }) {
+    async start(term, { log, count, principal, url, cluster, exportFailure, spans }) {
       const { signal, session } = term;
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;
       const dnsDomain = dnsPort === 0 ? undefined : domains[0];
@@ -152,6 +153,7 @@ export function servicesFramework(
       startIssuer(services.machine, log, signal);
       void runAutoscaler({ machine: services.machine, load: usage, cluster, log, signal });
       void new Forecaster({ machine: services.machine, cluster, operator, log, signal }).run();
+      void exportSpans(services.machine, spans, signal);
       void runHeartbeats(term, channels, systemClock);
       const context = {
         services,
@@ -175,7 +177,7 @@ export function servicesFramework(
         done: services.done,
         counts: () => services.queries.counts(),
         measure: () => measureServices(services.queries, [...services.machine.read(routingProblems), ...channels.warnings().map(channelProblem)]),
-        handle: (request) => handleRequest(context, request),
+        handle: (request, trace) => handleRequest({ ...context, trace }, request),
       };
     },
   };

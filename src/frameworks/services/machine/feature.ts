@@ -47,18 +47,20 @@ export interface SecretChange {
   readonly value: Uint8Array | undefined;
 }
 
+export interface ChangeOrigin {
+  readonly deploymentId: string;
+  readonly rollbackTo?: string | undefined;
+  readonly author?: string | undefined;
+  readonly request: ChangeOptions["trace"];
+}
+
 interface ChangeHooks {
   /** Adjusts the edits of a command, or throws to refuse it. It changes no state. */
   admit(state: State, edits: readonly Edit[], admission: Admission): readonly Edit[];
   /** Throws to refuse a change that the caller may make. It changes no state. */
   check(change: Proposed): void;
   /** Returns fields to store with the deployment. The service's record is still the old one. */
-  deploymentFields(
-    state: State,
-    service: Service,
-    change: Proposed,
-    by: { rollbackTo?: string | undefined; author?: string | undefined },
-  ): Partial<DeploymentPart>;
+  deploymentFields(state: State, service: Service, change: Proposed, by: ChangeOrigin): Partial<DeploymentPart>;
   /** Throws to refuse the change. Its result is called when the state has the new value, and before that is stored. */
   prepareSecret(state: State, change: SecretChange): () => void;
   secretChanged(state: State, key: string): void;

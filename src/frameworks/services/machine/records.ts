@@ -133,6 +133,14 @@ export interface RolloutRules {
   readonly isHalted?: boolean | undefined;
 }
 
+/** The parent of the spans that a deployment causes. */
+export interface DeploymentTrace {
+  readonly traceparent: string;
+  readonly tracestate?: string | undefined;
+  /** If false, the framework has no spans of its own, and only passes its caller's context on. */
+  readonly isRecorded: boolean;
+}
+
 /** One service's part of a deployment. */
 export interface DeploymentPart extends RolloutRules, RolloutAttempt {
   readonly id: string;
@@ -140,6 +148,7 @@ export interface DeploymentPart extends RolloutRules, RolloutAttempt {
   readonly requestId?: string | undefined;
   readonly version: string;
   readonly action: Action;
+  readonly trace?: DeploymentTrace | undefined;
   /** The version that cancelling returns to. Undefined if the deployment created the service. */
   readonly previousVersion?: string | undefined;
   /** For a removal: the indexes that the service had. */

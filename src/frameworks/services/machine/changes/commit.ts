@@ -112,7 +112,7 @@ function buildDeployment(
   state: State,
   { service, existing, proposed }: ChangedService,
   { id, version, requestId }: DeploymentIdentity,
-  { author, project }: ChangeOptions,
+  { author, project, trace }: ChangeOptions,
 ): NextDeployment {
   const { action, after, runVersion, edit } = proposed;
   const previousVersion = existing?.record.version;
@@ -127,7 +127,8 @@ function buildDeployment(
   const isStepPending = after !== undefined && pendingSteps?.includes(runVersion) === true;
   const attempt = attemptFor(state, service, proposed, isStepPending);
   const progress = scalesUpdate(service, proposed) ? progressAfterScaling(service, indexes) : undefined;
-  const ofFeatures = state.features.map((feature) => feature.deploymentFields?.(state, service, proposed, { ...attempt, author }));
+  const origin = { ...attempt, deploymentId: id, author, request: trace };
+  const ofFeatures = state.features.map((feature) => feature.deploymentFields?.(state, service, proposed, origin));
   const deployment: DeploymentPart = {
     ...rules,
     ...attempt,
