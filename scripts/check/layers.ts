@@ -319,6 +319,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "agent/networks/isolation/watcher",
       "ingress/haproxy/process",
       "api/host/own-process",
+      "cli/drill/shell-command",
       "cli/host/shell-supervisor",
       "cli/open-browser",
       // Processes that their parent controls, or streams data from, while they run.

@@ -253,6 +253,8 @@ guide("cluster/drills.md", async (page) => {
   await page.run("mesarch drill run --kind handover", /Verdict +held/, { values: { handover: "handover --objective 60000" } });
   await page.run("mesarch drill run --kind crash --rounds 5 --objective 500", /Verdict +held/, { values: { "rounds 5": "rounds 1", 500: "60000" } });
   await page.run("mesarch drill report", /crash/);
+  // hosts/drills.test.ts cuts a host's power.
+  return ["mesarch drill run --name 'power of h2' --fault './power h2 off' --repair './power h2 on'"];
 });
 
 guide("monitor/traces.md", async (page) => {

@@ -1,5 +1,6 @@
 /** `mesarch drill`: faults on purpose, measured on one's own cluster. */
 import type { Command } from "commander";
+import { abortable } from "../../util/async/abort.ts";
 import { errorChain } from "../../util/base/errors.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { answerOptions, checkClient } from "../config/client-options.ts";
@@ -13,21 +14,21 @@ import { runDrill } from "../drill/drill.ts";
 import { drillKinds, objectives, type DrillReport } from "../../core/model/drill-report.ts";
 import { defaultDirectory, newId, Reports } from "../drill/reports.ts";
 import { serveDrill } from "../drill/serve.ts";
-import { drills, drillScreen } from "../drill/show.ts";
+import { storeInCluster } from "../drill/cluster-reports.ts";
+import { addCommandFlags, checkCustomFlags, customFaultOf, customOptions } from "../drill/custom-options.ts";
+import type { CustomFault } from "../drill/custom-round.ts";
+import { drillWarning } from "../drill/drill-loss.ts";
+import { defineReport, showReport } from "../drill/report-command.ts";
 import { Exit, EXIT_DRILL_MISSED, EXIT_NOT_MEASURED, exitCodeOf, explain } from "../exit-codes.ts";
 import { stopSignal, type Io } from "../io.ts";
 import { mastersCache } from "../user-cache.ts";
 import { frameworkCredentials } from "../security/framework-identity.ts";
 import { userIdentity } from "../security/user-identity.ts";
 import { addOptions, compileOptions } from "../options.ts";
-import { renderDocument, renderList, type Form } from "../output/render.ts";
+import { confirmLoss } from "../spare-masters.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 
 const group = "Drill";
-
-const reportsOption = {
-  reports: path({ doc: "Directory of the latest 200 reports; default: mesarch/drills in $XDG_STATE_HOME or ~/.local/state", placeholder: "dir", group }),
-};
 
 const runOptions = {
   ...answerOptions,
@@ -43,22 +44,20 @@ const runOptions = {
     placeholder: "ms",
     group,
   }),
-  ...reportsOption,
+  reports: path({ doc: "Directory of the latest 200 reports; default: mesarch/drills in $XDG_STATE_HOME or ~/.local/state", placeholder: "dir", group }),
+  ...customOptions,
 };
-
-const reportOptions = { output: answerOptions.output, ...reportsOption };
 
 /** Only what every client has comes from the environment: MESARCH_ROLE and the like belong to nobody. */
 const runSources = { env: Object.keys(answerOptions) };
-const reportSources = { env: ["output"] };
 
 export const define: Define = (command, io) => {
   const run = command.command("run").description("inject a fault, measure the recovery, check every task, and save a report");
-  addOptions(run, runOptions, runSources)
+  addCommandFlags(addOptions(run, runOptions, runSources))
+    .option("-y, --yes", "do not ask before taking the last standby master or etcd's quorum; only a terminal is asked")
     .addHelpText("after", RUN_HELP)
     .action(() => runOnce(run, io));
-  const report = command.command("report [id]").description("list past drills, newest first; given an id or id prefix, show that report");
-  addOptions(report, reportOptions, reportSources).action((id: string | undefined) => showReports(report, id, io));
+  defineReport(command, io);
   command.command("serve", { hidden: true }).description("run a drill for a master, on behalf of the web UI").action(() => serveDrill(io));
 };
 
@@ -68,70 +67,61 @@ Kinds, each with its objective:
   crash             ${objective("crash")}  the leader's process is killed (SIGKILL)
   hang              ${objective("hang")}  the leader's process is suspended for 5 s (SIGSTOP)
   agent-restart    ${objective("agent-restart")}  an agent's process is killed (SIGKILL); its tasks keep running
+  custom           ${objective("custom")}  your own fault, such as a power cut: by --fault and --repair, or by hand
 
 The time is measured from the request until a task that was launched after it is running, under the new leader or on the
-restarted agent. All kinds but handover require that the masters (for agent-restart: the agents) run with --allow-drills
-and under a supervisor that restarts them; mesarch dev does both. Between rounds, the drill waits until the cluster has
-recovered.
+restarted agent. For a custom fault, the drill keeps launching tasks, and measures its longest wait for one. The kinds
+crash, hang and agent-restart require that their target runs with --allow-drills and under a supervisor that restarts it;
+mesarch dev does both. Between rounds, the drill waits until the cluster has recovered.
 
 After each round, every task that was running before is checked. Tasks that ended by themselves, or were killed by their
 framework or an operator, are not counted as harmed. Canaries are also checked by their own output. Ctrl-C kills them; if
 the drill itself is killed, the cluster kills them a minute later.
 
 The exit code is 0 when every round met its objective and no task was harmed, 6 when a round missed the objective, 1 when
-a task was harmed or the cluster did not recover, and 7 when nothing could be measured, for example without agents. It
-stays the same when the report cannot be saved.`;
+a task was harmed, a framework did not come back or the cluster did not recover, and 7 when nothing could be measured, for
+example without agents. It stays the same when the report cannot be saved.`;
 
 async function runOnce(command: Command, io: Io): Promise<void> {
   const { values: config } = await compileOptions(command, runOptions, io, checkClient, runSources);
-  const { kind } = config;
+  const kind = config.kind ?? (command.opts()["fault"] === undefined ? undefined : "custom");
   if (kind === undefined) throw new UsageError(`--kind is required: one of ${drillKinds.join(", ")}`);
   if (config.agent !== undefined && kind !== "agent-restart") throw new UsageError("--agent can only be used with --kind agent-restart");
+  checkCustomFlags(command, kind);
   const objectiveMs = config.objective ?? objectives[kind];
   const reports = new Reports(config.reports ?? defaultDirectory(io.env));
   // The default is nobody's wish, and who runs drills by a timer may have no home.
   await refuseUnwritable({ directories: { reports: config.reports } });
   const note = (line: string): void => void io.stderr.write(`${line}\n`);
-  using stop = stopSignal(io);
   const masters = { masters: config.masters, mastersFile: mastersCache(io.env), identity: userIdentity(config.identity, io.env), trace: traceOfEnvironment(io.env) };
   using operator = new OperatorClient({ ...masters, timeoutMs: config.timeout, onNoLeader: (said) => note(`waiting for a leader: ${said}`) });
+  using stop = stopSignal(io);
   const { rounds, canaries, role, agent } = config;
-  const id = newId(kind, new Date());
   const credentials = await frameworkCredentials(operator, { ...masters, role });
-  const asked = { ...masters, credentials, kind, rounds, canaries, role, agent, objectiveMs, timeoutMs: config.timeout, id };
-  const report = await runDrill({ ...asked, operator, note, signal: stop.signal }).catch((error: unknown) => {
+  const asked = { ...masters, credentials, kind, rounds, canaries, role, agent, objectiveMs, timeoutMs: config.timeout };
+  const prepare = async (): Promise<CustomFault | undefined> => {
+    const custom = kind === "custom" ? await customFaultOf(command, config, operator, io) : undefined;
+    await confirmLoss(io, await drillWarning(operator, kind, custom?.agentIds ?? []), command.opts()["yes"] === true);
+    return custom;
+  };
+  let report: DrillReport;
+  try {
+    const custom = await abortable(prepare(), stop.signal);
+    report = await runDrill({ ...asked, custom, id: newId(kind, new Date()), operator, note, signal: stop.signal });
+  } catch (error) {
     if (stop.signal.aborted) throw stop.signal.reason;
     if (exitCodeOf(error) !== 1) throw error;
     // With 1 it would look like a task that came to harm.
     note(explain(error, errorChain(error)));
     throw new Exit(EXIT_NOT_MEASURED);
-  });
-  await show(report, config.output, io);
+  }
+  await showReport(report, config.output, io);
   await reports.keep(report).then(
     (path) => note(`report saved as ${path}`),
     (error: unknown) => note(`the report was not saved: ${reports.directory} cannot be written: ${fileTrouble(error)}; choose another directory with --reports`),
   );
+  note(await storeInCluster(operator, report, stop.signal));
   if (report.verdict !== "held") throw new Exit(report.verdict === "missed" ? EXIT_DRILL_MISSED : 1);
-}
-
-async function showReports(command: Command, id: string | undefined, io: Io): Promise<void> {
-  const { values: config } = await compileOptions(command, reportOptions, io, () => [], reportSources);
-  const reports = new Reports(config.reports ?? defaultDirectory(io.env));
-  if (id !== undefined) return show(reports.read(id), config.output, io);
-  const readable = reports.ids().flatMap((each): DrillReport[] => {
-    try {
-      return [reports.read(each)];
-    } catch (error) {
-      io.stderr.write(`${(error as Error).message}\n`);
-      return [];
-    }
-  });
-  io.stdout.write(await renderList(drills, readable, config.output));
-}
-
-async function show(report: DrillReport, form: Form, io: Io): Promise<void> {
-  const forPrograms = form === "json" || form === "yaml";
-  io.stdout.write(forPrograms ? await renderDocument(report, form) : drillScreen(report));
 }
 
 function objective(kind: keyof typeof objectives): string {

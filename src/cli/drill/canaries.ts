@@ -10,6 +10,7 @@ import { TrackerDriver } from "../../sdk/tracker/tracker-driver.ts";
 import type { TaskChange, TrackedTask } from "../../sdk/tracker/types.ts";
 import { TaskState, type Offer, type TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { CANARY_COMMAND } from "./canary-log.ts";
+import { Probes } from "./probes.ts";
 import type { TraceHeaders } from "../../sdk/tracing.ts";
 
 export interface CanaryOptions {
@@ -63,11 +64,14 @@ export class Canaries implements AsyncDisposable {
   readonly #session: SchedulerSession;
   readonly #options: CanaryOptions;
   readonly #tracker = new TaskTracker({ refuseSeconds: REFUSE_SECONDS, suppress: false });
+  readonly probes: Probes = new Probes(this.#tracker);
   /** By key in the tracker. */
   readonly #requests = new Map<string, Request>();
   #lastKey = 0;
   /** Canaries that are spread, by agent. */
   readonly #perAgent = new Map<string, number>();
+  /** The keys of those among them that are running. */
+  readonly #running = new Set<string>();
   /** By task id: resolved when it has ended. */
   readonly #retiring = new Map<string, Omit<PromiseWithResolvers<void>, "promise">>();
   #spreadLimit = Infinity;
@@ -109,7 +113,7 @@ export class Canaries implements AsyncDisposable {
     return this.#epoch;
   }
 
-  /** Launches `count` canaries, spread over so many agents as evenly as there is room. Resolves when all run. */
+  /** Launches canaries until `count` are running, spread over so many agents as evenly as there is room. Returns the new ones. */
   async launch(count: number, agents: number, signal: AbortSignal): Promise<Placed[]> {
     this.#spreadLimit = Math.ceil(count / agents);
     const anywhere = setTimeout(() => {
@@ -118,7 +122,7 @@ export class Canaries implements AsyncDisposable {
     }, SPREAD_MS);
     using deadline = withDeadline(signal, PLACING_MS);
     try {
-      return await Promise.all(Array.from({ length: count }, () => this.#place({}, true, deadline.signal)));
+      return await Promise.all(Array.from({ length: count - this.#running.size }, () => this.#place({}, true, deadline.signal)));
     } catch (error) {
       if (signal.aborted || !deadline.signal.aborted) throw error;
       const running = [...this.#perAgent.values()].reduce((sum, n) => sum + n, 0);
@@ -201,14 +205,17 @@ export class Canaries implements AsyncDisposable {
 
   #onChange(change: TaskChange): void {
     if (change.type === "orphan") return;
+    this.probes.onChange(change);
     const { key, taskId, agentId, status } = change.task;
     const request = this.#requests.get(key);
     if (change.type === "updated" && status?.state === TaskState.TASK_RUNNING) {
+      if (request?.spread === true) this.#running.add(key);
       request?.outcome.resolve({ taskId, agentId, at: performance.now() });
     } else if (change.type === "relaunching") {
       if (request === undefined) this.#tracker.remove(key);
       else if (request.spread) this.#count(agentId, -1);
     } else if (change.type === "ended") {
+      if (this.#running.delete(key)) this.#count(agentId, -1);
       this.#retiring.get(taskId)?.resolve();
       request?.outcome.reject(notStarted(change.task));
     }

@@ -6,6 +6,7 @@ import { isTerminal } from "../../sdk/tasks/tasks.ts";
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { firstWords, hasGoneOn, readCanaryLog, SPEAK_MS, type CanaryLog } from "./canary-log.ts";
 import type { TaskCounts } from "../../core/model/drill-report.ts";
+import { PROBE_NAME } from "./probes.ts";
 import { duplicates, fateOf, runningTasks, taskName } from "./task-fates.ts";
 
 export interface CensusOptions {
@@ -42,7 +43,8 @@ export class Census implements AsyncDisposable {
   }
 
   static async begin(options: CensusOptions): Promise<Census> {
-    const before = runningTasks(await liveTasks(options));
+    const isProbe = ({ record }: TaskView): boolean => record?.frameworkId === options.frameworkId && record.info?.name === PROBE_NAME;
+    const before = runningTasks((await liveTasks(options)).filter((task) => !isProbe(task)));
     const canaries = [...before].filter(([, { record }]) => record?.frameworkId === options.frameworkId);
     const logs = await Promise.all(canaries.map(async ([launchId]) => [launchId, await firstWords(() => logOf(options, launchId), options.signal)] as const));
     return new Census(options, before, new Map(logs));
@@ -52,16 +54,24 @@ export class Census implements AsyncDisposable {
     return this.#before.size;
   }
 
-  /** Asked when the cluster is whole again. */
-  async outcome(): Promise<Outcome> {
+  /** Call it when the cluster has recovered. The fault itself has ended the tasks on `downAgents`, so they do not count as harmed. */
+  async outcome(downAgents?: ReadonlySet<string>): Promise<Outcome> {
     const now = await liveTasks(this.#options);
     const live = new Map(now.map((task) => [task.record?.launchId ?? "", task]));
     const findings: string[] = [];
     let frameworksLeft: ReadonlySet<string> | undefined;
     const counts = { running_before: this.#before.size, lost: 0, killed: 0, restarted: 0, duplicated: 0 };
+    const ended = new Set<string>();
+    let endedWithHost = 0;
+    const wasDown = (launchId: string): boolean => downAgents?.has(this.#before.get(launchId)?.record?.agentId ?? "") === true;
     for (const [launchId, before] of this.#before) {
       const fate = fateOf(live.get(launchId) ?? (await this.#known(launchId)));
       if (fate !== "lost" && fate !== "killed") continue;
+      ended.add(launchId);
+      if (wasDown(launchId)) {
+        endedWithHost += 1;
+        continue;
+      }
       const { frameworkId = "", agentId } = before.record ?? {};
       // Its tasks end with it, and no row says that this was ordered.
       if (!(frameworksLeft ??= await this.#frameworksLeft()).has(frameworkId)) continue;
@@ -73,13 +83,17 @@ export class Census implements AsyncDisposable {
       findings.push(`task ${name} has more than one live launch`);
     }
     for (const [launchId, before] of this.#logs) {
-      if (!live.has(launchId)) continue;
+      if (!live.has(launchId) || ended.has(launchId)) continue;
       const verdict = await this.#listen(launchId, before);
       if (verdict === undefined) continue;
+      if (verdict === "lost" && wasDown(launchId)) {
+        endedWithHost += 1;
+        continue;
+      }
       counts[verdict] += 1;
       findings.push(`canary ${taskName(live.get(launchId)?.record)} was ${verdict}, according to its output`);
     }
-    return { counts, findings };
+    return { counts: { ...counts, ...(downAgents && { ended_with_host: endedWithHost }) }, findings };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

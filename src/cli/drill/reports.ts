@@ -26,6 +26,14 @@ export function newId(kind: DrillKind, now: Date): string {
   return `${date}-${time.replace(".", "-")}-${kind}`;
 }
 
+/** Returns the one id that `prefix` names. Throws "not_found", or "invalid" for several. */
+export function findReport(ids: ReadonlySet<string>, prefix: string, where: string): string {
+  const found = idsNamed(ids, prefix);
+  if (found.length === 0) throw new MesarchError("not_found", `there is no report "${prefix}" in ${where}`, { remedy: "See: mesarch drill report" });
+  if (found.length > 1) throw new MesarchError("invalid", `"${prefix}" matches several: ${found.slice(0, 3).join(", ")}`);
+  return found[0]!;
+}
+
 export class Reports {
   readonly directory: string;
 
@@ -55,10 +63,7 @@ export class Reports {
 
   /** By id or a unique beginning of one. Throws "not_found", "invalid" for several, or "internal" for a file that is no report. */
   read(id: string): DrillReport {
-    const found = idsNamed(new Set(this.ids()), id);
-    if (found.length === 0) throw new MesarchError("not_found", `there is no report "${id}" in ${this.directory}`, { remedy: "See: mesarch drill report" });
-    if (found.length > 1) throw new MesarchError("invalid", `"${id}" matches several: ${found.slice(0, 3).join(", ")}`);
-    const path = join(this.directory, `${found[0]}.json`);
+    const path = join(this.directory, `${findReport(new Set(this.ids()), id, this.directory)}.json`);
     try {
       return JSON.parse(readFileSync(path, "utf8")) as DrillReport;
     } catch (cause) {

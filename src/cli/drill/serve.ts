@@ -8,6 +8,7 @@ import { errorChain, MesarchError } from "../../util/base/errors.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { type Io, stopSignal } from "../io.ts";
 import { enrollFramework } from "../security/framework-identity.ts";
+import { storeInCluster } from "./cluster-reports.ts";
 import { runDrill } from "./drill.ts";
 import { newId } from "./reports.ts";
 
@@ -57,5 +58,7 @@ async function run(
   if (caller !== undefined) framework = await enrollFramework(operator, caller.principal, { masters, role: ROLE }, frameworkToken);
   const credentials = caller && identityCredentials({ material, server: "master" });
   const settings = { rounds: 1, canaries: CANARIES, role: ROLE, agent: undefined, objectiveMs: objectives[kind], timeoutMs: TIMEOUT_MS };
-  return await runDrill({ ...settings, kind, id: newId(kind, new Date()), masters, credentials, operator, note, signal });
+  const report = await runDrill({ ...settings, kind, id: newId(kind, new Date()), masters, credentials, operator, note, signal });
+  note(await storeInCluster(operator, report, signal));
+  return report;
 }

@@ -9,7 +9,7 @@ export const drills: Kind<DrillReport> = {
   name: "Drill",
   columns: [
     { header: "ID", value: (row) => row.id },
-    { header: "KIND", value: (row) => row.kind },
+    { header: "KIND", value: kindOf },
     { header: "ROUNDS", value: (row) => row.rounds, align: "right" },
     { header: "P50", value: (row) => time(row.failover_ms.p50), align: "right" },
     { header: "MAX", value: (row) => time(row.failover_ms.max), align: "right" },
@@ -23,22 +23,34 @@ export const drills: Kind<DrillReport> = {
 
 export function drillScreen(report: DrillReport): string {
   const { failover_ms, tasks, results } = report;
+  const isCustom = report.kind === "custom";
+  const withHost = tasks.ended_with_host ? `; ${tasks.ended_with_host} ended with their host` : "";
   const lines: [string, string][] = [
-    ["Drill", `${report.kind}, ${report.id}`],
+    ["Drill", `${kindOf(report)}, ${report.id}`],
     ["Cluster", report.cluster],
-    ["Failover", `p50 ${time(failover_ms.p50) ?? "-"}, p99 ${time(failover_ms.p99) ?? "-"}, max ${time(failover_ms.max) ?? "-"}; objective ${time(report.objective_ms)}`],
-    ["Tasks", `${tasks.running_before} were running; ${tasks.lost} lost, ${tasks.killed} killed, ${tasks.restarted} restarted, ${tasks.duplicated} duplicated`],
+    [isCustom ? "Wait" : "Failover", `p50 ${time(failover_ms.p50) ?? "-"}, p99 ${time(failover_ms.p99) ?? "-"}, max ${time(failover_ms.max) ?? "-"}; objective ${time(report.objective_ms)}`],
+    ["Tasks", `${tasks.running_before} were running; ${tasks.lost} lost, ${tasks.killed} killed, ${tasks.restarted} restarted, ${tasks.duplicated} duplicated${withHost}`],
     ...frameworkLines(report.frameworks ?? []),
     ...report.findings.map((finding): [string, string] => ["Finding", finding]),
+    ...(report.abridged ? [["Abridged", "the whole report is on the host that ran the drill"] as [string, string]] : []),
     ["Verdict", report.verdict],
   ];
-  const rounds = results.length === 0 ? "" : `${table(roundColumns(results), results)}\n`;
+  const rounds = results.length === 0 ? "" : `${table(roundColumns(results, isCustom), results)}\n`;
   return `${rounds}${lines.map(([name, value]) => `${name.padEnd(9)} ${value}\n`).join("")}`;
 }
 
 export function describeFramework({ id, name, outcome, after_ms }: FrameworkReport): string {
-  const outcomes = { subscribed: `subscribed again after ${time(after_ms)}`, removed: "was removed", absent: "did not subscribe again within a minute" };
+  const outcomes = {
+    subscribed: after_ms === null ? "is subscribed" : `subscribed again after ${time(after_ms)}`,
+    removed: "was removed",
+    finished: "finished its work",
+    absent: "did not subscribe again",
+  };
   return printable(`${name} ${outcome === "subscribed" ? "" : `(${id}) `}${outcomes[outcome]}`);
+}
+
+function kindOf({ kind, name }: DrillReport): string {
+  return printable(name === undefined ? kind : `${kind} (${name})`);
 }
 
 function frameworkLines(frameworks: readonly FrameworkReport[]): [string, string][] {
@@ -47,11 +59,11 @@ function frameworkLines(frameworks: readonly FrameworkReport[]): [string, string
 }
 
 /** Phases are those that were measured, since each kind has its own. */
-function roundColumns(results: readonly RoundReport[]): Column<RoundReport>[] {
+function roundColumns(results: readonly RoundReport[], isCustom: boolean): Column<RoundReport>[] {
   const phases = [...new Set(results.flatMap(({ phases_ms }) => Object.keys(phases_ms)))];
   return [
     { header: "ROUND", value: (row) => row.round, align: "right" },
-    { header: "TARGET", value: (row) => row.from },
+    { header: isCustom ? "LEADER BEFORE" : "TARGET", value: (row) => row.from },
     { header: "LEADER", value: (row) => row.to },
     { header: "CAUSE", value: (row) => row.cause },
     ...phases.map((phase): Column<RoundReport> => ({
@@ -59,7 +71,7 @@ function roundColumns(results: readonly RoundReport[]): Column<RoundReport>[] {
       value: (row) => measured(row.phases_ms[phase]),
       align: "right",
     })),
-    { header: "FAILOVER", value: (row) => measured(row.failover_ms), align: "right" },
+    { header: isCustom ? "LONGEST WAIT" : "FAILOVER", value: (row) => measured(row.failover_ms), align: "right" },
     { header: "TASKS", value: (row) => row.tasks.running_before, align: "right" },
     { header: "HARMED", value: (row) => harmed(row.tasks), align: "right" },
   ];

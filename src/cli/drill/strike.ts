@@ -7,7 +7,7 @@ import type { AgentView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { LeadershipDetails, LeadershipPhases } from "../../wire/gen/mesarch/v1/operator.ts";
 import { findAgent } from "../find.ts";
 import type { Canaries, Placed } from "./canaries.ts";
-import type { DrillKind, Phases, RoundReport } from "../../core/model/drill-report.ts";
+import type { Phases, RoundReport } from "../../core/model/drill-report.ts";
 
 export interface Stage {
   readonly operator: OperatorClient;
@@ -16,9 +16,15 @@ export interface Stage {
   readonly signal: AbortSignal;
 }
 
-export interface Struck extends Pick<RoundReport, "failover_ms" | "from" | "to" | "cause" | "phases_ms"> {
+export interface Struck {
+  readonly times: Pick<RoundReport, "failover_ms" | "from" | "to" | "cause" | "phases_ms">;
   /** The canary whose launch ended the measurement. */
-  readonly canary: Placed;
+  readonly canary?: Placed;
+  /** The leadership that the fault ended. */
+  readonly endedEpoch?: Epoch | undefined;
+  /** The agents whose hosts the fault took down, together with their tasks. */
+  readonly downAgents?: ReadonlySet<string>;
+  readonly findings?: readonly string[];
 }
 
 const LOOK_MS = 25;
@@ -27,21 +33,21 @@ const PHASES_MS = 5_000;
 
 const orders = { handover: "stepDown", crash: "crashLeader", hang: "hangLeader" } as const;
 
-export async function strikeLeader(kind: Exclude<DrillKind, "agent-restart">, { operator, canaries, signal }: Stage): Promise<Struck> {
+export async function strikeLeader(kind: keyof typeof orders, { operator, canaries, signal }: Stage): Promise<Struck> {
   // Asked before, so that finding the leader and connecting are not measured.
   const { epoch = NO_EPOCH } = await operator.status({ signal });
   const started = performance.now();
   const [canary, { from, to }] = await Promise.all([canaries.next({ after: epoch }, signal), operator[orders[kind]]({ signal })]);
   const record = await explained(operator, canaries.epoch, signal);
-  return {
+  const times = {
     failover_ms: tenths(canary.at - started),
     from: from.name,
     // Another leader may have followed by now: the one under whom the canary runs counts.
     to: record?.master ?? to.name,
     cause: record?.cause ?? "",
     phases_ms: phasesOf(record?.phases),
-    canary,
   };
+  return { times, canary, endedEpoch: from.epoch };
 }
 
 export async function restartAgent(agent: AgentView, { operator, canaries, signal }: Stage): Promise<Struck> {
@@ -61,14 +67,14 @@ export async function restartAgent(agent: AgentView, { operator, canaries, signa
   phases.confirmed = since();
   const canary = await canaries.next({ agentId: agent.id }, signal);
   phases.first_launch = tenths(canary.at - started);
-  return {
+  const times = {
     failover_ms: phases.first_launch,
     from: agent.record?.info?.hostname ?? agent.id,
     to: leader,
     cause: "crash",
     phases_ms: phases,
-    canary,
   };
+  return { times, canary };
 }
 
 /** `wanted`, or the agent that runs most canaries. */

@@ -1,10 +1,10 @@
 /** What a drill found, as it is kept and shown: the names here are those of `-o json`, and stay. */
 
-export const drillKinds = ["handover", "crash", "hang", "agent-restart"] as const;
+export const drillKinds = ["handover", "crash", "hang", "agent-restart", "custom"] as const;
 export type DrillKind = (typeof drillKinds)[number];
 
 /** Milliseconds that every round must stay within unless `--objective` says otherwise. Far above what a sound cluster needs. */
-export const objectives: { readonly [K in DrillKind]: number } = { handover: 500, crash: 1_000, hang: 2_000, "agent-restart": 10_000 };
+export const objectives: { readonly [K in DrillKind]: number } = { handover: 500, crash: 1_000, hang: 2_000, "agent-restart": 10_000, custom: 10_000 };
 
 export interface TaskCounts {
   /** Every running task of the cluster before the round, canaries included. */
@@ -17,6 +17,8 @@ export interface TaskCounts {
   readonly restarted: number;
   /** Two live launches of one task, or two processes of one canary at a time. */
   readonly duplicated: number;
+  /** Tasks on the hosts that a custom fault took down. They do not count as harmed. */
+  readonly ended_with_host?: number;
 }
 
 /** Milliseconds since the first sign of the fault, by the name of what was reached, in order. */
@@ -26,36 +28,42 @@ export type Phases = { readonly [phase: string]: number };
 export interface FrameworkReport {
   readonly id: string;
   readonly name: string;
-  /** `absent`: it had not subscribed again when the drill stopped waiting. */
-  readonly outcome: "subscribed" | "removed" | "absent";
-  /** From the request of the fault until it had subscribed to the next leader. */
+  /** `absent`: it did not come back, which fails the drill. `removed` and `finished`: it ended in an orderly way. */
+  readonly outcome: "subscribed" | "removed" | "finished" | "absent";
+  /** From the request of the fault until it had subscribed again. Null if the drill saw no new subscription. */
   readonly after_ms: number | null;
 }
 
+export type UnplannedFailover = Pick<RoundReport, "from" | "to" | "cause">;
+
 export interface RoundReport {
   readonly round: number;
-  /** From the order until a canary launched after it is told to run. */
+  /** From the request of the fault until a new canary is reported as running. For a custom fault, the longest wait for a new task. */
   readonly failover_ms: number;
-  /** The struck master or agent, and who leads then. */
+  /** The struck master or agent, and who leads then. For a custom fault, the leader before it and its successor. */
   readonly from: string;
   readonly to: string;
   /** As the leader's history has it: crash, silence, handover, ... */
   readonly cause: string;
   readonly phases_ms: Phases;
   readonly tasks: TaskCounts;
-  /** Absent if the leader does not change, and in the reports of releases up to 0.5.0. */
+  /** Absent in the reports of releases up to 0.5.0, and in those of 0.6.0 for `agent-restart`. */
   readonly frameworks?: readonly FrameworkReport[];
+  /** Absent in the reports of releases up to 0.6.0. */
+  readonly unplanned_failovers?: readonly UnplannedFailover[];
   /** What went wrong, one line each. */
   readonly findings: readonly string[];
 }
 
-/** held: every round within the objective, no task harmed. missed: a round took longer. failed: a task harmed, or no end. */
+/** held: every round within the objective, no task harmed. missed: a round took longer. failed: a task harmed, a framework absent, or no end. */
 export const verdicts = ["held", "missed", "failed"] as const;
 export type Verdict = (typeof verdicts)[number];
 
 export interface DrillReport {
   readonly kind: DrillKind;
   readonly id: string;
+  /** The operator's name for a custom fault. */
+  readonly name?: string;
   readonly started_at: string;
   readonly cluster: string;
   readonly version: string;
@@ -78,19 +86,20 @@ export interface DrillReport {
   readonly abridged?: true;
 }
 
-export type DrillFacts = Pick<DrillReport, "kind" | "id" | "started_at" | "cluster" | "version" | "canaries" | "rounds" | "objective_ms">;
+export type DrillFacts = Pick<DrillReport, "kind" | "id" | "name" | "started_at" | "cluster" | "version" | "canaries" | "rounds" | "objective_ms">;
 
 /** `failure`: why not every round came to its end. */
 export function drillReport(facts: DrillFacts, results: readonly RoundReport[], failure?: string): DrillReport {
   const times = results.map(({ failover_ms }) => failover_ms);
   const harm = sum(results.map(({ tasks }) => tasks.lost + tasks.killed + tasks.restarted + tasks.duplicated));
+  const isFrameworkAbsent = results.some(({ frameworks = [] }) => frameworks.some(({ outcome }) => outcome === "absent"));
   const late = times.some((ms) => ms > facts.objective_ms);
   const { kind, id, ...rest } = facts;
   return {
     kind,
     id,
     ...rest,
-    verdict: harm > 0 || failure !== undefined ? "failed" : late ? "missed" : "held",
+    verdict: harm > 0 || isFrameworkAbsent || failure !== undefined ? "failed" : late ? "missed" : "held",
     failover_ms: { p50: percentile(times, 0.5), p99: percentile(times, 0.99), max: percentile(times, 1) },
     tasks: {
       running_before: results[0]?.tasks.running_before ?? 0,
@@ -98,6 +107,7 @@ export function drillReport(facts: DrillFacts, results: readonly RoundReport[], 
       killed: sum(results.map(({ tasks }) => tasks.killed)),
       restarted: sum(results.map(({ tasks }) => tasks.restarted)),
       duplicated: sum(results.map(({ tasks }) => tasks.duplicated)),
+      ...(kind === "custom" && { ended_with_host: sum(results.map(({ tasks }) => tasks.ended_with_host ?? 0)) }),
     },
     ...(results.some(({ frameworks }) => frameworks !== undefined) && { frameworks: worstRounds(results) }),
     phases_ms: medians(results.map(({ phases_ms }) => phases_ms)),
@@ -116,7 +126,8 @@ export function percentile(values: readonly number[], share: number): number | n
 }
 
 function worstRounds(results: readonly RoundReport[]): FrameworkReport[] {
-  const rank = ({ outcome, after_ms }: FrameworkReport): number => (outcome === "absent" ? Number.MAX_VALUE : (after_ms ?? Number.MAX_SAFE_INTEGER));
+  const rank = ({ outcome, after_ms }: FrameworkReport): number =>
+    outcome === "absent" ? Number.MAX_VALUE : outcome === "subscribed" ? (after_ms ?? 0) : Number.MAX_SAFE_INTEGER;
   const all = results.flatMap(({ frameworks = [] }) => frameworks).sort((a, b) => rank(b) - rank(a));
   return Array.from(Map.groupBy(all, ({ id }) => id).values(), ([worst]) => worst!);
 }

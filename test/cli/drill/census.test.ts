@@ -82,3 +82,10 @@ test("an end that was only seen in passing counts as that: history forgets", asy
   await eventually("the end is seen", async () => (await census.outcome()).counts.lost === 0);
   t.pass();
 });
+
+test("a task that went down with its host is not harmed, but one on another host is", async (t) => {
+  const { world, census } = await cluster(t, [running("a")]);
+  world.live = [{ task: "a", state: TaskState.TASK_GONE }];
+  t.like(await census.outcome(new Set(["a1"])), { counts: { lost: 0, ended_with_host: 1 } });
+  t.like(await census.outcome(new Set(["a2"])), { counts: { lost: 1, ended_with_host: 0 } });
+});

@@ -1,10 +1,12 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { status } from "@grpc/grpc-js";
 import test, { type ExecutionContext } from "ava";
 import { drillReport } from "../../../src/core/model/drill-report.ts";
 import { defaultDirectory, newId, Reports } from "../../../src/cli/drill/reports.ts";
 import { runCli } from "../../../src/cli/program.ts";
+import { FakeMaster } from "../../support/fakes/fake-master.ts";
 import { memoryIo } from "../../support/fakes/memory-io.ts";
 
 function directory(t: ExecutionContext): string {
@@ -67,4 +69,23 @@ test("drill report: a list, one of them, and what cannot be read is said", async
 test("drill run: what cannot be meant ends with 64 before anybody is asked", async (t) => {
   const lines = [["run"], ["run", "--kind", "nonsense"], ["run", "--kind", "crash", "--agent", "a"], ["run", "--kind", "crash", "--objective", "soon"]];
   for (const line of lines) t.is(await runCli(["drill", ...line], memoryIo()), 64, line.join(" "));
+});
+
+test("drill report adds the cluster's reports to the local ones, and works with an older leader", async (t) => {
+  await using master = await FakeMaster.start("m1");
+  master.lead(5);
+  const env = { HOME: directory(t), MESARCH_MASTERS: master.address };
+  for (const second of [1, 2]) await new Reports(defaultDirectory(env)).keep(reportAt(second));
+  const mesarch = async (...args: string[]) => {
+    const io = memoryIo(env);
+    t.is(await runCli(["drill", "report", "-o", "json", ...args], io), 0, io.err());
+    return { ...JSON.parse(io.out()), err: io.err() };
+  };
+  master.onOperator = () => ({ $case: "drillReports", value: { reports: [3, 2].map((second) => JSON.stringify(reportAt(second))) } });
+  t.deepEqual((await mesarch()).items.map(({ id }) => id), [3, 2, 1].map(idAt));
+  t.like(await mesarch("20260101-000003"), reportAt(3));
+  master.onOperator = () => ({ refuse: status.INVALID_ARGUMENT, details: "the request contains no call" });
+  const { items, err } = await mesarch();
+  t.is(items.length, 2);
+  t.regex(err, /only the reports on this host were read: masters up to release 0.6.0 keep no reports/);
 });

@@ -45,9 +45,9 @@ test("percentiles are times that were measured", (t) => {
   t.is(percentile([], 0.5), null);
 });
 
-test("the report has the worst round of each framework, which does not change the verdict", (t) => {
+test("the report has the worst round of each framework, and an absent one fails the drill", (t) => {
   const back = (id, after_ms) => ({ id, name: id, outcome: after_ms === null ? "absent" : "subscribed", after_ms });
   const rounds = [[back("a", 30), back("b", 90), back("c", null)], [back("a", 120), back("b", 10), back("c", 5)]];
   const report = drillReport(facts, rounds.map((frameworks) => ({ ...round(1), frameworks })));
-  t.deepEqual([report.verdict, report.frameworks], ["held", [back("c", null), back("a", 120), back("b", 90)]]);
+  t.deepEqual([report.verdict, report.frameworks], ["failed", [back("c", null), back("a", 120), back("b", 90)]]);
 });

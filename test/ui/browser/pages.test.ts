@@ -85,7 +85,7 @@ test.serial.skipIf(Chromium.missing)("each page of an empty cluster explains how
     ["Agents", "No agents"],
     ["Reservations", "No reservations"],
     ["Maintenance", "No maintenance is scheduled"],
-    ["Drills", "No drill has run yet"],
+    ["Drills", "The cluster has no reports yet"],
   ]) {
     await navigate(tab, title);
     await tab.shows(text);

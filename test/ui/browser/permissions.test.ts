@@ -82,7 +82,7 @@ test.serial.skipIf(Chromium.missing)("a framework's user does not see the tasks 
   t.pass();
 });
 
-test.serial.skipIf(Chromium.missing)("an admin runs a drill with the rights of the session", async (t) => {
+test.serial.skipIf(Chromium.missing)("an admin runs a drill with the rights of the session, and a viewer reads its report", async (t) => {
   const tab = await openAs(t, "admin", "alice");
   await navigate(tab, "Drills");
   await tab.confirm("Run handover drill");
@@ -90,6 +90,12 @@ test.serial.skipIf(Chromium.missing)("an admin runs a drill with the rights of t
   await tab.shows("0 lost, 0 killed, 0 restarted, 0 duplicated");
   const drill = (await secured.operator.frameworks()).find(({ record }) => record?.info?.name === "mesarch drill");
   t.is(drill?.record?.principal, "alice");
+
+  const viewer = await openAs(t, "viewer", "victor");
+  await navigate(viewer, "Drills");
+  await viewer.page.getByRole("table", { name: "reports" }).getByRole("button", { name: "Show" }).click();
+  await viewer.shows("0 lost, 0 killed, 0 restarted, 0 duplicated");
+  t.deepEqual(await viewer.accessibilityViolations(), []);
 });
 
 test.serial.skipIf(Chromium.missing)("an operator stays logged in and kills a task after the master that served the page is killed", async (t) => {

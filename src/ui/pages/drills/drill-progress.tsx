@@ -11,7 +11,7 @@ import { Waterfall } from "../leadership/phases.tsx";
 import { Timeline } from "../leadership/timeline.tsx";
 import type { DrillRun } from "./drill-run.ts";
 
-const VERDICTS = {
+export const VERDICTS = {
   held: {
     tone: "good",
     title: "Held",
@@ -25,7 +25,8 @@ const VERDICTS = {
   failed: {
     tone: "bad",
     title: "Failed",
-    meaning: "A task was harmed, or the cluster did not recover in time.",
+    meaning:
+      "A task was harmed, a framework did not come back, or the cluster did not recover in time.",
   },
 } as const;
 
@@ -83,7 +84,11 @@ export function DrillProgress({
   );
 }
 
-function Verdict({ report: { verdict, findings } }: { readonly report: DrillReport }): JSX.Element {
+export function Verdict({
+  report: { verdict, findings },
+}: {
+  readonly report: DrillReport;
+}): JSX.Element {
   const { tone, title, meaning } = VERDICTS[verdict];
   return (
     <Notice tone={tone} title={title}>
@@ -95,9 +100,10 @@ function Verdict({ report: { verdict, findings } }: { readonly report: DrillRepo
   );
 }
 
-function Report({ report }: { readonly report: DrillReport }): JSX.Element {
+export function Report({ report }: { readonly report: DrillReport }): JSX.Element {
   const { failover_ms: times, objective_ms: objectiveMs, tasks, phases_ms: at } = report;
-  const { running_before: checked, ...harmed } = tasks;
+  const { running_before: checked, lost, killed, restarted, duplicated } = tasks;
+  const harmed = { lost, killed, restarted, duplicated };
   const phases = phasesOf({
     detectedMs: at["detected"],
     electedMs: at["elected"],
@@ -109,13 +115,14 @@ function Report({ report }: { readonly report: DrillReport }): JSX.Element {
     <>
       <div class="stats">
         <Stat
-          label="Until a new task ran"
+          label={report.kind === "custom" ? "Longest wait for a new task" : "Until a new task ran"}
           value={times.max === null ? NONE : formatMeasured(times.max)}
         >
           objective {formatMeasured(objectiveMs)}
         </Stat>
         <Stat label="Tasks checked" value={formatNumber(checked)}>
           including the drill's own
+          {Boolean(tasks.ended_with_host) && `; ${tasks.ended_with_host} ended with their host`}
         </Stat>
         <Stat
           label="Tasks harmed"
@@ -129,7 +136,7 @@ function Report({ report }: { readonly report: DrillReport }): JSX.Element {
       {phases.length > 0 && <Waterfall phases={phases} />}
       <div>
         <button type="button" class="button" onClick={() => download(report)}>
-          Download the report
+          {report.abridged ? "Download the abridged report" : "Download the report"}
         </button>
       </div>
     </>

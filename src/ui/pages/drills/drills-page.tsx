@@ -14,6 +14,7 @@ import { FailoverList } from "../leadership/leadership-page.tsx";
 import { useLeaders } from "../leadership/masters.tsx";
 import { DrillProgress } from "./drill-progress.tsx";
 import { drillRun, startDrill } from "./drill-run.ts";
+import { StoredReports } from "./stored-reports.tsx";
 import "./drills.css";
 
 const KINDS: Readonly<Record<LeaderDrillKind, { readonly title: string; readonly fault: string }>> =
@@ -42,6 +43,7 @@ export function DrillsPage(): JSX.Element {
           <KindCard
             key={kind}
             kind={kind}
+            takesLastStandby={kind !== "handover" && leaders.data?.masters.length === 2}
             obstacle={obstacleOf(kind, leaders.data?.masters.length, isRunning)}
           />
         ))}
@@ -49,17 +51,14 @@ export function DrillsPage(): JSX.Element {
       {run && (
         <DrillProgress title={`${KINDS[run.kind].title} drill`} run={run} leaders={leaders.data} />
       )}
+      {may("viewDrillReports") && <StoredReports />}
       <Card title="Failovers caused by drills" flush>
         <Loaded live={leaders}>
           {({ history }) => (
             <FailoverList
               label="drills"
               history={history.filter(({ drill }) => drill !== undefined)}
-              empty={
-                <Empty icon="drill" title="No drill has run yet">
-                  Run one above, or on a schedule with <code>mesarch drill run</code>
-                </Empty>
-              }
+              empty={<Empty icon="drill" title="No drill has changed the leader" />}
             />
           )}
         </Loaded>
@@ -83,9 +82,11 @@ function obstacleOf(
 
 function KindCard({
   kind,
+  takesLastStandby,
   obstacle,
 }: {
   readonly kind: LeaderDrillKind;
+  readonly takesLastStandby: boolean;
   readonly obstacle: string | undefined;
 }): JSX.Element {
   const { title, fault } = KINDS[kind];
@@ -107,6 +108,12 @@ function KindCard({
           run={run}
         >
           <p>{fault}</p>
+          {takesLastStandby && (
+            <p>
+              <strong>This drill takes the last standby:</strong> it leaves one master, and no other
+              can take over from it.
+            </p>
+          )}
           <p>
             The drill first launches ten small tasks, and removes them afterwards. Closing this tab
             stops it.

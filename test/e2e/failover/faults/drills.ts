@@ -1,7 +1,9 @@
 /** `mesarch drill` as an operator uses it, on real processes that are started again when they die. */
+import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import type { DrillReport } from "../../../../src/core/model/drill-report.ts";
+import { commandTask, connectScheduler } from "../../../../src/sdk/index.ts";
 import { eventually } from "../../../support/time/eventually.ts";
 import type { MesarchProcess } from "../../../support/clusters/mesarch-process.ts";
 import type { Said } from "../../../support/clusters/process-cluster.ts";
@@ -58,6 +60,7 @@ for (const kind of ["handover", "crash", "hang"] as const) {
     t.is(round?.from, leader.name);
     t.is(round?.cause, causes[kind]);
     t.not(round?.to, leader.name);
+    t.deepEqual(round?.unplanned_failovers, []);
     t.true(report.failover_ms.max! > 0 && report.failover_ms.max === report.failover_ms.p50);
     t.true(report.phases_ms["elected"]! >= 0 && report.phases_ms["first_launch"]! > 0);
     const framework = report.frameworks.find(({ id }) => id === scheduler.id);
@@ -120,5 +123,35 @@ test.serial("drill: Ctrl-C stops the drill and its canaries", async (t) => {
   const command = shared().cli(...drillArguments(["--kind=handover", "--rounds=1000"]));
   await command.stderr.until("the first round", (lines) => lines.some((line) => line.startsWith("round 1:")));
   t.is((await command.end("SIGINT")).code, 130);
+  await noCanaries();
+});
+
+test.serial("drill: a second failover is reported as unplanned, and a framework that abandons its task fails the drill", async (t) => {
+  const cluster = shared();
+  const session = await connectScheduler({ masters: cluster.operator.leader.address, framework: { name: "fragile", failoverTimeoutSeconds: 0 } });
+  t.teardown(() => session.close());
+  void (async () => {
+    for await (const event of session.events) {
+      if (event.type !== "offers") continue;
+      await session.suppress();
+      for (const offer of event.offers) await session.launch(offer, [commandTask({ name: "work", command: "sleep 600", cpus: 0.01, mem: 16 })]);
+    }
+  })().catch(() => {});
+  const fragile = async () => (await cluster.operator.frameworks()).find(({ id }) => id === session.frameworkId);
+  await eventually("its task", async () => (await fragile()).tasks > 0);
+  const file = join(cluster.directory, "fault");
+  const drilled = drill(`--fault=touch ${file}; while [ -e ${file} ]; do sleep 0.1; done`, "--hold=0", "-o", "json");
+  await eventually("the fault's command", () => existsSync(file));
+  await cluster.operator.stepDown();
+  await cluster.whole();
+  const { from, to } = await cluster.operator.stepDown();
+  await eventually("its new subscription", async () => (await fragile()).connected);
+  await session.close();
+  rmSync(file);
+  const { code, out, err } = await drilled;
+  t.is(code, 1, err);
+  const report = JSON.parse(out) as DrillReport;
+  t.like(report, { verdict: "failed", frameworks: [{ name: "fragile", outcome: "absent" }] });
+  t.deepEqual(report.results[0].unplanned_failovers, [{ from: from.name, to: to.name, cause: "handover" }]);
   await noCanaries();
 });
