@@ -88,7 +88,7 @@ export const layers: readonly Layer[] = [
   { path: "core/interfaces", imports: ["util/base", "core/model"], types: ["wire/gen"] },
   { path: "core/pipeline", imports: ["util/base"] },
   { path: "core/deadlines", imports: ["util/base"] },
-  { path: "core/election", imports: ["util/base"] },
+  { path: "core/election", imports: ["util/base"], types: ["wire/gen"] },
   { path: "core/allocator", imports: ["util/base", "core/model", "core/deadlines"] },
   { path: "core/authorization", imports: PURE },
   { path: "core/registry", imports: PURE },

@@ -28,7 +28,7 @@ const cases = [
     { leader: olderLeader(epoch, 4_000, 21_000), head: { epoch } },
     [17_000, 23_000],
   ],
-];
+] as const;
 
 for (const [title, given, [earliestAt, latestAt]] of cases) {
   test(`5.6 ${title}`, (t) => t.deepEqual(findGapStart({ ...evidence, ...given }), { earliestAt, latestAt }));

@@ -111,6 +111,7 @@ test.serial.skipIf(Chromium.missing)("the leader steps down after a confirmation
     return newest?.previousMaster === leader.name && newest.master !== leader.name && newest;
   });
   t.like(handover, { cause: "handover", previousMaster: leader.name });
+  await tab.shows(/^\d\d?(\.\d+)? %$/);
   await rowsOf(tab, "Start").last().getByRole("link").click();
   await tab.shows(/^Start of m\d$/);
   await tab.page
