@@ -42,7 +42,8 @@ interface RunFlags extends ExecFlags {
 const HELP = `
 A single word is run as a command line by /bin/sh. Several words are passed to the image's entry point, if it has one. The task gets
 no requests. Ctrl-C kills it, but it continues if this program is cut off. The exit code is the command's.
-It gets a service's persistent volumes only beside its one running instance, and then ends when that instance stops.
+It shares the persistent volumes of a single running instance, and then ends when that instance stops. An instance that is stopped or
+keeps crashing lends them. If the command cannot get them, it runs without them, and writes to their paths fail.
 
   mesarch service run shop/web -- ./manage.py clearsessions
   mesarch service run -it shop/web -- bin/rails console`;
@@ -76,7 +77,8 @@ async function run(client: Client, id: string, argv: string[], options: RunFlags
     timeLimitSeconds: Math.ceil(options.timeLimit / 1_000),
   });
   try {
-    const { host } = await awaitStart(client, taskId, options.wait, stop.signal);
+    const { host, notice } = await awaitStart(client, taskId, options.wait, stop.signal);
+    if (notice !== undefined) client.note(printable(notice));
     client.note(`task ${taskId}${host ? ` on ${host}` : ""}`);
     if (detach) return void io.stdout.write(`${taskId}\n`);
     // A command that has already ended has only its log.

@@ -165,6 +165,7 @@ function imageChangeLine(from: unknown, to: unknown): string {
 
 function stateOf({ phase, stopReason, isReady, isPrimary, healthy, hostState, isDiskFailed, hold }: InstanceView): string {
   if (stopReason === "reserving") return "creating its volumes";
+  if (stopReason === "lent") return "one-off command";
   if (stopReason === "holder") return "stopping with its volumes";
   if (stopReason !== undefined) return `stopping (${stopReason})`;
   if (isDiskFailed) return "disk failed";

@@ -338,6 +338,7 @@ export interface InstanceView {
  */
 export type StopReason =
   | "reserving"
+  | "lent"
   | "updated"
   | "scaled"
   | "removed"
@@ -498,6 +499,8 @@ export interface OneOffView {
   readonly hasRun?: boolean | undefined;
   /** In the response to the start: the version that it runs with, if the service has a later one whose rollout has stopped. */
   readonly earlierVersion?: string | undefined;
+  /** Set if it runs without the volumes that it has asked for, or in the place of their instance. */
+  readonly notice?: string | undefined;
   /** Why it waits, or how it ended. */
   readonly message?: string | undefined;
 }

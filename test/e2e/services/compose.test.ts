@@ -1,5 +1,6 @@
 /** A Compose project on a cluster that `mesarch setup` created. Its database image starts as the official ones do. */
 import test from "ava";
+import { COPY_IMAGE_ANNOTATION } from "../../../src/core/model/containers/docker-annotations.ts";
 import { AppCluster } from "../../support/clusters/app-cluster/cluster.ts";
 import { fileLayer } from "../../support/clusters/app-cluster/layers.ts";
 import { eventually } from "../../support/time/eventually.ts";
@@ -50,6 +51,10 @@ services:
   cdn: { <<: *idle, volumes: ["uploads:/uploads:ro", "./site/css:/css:ro", "./large:/large:ro"] }
   seed: { image: "plain:1", command: "sh -c 'echo seeded >> /uploads/log'", restart: "no", volumes: [uploads:/uploads] }
 volumes: { uploads: }`,
+  "setup.yaml": `
+services:
+  server: { image: "plain:1", init: true, command: "sh -c 'test -f /data/config && exec sleep 9999'", restart: always, volumes: [data:/data] }
+volumes: { data: }`,
   "site/css/a": "local",
   large: "x".repeat(70_000),
   "role.yaml": "x-mesarch: { role: ads }",
@@ -122,6 +127,30 @@ step("a one-off command writes into its service's volume, unless it asks for non
   await sh("mesarch service run bare/store -- 'echo kept >> /srv/rows/log'");
   await sh("mesarch service run --no-volumes bare/store -- 'echo lost >> /srv/rows/log'");
   t.is(await inside("bare/store", "tail -n 2 /srv/rows/log"), "two\nkept");
+});
+
+step("a one-off command writes the configuration without which its service keeps crashing", async (t) => {
+  await sh("mesarch service apply -p chat shop/setup.yaml --detach");
+  await eventually("the crash loop", async () => (await sh("{ mesarch service status chat/server || :; }")).includes("instance #0 keeps"));
+  t.regex(await sh("mesarch service run chat/server -- 'echo generated > /data/config'"), /has the volumes of \/chat\/server/);
+  t.is(await eventually("the server", () => inside("chat/server", "cat /data/config")), "generated");
+  await sh("mesarch service remove chat/server --detach");
+});
+
+step("a one-off command that cannot get its volumes sees the image's files there, and cannot write to them", async (t) => {
+  const volumes = [
+    { containerPath: "rows", persistent: { size: 10 } },
+    { containerPath: "cache", persistent: { size: 10 } },
+    { containerPath: "/srv/rows", hostPath: "rows/own" },
+  ];
+  const docker = { image: "store:1", parameters: [{ key: "annotation", value: `${COPY_IMAGE_ANNOTATION}=/srv/rows` }] };
+  const files = [{ path: "/srv/rows/conf/level", text: "nested" }];
+  cluster.hosts[0].write("/root/rows.json", JSON.stringify({ id: "rows", role: "ads", files, container: { type: "DOCKER", docker, volumes } }));
+  await sh("MESARCH_IDENTITY=/root/ads.pem mesarch service apply /root/rows.json");
+  const output = await sh("mesarch service run rows -- 'cat /srv/rows/log /srv/rows/conf/level; ! touch /srv/rows/new $MESOS_SANDBOX/cache/new'");
+  for (const expected of [/without the volumes of \/rows/, /image\nnested/, /rows\/new: Read-only/, /cache\/new: Read-only/])
+    t.regex(output, expected);
+  await sh("mesarch service remove rows --detach");
 });
 
 step("services share named volumes and local directories, whose data outlasts an update", async (t) => {

@@ -64,6 +64,11 @@ export function mountAccessLines(
   });
 }
 
+/** Whether the source is in a writable volume, or in the run's own sandbox. */
+export function hasWritableSource({ source, within, isInWritableVolume }: RunVolume): boolean {
+  return isInWritableVolume === true || (within === undefined && !source.startsWith("/"));
+}
+
 /**
  * The runtime cannot create a mount point in a read-only mount. These commands do so in the `changeable` ones. If they fail, the runtime
  * reports why.

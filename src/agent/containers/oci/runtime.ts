@@ -41,7 +41,7 @@ import { addInit, findInitTools, type InitTools, programEnvironment } from "./in
 import { relayLines } from "./loopback-relay.ts";
 import { mountLine } from "./mount-line.ts";
 import { type ProtectedMountPoints, protectMountPoints } from "./mount-points.ts";
-import { mountAccessLines, mountPointLines } from "./nested-mounts.ts";
+import { hasWritableSource, mountAccessLines, mountPointLines } from "./nested-mounts.ts";
 import {
   hasNestedSandbox,
   mountNestedSandbox,
@@ -169,7 +169,7 @@ export class ContainerRuntime {
     const copies = imageCopyLines(container, own.volumes, rootDirectory, grant && user);
     const docker = await readyDockerVolumes(spec.runId, container, { bundle, root: rootDirectory, named: namedVolumes });
     const all = [...images.volumes, ...secrets.volumes, ...docker.volumes, ...own.volumes];
-    const changeable = [...images.volumes, ...docker.tmpfs, ...own.volumes.filter(({ isInWritableVolume }) => isInWritableVolume === true)];
+    const changeable = [...images.volumes, ...docker.tmpfs, ...own.volumes.filter((_, at) => hasWritableSource(container.volumes[at]!))];
     const access = mountAccessLines(container, { images: images.volumes, tmpfs: docker.tmpfs }, user, grant !== undefined);
     const inside = container.root === undefined ? [] : [...access, ...mountPointLines(all, changeable)];
     const volumes = hasRro ? all : await withReadOnlySubmounts(all);

@@ -5,7 +5,8 @@ import { parseDocumentInSteps } from "../../common/documents/parse.ts";
 import { json, type Routes } from "../../common/routes.ts";
 import { inTurns, takeTurn } from "../../common/turns.ts";
 import { limits } from "../definitions/limits.ts";
-import { keepsOwnData, oneOffAppOf, oneOffAppWithVolumes, type OneOffCommand } from "../launch/one-off.ts";
+import { keepsOwnData, oneOffAppOf, type OneOffCommand } from "../launch/one-off.ts";
+import { volumeVariantsOf } from "../launch/one-off-volumes.ts";
 import { launchRequestOf } from "../launch/task-info.ts";
 import { parseOneOffTaskId } from "../machine/instances/task-ids.ts";
 import { type ApiContext, notFound, requireOnServices, targetOf, visibleService } from "./access.ts";
@@ -23,12 +24,14 @@ export const oneOffRoutes: Routes<ApiContext> = {
     if (definition === undefined) throw notFound(id);
     await user.require("change", targetOf(definition));
     await user.require("readSecrets", targetOf(definition));
-    const hasVolumes = flag(request, "volumes") && keepsOwnData(definition.app);
-    const app = (hasVolumes ? oneOffAppWithVolumes : oneOffAppOf)(definition.app, command);
-    await user.authorizeLaunch(launchRequestOf(app));
+    const app = oneOffAppOf(definition.app, command);
+    const variants = flag(request, "volumes") && keepsOwnData(definition.app) ? volumeVariantsOf(definition.app, app) : undefined;
+    for (const each of variants === undefined ? [app] : [variants.shared, variants.lent, variants.none]) {
+      if (each !== undefined) await user.authorizeLaunch(launchRequestOf(each));
+    }
     await takeTurn();
     const { version } = definition;
-    const view = await context.services.startOneOff({ app, version, timeLimitSeconds: command.timeLimitSeconds, hasVolumes });
+    const view = await context.services.startOneOff({ app, version, timeLimitSeconds: command.timeLimitSeconds, variants });
     return json({ ...view, earlierVersion: version === latest?.version ? undefined : version }, 201);
   },
   "GET /mesarch/v1/runs/:task": async (context, { user }, taskId) => {

@@ -103,9 +103,10 @@ const loaders: Readonly<Record<string, Loader>> = {
     const { taskId, launch, startedAt, stopReason, isDisplaced } = record;
     state.tracker.adopt(taskId, { taskId, agentId: launch!.agentId, origin: originOf(state, record), hasStarted: startedAt !== undefined });
     if (isDisplaced === true) state.placement.vacatedAgents.add(launch!.agentId);
-    if (stopReason !== undefined) instance.killAt = state.now + state.settings.deregistrationMs;
+    if (stopReason === "lent") state.instances.oneOffs.set(taskId, { service });
+    else if (stopReason !== undefined) instance.killAt = state.now + state.settings.deregistrationMs;
     reviewInstance(state, instance);
-    if (stopReason !== undefined) instance.drain = newDrain(state, record);
+    if (stopReason !== undefined && stopReason !== "lent") instance.drain = newDrain(state, record);
     return service.record.owner.principal;
   },
   "ended/": (state, value) => {

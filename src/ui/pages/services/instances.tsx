@@ -21,6 +21,7 @@ function stateOf({
   isDiskFailed,
   hold,
 }: InstanceView): readonly [string, Tone] {
+  if (stopReason === "lent" && phase !== "ended") return ["One-off command", "neutral"];
   if (stopReason !== undefined && phase !== "ended") return ["Stopping", "neutral"];
   if (isDiskFailed) return ["Disk failed", "warn"];
   if (hostState !== undefined)

@@ -18,7 +18,7 @@ import { publishListing, stopInstance } from "../instances/instances.ts";
 import { launchInstance } from "../tasks/launches.ts";
 import { isInRollout, isOutOfContact, lifecycleOf } from "../instances/lifecycle.ts";
 import { awaitsPort } from "../instances/listing.ts";
-import { dropOneOffs } from "../tasks/one-offs.ts";
+import { dropOneOffs, reviewOneOffs } from "../tasks/one-offs.ts";
 import { replaceOrphans } from "../tasks/orphan-replacement.ts";
 import { queueReplacements, silentInstances } from "../instances/replacements.ts";
 import { resolveSurplus } from "../instances/surplus.ts";
@@ -81,6 +81,7 @@ function reviewExistingInstances(state: State, service: Service): void {
 function reviewDataAndHealth(state: State, service: Service): void {
   reviewSets(state, service);
   for (const feature of state.features) feature.review?.(state, service);
+  reviewOneOffs(state, service);
   wakeGuests(state, service);
   restartUnhealthy(state, service, (index) => !isUndecided(state, service, index));
 }
@@ -138,8 +139,9 @@ function advanceRollout(state: State, service: Service): void {
   const part = service.record.deployment!;
   if (needsStep(service)) advanceStep(state, service);
   else if (part.phase === "blocked") updateService(state, service, { deployment: { ...part, phase: "rolling" } });
-  // Another version cannot help an instance that waits for its owner, a restore or the inventory, so no deadline runs meanwhile.
-  const lacksData = !needsStep(service) && (indexesAwaitingOwner(service).length > 0 || isRestoring(state, service));
+  // Another version cannot help an instance that waits for its owner, a restore, a command or the inventory, so no deadline runs meanwhile.
+  const isLent = service.instances.values().some(({ record }) => record.stopReason === "lent");
+  const lacksData = !needsStep(service) && (indexesAwaitingOwner(service).length > 0 || isRestoring(state, service) || isLent);
   const awaitsInventory = !needsStep(service) && service.record.indexes.some((index) => isUndecided(state, service, index));
   if (lacksData || awaitsInventory || awaitsHolderData(state, service)) service.progress = undefined;
   else watchProgress(state, service);
@@ -219,7 +221,7 @@ function memberOf(instance: Instance): InstanceMember {
     isReady: isDisplaced ? instance.isReady : instance.isAvailable && instance !== instance.service.move?.to,
     mayRecover: instance.phase === "running" && (instance.wasReady || instance.service.record.proven.includes(runVersion)),
     isOutOfContact: isOutOfContact(instance),
-    isStopping: lifecycle === "stopping",
+    isStopping: instance.record.stopReason !== undefined,
     isDisplaced,
     isPrimary: instance === instance.service.primary,
   };
@@ -246,6 +248,7 @@ function hasConverged(service: Service): boolean {
   const missing = new Set(service.record.indexes);
   for (const { index } of isHalted(service) ? service.ended.values() : endedAtCurrent(service)) missing.delete(index);
   for (const { record, isAvailable, isLost } of service.instances.values()) {
+    if (record.stopReason === "lent") continue;
     const isOutdated = record.runVersion !== runVersion && !isHalted(service);
     if (!isLost && (isOutdated || record.stopReason !== undefined)) return false;
     if (isAvailable) missing.delete(record.index);

@@ -1,13 +1,15 @@
 /** The part of the machine's state that concerns instances, other tasks of services, and the silence of their hosts. */
-import { type Silence, SilentHosts, type TaskStatus } from "../../../../sdk/index.ts";
+import { type Silence, SilentHosts, type TaskInfo, type TaskStatus } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
 import type { Diagnosis } from "../../launch/diagnosis.ts";
+import type { Launch } from "../../launch/launch.ts";
 import type { InstanceView, OneOffView } from "../../views.ts";
 import { Counter, MultiMap } from "../indexes.ts";
 import type { MoveBackoff } from "../placement/rebalance-state.ts";
 import type { InstanceRecord, VersionRecord } from "../records.ts";
 import type { Drain } from "./drains.ts";
 import type { Service } from "../state.ts";
+import type { AccessRequest, VolumeAccess } from "../tasks/volume-access.ts";
 import type { VolumeWait } from "../volumes/volume-state.ts";
 import { ImageHosts } from "./image-hosts.ts";
 import { ReplacementQueue } from "./replacement-queue.ts";
@@ -71,6 +73,8 @@ export interface Instance {
   guestsPausedUntil?: number;
   /** With `everyHost`: the agent for which this term created it. */
   pinnedTo?: string | undefined;
+  /** For a one-off command to which the volumes are lent. */
+  buildTask?: (launch: Launch) => TaskInfo;
 }
 
 /** A command of `mesarch service run`. */
@@ -79,9 +83,11 @@ export interface OneOff {
   /** Undefined if an earlier term launched it. */
   readonly role?: string;
   /** Undefined if an earlier term launched it. */
-  readonly launched?: Pick<VersionRecord, "app" | "version">;
+  launched?: Pick<VersionRecord, "app" | "version">;
   /** It reads the repository of the backups. Undefined if an earlier term launched it. */
   readonly isForBackups?: boolean;
+  /** Set if it has asked this term for its service's volumes. */
+  volumes?: AccessRequest & { readonly version: string; readonly build: (launch: Launch) => TaskInfo; access?: VolumeAccess };
   result?: OneOffView;
 }
 
@@ -96,6 +102,7 @@ export class InstanceState {
   readonly orphanSteps = new MultiMap<string, string>();
   /** By task id. */
   readonly oneOffs = new Map<string, OneOff>();
+  readonly oneOffsWithVolumes = new MultiMap<Service, OneOff>();
 
   /** The number of services with a primary check, by `neighborhoodOf`. */
   readonly primaryChecks = new Counter<string>();

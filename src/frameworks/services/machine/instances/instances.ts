@@ -12,6 +12,7 @@ import { uncountLocations } from "../placement/placement.ts";
 import { type InstanceRecord, keys } from "../records.ts";
 import { availableAt } from "../rules/rollout-rules.ts";
 import { DRAIN_CHECK_MS, isDraining, newDrain } from "./drains.ts";
+import { endOneOff } from "./one-off-ends.ts";
 import { reviewPrimary } from "./primary.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
 import { recordInstanceEvent, recordPastInstance } from "../history/history.ts";
@@ -84,6 +85,9 @@ export function forgetInstance(state: State, instance: Instance): void {
   state.tracker.remove(record.taskId);
   state.dirty.add(service);
   if (record.launch === undefined) return;
+  const oneOff = state.instances.oneOffs.get(record.taskId);
+  if (oneOff !== undefined)
+    endOneOff(state, oneOff, { taskId: record.taskId, hasRun: record.startedAt !== undefined, message: "its host was given up" });
   emitInstance(state, instance, "status");
   recordPastInstance(state, instance);
   // The operations of this launch may not have been applied, so its volume cannot be waited for.
@@ -96,7 +100,7 @@ export function forgetInstance(state: State, instance: Instance): void {
 /** Takes the instance out of discovery, and kills it when clients have had time to notice. */
 export function stopInstance(state: State, instance: Instance, stopReason: StopReason): void {
   if (instance.phase === "waiting") return forgetInstance(state, instance);
-  const earlier = instance.record.stopReason;
+  const earlier = instance.record.stopReason === "lent" ? undefined : instance.record.stopReason;
   // A user's reason replaces any other, because it also gives up an unreachable instance.
   if (earlier === stopReason || earlier === "removed") return;
   stopGuests(state, instance);

@@ -7,7 +7,11 @@ export function newTaskId(state: State, serviceId: string): string {
   return `${segmentsOf(serviceId).join("_")}.${state.newId()}`;
 }
 
-export function parseTaskId(taskId: string): { readonly serviceId: string; readonly uuid: string } {
+const ONE_OFF_MARK = "_.run-";
+
+/** A one-off command can take the place of an instance, so its id is accepted too. */
+export function parseTaskId(given: string): { readonly serviceId: string; readonly uuid: string } {
+  const taskId = given.replace(ONE_OFF_MARK, ".");
   const dot = taskId.lastIndexOf(".");
   return { serviceId: `/${taskId.slice(0, dot).replaceAll("_", "/")}`, uuid: taskId.slice(dot + 1) };
 }
@@ -23,15 +27,13 @@ export function parseStepTaskId(taskId: string): ReturnType<typeof parseTaskId> 
   return taskId.includes(STEP_MARK) ? parseTaskId(taskId.replace(STEP_MARK, ".")) : undefined;
 }
 
-const ONE_OFF_MARK = "_.run-";
-
 export function newOneOffTaskId(state: State, serviceId: string): string {
   return `${segmentsOf(serviceId).join("_")}${ONE_OFF_MARK}${state.newId()}`;
 }
 
 /** Returns the id of the service, or undefined for any other kind of task. */
 export function parseOneOffTaskId(taskId: string): string | undefined {
-  return taskId.includes(ONE_OFF_MARK) ? parseTaskId(taskId.replace(ONE_OFF_MARK, ".")).serviceId : undefined;
+  return taskId.includes(ONE_OFF_MARK) ? parseTaskId(taskId).serviceId : undefined;
 }
 
 const COPY_MARK = "_.copy-";

@@ -199,7 +199,7 @@ function place(state: State, instance: Instance, { offer, ports }: LaunchContext
   const hostPorts = assignHostPorts(withReservedPorts(app, volume), ports);
   const reservesOnly = volume?.isUnused === true;
   const writer = volume && writerLaunch(state, instance, volume);
-  const task = (reservesOnly ? reservingTaskOf : taskInfoOf)({
+  const task = (reservesOnly ? reservingTaskOf : (instance.buildTask ?? taskInfoOf))({
     ...record,
     app: { ...app, ...isolationOf(service, record.runVersion) },
     ...launchContextOf(state, service, location),

@@ -1,22 +1,30 @@
 /**
  * Launches the commands of `mesarch service run`. Nothing is stored: a command that still waits is lost in a takeover, so it starts at
  * most once, and the next term recognizes a running one by its task id.
+ *
+ * The exception is a command to which the volumes are lent. It is launched and stored as the instance of their index, with the stop reason
+ * `lent`. So it gets no traffic, no instance starts beside it, and moves, leases and recoveries treat it like any other writer.
  */
 import { exitStatus, MesarchError, type TaskChange, type TaskInfo } from "../../../../sdk/index.ts";
 import { reserveFor } from "../../../../util/base/reserve.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { type App, roleOf } from "../../definitions/app.ts";
 import type { Launch } from "../../launch/launch.ts";
-import { endMessageOf, oneOffTaskOf, SETUP_REMEDY, volumesRefusal } from "../../launch/one-off.ts";
+import { endMessageOf, oneOffTaskOf } from "../../launch/one-off.ts";
+import type { VolumeVariants } from "../../launch/one-off-volumes.ts";
 import type { OneOffView } from "../../views.ts";
 import { holderWait } from "../volumes/guests/guest-views.ts";
-import { runningInstanceOf } from "../volumes/guests/holders.ts";
 import { servingVersion } from "../rules/rollout-view.ts";
-import { isRemoving, type Service, type State } from "../state.ts";
+import { backoffKey, isRemoving, type Service, type State } from "../state.ts";
 import { learnImage } from "./images.ts";
+import type { OneOff } from "../instances/instance-state.ts";
+import { addInstance, forgetInstance } from "../instances/instances.ts";
+import { endOneOff, LEASE_MS } from "../instances/one-off-ends.ts";
 import { newOneOffTaskId, parseOneOffTaskId } from "../instances/task-ids.ts";
 import { isolationOf } from "../instances/task-isolation.ts";
+import { requestOffer } from "./launches.ts";
 import { requestSingleTask } from "./task-requests.ts";
+import { chooseAccess, type VolumeAccess } from "./volume-access.ts";
 
 export interface OneOffRequest {
   /** The result of `oneOffAppOf` for this version of the service. */
@@ -25,30 +33,66 @@ export interface OneOffRequest {
   readonly timeLimitSeconds: number;
   /** `app` is the result of `backupAppOf` instead, which has network groups of its own. */
   readonly isForBackups?: boolean;
-  /** `app` is the result of `oneOffAppWithVolumes` instead. */
-  readonly hasVolumes?: boolean;
+  /** If the command asks for its service's volumes, one of these runs instead of `app`. */
+  readonly variants?: VolumeVariants | undefined;
 }
 
-/** A command that waits or has ended is forgotten when its client has not asked about it for this long. */
-const LEASE_MS = 15_000;
+/** After this time, a command runs without the volumes that it waits for. */
+const VOLUME_WAIT_MS = 60_000;
+const REVIEW_MS = 1_000;
 const MAX_PER_OWNER = 100;
 const MAX_TOTAL = 2_000;
 
 export function startOneOff(state: State, request: OneOffRequest): OneOffView {
-  const { app, version, timeLimitSeconds, isForBackups = false, hasVolumes = false } = request;
+  const { app, version, timeLimitSeconds, isForBackups = false, variants } = request;
   const service = state.services.get(app.id);
   if (service === undefined || isRemoving(service) || ![servingVersion(service), service.record.version].includes(version)) {
     throw new MesarchError("conflict", `${app.id} has changed, or is being removed`, { remedy: "Repeat the command." });
   }
-  if (hasVolumes) checkVolumes(state, service, app);
   checkCount(state, service.record.owner.principal);
   const taskId = newOneOffTaskId(state, app.id);
-  state.instances.oneOffs.set(taskId, { service, role: roleOf(app), launched: { app, version }, isForBackups });
+  const oneOff: OneOff = { service, role: roleOf(app), launched: { app, version }, isForBackups };
+  state.instances.oneOffs.set(taskId, oneOff);
   const { runVersion } = service.versions.get(version)!;
   const build = (launch: Launch): TaskInfo =>
-    oneOffTaskOf(isForBackups ? launch : { ...launch, app: { ...app, ...isolationOf(service, runVersion) } }, timeLimitSeconds);
-  requestSingleTask(state, service, { taskId, app, version: () => version, build });
+    oneOffTaskOf(isForBackups ? launch : { ...launch, app: { ...launch.app, ...isolationOf(service, runVersion) } }, timeLimitSeconds);
+  if (variants === undefined) requestSingleTask(state, service, { taskId, app, version: () => version, build });
+  else {
+    oneOff.volumes = { taskId, version, runVersion, variants, build, waitsUntil: state.now + VOLUME_WAIT_MS };
+    state.instances.oneOffsWithVolumes.add(service, oneOff);
+    state.dirty.add(service);
+  }
   return renewOneOff(state, taskId);
+}
+
+/** Call it before the service launches instances. Until a command is launched, its access to the volumes follows their state. */
+export function reviewOneOffs(state: State, service: Service): void {
+  for (const oneOff of state.instances.oneOffsWithVolumes.get(service)) {
+    const request = oneOff.volumes!;
+    // `none` is final, because the request that it has replaced may have been the only evidence that the host is down.
+    if (!isWaiting(state, request.taskId) || request.access?.kind === "none") continue;
+    const access = chooseAccess(state, service, request);
+    const isRequested = access.kind === request.access?.kind && state.tracker.get(request.taskId) !== undefined;
+    request.access = access;
+    if (!isRequested) requestAccess(state, oneOff, access);
+    state.deadlines.setEarlier(`service:${service.record.id}`, state.now + REVIEW_MS);
+  }
+}
+
+function requestAccess(state: State, oneOff: OneOff, access: VolumeAccess): void {
+  const { service, volumes } = oneOff;
+  const { taskId, version, runVersion, variants, build } = volumes!;
+  withdraw(state, taskId);
+  if (access.kind === "pending") return;
+  const app = variants[access.kind]!;
+  oneOff.launched = { app, version };
+  if (access.kind !== "lent") return requestSingleTask(state, service, { taskId, app, version: () => version, build });
+  for (const waiting of service.instances.values()) forgetInstance(state, waiting);
+  // The command may remove the cause of the crashes, so the instance starts right after it.
+  service.backoffs.delete(backoffKey(access.index, runVersion));
+  const instance = addInstance(state, service, { taskId, serviceId: app.id, index: access.index, version, runVersion, stopReason: "lent" });
+  instance.buildTask = (launch) => build({ ...launch, app, requiresVolumes: false });
+  requestOffer(state, instance, false);
 }
 
 /** Returns the command's state, and extends its lease. */
@@ -58,15 +102,21 @@ export function renewOneOff(state: State, taskId: string): OneOffView {
   state.deadlines.set(`oneOff:${taskId}`, state.now + LEASE_MS);
   if (oneOff.result !== undefined) return oneOff.result;
   const task = state.tracker.get(taskId);
-  if (task?.phase === "waiting") {
+  if (isWaiting(state, taskId)) {
+    const access = oneOff.volumes?.access;
+    if (access?.kind === "pending") return { taskId, state: "waiting", message: `the service's volumes are not free, because ${access.reason}` };
     const wait = oneOff.launched && holderWait(state, oneOff.launched.app, oneOff.service.record.owner.principal);
     return { taskId, state: "waiting", message: wait ?? briefReason(state.tracker, taskId)?.message };
   }
-  return { taskId, state: task?.hasStarted === true ? "running" : "starting", host: task?.hostname };
+  return { taskId, state: task?.hasStarted === true ? "running" : "starting", host: task?.hostname, notice: noticeOf(oneOff) };
 }
 
 export function killOneOff(state: State, taskId: string): void {
-  if (state.instances.oneOffs.has(taskId)) state.tracker.kill(taskId);
+  const oneOff = state.instances.oneOffs.get(taskId);
+  if (oneOff === undefined) return;
+  if (!isWaiting(state, taskId)) return state.tracker.kill(taskId);
+  withdraw(state, taskId);
+  endOneOff(state, oneOff, { taskId, hasRun: false });
 }
 
 /** Call it when the service is removed, so that a later owner of its id finds none of them. */
@@ -76,10 +126,10 @@ export function dropOneOffs(state: State, service: Service): void {
 
 /** The deadline `oneOff`. A command that was launched continues without its client. */
 export function expireOneOff(state: State, taskId: string): void {
-  if (state.instances.oneOffs.get(taskId)!.result !== undefined || state.tracker.get(taskId)?.phase === "waiting") drop(state, taskId);
+  if (state.instances.oneOffs.get(taskId)!.result !== undefined || isWaiting(state, taskId)) drop(state, taskId);
 }
 
-/** Returns whether the change was about a one-off command. */
+/** Returns whether the change was about a one-off command that has no record of an instance. */
 export function applyOneOffChange(state: State, change: TaskChange): boolean {
   if (change.type === "orphan") return adopt(state, change.status.taskId?.value ?? "");
   const { key: taskId, hostname: host } = change.task;
@@ -87,12 +137,24 @@ export function applyOneOffChange(state: State, change: TaskChange): boolean {
   const version = oneOff?.launched && oneOff.service.versions.get(oneOff.launched.version);
   // A task for backups runs the image of restic, to which the version must not be pinned.
   if (version !== undefined && oneOff!.isForBackups !== true) learnImage(state, oneOff!.service, version.runVersion, change.task.status);
-  if (oneOff === undefined || change.type !== "ended") return oneOff !== undefined;
+  const isHandled = oneOff !== undefined && !state.instances.byTaskId.has(taskId);
+  if (oneOff === undefined || change.type !== "ended") return isHandled;
   const { status, error } = change;
   const message = error instanceof Error ? error.message : status && endMessageOf(status);
-  oneOff.result = { taskId, state: "ended", host, hasRun: change.task.hasStarted || (status && exitStatus(status)) !== undefined, message };
-  state.deadlines.set(`oneOff:${taskId}`, state.now + LEASE_MS);
-  return true;
+  const hasRun = change.task.hasStarted || (status && exitStatus(status)) !== undefined;
+  endOneOff(state, oneOff, { taskId, host, hasRun, message, notice: noticeOf(oneOff) });
+  return isHandled;
+}
+
+function isWaiting({ instances, tracker }: State, taskId: string): boolean {
+  return instances.oneOffs.get(taskId)!.result === undefined && (tracker.get(taskId)?.phase ?? "waiting") === "waiting";
+}
+
+function noticeOf({ service: { record }, volumes }: OneOff): string | undefined {
+  const access = volumes?.access;
+  if (access?.kind === "lent") return `the command has the volumes of ${record.id}, whose instance cannot start until it ends`;
+  if (access?.kind !== "none") return undefined;
+  return `the command runs without the volumes of ${record.id}, because ${access.reason}. Writes to their paths fail; mesarch service exec runs in an instance`;
 }
 
 function adopt(state: State, taskId: string): boolean {
@@ -106,23 +168,19 @@ function adopt(state: State, taskId: string): boolean {
   return true;
 }
 
-/** The tracker kills its task, if that is alive. */
 function drop(state: State, taskId: string): void {
+  const oneOff = state.instances.oneOffs.get(taskId)!;
+  state.instances.oneOffsWithVolumes.delete(oneOff.service, oneOff);
   state.instances.oneOffs.delete(taskId);
   state.deadlines.clear(`oneOff:${taskId}`);
-  state.tracker.remove(taskId);
+  withdraw(state, taskId);
 }
 
-/** A command gets volumes only beside their running instance, which keeps them on its host and ends the command before they move. */
-function checkVolumes(state: State, service: Service, { id, volumesFrom }: App): void {
-  const { indexes } = service.record;
-  const isGuest = volumesFrom !== id;
-  // A command has the index 0, and each index of a guest has its own directories.
-  if (indexes.length > 1 || (isGuest && indexes.some((index) => index !== 0))) {
-    throw volumesRefusal(id, "each of its instances has its own", `Run it in an instance with mesarch service exec ${id}.`);
-  }
-  if (isGuest || runningInstanceOf(state, service) !== undefined) return;
-  throw volumesRefusal(id, "its instance is not running", `Start the service first. ${SETUP_REMEDY}`);
+/** The tracker kills the task, if that is alive. One that was launched with lent volumes is stopped as an instance instead. */
+function withdraw(state: State, taskId: string): void {
+  const instance = state.instances.byTaskId.get(taskId);
+  if (instance === undefined) state.tracker.remove(taskId);
+  else if (instance.phase === "waiting") forgetInstance(state, instance);
 }
 
 function checkCount({ instances: { oneOffs } }: State, principal: string): void {

@@ -363,6 +363,7 @@ function countsOf(service: Service): InstanceCounts {
   const counts = { staged: 0, running: 0, healthy: 0, unhealthy: 0, ready: 0, updated: 0, unreachable: 0, stopping: 0 };
   for (const instance of service.instances.values()) {
     const { isReady, record } = instance;
+    if (record.stopReason === "lent") continue;
     const phase = appearsUnreachable(instance) ? "unreachable" : instance.phase;
     const health = phase === "running" ? shownHealthOf(instance) : undefined;
     if (phase === "staging") counts.staged += 1;
@@ -376,7 +377,10 @@ function countsOf(service: Service): InstanceCounts {
 }
 
 function holderWaits(state: State, service: Service): Waiting[] {
-  const message = holderWait(state, currentVersion(service).app, service.record.owner.principal);
+  const command = service.instances.values().find(({ record }) => record.stopReason === "lent");
+  const message = command
+    ? `waiting for the one-off command ${command.record.taskId}, which has the volumes`
+    : holderWait(state, currentVersion(service).app, service.record.owner.principal);
   if (message === undefined) return [];
   const ready = new Set(service.instances.values().flatMap(({ isReady, record }) => (isReady ? [record.index] : [])));
   const indexes = service.record.indexes.filter((index) => !ready.has(index) && !staysEnded(service, index));

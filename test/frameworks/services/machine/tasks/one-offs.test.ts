@@ -1,9 +1,7 @@
 import test from "ava";
-import { GUEST_LABEL, HOLDER_GONE_LABEL } from "../../../../../src/core/model/volumes/shared-volumes.ts";
-import { oneOffAppOf, oneOffAppWithVolumes } from "../../../../../src/frameworks/services/launch/one-off.ts";
+import { oneOffAppOf } from "../../../../../src/frameworks/services/launch/one-off.ts";
 import { remove } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { killOneOff, renewOneOff, startOneOff } from "../../../../../src/frameworks/services/machine/tasks/one-offs.ts";
-import { TaskState } from "../../../../../src/sdk/index.ts";
 import { clientOf } from "../../api/in-process.ts";
 import { SimulatedCluster } from "../../driver.ts";
 
@@ -33,48 +31,6 @@ test("a command runs beside an instance with a fixed port, is no instance itself
   );
   t.is(cluster.tasks.size, 2);
   t.is(cluster.service().lastFailure, undefined);
-});
-
-const DATA = { containerPath: "data", mode: "RW", persistent: { size: 10 } };
-const stateful = (...mounts) => ({ container: { docker: { image: "app" }, volumes: [DATA, ...mounts] } });
-const MOUNT = { containerPath: "/data", hostPath: "data/own", mode: "RW" };
-
-function startWithVolumes(cluster: SimulatedCluster): string {
-  const { app, version } = cluster.service();
-  const command = { cmd: "generate", tty: false, timeLimitSeconds: 60 };
-  return cluster.command((state) => startOneOff(state, { ...command, app: oneOffAppWithVolumes(app, command), version, hasVolumes: true })).taskId;
-}
-
-test("a command mounts the volumes of its service's instance, as a guest on that host", (t) => {
-  const cluster = withService(stateful(MOUNT), 3);
-  const [holder] = cluster.liveTasks();
-  const taskId = startWithVolumes(cluster);
-  cluster.run(2_000);
-  const { agent, info } = cluster.tasks.get(taskId);
-  t.is(agent, holder.agent);
-  const instruction = JSON.parse(info.labels.labels.find(({ key }) => key === GUEST_LABEL).value);
-  t.deepEqual(instruction, { holder: holder.id, mounts: [{ source: "data/own", target: "/data", isReadOnly: false }] });
-});
-
-test("a command that cannot get its service's volumes is refused with a remedy", (t) => {
-  for (const [fields, message] of [
-    [{ ...stateful(MOUNT), instances: 2 }, /each of its instances has its own/],
-    [{ ...stateful(MOUNT), instances: 0 }, /is not running/],
-    [stateful(), /through their sandboxes/],
-  ]) {
-    t.regex(t.throws(() => startWithVolumes(withService(fields, 2)), { code: "refused", message }).remedy, /service exec.*--no-volumes/);
-  }
-});
-
-test("a command that ends with a crashing instance gets the remedy for a service that needs it first", (t) => {
-  const cluster = withService(stateful(MOUNT));
-  const taskId = startWithVolumes(cluster);
-  cluster.run(2_000);
-  const labels = { labels: [{ key: HOLDER_GONE_LABEL, value: "true" }] };
-  cluster.report(cluster.tasks.get(taskId), { state: TaskState.TASK_KILLED, message: "Killed before it was started", labels });
-  cluster.run(1_000);
-  const { message } = cluster.command((state) => renewOneOff(state, taskId));
-  t.regex(message, /^Killed before it was started\. .*healthcheck: \{ disable: true \}.*service exec/);
 });
 
 test("a command outlives its client and a takeover, but not its service", (t) => {

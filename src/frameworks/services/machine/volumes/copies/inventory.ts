@@ -3,7 +3,7 @@ import type { SetState } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { encodeInventory, INVENTORY_EXECUTOR, type ListedSet, parseInventoryPage, SETS_PER_PAGE } from "../../../../../core/model/set-inventory.ts";
 import { type SchedulerEvent, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { backoffMs } from "../../../../../util/base/backoff.ts";
-import { parseTaskId, predatesRestore } from "../../instances/task-ids.ts";
+import { parseOneOffTaskId, parseTaskId, predatesRestore } from "../../instances/task-ids.ts";
 import type { VolumeRecord } from "../../records.ts";
 import type { State } from "../../state.ts";
 import { askAboutAgent, probedAgentOf } from "../agent-probes.ts";
@@ -122,11 +122,16 @@ function receivePage(state: State, agentId: string, data: Uint8Array): void {
   if (question === undefined || page === undefined || page.id !== inventory.id || page.from !== question.from) return;
   for (const set of page.sets) noteSet(state, { ...set, token: tokenOf(set.volumeId), agentId, address: page.address });
   if (page.id !== inventory.id) return;
-  question.isIncomplete ||= page.sets.some((set) => hasUnknownInstance(state, set));
   const creators = (page.creators ?? []).map(parseTaskId).filter(({ uuid }) => predatesRestore(state, uuid));
   // The agent names at most one page of them, so more may exist.
   question.isIncomplete ||= creators.length >= SETS_PER_PAGE;
   question.creating ??= new Set(creators.map(({ serviceId }) => serviceId));
+  for (const { writer } of page.sets.filter((set) => hasUnknownInstance(state, set))) {
+    // A one-off command never gets its record back. As in a conversion, only its own service waits for its end.
+    const serviceId = parseOneOffTaskId(writer!.taskId);
+    if (serviceId === undefined) question.isIncomplete = true;
+    else question.creating = new Set([...question.creating, serviceId]);
+  }
   if (page.next !== undefined) {
     Object.assign(question, { from: page.next, attempts: 0 });
     return repeatQuestion(state, agentId);
