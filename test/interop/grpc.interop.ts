@@ -15,10 +15,11 @@ const folder = join(import.meta.dirname, "../../.tools/pekko-grpc");
 const Pekko = {
   missing: missingPrerequisites("Pekko gRPC", {
     "run scripts/interop grpc where a JDK and Maven are installed": existsSync(join(folder, ".made-from")),
+    "install HAProxy": IngressTools.missing === undefined,
   }),
 };
 
-test.skipIf(Pekko.missing ?? IngressTools.missing)("calls to Pekko gRPC keep their status, authority and cancellation", async (t) => {
+test.skipIf(Pekko.missing)("calls to Pekko gRPC keep their status, authority and cancellation", async (t) => {
   const [port] = await freePorts(1);
   const server = new JavaProgram(["-cp", join(folder, "*"), join(import.meta.dirname, "grpc/PekkoServer.java"), String(port)], {});
   t.teardown(() => {
