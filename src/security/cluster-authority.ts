@@ -193,7 +193,8 @@ export class ClusterAuthority implements Identities, Disposable {
   async #issueToken(caller: EdgeCaller, grant: Grant, lifeMs: number): Promise<string> {
     const now = this.#options.clock.wall();
     const lineage = tokenLineage(caller, grant, lifeMs, this.#records?.revocations?.()?.version?.stamp ?? 0);
-    const token = await this.#requireAuthority().token(grant, lifeMs, now, lineage);
+    const marksDrills = caller.kind === "admin" && grant.kind === "framework" && grant.principal === caller.principal;
+    const token = await this.#requireAuthority().token({ ...grant, marksDrills }, lifeMs, now, lineage);
     await this.#recorder.record(issuedToken(grant, tokenInfo(token)!, caller.principal, now));
     return token;
   }

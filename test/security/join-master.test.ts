@@ -1,4 +1,4 @@
-/** Tests the access to a master's keys, and the renewal of certificates for etcd. */
+/** Tests the access to a master's keys and to the mark of drills, and the renewal of certificates for etcd. */
 import { X509Certificate } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,6 +9,7 @@ import { openServer } from "../../src/api/grpc/listen.ts";
 import { keepEtcdCertificate } from "../../src/cli/daemons/etcd-upkeep.ts";
 import { authentication } from "../../src/security/authentication.ts";
 import { Authority } from "../../src/security/authority.ts";
+import { grantOf } from "../../src/security/certificate-grants.ts";
 import { ClusterAuthority } from "../../src/security/cluster-authority.ts";
 import { enrolByToken, fetchMasterKeys, OtherClusterError } from "../../src/security/enrolment.ts";
 import { issueEtcdCertificate, makeEtcdAuthority, makeEtcdKey } from "../../src/security/etcd-authority.ts";
@@ -114,4 +115,12 @@ test("a master keeps its certificate for etcd valid for twelve years, with the s
   t.true(last.verify(ca.publicKey) && last.publicKey.equals(original.publicKey) && ca.validToDate > last.validToDate);
   t.deepEqual([last.subject, last.subjectAltName], [original.subject, original.subjectAltName]);
   t.is(statSync(files.etcdCert).mode & 0o777, 0o644);
+});
+
+test("only the framework certificate that an admin obtains for the same principal may mark drills", async (t) => {
+  const { authority, masters } = await openMaster(t);
+  const marksDrills = async (token) => grantOf(new X509Certificate((await enrolByToken(masters, token)).chain).toLegacyObject()).marksDrills;
+  t.true(await marksDrills(await authority.createDrillToken(ADMIN, "root")));
+  t.true(await marksDrills(await authority.createToken(ADMIN, "mesarch:framework/ann?role=*", HOUR)));
+  t.is(await marksDrills(await authority.createToken(ADMIN, "mesarch:framework/bob?drills=1", HOUR)), undefined);
 });

@@ -13,7 +13,7 @@ import type { Victory } from "../election/campaign.ts";
 /** Traces of carried tasks a failover's trace links to, and how many tasks are looked at for them. */
 const LINKS = 32;
 const LOOKED_AT = 10_000;
-/** Any framework can set the label, and each stall repeats it. */
+/** A client chooses the id, and each stall repeats it. */
 const DRILL_ID_CHARACTERS = 64;
 /** When the trace of a failover is written at the latest. */
 export const TOLD_AFTER_MS = 10_000;

@@ -9,6 +9,7 @@ import type { FrameworkInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Input } from "../step/input.ts";
 import { mayWriteFramework, whyNoRoom } from "../state/newcomers.ts";
 import { reservedNameDenial } from "../../authorization/delegation.ts";
+import { withoutForbiddenDrillLabel } from "../../authorization/drill-label.ts";
 import { asFramework, denial, rootDenial } from "../../authorization/policy.ts";
 import { sameContent } from "../../../util/base/same-content.ts";
 import { type MasterState, wallClock } from "../state/state.ts";
@@ -31,7 +32,7 @@ export function admit(state: MasterState, tx: Tx, input: Extract<Input, { kind: 
   const malformed = subscribeCallError(call, principal);
   if (malformed !== undefined) return refused(malformed);
   const subscribe = call.subscribe!;
-  const info = subscribe.frameworkInfo!;
+  const info = withoutForbiddenDrillLabel(state.policy, caller, subscribe.frameworkInfo!);
   const invalid = frameworkError(info) ?? offerFiltersError(info) ?? suppressedRolesError(info, subscribe.suppressedRoles);
   if (invalid !== undefined) return refused(invalid);
 

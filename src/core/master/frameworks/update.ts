@@ -9,6 +9,7 @@ import * as mesosEvents from "../outbound/mesos-events.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as offers from "../offers/offers.ts";
 import { reservedNameDenial } from "../../authorization/delegation.ts";
+import { withoutForbiddenDrillLabel } from "../../authorization/drill-label.ts";
 import { denial } from "../../authorization/policy.ts";
 import { sameContent } from "../../../util/base/same-content.ts";
 import type { Subscription, MasterState } from "../state/state.ts";
@@ -19,7 +20,7 @@ import { frameworkError, immutableFieldError, newRolesError, offerFiltersError, 
 export function updateFramework(state: MasterState, tx: Tx, subscription: Subscription, call: Call_UpdateFramework): Answer {
   const { frameworkId } = subscription;
   const before = state.tables.frameworks.get(frameworkId)!;
-  const info = call.frameworkInfo!;
+  const info = withoutForbiddenDrillLabel(state.policy, subscription.caller, call.frameworkInfo!);
   const invalid = frameworkError(info) ?? offerFiltersError(info) ?? newRolesError(before.info, info);
   if (invalid !== undefined) return refused(`Supplied FrameworkInfo is not valid: ${invalid}`);
   const immutable = immutableFieldError(before.info, info);

@@ -26,6 +26,8 @@ export interface Caller {
   readonly users?: readonly string[] | undefined;
   /** For a deployer: the only project that it may deploy. */
   readonly project?: Project | undefined;
+  /** For a framework: an admin has created this identity for the admin's own use, so it may mark gaps as drills. */
+  readonly marksDrills?: boolean;
   /** Known by a password or by a token of others: it gets no certificate of this cluster, which would outlive them. */
   readonly isGuest?: boolean;
   /** The network address of a caller without a principal. It selects the caller's share of a pool, and grants nothing. */
@@ -95,9 +97,10 @@ export const SCHEME = "mesarch:";
  *
  *     grantText({ kind: "framework", principal: "ads", roles: ["ads"], users: ["web"] })   // "mesarch:framework/ads?role=ads&user=web"
  */
-export function grantText({ kind, principal, roles = [], users = [], project }: Grant): string {
+export function grantText({ kind, principal, roles = [], users = [], project, marksDrills }: Grant): string {
   const listed = [...roles.map((role) => `role=${encodeURIComponent(role)}`), ...users.map((user) => `user=${encodeURIComponent(user)}`)];
   if (project !== undefined) listed.push(`project=${encodeURIComponent(project.id)}`, `owner=${encodeURIComponent(project.owner)}`);
+  if (marksDrills === true) listed.push("drills=1");
   return `${SCHEME}${kind}/${encodeURIComponent(principal)}${listed.length === 0 ? "" : `?${listed.join("&")}`}`;
 }
 
@@ -110,7 +113,15 @@ export function readGrant(text: string): Grant | undefined {
   const [roles, users] = [listed.getAll("role"), listed.getAll("user")];
   const [id, owner] = [listed.get("project"), listed.get("owner")];
   const project = known === "deployer" && id && id !== "/" && owner ? { project: { id, owner } } : undefined;
-  return { kind: known, principal: decodeURIComponent(name), ...(roles.length > 0 && { roles }), ...(users.length > 0 && { users }), ...project };
+  const drills = listed.has("drills", "1") ? { marksDrills: true } : undefined;
+  return {
+    kind: known,
+    principal: decodeURIComponent(name),
+    ...(roles.length > 0 && { roles }),
+    ...(users.length > 0 && { users }),
+    ...project,
+    ...drills,
+  };
 }
 
 function isDecodable(text: string): boolean {

@@ -2,6 +2,7 @@
 import test from "ava";
 import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { limits } from "../../../../src/core/model/bounds/limits.ts";
+import { drillIn } from "../../../../src/master/reporting/failover-record.ts";
 import { AgentDouble } from "../kit/agent-double.ts";
 import type { FrameworkDouble } from "../kit/framework-double.ts";
 import { Scenario } from "../kit/scenario.ts";
@@ -65,4 +66,18 @@ test("10.1 a framework without a principal is bound to the first principal that 
   t.is(s.tables.frameworks.get("f1")?.principal, "sales");
   t.regex(resubscribeError(s, ads, framework("ads")), /Changing framework's principal/);
   t.regex(resubscribeError(s, ads, { principal: "" }), /Changing framework's principal/);
+});
+
+test("a tenant cannot mark gaps as drills, but an admin or a framework of an open cluster can", (t) => {
+  const labels = { labels: [{ key: "mesarch.drill", value: "d1" }] };
+  const marksOf = (caller: Caller) => {
+    const s = new Scenario();
+    const canaries = s.subscribe({ role: "ads", labels }, { caller });
+    const afterSubscription = drillIn(s.tables);
+    t.is(canaries.updateInfo({ labels }).code, 200);
+    return [afterSubscription, drillIn(s.tables)];
+  };
+  t.deepEqual(marksOf(framework("ads")), [undefined, undefined]);
+  t.deepEqual(marksOf({ ...framework("ads"), marksDrills: true }), ["d1", "d1"]);
+  t.deepEqual(marksOf({ principal: "" }), ["d1", "d1"]);
 });
