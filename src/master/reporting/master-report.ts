@@ -286,7 +286,8 @@ export class MasterReport {
     const reports = [{ master: options.name, fillingDisks: this.ownDisks() }, ...this.#livePeers()];
     const disks = reports.flatMap(({ master, fillingDisks: own }) => fillingDisks(own?.disks ?? []).map((disk) => ({ ...disk, host: master })));
     const failed = this.#failedDisks();
-    const shrinkage = options.expectsSpareMaster === true ? this.#roll.shrinkage(options.memberCounts?.(), this.#options.clock.now()) : undefined;
+    const shrinkage =
+      options.expectsSpareMaster === true ? this.#roll.shrinkage(options.memberCounts?.(), missing, this.#options.clock.now()) : undefined;
     return withDisks(
       { ...faults, warnings, stoppedMembers, ...(shrinkage && { shrinkage }), ...(failed.length > 0 && { masterDisks: { disks: failed } }) },
       disks,

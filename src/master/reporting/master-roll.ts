@@ -55,8 +55,9 @@ export class MasterRoll {
   }
 
   /** Finds a removal that has left no spare. A master without a member of its own counts as removed once it is no longer listed as missing. */
-  shrinkage(members: Pick<Shrinkage, "before" | "left"> | undefined, now: number): Shrinkage | undefined {
+  shrinkage(members: Pick<Shrinkage, "before" | "left"> | undefined, missing: MissingMasters, now: number): Shrinkage | undefined {
     if (members !== undefined && members.left < Math.min(members.before, REDUNDANT_MEMBERS)) return { ...members, ofEtcd: true };
+    if (missing.masters.length > 0) return undefined;
     const isLast = this.#seen.size > 0 && this.#seen.values().every(({ seenAt }) => now - seenAt >= REMEMBERED_MS);
     return isLast ? { before: this.#seen.size + 1, left: 1, ofEtcd: false } : undefined;
   }

@@ -34,8 +34,10 @@ test("without a master for each member, a master is missing for a day, or until 
   t.deepEqual(roll.missing(a, [a, b], undefined, 60_000).masters, []);
 });
 
+const NONE_MISSING = { masters: [], isComplete: false };
+
 test("a removal is reported only if it leaves fewer than three members", (t) => {
-  const isReported = (before, left) => rollOf([]).shrinkage({ before, left }, 0) !== undefined;
+  const isReported = (before, left) => rollOf([]).shrinkage({ before, left }, NONE_MISSING, 0) !== undefined;
   t.deepEqual([isReported(3, 2), isReported(3, 1), isReported(2, 1)], [true, true, true]);
   t.deepEqual([isReported(1, 1), isReported(2, 2), isReported(5, 3)], [false, false, false]);
 });
@@ -45,7 +47,11 @@ test("masters without members of their own count as removed when the last other 
     [b, 0],
     [c, 1_000],
   ]);
-  t.is(roll.shrinkage(undefined, 86_400_000), undefined);
-  t.deepEqual(roll.shrinkage(undefined, 86_401_000), { before: 3, left: 1, ofEtcd: false });
-  t.is(rollOf([]).shrinkage(undefined, 86_401_000), undefined);
+  t.is(roll.shrinkage(undefined, NONE_MISSING, 86_400_000), undefined);
+  t.deepEqual(roll.shrinkage(undefined, NONE_MISSING, 86_401_000), { before: 3, left: 1, ofEtcd: false });
+  t.is(rollOf([]).shrinkage(undefined, NONE_MISSING, 86_401_000), undefined);
+});
+
+test("a master that has been down for a day, and is still listed as missing, does not count as removed", (t) => {
+  t.is(rollOf([[b, 0]]).shrinkage({ before: 2, left: 2 }, { masters: [b], isComplete: true }, 86_401_000), undefined);
 });
