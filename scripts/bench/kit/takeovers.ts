@@ -18,7 +18,7 @@ export interface Round {
   readonly offered: number;
   readonly accepted: number;
   readonly running: number;
-  /** As the new leader recorded them, since its first sign. */
+  /** As the new leader recorded them, since the old one last served. */
   readonly phases: FailoverPhases | undefined;
   readonly cause: string;
 }
@@ -116,7 +116,7 @@ export function breakdown(rounds: readonly Round[]): Line[] {
   );
   return [
     { name: `  seen by the framework, p50/${high(summarize(rounds.map(({ running }) => running))).name} ms`, value: seen.join("  ") },
-    { name: "  by the new leader, since its first sign", value: recorded.join("  ") },
+    { name: "  by the new leader, since the old one last served", value: recorded.join("  ") },
     { name: "  causes", value: counted(rounds.map(({ cause }) => cause)) },
   ];
 }

@@ -55,5 +55,7 @@ export function historySummary(history: readonly LeadershipDetails[], nowMs: num
     ...(sum.drillMs > 0 ? [`of which ${gapLength(sum.drillMs)} in drills`] : []),
     ...(omitted > 0 ? [`including ${counted(omitted, "shorter stall")} not listed`] : []),
   ];
-  return [`Available for ${sum.uncertainMs > 0 ? "at least " : ""}${formatAvailability(sum)} of ${span}: ${parts.join(", ")}.`, ...warnings];
+  if (sum.mayLackGaps) warnings.unshift("It may have been less: leaders of 0.6.0 and earlier did not record all of their gaps.");
+  const bound = sum.uncertainMs > 0 && !sum.mayLackGaps ? "at least " : "";
+  return [`Available for ${bound}${formatAvailability(sum)} of ${span}: ${parts.join(", ")}.`, ...warnings];
 }

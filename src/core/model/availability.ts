@@ -20,6 +20,8 @@ export interface Availability extends Length {
   readonly gaps: number;
   /** The part of `durationMs` that fell into drills. */
   readonly drillMs: number;
+  /** A master of 0.6.0 or earlier led in this span. It recorded no stalls, and its gap can be too short. */
+  readonly mayLackGaps: boolean;
 }
 
 /** Undefined for the first leadership of a registry. */
@@ -60,7 +62,9 @@ export function availabilityOf(history: readonly LeadershipGaps[], nowMs: number
     sum.durationMs += omittedMs;
     sum.uncertainMs += omittedMs;
   }
-  return untilMs > fromMs ? { ...sum, spanMs: untilMs - fromMs } : undefined;
+  const endOf = (index: number): number => history[index - 1]?.electedAtMs ?? Infinity;
+  const mayLackGaps = history.some(({ uncertainMs }, index) => uncertainMs === undefined && endOf(index) > sinceMs);
+  return untilMs > fromMs ? { ...sum, mayLackGaps, spanMs: untilMs - fromMs } : undefined;
 }
 
 /** Rounded down, so that only a history without gaps has 100 %. */
@@ -80,10 +84,13 @@ export function formatGap({ durationMs, uncertainMs }: Length, format: (ms: numb
   return shortestMs < NEGLIGIBLE * durationMs ? `up to ${format(durationMs)}` : `${format(shortestMs)} to ${format(durationMs)}`;
 }
 
-/** Whether a status comes from a leader that can write. */
+/** Whether a status comes from a leader that can write. One whose etcd is only nearly full can, although its warning has the same kind. */
 export function isServing(status: {
   readonly leaderAddress: string;
-  readonly faults?: { readonly warnings: readonly { readonly kind?: string | undefined }[] } | undefined;
+  readonly faults?: { readonly warnings: readonly { readonly kind?: string | undefined; readonly message: string }[] } | undefined;
 }): boolean {
-  return status.leaderAddress !== "" && !status.faults?.warnings.some(({ kind }) => kind === "storeFull" || kind === "stalled");
+  const isBlocked = status.faults?.warnings.some(
+    ({ kind, message }) => kind === "stalled" || (kind === "storeFull" && message.startsWith("read-only")),
+  );
+  return status.leaderAddress !== "" && isBlocked !== true;
 }

@@ -90,7 +90,6 @@ export class Housekeeping {
   async #round(): Promise<void> {
     const { clock, store, log, loop, report, options } = this.#options;
     const now = clock.now();
-    // At rest one sample stands for as long as nothing is written.
     if (this.#samples.at(-1)?.revision !== loop.committer.revision)
       this.#samples.push({ at: now, revision: loop.committer.revision, bytes: loop.committer.bytesCommitted });
     using bounded = withDeadline(undefined, INTERVAL_MS, clock);

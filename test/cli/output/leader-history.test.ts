@@ -1,6 +1,7 @@
 import test from "ava";
 import { historySummary, historyTable } from "../../../src/cli/output/leader-history.ts";
-import { availabilityOf } from "../../../src/core/model/availability.ts";
+import { availabilityOf, isServing } from "../../../src/core/model/availability.ts";
+import { Scenario } from "../../core/master/kit/scenario.ts";
 
 const START = 1_700_000_000_000;
 const leadership = (cause, afterMs, gapMs, more) => ({
@@ -15,7 +16,7 @@ const history = [
   leadership("silence", 600_000, 400, { uncertainMs: 398, drill: "d1" }),
   leadership("expiry", 400_000, 196_500, { uncertainMs: 6_000, stalls }),
   leadership("crash", 100_000, 100, { uncertainMs: 0 }),
-  leadership("bootstrap", 0, 0),
+  leadership("bootstrap", 0, 0, { uncertainMs: 0 }),
 ];
 
 test("the history shows each gap with its bounds, and marks drills", (t) => {
@@ -51,4 +52,19 @@ test("without a leader, the time since the last record does not count as availab
 
 test("a span counts only its own part of a gap", (t) => {
   t.like(availabilityOf(history, START + 1_000_000, START + 390_000), { spanMs: 610_000, gaps: 3, durationMs: 13_400, uncertainMs: 1_398 });
+});
+
+test("the records of 0.6.0 prove no lower bound", (t) => {
+  const upgraded = history.with(-1, leadership("bootstrap", 0, 0));
+  t.regex(historySummary(upgraded, START + 1_000_000).join("\n"), /^Available for 80 %.*\nIt may have been less/);
+  t.false(availabilityOf(upgraded, START + 1_000_000, START + 100_001).mayLackGaps);
+});
+
+test("a leader serves while etcd is nearly full, but not while it is full", (t) => {
+  const s = new Scenario();
+  const serves = () => isServing(s.operator({ $case: "getStatus", value: {} }).response.answer.value);
+  s.step({ kind: "nearlyFull", reason: "81 %" });
+  t.true(serves());
+  s.step({ kind: "readOnly", on: true, reason: "full" });
+  t.false(serves());
 });

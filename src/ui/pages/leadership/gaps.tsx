@@ -45,8 +45,10 @@ export function AvailabilityStat({ history, spanMs }: AvailabilityProps): JSX.El
   return (
     <Stat label="Availability" value={sum === undefined ? NONE : formatAvailability(sum)}>
       {status.data !== undefined && !hasLeader && "no leader serves now"}
-      {sum && `${sum.uncertainMs > 0 ? "or more, " : ""}in ${formatDuration(sum.spanMs)}`}
+      {sum &&
+        `${sum.uncertainMs > 0 && !sum.mayLackGaps ? "or more, " : ""}in ${formatDuration(sum.spanMs)}`}
       {sum && sum.drillMs > 0 && `; drills took ${formatLength(sum.drillMs)}`}
+      {sum?.mayLackGaps && "; older leaders did not record all gaps"}
     </Stat>
   );
 }
