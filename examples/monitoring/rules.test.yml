@@ -117,6 +117,14 @@ tests:
                 summary: "No master leads; tasks run on, and none can be launched",
                 runbook_url: "docs/recover/troubleshooting.md#no-leader",
               }
+      - { eval_time: 2m, alertname: MesarchProcessDown }
+  - name: a process is down while another leads
+    interval: 10s
+    input_series:
+      - { series: 'mesarch_leader_status{job="mesarch",instance="m2"}', values: "1x30" }
+      - { series: 'up{job="mesarch",instance="m1"}', values: "0x30" }
+      - { series: 'up{job="other",instance="x"}', values: "0x30" }
+    alert_rule_test:
       - eval_time: 2m
         alertname: MesarchProcessDown
         exp_alerts:
@@ -182,7 +190,7 @@ tests:
     interval: 10s
     input_series:
       - { series: 'mesarch_agents{job="mesarch",state="confirmed"}', values: "10x60" }
-      - { series: 'mesarch_agents{job="mesarch",state="disconnected"}', values: "0x10 6x50" }
+      - { series: 'mesarch_agents{job="mesarch",state="disconnected"}', values: "0x30 6x30" }
       - { series: 'mesarch_agents{job="mesarch",state="unreachable"}', values: "2x60" }
       - {
           series: 'nodejs_eventloop_delay_max_seconds{job="mesarch",instance="m1"}',
@@ -207,7 +215,7 @@ tests:
             exp_annotations:
               summary: 3 hosts are silent; services replace their instances
               runbook_url: "docs/recover/troubleshooting.md#lost-agents"
-      - eval_time: 9m
+      - eval_time: 6m
         alertname: MesarchAgentsUnreachable
         exp_alerts:
           - exp_labels: { job: mesarch, severity: warning }
@@ -216,6 +224,7 @@ tests:
                 summary: 2 agents are unreachable; their tasks may be replaced,
                 runbook_url: "docs/recover/troubleshooting.md#lost-agents",
               }
+      - { eval_time: 9m, alertname: MesarchAgentsUnreachable }
       - { eval_time: 1m, alertname: MesarchAgentsDisconnected }
       - eval_time: 9m
         alertname: MesarchAgentsDisconnected
@@ -248,6 +257,10 @@ tests:
   - name: workloads alert through a takeover and changes of state, but not when suspended or briefly down
     interval: 1m
     input_series:
+      - series: 'mesarch_leader_status{job="mesarch"}'
+        values: 1x20
+      - series: 'mesarch_service_instances_desired{job="mesarch",service="/worker"}'
+        values: 2x20
       - series: 'mesarch_service_instances_ready{job="mesarch",service="/web"}'
         values: 0x20
       - series: 'mesarch_service_instances_desired{job="mesarch",service="/web"}'
@@ -260,13 +273,13 @@ tests:
         values: 0x20
       - series: 'mesarch_service_instances_desired{job="mesarch",service="/idle"}'
         values: 0x20
-      - series: 'mesarch_service_health{job="mesarch",service="/web",state="down",instance="a"}'
+      - series: 'mesarch_service_health{job="mesarch",service="/api",state="down",instance="a"}'
         values: 1x2 stale
-      - series: 'mesarch_service_health{job="mesarch",service="/web",state="failing",instance="b"}'
-        values: _x3 1x17
+      - series: 'mesarch_service_health{job="mesarch",service="/api",state="failing",instance="b"}'
+        values: _x3 1x3 0x13
       - series: 'mesarch_service_health{job="mesarch",service="/idle",state="suspended"}'
         values: 1x20
-      - series: 'mesarch_service_restarts_total{job="mesarch",service="/web"}'
+      - series: 'mesarch_service_restarts_total{job="mesarch",service="/worker"}'
         values: 0+1x20
       - series: 'mesarch_service_restarts_total{job="mesarch",service="/api"}'
         values: 0 0 9x18
@@ -297,17 +310,17 @@ tests:
       - eval_time: 6m
         alertname: MesarchServiceUnhealthy
         exp_alerts:
-          - exp_labels: { job: mesarch, service: /web, severity: warning }
+          - exp_labels: { job: mesarch, service: /api, severity: warning }
             exp_annotations:
-              summary: /web has been unhealthy for five minutes
+              summary: /api has been unhealthy for five minutes
               runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
       - { eval_time: 2m, alertname: MesarchServiceRestarting }
-      - eval_time: 10m
+      - eval_time: 13m
         alertname: MesarchServiceRestarting
         exp_alerts:
-          - exp_labels: { job: mesarch, service: /web, severity: warning }
+          - exp_labels: { job: mesarch, service: /worker, severity: warning }
             exp_annotations:
-              summary: The instances of /web have restarted repeatedly within an hour
+              summary: The instances of /worker have restarted repeatedly within an hour
               runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
       - { eval_time: 2m, alertname: MesarchRolloutFailed }
       - eval_time: 3m

@@ -27,6 +27,7 @@ export const spanMeanings: Readonly<Record<keyof typeof spanKinds, string>> = {
   "mesarch.handover.successor": "until another master was ready to lead",
   "mesarch.handover.drained": "until all admitted calls were answered",
   "mesarch.handover.key_removed": "until the old leader had left the election",
+  "mesarch.export.probe": "sent after a failed export, to check whether the collector accepts spans again",
 };
 
 export const attributeMeanings: Readonly<Record<AttributeName, string>> = {

@@ -226,6 +226,7 @@ export class Master implements AsyncDisposable {
         follower: this.#follower,
         leadership: () => this.#roles.leadership?.loop,
         leaderRevision: () => this.#report.leaderRevision(),
+        condition: () => this.condition,
         problems: () => this.#report.problems(),
       }),
     );

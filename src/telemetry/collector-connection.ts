@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { type ExportResult, ExportResultCode } from "@opentelemetry/core";
 import { fileTrouble } from "../util/base/file-errors.ts";
 import { connectionVariable, endpointOf, type Protocol } from "./configuration.ts";
-import { describeExportError, type ExportFailures, type Signal } from "./export-failures.ts";
+import { describeExportError, type ExportFailures, isDataRefused, type Signal } from "./export-failures.ts";
 
 /** The common interface of the exporters of all signals. */
 export interface BatchExporter<Batch> {
@@ -18,8 +18,6 @@ export interface ConnectionOptions<Batch> {
   readonly failures: ExportFailures;
   /** The exporter reads its settings from the environment, and its certificates only once. */
   readonly create: () => Promise<BatchExporter<Batch>>;
-  /** Sent repeatedly after a failure, so that the problem also ends in a process that has nothing to export. */
-  readonly emptyBatch?: Batch | undefined;
 }
 
 interface Certificates {
@@ -31,8 +29,15 @@ interface Certificates {
 const FILE_VARIABLES = ["CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY"];
 const STANDARD_PATH = /^(?:\/v1\/(?:traces|metrics|logs))?\/?$/;
 export const RETRY_MS = 5_000;
+/** A collector may refuse only some data, and accept the probe. The problem is then listed for this long. */
+const PROBE_AFTER_REFUSAL_MS = 30_000;
 
 export class CollectorConnection<Batch> implements BatchExporter<Batch> {
+  /**
+   * Called some time after each failure, so that the problem also ends in a process that has nothing to export. It must export real
+   * data, because a collector accepts an empty request without passing it to its pipeline.
+   */
+  sendProbe: (() => void) | undefined;
   readonly #options: ConnectionOptions<Batch>;
   readonly #endpoint: string;
   readonly #paths: readonly string[];
@@ -96,12 +101,13 @@ export class CollectorConnection<Batch> implements BatchExporter<Batch> {
   }
 
   #record({ code, error }: ExportResult): void {
-    const { signal, protocol, failures, emptyBatch } = this.#options;
+    const { signal, protocol, failures } = this.#options;
     clearTimeout(this.#probe);
     if (code === ExportResultCode.SUCCESS) return failures.set(signal, undefined);
     const cause = `the collector at ${this.#endpoint} ${describeExportError(error, protocol)}`;
     failures.set(signal, this.#certificates.error === undefined ? cause : `${this.#certificates.error}, and ${cause}`);
-    if (emptyBatch !== undefined && !this.#isClosed) this.#probe = setTimeout(() => this.export(emptyBatch, () => {}), RETRY_MS).unref();
+    if (this.sendProbe === undefined || this.#isClosed) return;
+    this.#probe = setTimeout(this.sendProbe, isDataRefused(error) ? PROBE_AFTER_REFUSAL_MS : RETRY_MS).unref();
   }
 }
 

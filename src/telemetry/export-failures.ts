@@ -16,6 +16,10 @@ export class ExportFailures {
     else this.#causes.set(signal, cause);
   }
 
+  has(signal: Signal): boolean {
+    return this.#causes.has(signal);
+  }
+
   /** Such as "traces and metrics: the collector at … refuses connections". Undefined while all exports succeed. */
   describe(): string | undefined {
     if (this.#causes.size === 0) return undefined;
@@ -56,6 +60,14 @@ const GRPC_RULES: Rules = [
   [/RESOURCE_EXHAUSTED.*larger than/, TOO_LARGE],
   [/Protocol error/, `does not answer in gRPC ${USE_HTTP}`],
 ];
+
+/** HTTP's Bad Request and Unprocessable Content, and gRPC's INVALID_ARGUMENT. */
+const INVALID_DATA_CODES: ReadonlySet<unknown> = new Set([400, 422, 3]);
+
+/** Whether the collector has refused the data itself. OTLP forbids sending such data again. */
+export function isDataRefused(error: unknown): boolean {
+  return INVALID_DATA_CODES.has((error as { code?: unknown } | undefined)?.code);
+}
 
 /** Returns a phrase to follow the collector's name. It never quotes a response, which could repeat a secret header. */
 export function describeExportError(error: unknown, protocol: Protocol): string {

@@ -38,7 +38,7 @@ export const logExporters: Exporters<LogRecordExporter> = {
   console: async () => new (await import("@opentelemetry/sdk-logs")).ConsoleLogRecordExporter(),
 };
 
-export interface SignalOptions<Batch> extends Pick<ConnectionOptions<Batch>, "signal" | "failures" | "emptyBatch"> {
+export interface SignalOptions<Batch> extends Pick<ConnectionOptions<Batch>, "signal" | "failures"> {
   readonly names: readonly Exporter[];
   readonly options: Options;
   readonly log: Logger;

@@ -33,13 +33,14 @@ export class Identity {
   }
 
   setCluster(id: string): void {
+    // A new agent has an empty id until it has registered.
+    if (id === "") return;
     this.#cluster = id;
     this.#known.resolve();
   }
 
-  /** Resolves to the cluster id once it is known, or to undefined if `timeout` resolves first. */
-  async cluster(timeout: Promise<unknown>): Promise<string | undefined> {
-    await Promise.race([this.#known.promise, timeout]);
-    return this.#cluster;
+  /** Resolves when the attributes have the cluster's id. */
+  get complete(): Promise<void> {
+    return this.#known.promise;
   }
 }

@@ -14,18 +14,42 @@ import { delay } from "../util/async/abort.ts";
 import type { Identity } from "./identity.ts";
 import { parseKeyValueList } from "./key-value-list.ts";
 
-/** Exports wait up to this long for the cluster id, so that each time series keeps one identity. */
+/** Logs and spans wait only this long for the cluster's id, because they show why a process cannot reach its cluster. */
 const CLUSTER_MS = 10_000;
+const NAMESPACE = "service.namespace";
+
+export interface ProcessResource {
+  /** It gains the cluster's id whenever that becomes known. */
+  readonly resource: Resource;
+  /** Resolves when the resource has its final attributes. */
+  readonly identified: Promise<void>;
+}
 
 /** Our attributes; OTEL_RESOURCE_ATTRIBUTES and OTEL_SERVICE_NAME win over them. */
-export function createResource(identity: Identity, stopping: AbortSignal): Resource {
-  const timeout = delay(CLUSTER_MS, stopping).catch(() => {});
-  const own = resourceFromAttributes({ ...identity.attributes, "service.namespace": identity.cluster(timeout) });
-  const detected = detectResources({ detectors: [hostDetector, osDetector, withoutCommandLine(processDetector)] });
-  return defaultResource()
-    .merge(detected)
-    .merge(own)
-    .merge(resourceFromAttributes(configuredAttributes(process.env)));
+export function createResource(identity: Identity, stopping: AbortSignal): ProcessResource {
+  const configured = configuredAttributes(process.env);
+  const identified = NAMESPACE in configured ? Promise.resolve() : identity.complete;
+  const detected = defaultResource().merge(detectResources({ detectors: [hostDetector, osDetector, withoutCommandLine(processDetector)] }));
+  const current = (): Resource => resourceFromAttributes({ ...detected.attributes, ...identity.attributes, ...configured });
+  let isPending = true;
+  const settled = (async () => {
+    await detected.waitForAsyncAttributes?.();
+    await Promise.race([identified, delay(CLUSTER_MS, stopping).catch(() => {})]);
+    isPending = false;
+  })();
+  // The SDK's own resources cannot change after their first export.
+  const resource: Resource = {
+    get attributes() {
+      return current().attributes;
+    },
+    get asyncAttributesPending() {
+      return isPending;
+    },
+    waitForAsyncAttributes: () => settled,
+    getRawAttributes: () => current().getRawAttributes(),
+    merge: (other) => current().merge(other),
+  };
+  return { resource, identified };
 }
 
 /** The SDK's own detector silently drops all attributes if one is invalid. */

@@ -1,8 +1,7 @@
 /** Wires the OpenTelemetry SDK. Imported by start.ts only when something is exported, exporters only when used. */
 
-import { DiagLogLevel, diag, type MeterProvider } from "@opentelemetry/api";
+import { DiagLogLevel, diag, type MeterProvider, SeverityNumber } from "@opentelemetry/api";
 import { diagLogLevelFromString, setGlobalErrorHandler } from "@opentelemetry/core";
-import type { Resource } from "@opentelemetry/resources";
 import type { LogRecordExporter } from "@opentelemetry/sdk-logs";
 import type { PushMetricExporter, ResourceMetrics } from "@opentelemetry/sdk-metrics";
 
@@ -15,7 +14,7 @@ import type { Identity } from "./identity.ts";
 import type { Logger } from "./logs/logger.ts";
 import type { Metric } from "./metrics/metrics.ts";
 import { type Measured, telemetryOff } from "./off.ts";
-import { createResource } from "./resource.ts";
+import { createResource, type ProcessResource } from "./resource.ts";
 import type { SpanName } from "./traces/spans.ts";
 import { runInSpan, type Span, type SpanOptions, type Telemetry } from "./telemetry.ts";
 import { startTimeout, scaled } from "../util/async/timeout.ts";
@@ -42,8 +41,7 @@ export interface SdkOptions {
 }
 
 /** What all signals need. */
-interface Common {
-  readonly resource: Resource;
+interface Common extends ProcessResource {
   readonly version: string;
   readonly configuration: TelemetryConfiguration;
   readonly failures: ExportFailures;
@@ -53,7 +51,7 @@ interface Common {
 export async function startSdk({ configuration, identity, metrics, measured, failures, log }: SdkOptions): Promise<Telemetry> {
   const isSetUp = reportTrouble(log);
   const stopping = new AbortController();
-  const common = { resource: createResource(identity, stopping.signal), version: identity.attributes["service.version"]!, configuration, failures, log };
+  const common = { ...createResource(identity, stopping.signal), version: identity.attributes["service.version"]!, configuration, failures, log };
   const metering = await startMetrics(common, metrics);
   const observed = metering && { selfObsMeterProvider: metering.value };
   const tracing = await startTracing(common, observed);
@@ -108,7 +106,7 @@ async function startTracing(
   { resource, version, configuration, ...reporting }: Common,
   observed: Observed | undefined,
 ): Promise<Pipeline<Tracing> | undefined> {
-  const { collector, console } = await createExporters(spanExporters, { ...reporting, signal: "traces", names: configuration.traces, options: { ...observed }, emptyBatch: [] });
+  const { collector, console } = await createExporters(spanExporters, { ...reporting, signal: "traces", names: configuration.traces, options: { ...observed } });
   if (collector === undefined && console === undefined) return undefined;
   const [{ BatchSpanProcessor }, { createSampler }, { createTracer }, { Receipts }, { Redelivery }] = await Promise.all([
     import("@opentelemetry/sdk-trace"),
@@ -123,11 +121,14 @@ async function startTracing(
   const exporters = [receipts, console].filter((each) => each !== undefined);
   const processors = exporters.map((exporter) => new BatchSpanProcessor({ exporter, ...configuration.spanBatch, ...observed }));
   const sampler = createSampler(configuration.sampler);
+  const tracerOptions = { resource, scope: { name: "mesarch", version }, limits: configuration.spanLimits };
+  if (collector !== undefined) {
+    const startProbe = createTracer({ ...tracerOptions, sampler: () => true, onEnd: (span) => collector.export([span], () => {}) });
+    collector.sendProbe = () => startProbe("mesarch.export.probe").end();
+  }
   const startSpan = createTracer({
-    resource,
-    scope: { name: "mesarch", version },
+    ...tracerOptions,
     sampler,
-    limits: configuration.spanLimits,
     onEnd(span) {
       receipts?.ended(span);
       redelivery?.ended(span);
@@ -151,14 +152,15 @@ function stopAfterFailure(remaining: Pick<Pipeline<unknown>, "shutdown"> | undef
 }
 
 async function startMetrics(
-  { resource, version, configuration, ...reporting }: Common,
+  { resource, identified, version, configuration, ...reporting }: Common,
   metrics: readonly Metric[],
 ): Promise<Pipeline<MeterProvider> | undefined> {
   const { collector, console } = await createExporters(metricExporters, { ...reporting, signal: "metrics", names: configuration.metrics, options: {} });
   if (collector === undefined && console === undefined) return undefined;
   const { exportMetrics } = await import("./metrics/metering.ts");
   const exporters = [collector && withTemporality(collector), console as PushMetricExporter | undefined].filter((each) => each !== undefined);
-  const provider = exportMetrics(metrics, { resource, scope: { name: "mesarch", version }, exporters, interval: configuration.metricInterval });
+  const timing = { interval: configuration.metricInterval, identified, hasLastExportFailed: () => collector !== undefined && reporting.failures.has("metrics") };
+  const provider = exportMetrics(metrics, { resource, scope: { name: "mesarch", version }, exporters, ...timing });
   return { value: provider, shutdown: () => provider.shutdown() };
 }
 
@@ -172,13 +174,16 @@ async function startLogs(
   { resource, version, configuration, ...reporting }: Common,
   observed: Observed | undefined,
 ): Promise<Pipeline<void> | undefined> {
-  const created = await createExporters(logExporters, { ...reporting, signal: "logs", names: configuration.logs, options: { ...observed }, emptyBatch: [] });
+  const created = await createExporters(logExporters, { ...reporting, signal: "logs", names: configuration.logs, options: { ...observed } });
   const exporters = [created.collector, created.console as LogRecordExporter | undefined].filter((each) => each !== undefined);
   if (exporters.length === 0) return undefined;
   const [{ BatchLogRecordProcessor, LoggerProvider }, { exportLine }] = await Promise.all([import("@opentelemetry/sdk-logs"), import("./logs/log-export.ts")]);
   const processors = exporters.map((exporter) => new BatchLogRecordProcessor({ exporter, ...configuration.logBatch, ...observed }));
   const provider = new LoggerProvider({ resource, logRecordLimits: configuration.logLimits, processors });
   const logger = provider.getLogger("mesarch", version);
+  if (created.collector !== undefined) {
+    created.collector.sendProbe = () => logger.emit({ severityNumber: SeverityNumber.DEBUG, severityText: "debug", body: "export probe" });
+  }
   reporting.log.forward((line) => exportLine(logger, line));
   return { value: undefined, shutdown: () => provider.shutdown() };
 }

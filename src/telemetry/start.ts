@@ -4,7 +4,7 @@ import { trustHostAuthorities } from "../util/net/host-trust.ts";
 import { endpointOf, type Exporter, isForeign, NO_LIMIT_MS, readConfiguration } from "./configuration.ts";
 import { ExportFailures, SIGNALS } from "./export-failures.ts";
 import { type ProcessAttributes, Identity } from "./identity.ts";
-import { agentMetrics, daemonMetrics, frameworkMetrics, ingressMetrics, masterMetrics } from "./metrics/instruments.ts";
+import { agentMetrics, daemonMetrics, frameworkEventNames, frameworkMetrics, ingressMetrics, masterMetrics } from "./metrics/instruments.ts";
 import type { Logger } from "./logs/logger.ts";
 import { Metrics } from "./metrics/metrics.ts";
 import { type Measured, telemetryOff } from "./off.ts";
@@ -29,6 +29,7 @@ export async function startTelemetry({ role, log, ...facts }: TelemetryOptions):
   const identity = new Identity({ ...facts, service: `mesarch-${role}` });
   const metrics = new Metrics([...Object.values(metricsOf[role]), ...Object.values(daemonMetrics)]);
   observeRuntime(metrics.instruments);
+  if (role === "services" || role === "cron") for (const event of frameworkEventNames[role]) metrics.instruments.frameworkEvents.add(0, { event });
   const failures = new ExportFailures();
   const measured: Measured = {
     instruments: metrics.instruments,

@@ -113,6 +113,19 @@ test.serial.skipIf(IngressTools.missing)("every daemon exports what its /metrics
   await agree(t, "after the removal");
 });
 
+test.serial.skipIf(IngressTools.missing)("every export of every daemon has the cluster's id, and its first has all its counters", async (t) => {
+  const { clusterId } = JSON.parse((await cli("status", "-o", "json")).out).status;
+  t.deepEqual(
+    [...new Set(collector.exports.map(({ resource }) => `${resource["service.namespace"]}/${resource["service.name"]}`))].sort(),
+    ["agent", "cron", "ingress", "master", "services"].map((role) => `${clusterId}/mesarch-${role}`),
+  );
+  const counters = new Set(declared.filter(({ kind }) => kind === "counter").map(({ name }) => name));
+  const countersIn = ({ points }) => points.filter(({ name }) => counters.has(name)).map(({ name, attributes }) => [name, attributes]);
+  for (const exports of Map.groupBy(collector.exports, ({ resource }) => resource["service.instance.id"]).values()) {
+    t.deepEqual(countersIn(exports[0]), countersIn(exports.at(-1)));
+  }
+});
+
 test.serial.skipIf(IngressTools.missing)(
   "daemons whose exports fail are in the list of problems until the collector accepts them again",
   async (t) => {

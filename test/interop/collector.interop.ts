@@ -5,6 +5,8 @@ import { promisify } from "node:util";
 import test from "ava";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { startTelemetry } from "../../src/telemetry/start.ts";
+import { checkAlerts } from "../support/monitoring/alert-scenario.ts";
+import { Prometheus } from "../support/monitoring/prometheus.ts";
 import { eventually } from "../support/time/eventually.ts";
 import { missingPrerequisites, OtelCollector } from "./host.ts";
 import { startCollector } from "./otel-collector.ts";
@@ -12,6 +14,7 @@ import { startCollector } from "./otel-collector.ts";
 class Host {
   static readonly missing = missingPrerequisites("OpenTelemetry's collector", {
     "run scripts/install/collector-from-source.sh .tools/otelcol": OtelCollector.isBuilt,
+    "run scripts/install/test-tools.sh programs": Prometheus.missing === undefined,
   });
 }
 
@@ -24,6 +27,11 @@ function typesIn(page: string): Map<string, string> {
 
 test.serial.skipIf(Host.missing)("the collector configuration in the manual is valid", async (t) => {
   await t.notThrowsAsync(promisify(execFile)(OtelCollector.program, ["validate", `--config=${example}`]));
+});
+
+test.serial.skipIf(Host.missing)("exported metrics raise alerts for a slow failover and a lost quorum, and for no planned change", async (t) => {
+  const { endpoints, target } = await startCollector(t);
+  await checkAlerts(t, { endpoint: endpoints["http/protobuf"], target });
 });
 
 for (const protocol of ["grpc", "http/protobuf"] as const) {
@@ -57,7 +65,7 @@ for (const protocol of ["grpc", "http/protobuf"] as const) {
       return page.includes("mesarch_launches_total") && page;
     });
     const forwardedTypes = typesIn(forwarded);
-    for (const [name, type] of typesIn(own)) if (name !== "v8js_gc_duration_seconds") t.is(forwardedTypes.get(name), type, name);
+    for (const [name, type] of typesIn(own)) t.is(forwardedTypes.get(name), type, name);
     const value = (name: string): string | undefined =>
       forwarded
         .split("\n")

@@ -57,6 +57,7 @@ export async function startCollector(t: ExecutionContext, { passOn }: { readonly
   return {
     endpoints: { grpc: `http://127.0.0.1:${grpc}`, "http/protobuf": `http://127.0.0.1:${http}` },
     metrics,
+    target: `127.0.0.1:${page}`,
     read: (name: "traces" | "logs") => readFileSync(join(directory, `${name}.json`), "utf8"),
   };
 }

@@ -110,7 +110,7 @@ test("5.10 an outage that the leader survives has one figure in the history, the
     [durationMs],
   );
   t.deepEqual(
-    measurements.filter(({ name }) => name === "mesarch.stall.duration").map(({ value }) => value),
+    measurements.filter(({ name, attributes }) => name === "mesarch.outage.duration" && attributes.kind === "stall").map(({ value }) => value),
     [durationMs / 1000],
   );
 });

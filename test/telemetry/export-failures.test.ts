@@ -171,8 +171,33 @@ test.serial("a shutdown also stops the metrics, with a last export, if the spans
     OTEL_METRICS_EXPORTER: "otlp",
     OTEL_METRIC_EXPORT_INTERVAL: "3600000",
   });
+  await eventually("the first export", () => collector.exports[0]);
   telemetry.startSpan("mesarch.accept").end();
   await telemetry[Symbol.asyncDispose]();
-  await eventually("the last export", () => collector.exports[0]);
+  await eventually("the last export", () => collector.exports[1]);
   t.true(telemetry.warnings().includes("telemetry could not be flushed"));
+});
+
+test.serial("5.7 refused spans are not sent again, and count as received", async (t) => {
+  await using collector = await JsonCollector.start();
+  collector.status = 400;
+  const telemetry = await start(t, { ...collector.env, OTEL_EXPORTER_OTLP_TIMEOUT: "60000" });
+  telemetry.startSpan("mesarch.failover").end();
+  await telemetry.received();
+  t.regex(telemetry.exportFailure(), /refuses the data with HTTP status 400/);
+  collector.status = 200;
+  telemetry.startSpan("mesarch.accept").end();
+  await eventually("the end of the failure", () => telemetry.exportFailure() === undefined);
+  // A shutdown sends all spans that are kept for a retry.
+  await telemetry[Symbol.asyncDispose]();
+  t.like(collector.spans, [{ name: "mesarch.accept" }, undefined]);
+});
+
+test.serial("a failure lasts while the collector accepts only empty requests", async (t) => {
+  await using collector = await JsonCollector.start();
+  collector.status = 500;
+  const telemetry = await start(t, { ...collector.env, OTEL_EXPORTER_OTLP_TIMEOUT: "60000" });
+  telemetry.startSpan("mesarch.accept").end();
+  await eventually("a refused probe", () => collector.refusals >= 2);
+  t.regex(telemetry.exportFailure(), /HTTP status 500/);
 });

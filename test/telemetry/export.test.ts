@@ -272,7 +272,7 @@ test.serial("always_off is obeyed even for failovers", async (t) => {
 });
 
 test.serial("5.7 what is only printed is not received", async (t) => {
-  const refusing = createHttpServer((_request, response) => response.writeHead(400).end()).listen(0, "127.0.0.1");
+  const refusing = createHttpServer((_request, response) => response.writeHead(401).end()).listen(0, "127.0.0.1");
   await once(refusing, "listening");
   const print = console.dir;
   t.teardown(() => {

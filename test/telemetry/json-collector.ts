@@ -33,7 +33,9 @@ export class JsonCollector implements AsyncDisposable {
     return { OTEL_EXPORTER_OTLP_ENDPOINT: this.url, OTEL_EXPORTER_OTLP_PROTOCOL: "http/json" };
   }
 
-  #receive({ resourceSpans = [], resourceMetrics = [] }): number {
+  #receive({ resourceSpans = [], resourceMetrics = [], resourceLogs = [] }): number {
+    // OpenTelemetry's collector accepts an empty request without asking its pipeline.
+    if (resourceSpans.length + resourceMetrics.length + resourceLogs.length === 0) return 200;
     if (this.status !== 200) return (this.refusals++, this.status);
     this.spans.push(...resourceSpans.flatMap(({ scopeSpans }) => scopeSpans.flatMap(({ spans }) => spans)));
     for (const { resource, scopeMetrics } of resourceMetrics) {

@@ -8,20 +8,23 @@ import { stateName } from "../../core/model/task-state.ts";
 import { type Instruments, taskStates } from "../../telemetry/metrics/instruments.ts";
 import type { Follower } from "../standby/follower.ts";
 import type { LeaderLoop } from "../leading/leader-loop.ts";
+import { type MasterCondition, masterReadiness } from "./readiness.ts";
 
 export interface GaugeSources {
   readonly follower: Follower;
   readonly leadership: () => LeaderLoop | undefined;
   /** Last revision the leader says it wrote; undefined while none is heard. */
   readonly leaderRevision: () => number | undefined;
+  readonly condition: () => MasterCondition;
   /** Empty unless this master leads. */
   readonly problems: () => readonly Problem[];
 }
 
 /** Returns what ends it. */
-export function observeMaster(instruments: Instruments, { follower, leadership, leaderRevision, problems }: GaugeSources): () => void {
+export function observeMaster(instruments: Instruments, { follower, leadership, leaderRevision, condition, problems }: GaugeSources): () => void {
   const ends = [
     instruments.leaderStatus.observe((report) => report(leadership() === undefined ? 0 : 1)),
+    instruments.leaderAvailable.observe((report) => report(masterReadiness(condition()).checks.some(({ problem }) => problem !== undefined) ? 0 : 1)),
     instruments.epoch.observe((report) => {
       const epoch = leadership()?.epoch ?? follower.tables.head?.epoch;
       if (epoch !== undefined) report(epoch.revision);

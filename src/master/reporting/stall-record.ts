@@ -36,7 +36,7 @@ export class StallRecord {
       this.#exportedMs = ledMs;
       const attributes = { "mesarch.epoch": epoch, "mesarch.master.id": master, "mesarch.gap.uncertain_ms": uncertainMs, "mesarch.drill.id": drill };
       telemetry.startSpan("mesarch.stall", { startTime: beganAtMs, attributes }).end(undefined, beganAtMs + durationMs);
-      telemetry.instruments.stallDuration.record(durationMs / 1000);
+      telemetry.instruments.outageDuration.record(durationMs / 1000, { kind: drill ? "drill" : "stall" });
     }
   }
 }

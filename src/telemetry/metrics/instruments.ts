@@ -26,7 +26,7 @@ export interface Gauge<K extends string> {
 
 export type MetricAttributes<K extends string> = [K] extends [never] ? [] : [attributes: Readonly<Record<K, string>>];
 
-/** Attribute keys with their known values. A counter starts at 0 for each of these values. */
+/** Attribute keys with their known values. A counter or histogram starts at 0 for each of these values. */
 export type Keys<K extends string = string> = Readonly<Record<K, readonly string[]>>;
 
 export interface Declaration<Kind extends InstrumentKind = InstrumentKind, K extends string = string> {
@@ -38,6 +38,8 @@ export interface Declaration<Kind extends InstrumentKind = InstrumentKind, K ext
   readonly keys: Keys<K>;
   /** Upper bounds of a histogram's buckets, in its unit. */
   readonly boundaries?: readonly number[];
+  /** The gauge is 1 while a condition holds, so 0 means the same as no series. */
+  readonly isCondition?: true;
 }
 
 /**
@@ -57,6 +59,7 @@ const counter = declare("counter");
 const gauge = declare("gauge");
 const upDownCounter = declare("updowncounter");
 const total = declare("total");
+const condition: Declare<"gauge"> = (...args) => ({ ...gauge(...args), isCondition: true });
 
 function declare<Kind extends InstrumentKind>(kind: Kind): Declare<Kind> {
   return (name, unit, description, keys) => ({ kind, name, unit, description, keys: keys ?? ({} as NonNullable<typeof keys>) });
@@ -76,6 +79,7 @@ function histogram<const K extends string = never>(
 const COMMIT_SECONDS = [0.001, 0.002, 0.004, 0.006, 0.008, 0.012, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2, 5];
 /** Covers the range from a detected crash to an expired lease and beyond. */
 const FAILOVER_SECONDS = [0.01, 0.025, 0.05, 0.1, 0.15, 0.2, 0.3, 0.5, 0.75, 1, 1.5, 2, 3, 5, 10, 30];
+const OUTAGE_SECONDS = [0.5, 1, 2, 5, 10, 30, 60, 300];
 /** From a forked command to a large image pulled. */
 const START_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 15, 60, 300];
 /** Covers garbage collections from a minor one to a pause that peers notice. */
@@ -83,6 +87,8 @@ const PAUSE_SECONDS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1];
 const ROWS = [1, 2, 4, 8, 16, 32, 64, 96, 128, 256, 512];
 
 const CAUSES = ["bootstrap", "crash", "silence", "stuck", "handover", "expiry"];
+
+export const outageKinds = Object.freeze(["failover", "handover", "stall", "drill", "cold_start"] as const);
 
 /** The Mesos names, with the terminal states last. */
 export const taskStates = Object.freeze([
@@ -105,12 +111,13 @@ export const taskStates = Object.freeze([
 /** Only the leader reports cluster-wide metrics. */
 export const masterMetrics = Object.freeze({
   leaderStatus: upDownCounter("mesarch.leader.status", "{leader}", "1 on the leading master, 0 on a standby"),
+  leaderAvailable: condition("mesarch.leader.available", "{leader}", "1 while this master knows a leader and reaches etcd, so that calls are served"),
   failoverDuration: histogram(
     "mesarch.failover.duration", "s", "Time from when a leader last served calls to the end of a phase",
     FAILOVER_SECONDS, { phase: failoverPhases },
   ),
   failovers: counter("mesarch.failover.total", "{failover}", "Leadership takeovers, by cause", { cause: CAUSES }),
-  stallDuration: histogram("mesarch.stall.duration", "s", "Time in which a leader could not serve calls, but stayed the leader", FAILOVER_SECONDS),
+  outageDuration: histogram("mesarch.outage.duration", "s", "Time in which no leader served calls", OUTAGE_SECONDS, { kind: outageKinds }),
   standbyLag: gauge("mesarch.standby.lag", "{revision}", "Registry revisions by which this standby lags behind the leader's last write"),
   commitDuration: histogram(
     "mesarch.registry.commit.duration", "s", "Duration of a registry commit, by outcome",
@@ -126,7 +133,7 @@ export const masterMetrics = Object.freeze({
     state: ["confirmed", "unconfirmed", "disconnected", "unreachable"],
   }),
   silentHosts: upDownCounter("mesarch.hosts.silent", "{agent}", "Registered agents that are silent or overdue, reported by the leader"),
-  problems: gauge("mesarch.problems", "{problem}", "1 for each entry in the list of problems, reported by the leader and the frameworks", {
+  problems: condition("mesarch.problems", "{problem}", "1 for each entry in the list of problems, reported by the leader and the frameworks", {
     kind: [], subject: [], severity: ["failure", "warning"],
   }),
   agentVerdicts: counter("mesarch.hosts.verdicts", "{verdict}", "The leader's verdicts on agents and their hosts", {
@@ -150,6 +157,11 @@ export const masterMetrics = Object.freeze({
   operationsPending: upDownCounter("mesarch.operations.pending", "{operation}", "Offer operations that agents have not finished, reported by the leader"),
   launches: counter("mesarch.launches", "{task}", "Task launches committed to the registry"),
 });
+
+/** A master exports a change of these without waiting for the interval, because their alerts are quicker than the interval. */
+export const watchedMetrics: ReadonlySet<Declaration> = new Set(
+  (["leaderStatus", "leaderAvailable", "outageDuration", "agents", "silentHosts", "problems"] as const).map((name) => masterMetrics[name]),
+);
 
 export const agentMetrics = Object.freeze({
   taskUpdates: counter("mesarch.task.updates", "{update}", "Task status updates accepted, by state", { state: taskStates }),
@@ -195,15 +207,15 @@ export const frameworkMetrics = Object.freeze({
   frameworkEvents: counter("mesarch.framework.events", "{event}", "Launches, failures, deployments and runs", { event: [] }),
   frameworkRequests: histogram(
     "mesarch.framework.request.duration", "s", "Time until the API begins its response",
-    START_SECONDS, { method: [], status: [] },
+    START_SECONDS, { method: ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OTHER"], status: ["2xx", "4xx", "5xx"] },
   ),
   workloads: gauge("mesarch.workloads", "{workload}", "Services and jobs by health state", { kind: [], state: [] }),
   // The frameworks limit the number of services and jobs that have these series.
-  serviceHealth: gauge("mesarch.service.health", "{service}", "1 for the service's health state", { service: [], state: [] }),
+  serviceHealth: condition("mesarch.service.health", "{service}", "1 for the service's health state", { service: [], state: [] }),
   serviceReady: gauge("mesarch.service.instances.ready", "{instance}", "Ready instances of any version", { service: [] }),
   serviceDesired: gauge("mesarch.service.instances.desired", "{instance}", "Instances that the service should have", { service: [] }),
   serviceRestarts: total("mesarch.service.restarts", "{restart}", "Instances that ended unexpectedly", { service: [] }),
-  serviceRollout: gauge(
+  serviceRollout: condition(
     "mesarch.service.rollout", "{service}", "1 for the state of the latest rollout: `blocked`, `step`, `rolling`, `done`, `failed`, `rolling_back` or `rolled_back`",
     { service: [], state: [] },
   ),
@@ -214,10 +226,23 @@ export const frameworkMetrics = Object.freeze({
     { service: [], reason: [] },
   ),
   serviceImageAtRisk: gauge("mesarch.service.image.at_risk", "{service}", "1 while an uploaded image of the service is on too few hosts", { service: [] }),
-  jobHealth: gauge("mesarch.job.health", "{job}", "1 for the job's health state", { cron_job: [], state: [] }),
+  jobHealth: condition("mesarch.job.health", "{job}", "1 for the job's health state", { cron_job: [], state: [] }),
   jobLastSuccess: gauge("mesarch.job.last_success.timestamp", "s", "End of the last successful run, since 1970; 0 if there was none", { cron_job: [] }),
   jobLastDuration: gauge("mesarch.job.last_success.duration", "s", "Duration of the last successful run", { cron_job: [] }),
   jobFailures: total("mesarch.job.failures", "{run}", "Runs that started and did not succeed, after their retries", { cron_job: [] }),
+});
+
+/** The values of `event` in `mesarch.framework.events`, which start at 0. */
+export const frameworkEventNames = Object.freeze({
+  services: [
+    ...["defined", "removed"].map((change) => `service_${change}`),
+    ...["started", "succeeded", "superseded", "failed"].map((change) => `deployment_${change}`),
+    ...taskStates.map((state) => state.toLowerCase()),
+  ],
+  cron: [
+    "launched", "launch_dropped", "clock_set_back",
+    ...["succeeded", "failed", "timed_out", "killed", "missed", "skipped", "unknown"].map((outcome) => `run_${outcome}`),
+  ],
 });
 
 /** Only services with routes have series, which end when their routes are removed. */

@@ -16,6 +16,9 @@ export interface Distribution {
   readonly attributes: Attributes;
   readonly counts: readonly number[];
   readonly sum: number;
+  /** Both are infinite until the first value. */
+  readonly min: number;
+  readonly max: number;
 }
 
 export type Metric = CounterMetric | ObservedMetric | HistogramMetric;
@@ -97,18 +100,27 @@ export class CounterMetric implements Counter<string> {
   }
 }
 
+interface Tally {
+  counts: number[];
+  sum: number;
+  min: number;
+  max: number;
+}
+
+function emptyTally(boundaries: readonly number[]): Tally {
+  return { counts: Array<number>(boundaries.length + 1).fill(0), sum: 0, min: Infinity, max: -Infinity };
+}
+
 export class HistogramMetric implements Histogram<string> {
   readonly declaration: Declaration;
-  /** Also receives every measurement, for an exporter that does its own aggregation. */
-  listener: ((value: number, attributes?: Attributes) => void) | undefined;
   readonly #boundaries: readonly number[];
-  readonly #series: Series<{ readonly attributes: Attributes; readonly counts: number[]; sum: number }>;
+  readonly #series: Series<{ readonly attributes: Attributes } & Tally>;
+  readonly #forks: HistogramMetric[] = [];
 
   constructor(declaration: Declaration) {
     this.declaration = declaration;
-    const boundaries = declaration.boundaries ?? [];
-    this.#boundaries = boundaries;
-    this.#series = new Series(declaration, (attributes) => ({ attributes, counts: Array<number>(boundaries.length + 1).fill(0), sum: 0 }));
+    this.#boundaries = declaration.boundaries ?? [];
+    this.#series = new Series(declaration, (attributes) => ({ attributes, ...emptyTally(this.#boundaries) }));
   }
 
   record(value: number, attributes?: Attributes): void {
@@ -116,7 +128,20 @@ export class HistogramMetric implements Histogram<string> {
     const bucket = this.#boundaries.findIndex((boundary) => value <= boundary);
     series.counts[bucket < 0 ? this.#boundaries.length : bucket]! += 1;
     series.sum += value;
-    this.listener?.(value, attributes);
+    series.min = Math.min(series.min, value);
+    series.max = Math.max(series.max, value);
+    for (const fork of this.#forks) fork.record(value, attributes);
+  }
+
+  /** Returns an empty histogram that also receives every later value, and can be reset independently. */
+  fork(): HistogramMetric {
+    const fork = new HistogramMetric(this.declaration);
+    this.#forks.push(fork);
+    return fork;
+  }
+
+  reset(): void {
+    for (const series of this.#series.all) Object.assign(series, emptyTally(this.#boundaries));
   }
 
   distributions(): readonly Distribution[] {

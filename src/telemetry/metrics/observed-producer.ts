@@ -8,6 +8,8 @@
  *     collection   1: standby   2: leader   3: standby   4: standby
  *     exported     0            3           0            nothing
  *
+ * So does a series of a gauge that is 1 while a condition holds, so that its alert ends with the condition.
+ *
  * The first collection also ends the declared series, because an earlier process with the same identity may have crashed as the leader.
  */
 import { type HrTime, ValueType } from "@opentelemetry/api";
@@ -23,11 +25,11 @@ import {
 } from "@opentelemetry/sdk-metrics";
 import { combinations, type ObservedMetric, type Point } from "./metrics.ts";
 
-export interface ProducerOptions {
+export interface ProducerOptions<M = ObservedMetric> {
   readonly resource: Resource;
   readonly scope: InstrumentationScope;
-  readonly metrics: readonly ObservedMetric[];
-  /** The temporality that the exporter wants for totals. Gauges and updowncounters always have their current value. */
+  readonly metrics: readonly M[];
+  /** The temporality that the exporter wants for totals or histograms. Gauges and updowncounters always have their current value. */
   readonly temporality: AggregationTemporality;
 }
 
@@ -64,7 +66,7 @@ export class ObservedProducer implements MetricProducer {
   }
 
   #dataOf(metric: ObservedMetric, points: readonly Point[], endTime: HrTime): MetricData {
-    const { name, unit, description, kind } = metric.declaration;
+    const { name, unit, description, kind, isCondition } = metric.declaration;
     const isDelta = kind === "total" && this.#options.temporality === AggregationTemporality.DELTA;
     const previous = this.#previous.get(metric)!;
     const current = new Map<string, DataPoint<number>>();
@@ -78,7 +80,7 @@ export class ObservedProducer implements MetricProducer {
       current.set(key, point);
       exported.set(key, isDelta ? { ...point, value: value - (before?.value ?? 0), startTime: before?.endTime ?? point.startTime } : point);
     }
-    if (kind === "updowncounter") {
+    if (kind === "updowncounter" || isCondition === true) {
       for (const [key, point] of previous) if (!current.has(key)) exported.set(key, { ...point, value: 0, endTime });
     }
     this.#previous.set(metric, current);

@@ -1,6 +1,7 @@
 /** A failover told as one trace, by the new leader or one after it, from times that survived the old one. */
 
 import { failoverPhases, type FailoverPhase } from "./spans.ts";
+import type { outageKinds } from "../metrics/instruments.ts";
 import type { Telemetry } from "../telemetry.ts";
 import { relativeOf } from "./traceparent.ts";
 
@@ -37,10 +38,21 @@ const afterLoaded: ReadonlySet<FailoverPhase> = new Set(["agents_confirmed", "fi
  */
 export function recordFailover(telemetry: Telemetry, failover: FailoverRecord): string | undefined {
   const { startedAt, cause } = failover;
-  const { failoverDuration, failovers } = telemetry.instruments;
-  for (const { phase, end } of inOrder(failover)) failoverDuration.record((end - startedAt) / 1000, { phase });
+  const { failoverDuration, failovers, outageDuration } = telemetry.instruments;
+  for (const { phase, end } of inOrder(failover)) {
+    const seconds = (end - startedAt) / 1000;
+    failoverDuration.record(seconds, { phase });
+    if (phase === "loaded" && cause !== "bootstrap") outageDuration.record(seconds, { kind: outageKind(failover) });
+  }
   failovers.add(1, { cause });
   return traceFailover(telemetry, failover);
+}
+
+function outageKind({ cause, drill, startedAt }: FailoverRecord): (typeof outageKinds)[number] {
+  if (drill) return "drill";
+  const processStartedAt = Date.now() - process.uptime() * 1000;
+  if (startedAt < processStartedAt) return "cold_start";
+  return cause === "handover" ? "handover" : "failover";
 }
 
 /** The trace alone: of a failover that another process measured. */

@@ -2,6 +2,7 @@
 
 import { ExportResultCode, type ExportResult } from "@opentelemetry/core";
 import type { ReadableSpan, SpanExporter } from "@opentelemetry/sdk-trace";
+import { isDataRefused } from "../export-failures.ts";
 
 export interface EndedSpan extends ReadableSpan {
   /** Among all that ended, from 1. */
@@ -19,7 +20,7 @@ export class Receipts implements SpanExporter {
     this.#exporter = exporter;
   }
 
-  /** Resolves when all that has ended by now is received. What was dropped or refused counts when something later is. */
+  /** Resolves when all that has ended by now is received. What was dropped counts when something later is. */
   received(): Promise<void> {
     const number = this.#count;
     if (this.#received >= number) return Promise.resolve();
@@ -33,7 +34,9 @@ export class Receipts implements SpanExporter {
   export(spans: EndedSpan[], done: (result: ExportResult) => void): void {
     this.#exporter.export(spans, (result) => {
       const last = spans.at(-1);
-      if (result.code === ExportResultCode.SUCCESS && last !== undefined) this.#receivedUntil(last.place);
+      // Otherwise every later leader would send the refused spans again.
+      const isFinal = result.code === ExportResultCode.SUCCESS || isDataRefused(result.error);
+      if (isFinal && last !== undefined) this.#receivedUntil(last.place);
       done(result);
     });
   }

@@ -5,11 +5,12 @@
 import { type ExportResult, ExportResultCode } from "@opentelemetry/core";
 import type { ReadableSpan, SpanExporter } from "@opentelemetry/sdk-trace";
 import { RETRY_MS } from "../collector-connection.ts";
+import { isDataRefused } from "../export-failures.ts";
 import { isAlwaysSampled } from "./spans.ts";
 
 /** About 25 changes of leader. The oldest spans are given up first. */
 const MAX_PENDING = 256;
-/** A collector that keeps refusing these spans is not sent them forever. */
+/** Limits the retries while exports keep failing. */
 const MAX_AGE_MS = 3_600_000;
 
 export class Redelivery implements SpanExporter {
@@ -33,11 +34,12 @@ export class Redelivery implements SpanExporter {
 
   export(spans: ReadableSpan[], done: (result: ExportResult) => void): void {
     const unsent = spans.filter((span) => !this.#sent.has(span));
+    if (unsent.length === 0) return done({ code: ExportResultCode.SUCCESS });
     const kept = unsent.filter((span) => this.#pending.has(span));
     for (const span of kept) this.#sent.add(span);
     this.#exporter.export(unsent, (result) => {
       for (const span of kept) {
-        if (result.code === ExportResultCode.SUCCESS) this.#pending.delete(span);
+        if (result.code === ExportResultCode.SUCCESS || isDataRefused(result.error)) this.#pending.delete(span);
         else this.#sent.delete(span);
       }
       if (this.#pending.size > 0 && !this.#isClosed) this.#retry ??= setTimeout(() => this.#resend(), RETRY_MS).unref();

@@ -75,6 +75,7 @@ export const spanKinds = Object.freeze({
   "mesarch.handover.successor": "internal",
   "mesarch.handover.drained": "internal",
   "mesarch.handover.key_removed": "internal",
+  "mesarch.export.probe": "internal",
 } satisfies Record<string, SpanKind>);
 
 export type SpanName = Exclude<keyof typeof spanKinds, "mesarch.call"> | `mesarch.call ${string}`;

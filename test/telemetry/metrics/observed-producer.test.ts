@@ -43,3 +43,7 @@ test("a new series is exported however many others exist or have ended", async (
   const many = (prefix) => Object.fromEntries(Array.from({ length: 2_500 }, (_, i) => [`${prefix}${i}`, 1]));
   t.deepEqual(await exported(declarations.serviceReady, [many("old"), many("new")]), [many("old"), many("new")]);
 });
+
+test("the series of a problem ends with one 0, because a collector would keep showing it", async (t) => {
+  t.deepEqual(await exported(declarations.problems, [{ disk: 1 }, {}, {}]), [{ disk: 1 }, { disk: 0 }, {}]);
+});

@@ -1,0 +1,73 @@
+/**
+ * Decides when metrics are exported. A collector shows each export until the next one, which by default comes a minute later.
+ *
+ * | when                                | export      | because                                                      |
+ * | ----------------------------------- | ----------- | ------------------------------------------------------------ |
+ * | the cluster's id is not known yet   | never       | the id is part of the job, so the series would be in another |
+ * | the id has just become known        | immediately | counters must be seen at zero before their first event       |
+ * | a watched metric has changed        | within 5 s  | a moment without a leader must not look like a minute        |
+ * | watched metrics were not delivered  | every 5 s   | the same                                                     |
+ * | the interval ends, or the process   | always      |                                                              |
+ */
+import { globalErrorHandler } from "@opentelemetry/core";
+import { emptyResource } from "@opentelemetry/resources";
+import { type CollectionResult, PeriodicExportingMetricReader, type PeriodicExportingMetricReaderOptions } from "@opentelemetry/sdk-metrics";
+import { HistogramMetric, type Metric } from "./metrics.ts";
+
+export interface ReaderOptions {
+  /** Resolves when the resource has its final attributes. */
+  readonly identified: Promise<void>;
+  readonly watched: readonly Metric[];
+  readonly hasLastExportFailed: () => boolean;
+}
+
+const CHECK_INTERVAL_MS = 5_000;
+
+export class DaemonMetricReader extends PeriodicExportingMetricReader {
+  readonly #options: ReaderOptions;
+  #isIdentified: boolean = false;
+  #isClosed: boolean = false;
+  /** The values of the watched metrics in the latest collection. */
+  #collected: string | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(options: ReaderOptions & PeriodicExportingMetricReaderOptions) {
+    super(options);
+    this.#options = options;
+  }
+
+  override async collect(options?: { timeoutMillis?: number }): Promise<CollectionResult> {
+    if (!this.#isIdentified) return { resourceMetrics: { resource: emptyResource(), scopeMetrics: [] }, errors: [] };
+    this.#collected = await this.#readWatched();
+    return super.collect(options);
+  }
+
+  protected override onInitialized(): void {
+    super.onInitialized();
+    void this.#options.identified.then(() => {
+      this.#isIdentified = true;
+      return this.#checkAfter(0);
+    });
+  }
+
+  protected override onShutdown(): Promise<void> {
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+    return super.onShutdown();
+  }
+
+  #checkAfter(delayMs: number): void {
+    if (!this.#isClosed) this.#timer = setTimeout(() => void this.#check(), delayMs).unref();
+  }
+
+  async #check(): Promise<void> {
+    const { watched, hasLastExportFailed } = this.#options;
+    if (hasLastExportFailed() || (await this.#readWatched()) !== this.#collected) await this.forceFlush().catch(globalErrorHandler);
+    if (watched.length > 0) this.#checkAfter(CHECK_INTERVAL_MS);
+  }
+
+  async #readWatched(): Promise<string> {
+    const readings = this.#options.watched.map(async (metric) => (metric instanceof HistogramMetric ? metric.distributions() : metric.points()));
+    return JSON.stringify(await Promise.all(readings));
+  }
+}

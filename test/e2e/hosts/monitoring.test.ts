@@ -1,0 +1,68 @@
+/** The example's Prometheus monitors three hosts from `mesarch setup`. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import test from "ava";
+import { ThreeHosts } from "../../support/clusters/three-hosts/cluster.ts";
+import { Isolation } from "../../support/hosts/isolated-hosts.ts";
+import { ABOUT_CLUSTER, Prometheus } from "../../support/monitoring/prometheus.ts";
+import { eventually } from "../../support/time/eventually.ts";
+
+const Host = { missing: Isolation.missing ?? Prometheus.missing };
+const YEAR_SECONDS = 365 * 86_400;
+const read = (path: string): string => readFileSync(join(import.meta.dirname, "../../..", path), "utf8");
+
+let cluster, prometheus;
+
+test.before(async () => {
+  if (Host.missing) return;
+  cluster = await ThreeHosts.start({ master: "warm-up: false\npeer-heartbeat: 200ms\npeer-silence: 3s\n" });
+  prometheus = cluster.outside.load(import.meta.resolve("../../support/monitoring/remote-prometheus.ts"));
+});
+
+test.after.always(async () => {
+  await prometheus?.stop();
+  await cluster?.[Symbol.asyncDispose]();
+});
+
+/** Pending alerts count too, so that the test need not wait until they fire. A busy machine can make any failover slow. */
+async function alertsBecome(t, expected: string): Promise<void> {
+  const alerts = `ALERTS{${ABOUT_CLUSTER},alertname!~"MesarchNoBackups|MesarchFailoverSlow|MesarchLeadershipUnstable"}`;
+  let found;
+  await eventually(expected, async () => {
+    found = (await prometheus.query(alerts)).map(({ labels: { alertname, subject, instance } }) =>
+      `${alertname} ${subject ?? instance ?? ""}`.trim(),
+    );
+    return found.join() === expected;
+  }).catch(() => {});
+  t.deepEqual(found, [expected]);
+}
+
+test.serial.skipIf(Host.missing)("the example scrapes every daemon over TLS, with a token that lasts for years", async (t) => {
+  const files = {};
+  for (const [line, command, file] of read("examples/monitoring/prometheus.yml").matchAll(/(mesarch .*) > (\S+)/g)) {
+    t.true(read("docs/monitor/metrics.md").includes(line), line);
+    files[file] = `${await cluster.hosts[0].sh(`${command} --timeout 2m`)}\n`;
+  }
+  const { exp } = JSON.parse(Buffer.from(files["mesarch.token"].split(".")[1], "base64url"));
+  t.true(exp > Date.now() / 1000 + 9 * YEAR_SECONDS);
+  await prometheus.start(cluster.addresses, files);
+  await eventually("all targets", async () => {
+    const { activeTargets } = await prometheus.api("targets");
+    const failures = activeTargets.filter(({ health }) => health !== "up").map(({ scrapeUrl, lastError }) => `${scrapeUrl}: ${lastError}`);
+    if (failures.length > 0) throw new Error(failures.join("\n"));
+    return activeTargets.length === 12;
+  });
+  await prometheus.until('count by (service_namespace) (target_info{service_namespace!=""}) == 12');
+});
+
+test.serial.skipIf(Host.missing)("the power cut of a host with four daemons raises one alert", async (t) => {
+  await cluster.hosts[2].cutPower();
+  await prometheus.until('count(up == 0) == 4 and count(mesarch_problems{kind=~"host|master"}) == 2');
+  await alertsBecome(t, "MesarchHostsSilent h3");
+});
+
+test.serial.skipIf(Host.missing)("the loss of the quorum raises one alert", async (t) => {
+  await cluster.hosts[1].cutPower();
+  await prometheus.until('count(up == 0) >= 8 and count(ALERTS{alertname="MesarchNoLeader",alertstate="firing"})');
+  await alertsBecome(t, "MesarchNoLeader");
+});

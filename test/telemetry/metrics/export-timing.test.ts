@@ -1,0 +1,74 @@
+import { emptyResource } from "@opentelemetry/resources";
+import { AggregationTemporality } from "@opentelemetry/sdk-metrics";
+import test from "ava";
+import { masterMetrics } from "../../../src/telemetry/metrics/instruments.ts";
+import { exportMetrics } from "../../../src/telemetry/metrics/metering.ts";
+import { Metrics } from "../../../src/telemetry/metrics/metrics.ts";
+import { eventually } from "../../support/time/eventually.ts";
+
+/** A master's metrics, with an interval that never ends during a test. */
+function start(t, { temporality = AggregationTemporality.CUMULATIVE, ...options } = {}) {
+  const { all, instruments } = new Metrics(Object.values(masterMetrics));
+  const exports = [];
+  const exporter = {
+    export({ scopeMetrics }, done) {
+      exports.push(scopeMetrics.flatMap(({ metrics }) => metrics));
+      done({ code: 0 });
+    },
+    selectAggregationTemporality: () => temporality,
+    forceFlush: async () => {},
+    shutdown: async () => {},
+  };
+  const provider = exportMetrics(all, {
+    resource: emptyResource(),
+    scope: { name: "test" },
+    exporters: [exporter],
+    interval: { exportIntervalMillis: 3_600_000, exportTimeoutMillis: 60_000 },
+    identified: Promise.resolve(),
+    hasLastExportFailed: () => false,
+    ...options,
+  });
+  t.teardown(() => provider.shutdown());
+  const latest = (name) => exports.at(-1)?.find(({ descriptor }) => descriptor.name === name)?.dataPoints[0].value;
+  return { instruments, provider, exports, latest };
+}
+
+test("the first export follows the cluster's id, and has counters and histograms at zero", async (t) => {
+  const { promise: identified, resolve } = Promise.withResolvers();
+  const { provider, exports, latest } = start(t, { identified });
+  await provider.forceFlush();
+  t.deepEqual(exports, []);
+  resolve();
+  await eventually("an export", () => exports[0]);
+  t.is(latest("mesarch.failover.total"), 0);
+  t.like(latest("mesarch.failover.duration"), { count: 0, sum: 0, min: undefined });
+});
+
+test("a master exports a change of leader without waiting for the interval", async (t) => {
+  const { instruments, exports, latest } = start(t);
+  let status = 0;
+  instruments.leaderStatus.observe((report) => report(status));
+  await eventually("the standby", () => latest("mesarch.leader.status") === 0);
+  status = 1;
+  await eventually("the leader", () => latest("mesarch.leader.status") === 1);
+  t.is(exports.length, 2);
+});
+
+test("a master repeats a failed export without waiting for the interval", async (t) => {
+  const { exports } = start(t, { hasLastExportFailed: () => true });
+  t.truthy(await eventually("a second export", () => exports[1]));
+});
+
+for (const [name, expected] of [
+  ["CUMULATIVE", { count: 3, sum: 14, min: 2, max: 8 }],
+  ["DELTA", { count: 1, sum: 4, min: 4, max: 4 }],
+]) {
+  test(`a histogram is exported with the temporality ${name}`, async (t) => {
+    const { instruments, provider, exports, latest } = start(t, { temporality: AggregationTemporality[name] });
+    for (const rows of [2, 8]) instruments.batchRows.record(rows);
+    await eventually("an export", () => exports[0]);
+    instruments.batchRows.record(4);
+    await provider.forceFlush();
+    t.like(latest("mesarch.registry.batch.rows"), expected);
+  });
+}
