@@ -6,10 +6,10 @@
  *
  * A sound framework may also kill and launch, so only two patterns are violations:
  *
- * | in the reaction, it                              | unless it                                                   |
- * | ------------------------------------------------ | ----------------------------------------------------------- |
- * | kills most of its tasks                          | also kills outside reactions                                |
- * | keeps its tasks, and adds as many as it first had | also launches outside reactions, or was still starting up   |
+ * | in the reaction, it                               | unless it                                                 |
+ * | ------------------------------------------------- | --------------------------------------------------------- |
+ * | kills most of its tasks                           | also kills outside reactions                              |
+ * | keeps its tasks, and adds as many as it first had | also launches outside reactions, or was still starting up |
  *
  * Neither applies if a fault has recently hit one of those tasks or their hosts.
  */

@@ -115,9 +115,12 @@ export class UserFramework {
   async finish(): Promise<UserFrameworkRecord> {
     const check = await this.#check();
     using operator = this.#observed.operator();
+    const wasRunning = this.#exit === undefined;
     // Without a leader the run fails anyway, and its report is still wanted.
-    const fates = await this.#fates(operator).catch(() => ({}));
+    let fates = await this.#fates(operator).catch(() => ({}));
     const connected = (await frameworksOf(operator).catch(() => [])).flatMap((framework) => (framework.connected ? [framework.id] : []));
+    // A batch that has ended during these reads would seem to have left its last tasks running.
+    if (wasRunning && this.#exit !== undefined) fates = await this.#fates(operator).catch(() => ({}));
     const { command, proof: kind, allowsChurn } = this.#options;
     const outcome = { command, log: this.#log, readAt: monotonicMs(), exit: this.#exit, connected, fates };
     const proof = kind === "none" ? "skipped" : await this.#prove(operator);
