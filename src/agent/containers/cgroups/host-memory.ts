@@ -23,10 +23,21 @@ export function hostMemoryOf(meminfo: string, zfsStats: string, swaps: boolean):
     totalBytes: bytesOf("MemTotal"),
     availableBytes: bytesOf("MemAvailable") + swapBytes + cacheBytes,
     swaps: swaps && bytesOf("SwapTotal") > 0,
+    swapBytes: bytesOf("SwapTotal"),
   };
+}
+
+/** The memory that the kernel's OOM killer counts for a process, without the files that it would reclaim first. 0 if it has exited. */
+export function readProcessMemory(pid: number): number {
+  try {
+    const status = readFileSync(`/proc/${pid}/status`, "latin1");
+    return 1024 * (lastNumber(status, "RssAnon:") + lastNumber(status, "RssShmem:") + lastNumber(status, "VmSwap:"));
+  } catch {
+    return 0;
+  }
 }
 
 /** Returns the last number in the line that starts with `name`, or 0 without such a line. */
 function lastNumber(text: string, name: string): number {
-  return Number(new RegExp(`^${name} .*?(\\d+)(?: kB)?$`, "m").exec(text)?.[1] ?? 0);
+  return Number(new RegExp(`^${name}\\s.*?(\\d+)(?: kB)?$`, "m").exec(text)?.[1] ?? 0);
 }

@@ -8,6 +8,8 @@ export interface MemorySupply {
   readonly availableBytes: number;
   /** The host has swap that runs may use. */
   readonly swaps?: boolean;
+  /** All swap of the host. The kernel's scores are shares of the memory and the swap together. */
+  readonly swapBytes?: number;
 }
 
 export interface RunClaim extends MemoryClaim {
@@ -18,9 +20,13 @@ export interface RunClaim extends MemoryClaim {
 
 export interface MemoryUse extends RunClaim {
   readonly usedBytes: number;
+  /** Its weighted part of the memory that was taken last; see memory-growth.ts. */
+  readonly growth?: number | undefined;
 }
 
 const KILLED_FIRST = 1_000;
+/** The victim's lead in the kernel's ranking. A process that grows by more thousandths of the host than this overtakes it. */
+const VICTIM_LEAD = 50;
 /** For a run that requests no memory. It equals the least reservation of those that do. */
 const DEFAULT_RESERVATION_BYTES = 32 * 1024 ** 2;
 /** Below this, the kernel would drop the code of the daemons from its cache again and again, long before it kills a process. */
@@ -42,9 +48,9 @@ export function sumByGroup(uses: readonly MemoryUse[]): MemoryUse[] {
   return uses.toSorted((a, b) => b.usedBytes - a.usedBytes).map((use) => ({ ...use, usedBytes: totals.get(use.group ?? use.runId)! }));
 }
 
-/** Returns the run that is furthest beyond its reservation, if any is beyond it. */
+/** Among the runs beyond their reservations, returns the one that has grown most. If none has, it is the one that is furthest beyond. */
 export function chooseVictim(uses: readonly MemoryUse[]): MemoryUse | undefined {
-  return uses.filter((use) => excessOf(use) > 0).toSorted((a, b) => excessOf(b) - excessOf(a))[0];
+  return uses.filter(exceedsReservation).toSorted((a, b) => (b.growth ?? 0) - (a.growth ?? 0) || excessOf(b) - excessOf(a))[0];
 }
 
 /**
@@ -57,17 +63,17 @@ export function oomScoreOf({ memoryBytes = Infinity, keptMemoryBytes = memoryByt
 }
 
 /**
- * Returns the scores that put the runs beyond their reservations ahead of all others, by run id. The kernel compares single
- * processes, so with the initial scores it would spare a run whose memory is in many small processes or in a tmpfs.
+ * Returns the score that makes the kernel choose as `chooseVictim` does. The kernel adds the size of a single process, so it would kill
+ * a steady database before a smaller leak. For a run beyond its reservation, the score cancels the present size of its largest process.
+ * All such runs then stand at 1000, ahead of the others, and their further growth decides.
  */
-export function rank(uses: readonly MemoryUse[], totalBytes: number): Map<string, number> {
-  const hasVictim = chooseVictim(uses) !== undefined;
-  const scoreOf = (use: MemoryUse): number => {
-    if (excessOf(use) > 0) return KILLED_FIRST;
-    // A batch task then ranks as if it had no limit: behind the victims, and still ahead of the daemons.
-    return oomScoreOf(hasVictim && use.isBatch === true ? { ...use, isBatch: false, memoryBytes: Infinity } : use, totalBytes);
-  };
-  return new Map(uses.filter(({ hasOwnOomScore }) => hasOwnOomScore !== true).map((use) => [use.runId, scoreOf(use)]));
+export function rank(use: MemoryUse, victim: MemoryUse | undefined, totalBytes: number, largestProcessBytes: () => number): number {
+  if (exceedsReservation(use)) {
+    const score = KILLED_FIRST - Math.ceil((KILLED_FIRST * largestProcessBytes()) / totalBytes) + (use === victim ? VICTIM_LEAD : 0);
+    return Math.max(0, Math.min(KILLED_FIRST, score));
+  }
+  // A batch task then ranks as if it had no limit: behind the victim, and still ahead of the daemons.
+  return oomScoreOf(victim !== undefined && use.isBatch === true ? { ...use, isBatch: false, memoryBytes: Infinity } : use, totalBytes);
 }
 
 /** Whether the run's score can differ from 0. */
@@ -75,6 +81,14 @@ export function isRanked(claim: RunClaim): boolean {
   return claim.isBatch === true || mayExceedReservation(claim);
 }
 
+export function exceedsReservation(use: MemoryUse): boolean {
+  return excessOf(use) > 0;
+}
+
+export function reservationOf({ keptMemoryBytes = DEFAULT_RESERVATION_BYTES }: RunClaim): number {
+  return keptMemoryBytes;
+}
+
 function excessOf(use: MemoryUse): number {
-  return mayExceedReservation(use) ? use.usedBytes - (use.keptMemoryBytes ?? DEFAULT_RESERVATION_BYTES) : 0;
+  return mayExceedReservation(use) ? use.usedBytes - reservationOf(use) : 0;
 }

@@ -1,6 +1,6 @@
 /** Real containers in a small parent group, which stands for their host. */
 import test from "ava";
-import { readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ControlGroups } from "../../../../src/agent/containers/cgroups/control-groups.ts";
 import { ContainerRuntime } from "../../../../src/agent/containers/oci/runtime.ts";
@@ -47,7 +47,11 @@ async function smallHost(t) {
       claims.set(runId, limits);
       await this.containers.start({ ...spec, container: { sandbox, workingDirectory: sandbox, volumes: [], shmBytes: 1024 * MIB } });
       await eventually(() => groups.usedMemory(runId) >= usedMib * MIB, `the use of ${usedMib} MiB`);
-      return { runId, order: (text) => writeFileSync(join(sandbox, "orders"), `${text}\n`, { flag: "r+" }) };
+      return {
+        runId,
+        has: (file) => existsSync(join(sandbox, file)),
+        order: (text) => writeFileSync(join(sandbox, "orders"), `${text}\n`, { flag: "r+" }),
+      };
     },
   };
   await agent.open();
@@ -63,7 +67,7 @@ async function smallHost(t) {
   return agent;
 }
 
-test.serial.skipIf(Containers.missing)("in a shortage the agent kills only the run that is furthest beyond its reservation", async (t) => {
+test.serial.skipIf(Containers.missing)("in a shortage the agent kills only the run whose growth has caused it", async (t) => {
   const agent = await smallHost(t);
   const modest = await agent.start(160, 128, `${hold(128)}; wait`);
   const slightlyOver = await agent.start(32, 40, `${hold(40)}; wait`);
@@ -103,3 +107,17 @@ test.serial.skipIf(Containers.missing)(
     t.false(groups.hasOomKill(modest.runId));
   },
 );
+
+test.serial.skipIf(Containers.missing)("the kernel kills a sudden leak, and spares a larger run that is steady beyond its reservation", async (t) => {
+  const agent = await smallHost(t);
+  const database = await agent.start(32, 250, `${hold(250)}; wait`);
+  const leak = await agent.start(32, 0, `touch ready; ${READ_ORDER}; exec dd if=/dev/zero of=/dev/null bs=1G count=1`);
+  const scores = () => groups.processesIn(database.runId).map((pid) => Number(readFileSync(`/proc/${pid}/oom_score_adj`, "latin1")));
+  await eventually(() => leak.has("ready") && scores().every((score) => score < 500), "the ranking");
+  await agent.containers[Symbol.asyncDispose]();
+  leak.order("grow");
+  await eventually(() => [leak, database].some(({ runId }) => groups.hasOomKill(runId)), "the OOM kill");
+  await agent.open();
+  t.like(await agent.runs.until(leak.runId, "exited"), { memoryShortage: true });
+  t.false(groups.hasOomKill(database.runId));
+});

@@ -16,7 +16,7 @@ const farOver = { runId: "farOver", keptMemoryBytes: 10, usedBytes: 140 };
 const limited = { runId: "limited", keptMemoryBytes: 100, memoryBytes: 900, usedBytes: 300 };
 const batch = { runId: "batch", keptMemoryBytes: 50, memoryBytes: 50, usedBytes: 50, isBatch: true };
 
-test("the victim of a shortage is furthest beyond its reservation, whatever its limit", (t) => {
+test("if no run has grown, the victim of a shortage is furthest beyond its reservation, whatever its limit", (t) => {
   t.is(chooseVictim([within, over, farOver, batch]), farOver);
   t.is(chooseVictim([within, over, farOver, limited, batch]), limited);
   t.is(chooseVictim([within, { ...limited, usedBytes: 100 }, batch]), undefined);
@@ -36,10 +36,15 @@ test("free swap and the cache of ZFS count as available", (t) => {
 });
 
 test("runs beyond their reservations rank ahead of all others, even of batch tasks", (t) => {
-  const scores = (...uses) => Object.fromEntries(rank(uses, 1_000));
+  const scores = (...uses) => Object.fromEntries(uses.map((use) => [use.runId, rank(use, chooseVictim(uses), 1_000, () => 0)]));
   t.deepEqual(scores(within, over, farOver, limited, batch), { within: 600, over: 1000, farOver: 1000, limited: 1000, batch: 950 });
   t.deepEqual(scores(within, batch), { within: 600, batch: 1000 });
-  t.deepEqual(scores({ ...over, hasOwnOomScore: true }), {});
+});
+
+test("for the kernel, too, a small process that grows comes before a large one that is steady", (t) => {
+  const badness = (use, victim, grown = 0) => rank(use, victim, 1_000, () => use.usedBytes) + use.usedBytes + grown;
+  t.true(badness(over, over) > badness(limited, over));
+  t.true(badness(over, limited, 60) > badness(limited, limited), "a leak that began after the ranking");
 });
 
 test("the claim of a task with an infinite limit has only its reservation", (t) => {
@@ -63,13 +68,13 @@ test("in version 2, too, shared memory counts as used, and the page cache does n
 });
 
 function guarded(...uses) {
-  const world = { clock: new ManualClock(), uses: new Map(uses.map((use) => [use.runId, use])), usedBytes: 690, killed: [], measured: 0 };
+  const world = { clock: new ManualClock(), uses: new Map(uses.map((use) => [use.runId, use])), usedBytes: 690, killed: [], ranked: [], measured: 0 };
   const guard = new MemoryGuard({
     clock: world.clock,
     groups: {
       outerMemoryLimits: () => [{ limitBytes: 1_000, usedBytes: () => world.usedBytes }],
       usedMemory: (runId) => ((world.measured += 1), world.uses.get(runId).usedBytes),
-      processesIn: () => [],
+      processesIn: (runId) => (world.ranked.push(runId), []),
     },
     hostMemory: () => world.host ?? { totalBytes: 9_000, availableBytes: 9_000 },
     runs: () => world.uses.keys(),
@@ -86,6 +91,51 @@ test("runs are not measured again while the host's free memory stays the same", 
   const world = guarded(within, over);
   await world.poll();
   t.like(world, { measured: 2, killed: { length: 0 } });
+});
+
+test("a run that sets its own score keeps it", async (t) => {
+  const world = guarded(within, { ...over, hasOwnOomScore: true });
+  await world.poll();
+  t.deepEqual(world.ranked, ["within"]);
+});
+
+/** Each step lets some seconds pass, and then sets the use of some runs. Each run reserves 30 of the host's 1,000. */
+async function killedAfter(...steps) {
+  const world = guarded();
+  for (const [seconds, uses] of steps) {
+    await world.clock.advance(seconds * 1_000);
+    for (const [runId, usedBytes] of Object.entries(uses)) world.uses.set(runId, { runId, keptMemoryBytes: 30, usedBytes });
+    world.usedBytes = [...world.uses.values()].reduce((sum, { usedBytes }) => sum + usedBytes, 0);
+    await world.poll();
+    if (world.killed.length > 0) break;
+  }
+  return world.killed;
+}
+
+const series = (length, stepAt) => Array.from({ length }, (_, index) => stepAt(index));
+
+test("a shortage ends a leak of any speed, and spares a larger database that is steady", async (t) => {
+  for (const seconds of [0.25, 10, 3_600]) {
+    const leak = series(30, (index) => [seconds, { leak: 10 * index, db: 700 + 15 * (index % 2) }]);
+    t.deepEqual(await killedAfter([0, {}], [1, { db: 700 }], ...leak), ["leak"]);
+  }
+});
+
+test("a small leak is the victim on a host that has long been almost full", async (t) => {
+  t.deepEqual(await killedAfter([0, {}], [1, { db: 890, leak: 30 }], [3_600, { leak: 65 }]), ["leak"]);
+});
+
+test("a neighbour that takes the last few bytes is spared, if a leak has taken the rest", async (t) => {
+  t.deepEqual(await killedAfter([0, { db: 600, web: 40 }], [5, { leak: 290 }], [60, { web: 70 }]), ["leak"]);
+});
+
+test("a restarted agent finds the leak by its further growth", async (t) => {
+  t.deepEqual(await killedAfter([0, { db: 700, leak: 225 }], [1, { leak: 255 }]), ["leak"]);
+});
+
+test("memory that a run has freed again does not count as its growth", async (t) => {
+  const steps = [{ db: 600 }, { leak: 100 }, { db: 840 }, { db: 600 }, { leak: 340 }, { db: 615 }];
+  t.deepEqual(await killedAfter(...steps.map((uses) => [1, uses])), ["leak"]);
 });
 
 test("a lasting shortage ends one run after the other, but none within its reservation", async (t) => {
