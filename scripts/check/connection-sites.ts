@@ -12,7 +12,7 @@ export const CONNECTION_SITES: ConnectionSites = {
   },
   "a tenant, and a process connects in the task's network or as the task's user": {
     "src/agent/containers/channels/connect.ts": 1,
-    "src/agent/containers/oci/loopback-relay.ts": 3,
+    "src/agent/containers/oci/loopback-relay.ts": 1,
     "src/agent/health-checks/namespace-connector.ts": 3,
   },
   "a tenant, but only an agent may answer: see outside-containers.ts": {

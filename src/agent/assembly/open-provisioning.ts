@@ -34,7 +34,7 @@ export interface Provisioning {
 
 export async function openProvisioning(
   assembly: Assembly,
-  { runtime, containers }: TaskHost,
+  { runtime, containers, controlGroups }: TaskHost,
   activity: HostActivity,
   forwarder: Forwarder,
   cluster: ClusterNetwork,
@@ -91,6 +91,7 @@ export async function openProvisioning(
     networks: runtime && isolated,
     groupTables: runtime && (await openGroupTables(assembly, forwarder)),
     nameFiles,
+    relayHost: () => ({ runs: agent.agent!.state.runs, processesIn: (runId) => controlGroups?.processesIn(runId) ?? [] }),
   });
   const firewall: FirewallWatchOptions = {
     repair: (signal) => networks.repairFirewall(signal),

@@ -15,6 +15,7 @@ import type { Fills, RunVolumes } from "../../core/interfaces/task-volumes.ts";
 import type { CommandInfo, ContainerInfo, NetworkInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type ImageFacts, NO_IMAGE_SUPPORT } from "../../core/model/images/image-facts.ts";
 import { imageFactsOf } from "./image-facts.ts";
+import { type RelayHost, withOwners } from "./loopback-owners.ts";
 import { withLoopbackRelay } from "./loopback-ports.ts";
 import { nameRequestOf, withNames } from "./container-names.ts";
 import type { Preparation } from "./preparation/pipeline.ts";
@@ -34,6 +35,8 @@ export interface ProvisionerOptions {
   readonly isolation: Isolation;
   /** Where other agents can fetch this agent's images. */
   readonly address?: string | undefined;
+  /** Without it, containers cannot share a loopback port. */
+  readonly relayHost?: () => RelayHost;
   /** Looks up a user of this host. Without it, restricted runs get no images. */
   readonly findUser?: (name: string) => Promise<UserIds>;
 }
@@ -180,9 +183,14 @@ export class Provisioner {
     return { ...preparation, spec: await withNames(spec, request && { ...request, groupNames: preparation.groupNames }, nameFiles) };
   }
 
-  /** Must follow `nameContainer`. Throws `invalid`. */
-  addLoopbackRelay(preparation: Preparation): Preparation {
-    return { ...preparation, spec: withLoopbackRelay(preparation.spec, preparation.containerRequest.instance) };
+  /** Must follow `nameContainer`. Rejects with `invalid`, or a system error. */
+  async addLoopbackRelay(preparation: Preparation): Promise<Preparation> {
+    const spec = withLoopbackRelay(preparation.spec, preparation.containerRequest.instance);
+    const { container, runId } = spec;
+    const { relayHost } = this.#options;
+    if (container?.loopbackRelay === undefined || relayHost === undefined) return { ...preparation, spec };
+    const loopbackRelay = await withOwners(container.loopbackRelay, runId, relayHost());
+    return { ...preparation, spec: { ...spec, container: { ...container, loopbackRelay } } };
   }
 
   /** Returns the networks that a run joined before an agent restart, or undefined if it has none. Propagates the errors of `Networks`. */

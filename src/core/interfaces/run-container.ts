@@ -132,7 +132,11 @@ export interface LoopbackRelay {
     readonly targetPort: number;
     /** The container starts even if another program has the port. */
     readonly optional: boolean;
+    /** Set if another run of this agent relays the port now. */
+    readonly holder?: "ownProject" | "otherProject";
   }[];
+  /** The uid that creates the listening sockets. Relays with the same one share their ports. */
+  readonly socketUid?: number;
   /** If empty, those of the host. */
   readonly nameservers: readonly string[];
 }

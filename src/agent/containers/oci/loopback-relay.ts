@@ -16,16 +16,23 @@ const RETRY_MS = 5_000;
 
 /**
  * It writes to descriptor 3 why the container must not start, closes that when it listens, and exits when its input ends.
- * Several containers of a group may have the same port on one host. The relay that binds an abstract socket with the port's name serves
- * all of them. The others stay connected to that socket, and try again when it closes. Two more abstract sockets mark the port as
- * relayed, and for which project. A relay of another project refuses to start, even if the port is optional. One of the same project
- * waits, because the port's target changes in an update. A port that cannot be bound for another reason never prevents the start.
+ * The relays of a project share a port; runs/loopback-owners.ts explains how.
+ *
+ * | the port cannot be bound, because             | the container                  |
+ * | --------------------------------------------- | ------------------------------ |
+ * | its own project has it, but does not share it | starts                         |
+ * | another project has it                        | does not start                 |
+ * | any other program has it                      | starts if the port is optional |
+ * | of any other error                            | starts                         |
+ *
+ * The relay keeps trying such a port. Only in the first case does it keep root as its saved uid meanwhile, to create the socket later.
  */
 const RELAY = `
-  const { ports, nameservers, user, isRestricted } = JSON.parse(process.argv[1]);
-  const dropRights = () => { process.setgroups([]); process.setgid(user.gid); process.setuid(user.uid); };
+  const { ports, nameservers, socketUid, user, isRestricted } = JSON.parse(process.argv[1]);
   const ignore = () => {};
-  if (isRestricted) dropRights();
+  const actAs = (uid) => { try { process.seteuid(0); process.seteuid(uid); } catch {} return process.geteuid() === uid; };
+  process.setgroups([]);
+  process.setgid(user.gid);
   for (const signal of ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP"]) process.on(signal, ignore);
   process.stdin.on("close", () => process.exit()).resume();
   process.stderr.on("error", ignore);
@@ -47,47 +54,47 @@ const RELAY = `
     reset(client);
   }
   const reset = (socket) => (socket.destroyed || socket.writableEnded ? socket.destroy() : socket.resetAndDestroy());
-  const listen = (server, options) => events.once(server.on("error", ignore).listen(options), "listening").then(ignore, (error) => error);
-  const isBound = (path) => new Promise((resolve) => {
-    const socket = net.connect(path, () => { socket.destroy(); resolve(true); }).on("error", () => resolve(false));
-  });
 
-  async function open(entry) {
-    const { address, port, name, targetPort } = entry;
-    const path = "\\0mesarch-loopback-" + crypto.hash("sha256", [address, port, name, targetPort].join());
-    const standbys = new Set();
-    const claim = net.createServer((socket) => standbys.add(socket.on("error", ignore).on("close", () => standbys.delete(socket)).resume()));
-    claim.maxConnections = ${MAX_CONNECTIONS};
-    if (await listen(claim, { path })) {
-      net.connect(path).on("error", ignore).on("close", () => setTimeout(open, ${TAKEOVER_MS}, entry)).resume();
-      return;
-    }
-    const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (client) => forward(client, entry));
+  // No connection is forwarded under this uid, because listening on an IP address completes before the event loop continues.
+  async function listenAs(uid, entry, reusePort) {
+    const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (client) => forward(client, entry)).on("error", ignore);
     server.maxConnections = ${MAX_CONNECTIONS};
-    const markPath = "\\0mesarch-relayed-" + address + "-" + port;
-    const projectPath = "\\0mesarch-project-" + crypto.hash("sha256", [address, port, ...name.split(".").slice(1)].join());
-    const [mark, projectMark] = [0, 1].map(() => net.createServer((socket) => socket.destroy()));
-    const isRelayed = Boolean(await listen(mark, { path: markPath }));
-    const error = isRelayed || (await listen(server, { host: address, port }));
-    if (!error) return void (await listen(projectMark, { path: projectPath }));
-    mark.close();
-    claim.close();
-    for (const socket of standbys) socket.destroy();
-    setTimeout(open, ${RETRY_MS}, entry);
-    const remedy = "Choose another port, or connect to the service by its name";
-    const problem = (reason, isFatal) => {
-      return { message: util.format("port %d of %s cannot lead to %s: %s. %s", port, address, name.split(".")[0], reason, remedy), isFatal };
-    };
-    if (isRelayed && (await isBound(projectPath))) return problem("it has another target until an instance of this project stops", false);
-    if (isRelayed) return problem("it leads to another project on this host", true);
-    if (error.code === "EADDRINUSE") return problem("another program on this host has it", !entry.optional);
-    return problem(error.code, false);
+    const options = { host: entry.address, port: entry.port, reusePort };
+    const code = actAs(uid) ? await events.once(server.listen(options), "listening").then(ignore, (error) => error.code) : "EACCES";
+    if (!actAs(user.uid)) process.exit(1);
+    return code;
   }
 
-  Promise.all(ports.map(open)).then((problems) => {
-    if (!isRestricted) dropRights();
-    for (const { message, isFatal } of problems.filter(Boolean)) {
-      if (isFatal) { fs.writeSync(3, message); process.exit(1); }
+  async function open(entry) {
+    const code = await listenAs(socketUid, entry, true);
+    return code === "EACCES" ? listenAs(isRestricted ? user.uid : process.getuid(), entry, false) : code;
+  }
+
+  const isAwaited = ([{ holder }, code]) => code === "EADDRINUSE" && holder === "ownProject";
+  async function openAll(entries) {
+    const failures = [];
+    for (const entry of entries) {
+      const code = await open(entry);
+      if (code !== undefined) failures.push([entry, code]);
+    }
+    const waits = failures.some(isAwaited);
+    if (!waits && actAs(0)) process.setuid(user.uid);
+    if (failures.length > 0) setTimeout(openAll, waits ? ${TAKEOVER_MS} : ${RETRY_MS}, failures.map(([entry]) => entry));
+    return failures;
+  }
+
+  function problemOf({ holder, optional }, code) {
+    if (code !== "EADDRINUSE") return { reason: code, isFatal: false };
+    if (holder === "otherProject") return { reason: "it leads to another project on this host", isFatal: true };
+    return { reason: "another program on this host has it", isFatal: !optional };
+  }
+
+  openAll(ports).then((failures) => {
+    for (const [entry, code] of failures.filter((failure) => !isAwaited(failure))) {
+      const { reason, isFatal } = problemOf(entry, code);
+      const remedy = "Choose another port, or connect to the service by its name";
+      const message = util.format("port %d of %s cannot lead to %s: %s. %s", entry.port, entry.address, entry.name.split(".")[0], reason, remedy);
+      if (isFatal) { fs.writeSync(3, message); process.exit(); }
       console.error("mesarch: " + message);
     }
     fs.writeSync(3, "ready");
@@ -96,14 +103,16 @@ const RELAY = `
 
 /**
  * Returns shell commands that start the relay, and fail if it cannot listen. It ends with the shell, or with the program that the shell
- * executes, which holds descriptor 7. Descriptor 8 must be the task's error output.
+ * executes, which holds descriptor 7. If the relay dies first, that program is killed, because any task could then take the ports.
+ * Descriptor 8 must be the task's error output.
  */
 export function relayLines(directory: string, relay: LoopbackRelay, { uid, gid }: UserIds, isRestricted: boolean): string[] {
   const pipe = quote(join(directory, "relay"));
   const command = [...HELPER_NODE, "-e", RELAY, JSON.stringify({ ...relay, user: { uid, gid }, isRestricted })].map(quote).join(" ");
+  const supervise = `exec > /dev/null; wait $! || { echo "mesarch: the relay of the loopback ports has died" >&8; kill -KILL $$; }`;
   return [
     `rm -f ${pipe} && mkfifo -m 600 ${pipe} && exec 7<> ${pipe}`,
-    `relay=$(cd / && exec 7>&- && { env -i ${command} < ${pipe} 3>&1 > /dev/null 2>&8 8>&- & })`,
+    `relay=$(cd / && exec 7>&- && { { env -i ${command} < ${pipe} 3>&1 > /dev/null 2>&8 8>&- & ${supervise}; } & })`,
     `{ [ "$relay" = ready ] || ! echo "\${relay:-the relay of its loopback ports did not start}" >&2; }`,
   ];
 }

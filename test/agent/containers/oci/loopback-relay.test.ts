@@ -2,13 +2,14 @@
 import { spawn } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import ava from "ava";
 import { relayLines } from "../../../../src/agent/containers/oci/loopback-relay.ts";
+import { withOwners } from "../../../../src/agent/runs/loopback-owners.ts";
 import { withLoopbackRelay } from "../../../../src/agent/runs/loopback-ports.ts";
 import { freePorts } from "../../../../src/cli/dev/free-ports.ts";
 import { LOOPBACK_PORTS_LABEL } from "../../../../src/core/model/containers/loopback-ports.ts";
@@ -43,15 +44,57 @@ async function nameServer(t) {
   return `${LOOPBACK}:${socket.address().port}`;
 }
 
-/** `errors` resolves when the shell and the relay have ended. */
-async function start(t, relay) {
+/** Stands for a control group. */
+function processesInSession(leader) {
+  const sessionOf = (pid) => {
+    try {
+      return readFileSync(`/proc/${pid}/stat`, "latin1").split(") ").at(-1).split(" ")[3];
+    } catch {
+      return undefined;
+    }
+  };
+  return readdirSync("/proc")
+    .filter((pid) => sessionOf(pid) === String(leader))
+    .map(Number);
+}
+
+function hostOf(t) {
+  const keyDirectory = mkdtempSync(join(tmpdir(), "mesarch-relay-key"));
+  t.teardown(() => rmSync(keyDirectory, { recursive: true }));
+  const runs = new Map();
+  return { runs, keyDirectory, processesIn: (runId) => processesInSession(runs.get(runId).pid) };
+}
+
+/** `errors` resolves when the shell and the relay have ended. Without `shares`, the relay binds as those of release 0.6.0 do. */
+async function start(t, wanted, { principal = "ads", shares = true } = {}) {
+  const host = (t.context.host ??= hostOf(t));
   const directory = mkdtempSync(join(tmpdir(), "mesarch-relay "));
-  const shell = spawn("/bin/sh", ["-c", ["exec 8>&2", ...relayLines(directory, relay, NOBODY, true), "echo started", "exec cat"].join(" &&\n")]);
+  const task = {
+    labels: { labels: [{ key: LOOPBACK_PORTS_LABEL, value: JSON.stringify(wanted.ports.map((entry) => ({ ...entry, service: "app" }))) }] },
+    command: { environment: { variables: [{ name: DNS_SEARCH_VARIABLE, value: wanted.ports[0].name.replace(/^\w+\./, "") }] } },
+  };
+  const run = { id: directory, tasks: new Map([["task", { accepted: { task, framework: { principal } } }]]) };
+  host.runs.set(run.id, run);
+  const lines = relayLines(directory, shares ? await withOwners(wanted, run.id, host) : wanted, NOBODY, true);
+  const shell = spawn("/bin/sh", ["-c", ["exec 8>&2", ...lines, "echo started", "exec cat"].join(" &&\n")], { detached: true });
+  run.pid = shell.pid;
   const errors = text(shell.stderr);
   const stop = () => (shell.kill("SIGKILL"), errors);
   t.teardown(() => stop().then(() => rmSync(directory, { recursive: true })));
   const { done } = await shell.stdout[Symbol.asyncIterator]().next();
-  return { hasStarted: !done, stop };
+  const relayPid = host.processesIn(run.id).find((pid) => !done && readFileSync(`/proc/${pid}/cmdline`, "utf8").startsWith(process.execPath));
+  return { hasStarted: !done, stop, errors, relayPid };
+}
+
+const hasDroppedRoot = ({ relayPid }) => /^Uid:(\t65534){4}$/m.test(readFileSync(`/proc/${relayPid}/status`, "latin1"));
+
+/** Resolves with the result of a task's attempt to listen. It has the relay's user, and asks to share the port. */
+async function intrude(t, port) {
+  const script = `process.setuid(${NOBODY.uid});
+    net.createServer().on("error", ({ code }) => console.log(code)).listen({ host: "${LOOPBACK}", port: ${port}, reusePort: true }, () => console.log("listening"))`;
+  const child = spawn(process.execPath, ["-e", script]);
+  t.teardown(() => child.kill());
+  return String(await once(child.stdout, "data")).trim();
 }
 
 const exchange = (port, message) => text(connect({ host: LOOPBACK, port, allowHalfOpen: true }).end(message)).catch(() => "failed");
@@ -69,7 +112,8 @@ test("the port leads to an instance that accepts, for as long as one container o
   const [first, second] = [await start(t, relay), await start(t, relay)];
   t.deepEqual([first.hasStarted, second.hasStarted, await exchange(port, "a"), await exchange(port, "b")], [true, true, "a", "b"]);
   t.is(await first.stop(), "");
-  await eventually("the second relay", async () => (await exchange(port, "c")) === "c");
+  t.is(await exchange(port, "c"), "c", "the port is never free");
+  t.true(hasDroppedRoot(second));
   await second.stop();
   t.is(await exchange(port, "d"), "failed");
 });
@@ -90,6 +134,43 @@ test("a port that leads to another project keeps the container from starting, ev
   const second = await start(t, relayOf([{ ...entry, service: "second" }], LOOPBACK, {}, "blog.test"));
   t.false(second.hasStarted);
   t.regex(await second.stop(), /cannot lead to second: it leads to another project/);
+});
+
+test("another tenant gets no share of a port, even with the same project name and the same user", async (t) => {
+  const [port] = await freePorts(1);
+  const relay = relayOf([{ port, service: "app", targetPort: await echoServer(t) }], await nameServer(t));
+  await start(t, relay);
+  t.false((await start(t, relay, { principal: "bob" })).hasStarted);
+  t.deepEqual([await intrude(t, port), await exchange(port, "a")], ["EADDRINUSE", "a"]);
+});
+
+test("a task that takes the port while the relay is down keeps the next container from starting", async (t) => {
+  const [port] = await freePorts(1);
+  const relay = relayOf([{ port, service: "app", targetPort: 1 }]);
+  await (await start(t, relay)).stop();
+  t.is(await intrude(t, port), "listening");
+  const next = await start(t, relay);
+  t.false(next.hasStarted);
+  t.regex(await next.stop(), /another program on this host has it/);
+});
+
+test("a container ends when its relay dies, and another of its project keeps the port", async (t) => {
+  const [port] = await freePorts(1);
+  const relay = relayOf([{ port, service: "app", targetPort: await echoServer(t) }], await nameServer(t));
+  const [first] = await Promise.all([start(t, relay), start(t, relay)]);
+  process.kill(first.relayPid, "SIGKILL");
+  t.regex(await first.errors, /the relay of the loopback ports has died/);
+  t.is(await exchange(port, "a"), "a");
+});
+
+test("a container starts beside a relay of its project that does not share the port, and shares it afterwards", async (t) => {
+  const [port] = await freePorts(1);
+  const relay = relayOf([{ port, service: "app", targetPort: await echoServer(t) }], await nameServer(t));
+  const [old, next] = [await start(t, relay, { shares: false }), await start(t, relay)];
+  t.deepEqual([old.hasStarted, next.hasStarted], [true, true]);
+  await old.stop();
+  await eventually("the takeover", async () => (await exchange(port, "a")) === "a");
+  t.deepEqual([next, await start(t, relay)].map(hasDroppedRoot), [true, true]);
 });
 
 test("an instance with a new target starts beside the old one of its project, and then takes the port over", async (t) => {
