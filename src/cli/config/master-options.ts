@@ -116,7 +116,7 @@ export const masterOptions = {
   launchResend: duration({ doc: "Time after which a launch is sent again when its agent has not answered", default: "30s", min: 1_000, max: hour, group: agents }),
   killGrace: duration({ doc: "Time between SIGTERM and SIGKILL when neither the task nor the kill request sets it", default: "3s", max: hour, group: agents }),
 
-  offerTimeout: duration({ doc: "Time after which an unanswered offer is rescinded; 0: never", default: "0", max: 24 * hour, group: frameworks }),
+  offerTimeout: duration({ doc: "Time after which an unanswered offer is rescinded; 0: only while other frameworks wait for it", default: "0", max: 24 * hour, group: frameworks }),
   schedulerHeartbeat: duration({ doc: "Interval of HEARTBEAT events to schedulers", default: "15s", min: 100, max: hour, group: frameworks }),
   resubscribeWindow: duration({
     doc: "Time that frameworks have to resubscribe after a failover before they count as disconnected",

@@ -11,6 +11,7 @@ import type { Quotas } from "../model/offers/quota.ts";
 import { type Conversion, Resources } from "../model/resources/resources.ts";
 import type { RoleConsumption } from "../model/offers/role-consumption.ts";
 import { AgentLedger } from "./agent-ledger.ts";
+import { type Demand, demandFor } from "./demand.ts";
 import { explain } from "./explain.ts";
 import { refusalMs } from "./filters.ts";
 import { violations } from "./invariants.ts";
@@ -84,6 +85,7 @@ export class Allocator {
       const client = this.#state.clients.find(frameworkId, role);
       if (!client?.subscribed) continue;
       if (client.suppressed) this.#state.turns.resumed(client);
+      this.#state.turns.revived(client);
       this.#state.filters.clear(client);
       this.#state.clients.subscribe(client, false);
       this.#state.clients.refresh(client);
@@ -246,6 +248,16 @@ export class Allocator {
     agent.convert(client, resources);
     this.#state.turns.launched(client, agent);
     this.#state.countOffered(client, resources, -1);
+  }
+
+  /** Every framework in each of its roles. They may change during the iteration. */
+  clients(): Iterable<Claimant & { readonly wantsOffers: boolean }> {
+    return this.#state.clients.all();
+  }
+
+  /** Whether a client waits for the resources of an outstanding offer. */
+  demandFor(offer: Allocation, client: Claimant): Demand {
+    return demandFor(this.#state, offer, client);
   }
 
   // Claims

@@ -1,4 +1,5 @@
 /** All clients (a framework in one role) by framework and role; who wants offers, and for whom all agents are new. */
+import { existingValues } from "../../util/base/existing.ts";
 import type { Filters } from "./filters.ts";
 import type { Client, ShareTree } from "./share-tree.ts";
 import { NO_REQUIREMENTS } from "./offer-requirements.ts";
@@ -29,6 +30,10 @@ export class Clients {
 
   of(frameworkId: string): Client[] {
     return [...(this.#byFramework.get(frameworkId)?.values() ?? [])];
+  }
+
+  all(): IteratorObject<Client, undefined> {
+    return existingValues(this.#byFramework).flatMap((clients) => existingValues(clients));
   }
 
   /** Subscribed in its role; wants offers unless suppressed. */

@@ -152,10 +152,15 @@ export class QuotaTree {
 
   /** Whether the role could be offered all of `wanted` after these changes. */
   wouldAllow(role: string, wanted: Resources, changes: readonly QuotaChange[]): boolean {
+    return this.chopAfter(role, wanted, changes).shortages.length === 0;
+  }
+
+  /** The part of `wanted` that the role could be offered after these changes. */
+  chopAfter(role: string, wanted: Resources, changes: readonly QuotaChange[]): Chopped {
     for (const [each, { entries }, sign] of changes) charge(this.#accountsOf(each), entries, sign, true);
-    const { shortages } = chop(this.scopeOf(role), wanted);
+    const chopped = chop(this.scopeOf(role), wanted);
     for (const [each, { entries }, sign] of changes) charge(this.#accountsOf(each), entries, sign === 1 ? -1 : 1, true);
-    return shortages.length === 0;
+    return chopped;
   }
 
   /** Compares the counters with the offers, by role, and the free resources that the caller has found. */

@@ -57,6 +57,9 @@ export class Turns {
   #previous: AnswerTable = new WeakMap();
   /** The clients that have resumed in this period. */
   #resumed: WeakSet<Client> = new WeakSet();
+  /** The last turn before each client's latest REVIVE, and before the latest end of its suppression. */
+  readonly #revivedAfter: WeakMap<Client, number> = new WeakMap();
+  readonly #resumedAfter: WeakMap<Client, number> = new WeakMap();
   #period: number = 0;
   #lastTurn: number = 0;
 
@@ -74,10 +77,24 @@ export class Turns {
    * keep suppressing and reviving would otherwise starve the others.
    */
   resumed(client: Client): void {
+    this.#resumedAfter.set(client, this.#lastTurn);
     if (this.#resumed.has(client)) return;
     this.#resumed.add(client);
     this.#current.delete(client);
     this.#previous.delete(client);
+  }
+
+  revived(client: Client): void {
+    this.#revivedAfter.set(client, this.#lastTurn);
+  }
+
+  /** Whether the client has declined these resources since its suppression ended, and has revived since. A launch's remainder does not count. */
+  declineOf(client: Client, agent: AgentLedger, resources: Resources): "none" | "revived" | "current" {
+    const { turn, hasDeclined } = this.last(client, agent, resources);
+    const { launchTurn } = this.#of(client, agent);
+    const isRemainder = launchTurn > 0 && turn === launchTurn + 1;
+    if (!hasDeclined || isRemainder || turn <= (this.#resumedAfter.get(client) ?? 0)) return "none";
+    return turn <= (this.#revivedAfter.get(client) ?? 0) ? "revived" : "current";
   }
 
   launched(client: Client, agent: AgentLedger): void {

@@ -23,6 +23,7 @@ import type { Tx } from "./step/tx.ts";
 import * as updates from "./tasks/updates.ts";
 import * as hostChecks from "./hosts/checks.ts";
 import * as hostWatchers from "./hosts/watchers.ts";
+import * as oldOffers from "./offers/old-offers.ts";
 import * as network from "./network/rounds.ts";
 import * as claims from "./claims/upkeep.ts";
 import { searchDue } from "./claims/search.ts";
@@ -56,6 +57,7 @@ const table: { readonly [K in ClusterDeadline | OwnedDeadline]: Handler } = {
   network: network.due,
   newcomer: frameworks.retryDue,
   offer: offers.due,
+  oldOffers: oldOffers.due,
   operations: operations.deliverPending,
   ping: liveness.pingDue,
   preempt: searchDue,

@@ -161,6 +161,7 @@ export class MasterMachine {
       unfinished: new Unfinished(idNonce),
       offers: new Map(),
       offersByAgent: new Map(),
+      oldOffers: {},
       claims: new Claims(),
       inverseOffers: new InverseOffers(),
       agentsToReview: new Set(),

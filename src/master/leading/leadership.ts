@@ -259,6 +259,11 @@ export class Leadership {
         return void this.#probeHost(output);
       case "agentVerdict":
         return reportVerdict(telemetry, output, this.#deps.clock.now());
+      case "offersUnanswered":
+        return telemetry.log.warn("rescinding a framework's unanswered offers, because another waits", {
+          frameworkId: output.frameworkId,
+          name: output.name,
+        });
       case "authorities":
         return doors.metaIs(output.meta);
       case "alarm":

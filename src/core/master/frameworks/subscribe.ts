@@ -73,6 +73,7 @@ export function establish(
     capabilities,
     constraints,
     offers: new Set(),
+    answers: { isUnresponsive: false },
     since: tx.now,
   };
   state.subscriptions.put(subscription);

@@ -25,6 +25,12 @@ import * as holds from "./holds.ts";
  */
 const LEAST_REFUSAL = 1;
 
+/** The usual time is below the 30 s that the move or recovery of a volume waits for an offer. */
+export const ANSWER_MS = { usual: 20_000, unresponsive: 2_000 } as const;
+
+/** The length to which the name of an offer's holder is cut in explanations and in the log. */
+export const MAX_NAME_LENGTH = 128;
+
 /** A framework that had as many offers as it may have gets more once this many of them are gone. */
 const ROOM_FOR_OFFERS = 100;
 
@@ -151,6 +157,7 @@ export function decline(
   ids: readonly OfferID[],
   refuseSeconds: number | undefined,
 ): void {
+  subscription.answers.isUnresponsive = false;
   inSteps(state, tx, ids, (next, { value: id = "" }) => {
     const offer = subscription.offers.has(id) ? take(state, id) : undefined;
     if (offer === undefined) return;
@@ -173,7 +180,7 @@ export function giveBack(
 }
 
 /** Returns an offer that was taken out of the books, without a filter unless one is named. */
-export function release(state: MasterState, offer: Omit<Offer, "id" | "subscription">, now: number, refuseSeconds = 0): void {
+export function release(state: MasterState, offer: Allocation, now: number, refuseSeconds = 0): void {
   state.allocator.returnOffer(offer.frameworkId, offer.role, offer.agentId, offer.resources, refuseSeconds, now);
   request(state, now);
 }
@@ -187,15 +194,21 @@ function discard(state: MasterState, id: string, now: number, refuseSeconds = 0)
 }
 
 /** Enters an amount that the allocator has set aside into the books, as an offer. */
-export function keep(state: MasterState, subscription: Subscription, amount: Omit<Offer, "subscription">, now: number): Offer {
-  const offer: Offer = { ...amount, subscription: subscription.id };
+export function keep(state: MasterState, subscription: Subscription, amount: Allocation & Pick<Offer, "id">, now: number): Offer {
+  const offer: Offer = { ...amount, subscription: subscription.id, madeAt: now };
   state.offers.set(offer.id, offer);
   subscription.offers.add(offer.id);
   const onAgent = state.offersByAgent.get(offer.agentId);
   if (onAgent === undefined) state.offersByAgent.set(offer.agentId, new Set([offer.id]));
   else onAgent.add(offer.id);
   if (state.settings.offerTimeoutMs > 0) state.deadlines.set(`offer/${offer.id}`, now + state.settings.offerTimeoutMs);
+  else state.deadlines.setEarlier("oldOffers", now + answerMs(subscription));
   return offer;
+}
+
+/** The time for an answer while another framework waits; see old-offers.ts. */
+export function answerMs({ answers }: Subscription): number {
+  return answers.isUnresponsive ? ANSWER_MS.unresponsive : ANSWER_MS.usual;
 }
 
 /** At least what an offer's message takes: what the agent told of itself, and for each resource the roles again. */

@@ -9,8 +9,9 @@ import { MAX_EXAMINED } from "../../views/lists/scan.ts";
 import { frameworkTarget, type ViewFilter, viewFilterFor } from "../../views/view-filter.ts";
 import { findKey } from "../../registry/lookup.ts";
 import type { OperatorAnswer, Refusal } from "../../views/queries.ts";
+import { MAX_NAME_LENGTH } from "../offers/offers.ts";
 import { ITEMS_AT_ONCE } from "../state/in-steps.ts";
-import type { MasterState } from "../state/state.ts";
+import type { MasterState, Offer } from "../state/state.ts";
 import { unknownId } from "./command.ts";
 
 /** Explanations per response: a few milliseconds of work (13.9). A page always covers at least one agent. */
@@ -76,12 +77,8 @@ function explainAgent(state: MasterState, now: number, { frameworkId, roles, fil
   const unavailability = unavailabilityOf(state.tables, record);
   const condition = state.hosts.faults.has(agentId) ? "faulty" : state.hosts.silences.has(agentId) ? "silent" : undefined;
   const withheld = isDown ? "machineDown" : (drainStateOf(record) ?? condition);
-  const offered = new Set(
-    [...(state.offersByAgent.get(agentId) ?? [])].flatMap((id) => {
-      const offer = state.offers.get(id);
-      return offer?.frameworkId === frameworkId ? [offer.role] : [];
-    }),
-  );
+  const offers = [...(state.offersByAgent.get(agentId) ?? [])].flatMap((id) => state.offers.get(id) ?? []);
+  const offered = new Set(offers.filter((offer) => offer.frameworkId === frameworkId).map(({ role }) => role));
   return roles.map((role) => {
     const why = state.allocator.explain(frameworkId, role, agentId);
     const forMs = why.reason === "filtered" ? Math.max(0, Math.ceil(why.until - now)) : undefined;
@@ -92,10 +89,18 @@ function explainAgent(state: MasterState, now: number, { frameworkId, roles, fil
       role,
       reason,
       ...(reason === why.reason && causeOf(why, filter)),
+      ...(reason === "offeredToOthers" && holderOf(state, offers, role, filter)),
       ...(unavailability && { unavailability }),
       forMs: reason === "filtered" ? forMs : undefined,
     };
   });
+}
+
+/** Names the framework with the oldest offer that the role could use, if the caller may see that framework. */
+function holderOf({ tables }: MasterState, offers: readonly Offer[], role: string, filter: ViewFilter): Pick<OfferExplanation, "cause"> {
+  const id = offers.find(({ resources }) => !resources.usableBy(role).isEmpty)?.frameworkId;
+  if (id === undefined || !filter.framework(id)) return {};
+  return { cause: { roles: [], name: tables.frameworks.get(id)?.info?.name?.slice(0, MAX_NAME_LENGTH) || id } };
 }
 
 /** Names the quota, the reservations or the capability that withhold an offer. Roles that the caller may not see are omitted. */

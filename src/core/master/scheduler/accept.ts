@@ -176,6 +176,7 @@ function dropUnsupported(_state: MasterState, tx: Tx, subscription: Subscription
 
 /** Takes the offers out of the books; if they are not valid together, all of them end without a filter (10.2). */
 function claimOffers(state: MasterState, subscription: Subscription, ids: readonly OfferID[], now: number): Grant | Denial {
+  subscription.answers.isUnresponsive = false;
   const taken = new Map<string, Offer>();
   let message = ids.length === 0 ? "No offers specified" : undefined;
   for (const { value: id = "" } of ids) {

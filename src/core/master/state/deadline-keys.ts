@@ -13,6 +13,7 @@ export type ClusterDeadline =
   | "maintenanceSweep"
   | "network"
   | "ping"
+  | "oldOffers"
   | "preempt"
   | "prune"
   | "sweep"

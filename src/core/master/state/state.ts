@@ -2,6 +2,7 @@
  * What a leader knows beyond the tables: streams, offers, who is confirmed, deadlines. All of it dies with the
  * leadership; the next leader rebuilds it from the registry and from what its peers say again (4.4).
  */
+import type { Claimant } from "../../allocator/forecast.ts";
 import type { FairQueue } from "../../../util/base/fair-queue.ts";
 import { type Epoch, epochText } from "../../../util/base/epoch.ts";
 import type { Random } from "../../../util/base/random.ts";
@@ -56,6 +57,7 @@ export interface Offer {
   readonly agentId: string;
   readonly role: string;
   readonly resources: Resources;
+  readonly madeAt: number;
 }
 
 /** Streams that wait for `lead`, those with orders to deliver first, and those told it whose verdict is out. */
@@ -124,6 +126,8 @@ export interface MasterState {
   readonly offers: Map<string, Offer>;
   /** Ids of outstanding offers by agent. */
   readonly offersByAgent: Map<string, Set<string>>;
+  /** The unfinished scan for offers that other frameworks wait for. */
+  readonly oldOffers: { scan?: Iterator<[Offer, Claimant] | undefined, void> | undefined };
   readonly claims: Claims;
   readonly inverseOffers: InverseOffers;
   /** Agents whose maintenance or drain may need an action (17.6). */

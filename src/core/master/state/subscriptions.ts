@@ -15,6 +15,8 @@ export interface Subscription {
   /** In this leader's memory only, as its next SUBSCRIBE brings them again. */
   readonly constraints: FrameworkConstraints;
   readonly offers: Set<string>;
+  /** A framework is unresponsive from when an old offer of it is rescinded until it answers any offer (10.2). */
+  readonly answers: { isUnresponsive: boolean };
   /** When it began, monotonic milliseconds: from then on it heard everything (7.5). */
   readonly since: number;
 }

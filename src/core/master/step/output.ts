@@ -60,6 +60,8 @@ export type Output =
   | { readonly kind: "rows"; readonly token: Token; readonly rows: readonly Row[]; readonly isAll: boolean }
   /** An event of this leadership that the shell measures or acts on. */
   | { readonly kind: "milestone"; readonly name: Milestone }
+  /** For the log: a framework has begun to keep offers that others wait for (10.2). */
+  | { readonly kind: "offersUnanswered"; readonly frameworkId: string; readonly name: string }
   /** A warning for operators, logged once per cause. `traceparent` belongs to the task concerned. */
   | { readonly kind: "alarm"; readonly cause: string; readonly message: string; readonly traceparent?: string }
   /** The authorities whose certificates and tokens are valid from now on. */

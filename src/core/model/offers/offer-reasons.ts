@@ -22,7 +22,6 @@ const offerReasons: Readonly<Record<string, string>> = {
   remoteRegion: "the agent is in another region, and the framework lacks the capability REGION_AWARE",
   constraints: "the framework's offer constraints exclude the agent",
   belowMinimum: "the agent has too few free resources",
-  offeredToOthers: "its unused resources are offered to another framework or role, which has not answered yet",
   claimed: "free resources of the agent are held back for a waiting task",
   filtered: "the framework declined these resources of the agent",
 };
@@ -35,6 +34,8 @@ export function offerReasonText(reason: string, cause: Cause): string {
 function causeText(reason: string, cause: Cause): string | undefined {
   const { roles: names = [], name = "" } = cause ?? {};
   const role = names.length === 0 ? "another role" : `role ${names.join(", ")}`;
+  const holder = name === "" ? "another framework or role" : `the framework ${JSON.stringify(name)}`;
+  if (reason === "offeredToOthers") return `its unused resources are offered to ${holder}, which has not answered yet`;
   if (reason === "quotaLimit") return `the quota limit of ${role} allows no more ${name}`;
   if (reason === "quotaHeadroom") return `the quota guarantee of ${role} holds back its free ${name}`;
   if (reason === "reserved") return `its free resources are reserved for ${role}`;

@@ -27,7 +27,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   constraints: "Compare the constraints with the attributes of the agents.",
   belowMinimum: MORE_AGENTS,
   offeredToOthers:
-    "Frameworks take turns. If this lasts, one keeps its offers: set --offer-timeout on the masters.",
+    "Frameworks take turns. An offer that stays unanswered is rescinded. If this recurs, check the framework that holds it.",
   overCommitted: MORE_AGENTS,
   quotaLimit: "Raise the limit with mesarch quota set, or end tasks of that role.",
   quotaHeadroom: "Lower that guarantee, give this role a guarantee of its own, or add agents.",
