@@ -145,3 +145,14 @@ test("a reboot ends a holder after its guests (24.3)", (t) => {
   world.restart();
   t.deepEqual(ended, [launchId(2), launchId(1)]);
 });
+
+test("a holder's exit kills its guests, and no other task (24.3)", (t) => {
+  const { world, link } = withHolder(2);
+  link.launch(3);
+  world.run(3, RUNNING);
+  world.run(1, exited(1));
+  t.deepEqual(
+    world.take().filter((output) => output.startsWith("kill")),
+    ["kill 2 0"],
+  );
+});

@@ -200,3 +200,14 @@ test("a launch that fails on its agent shows its cause from the first attempt un
   cluster.pass(1_000);
   t.like(view(), { health: { state: "healthy" }, runs: [{ attempt: 1, state: "running", launchFailure: undefined }] });
 });
+
+test("a run replaces only the earlier run of its own job", (t) => {
+  const { cluster, run } = withJob({ overlap: "replace" });
+  cluster.apply({ name: "b", overlap: "replace" });
+  for (const name of ["a", "b", "a"]) run(name);
+  t.deepEqual(
+    ["a", "b"].map((name) => cluster.history(name)[0]?.outcome),
+    ["killed", undefined],
+  );
+  t.like(cluster.machine.view("b").runs, [{ state: "running" }]);
+});

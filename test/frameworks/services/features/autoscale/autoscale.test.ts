@@ -343,3 +343,17 @@ test("I77: after a restore, a replaced instance on an unreachable host does not 
   t.true(cluster.command(({ orphans }) => orphans.byTaskId.size) > 0);
   t.is(cluster.pass(400, 0.5).count, 2);
 });
+
+test("a fall stops only the surplus instances, and none of another service", (t) => {
+  const cluster = LoadedCluster.serving();
+  cluster.apply({ id: "/other", instances: 3 });
+  const taskIds = (id) => cluster.liveTasks(id).map((task) => task.id);
+  cluster.pass(120, 4);
+  const [own, others] = [taskIds("/web"), taskIds("/other")];
+  cluster.pass(420, 1);
+  t.deepEqual([own.length, others.length, taskIds("/other")], [4, 3, others]);
+  t.deepEqual(
+    taskIds("/web").map((id) => own.includes(id)),
+    [true, true],
+  );
+});
