@@ -17,10 +17,13 @@ import { LOOPBACK_PORTS_LABEL, type LoopbackPort, parseLoopbackPorts } from "../
 import { labelOf } from "../../core/model/labels.ts";
 import { DNS_SEARCH_VARIABLE } from "../../core/model/network/service-dns.ts";
 import { TENANT_IDS } from "../containers/host/tenant-account.ts";
-import { Listeners } from "../containers/statistics/listeners.ts";
+import { listenersOf } from "../containers/statistics/listeners.ts";
 
 /** All agents of a host share it. Like the relays, it outlives an agent and ends with a reboot. */
 const KEY_DIRECTORY = "/run/mesarch-loopback";
+
+/** More than a relay needs for the connections of one port. */
+const MAX_DESCRIPTORS = 16_384;
 
 export interface RelayHost {
   readonly runs: AgentState["runs"];
@@ -40,12 +43,12 @@ export async function withOwners(relay: LoopbackRelay, runId: string, host: Rela
   const relaying = [...runs.values()].flatMap((run) => asRelaying(run) ?? []);
   const project = relaying.find(({ id }) => id === runId)?.project ?? runId;
   const rivals = relaying.filter((run) => run.id !== runId && relay.ports.some((entry) => relays(run, entry)));
-  const rivalIds = rivals.map(({ id }) => id);
-  const listening = await new Listeners().of(rivalIds, processesIn);
-  const ports = relay.ports.map((entry): LoopbackRelay["ports"][number] => {
-    const holders = rivals.filter((run) => relays(run, entry) && listening.get(run.id)?.includes(entry.port) === true);
-    if (holders.length === 0) return entry;
-    return { ...entry, holder: holders.some((run) => run.project === project) ? "ownProject" : "otherProject" };
+  const sockets = await Promise.all(
+    rivals.map(async (run) => (await listenersOf(processesIn(run.id), MAX_DESCRIPTORS)).map(([inode, port]) => ({ run, inode, port }))),
+  );
+  const ports = relay.ports.map((entry) => {
+    const socket = sockets.flat().find(({ run, port }) => port === entry.port && relays(run, entry));
+    return socket === undefined ? entry : { ...entry, holder: { inode: socket.inode, isOwnProject: socket.run.project === project } };
   });
   return { ...relay, ports, socketUid: await socketUidOf(project, keyDirectory) };
 }

@@ -132,8 +132,8 @@ export interface LoopbackRelay {
     readonly targetPort: number;
     /** The container starts even if another program has the port. */
     readonly optional: boolean;
-    /** Set if another run of this agent relays the port now. */
-    readonly holder?: "ownProject" | "otherProject";
+    /** The socket with which another run of this agent relays the port. */
+    readonly holder?: { readonly inode: string; readonly isOwnProject: boolean };
   }[];
   /** The uid that creates the listening sockets. Relays with the same one share their ports. */
   readonly socketUid?: number;

@@ -70,11 +70,18 @@ const RELAY = `
     return code === "EACCES" ? listenAs(isRestricted ? user.uid : process.getuid(), entry, false) : code;
   }
 
-  const isAwaited = ([{ holder }, code]) => code === "EADDRINUSE" && holder === "ownProject";
-  async function openAll(entries) {
+  // The holder may have ended since the agent looked, and any task may have the port by now.
+  function checkHolder(entry) {
+    const table = fs.readFileSync(entry.address.includes(":") ? "/proc/net/tcp6" : "/proc/net/tcp", "latin1");
+    if (!table.split("\\n").some((row) => row.trim().split(/ +/)[9] === entry.holder.inode)) entry.holder = undefined;
+  }
+
+  const isAwaited = ([{ holder }, code]) => code === "EADDRINUSE" && holder?.isOwnProject;
+  async function openAll(entries, isFirst) {
     const failures = [];
     for (const entry of entries) {
       const code = await open(entry);
+      if (isFirst && code === "EADDRINUSE" && entry.holder !== undefined) checkHolder(entry);
       if (code !== undefined) failures.push([entry, code]);
     }
     const waits = failures.some(isAwaited);
@@ -85,11 +92,11 @@ const RELAY = `
 
   function problemOf({ holder, optional }, code) {
     if (code !== "EADDRINUSE") return { reason: code, isFatal: false };
-    if (holder === "otherProject") return { reason: "it leads to another project on this host", isFatal: true };
+    if (holder !== undefined) return { reason: "it leads to another project on this host", isFatal: true };
     return { reason: "another program on this host has it", isFatal: !optional };
   }
 
-  openAll(ports).then((failures) => {
+  openAll(ports, true).then((failures) => {
     for (const [entry, code] of failures.filter((failure) => !isAwaited(failure))) {
       const { reason, isFatal } = problemOf(entry, code);
       const remedy = "Choose another port, or connect to the service by its name";

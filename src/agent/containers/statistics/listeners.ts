@@ -43,9 +43,14 @@ export class Listeners {
 
 /** The host's ports on which these processes listen. Only the first processes and their first descriptors are examined. */
 export async function portsOfProcesses(pids: readonly number[]): Promise<number[]> {
-  const own = new Set(await socketsOf(pids.slice(0, MAX_PROCESSES), MAX_DESCRIPTORS));
+  return (await listenersOf(pids.slice(0, MAX_PROCESSES), MAX_DESCRIPTORS)).map(([, port]) => port);
+}
+
+/** The host's listening sockets that these processes have among their first descriptors. */
+export async function listenersOf(pids: readonly number[], maxDescriptors: number): Promise<Socket[]> {
+  const own = new Set(await socketsOf(pids, maxDescriptors));
   const sockets = own.size === 0 ? [] : (await Promise.all(["tcp", "tcp6"].map(readTable))).flat();
-  return sockets.filter(([inode]) => own.has(inode)).map(([, port]) => port);
+  return sockets.filter(([inode]) => own.has(inode));
 }
 
 /** The kernel lists listening sockets first, so the connections of a busy host are not read. */

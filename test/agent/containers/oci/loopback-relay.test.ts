@@ -66,7 +66,7 @@ function hostOf(t) {
 }
 
 /** `errors` resolves when the shell and the relay have ended. Without `shares`, the relay binds as those of release 0.6.0 do. */
-async function start(t, wanted, { principal = "ads", shares = true } = {}) {
+async function start(t, wanted, { principal = "ads", shares = true, beforeSpawn = async () => {} } = {}) {
   const host = (t.context.host ??= hostOf(t));
   const directory = mkdtempSync(join(tmpdir(), "mesarch-relay "));
   const task = {
@@ -76,6 +76,7 @@ async function start(t, wanted, { principal = "ads", shares = true } = {}) {
   const run = { id: directory, tasks: new Map([["task", { accepted: { task, framework: { principal } } }]]) };
   host.runs.set(run.id, run);
   const lines = relayLines(directory, shares ? await withOwners(wanted, run.id, host) : wanted, NOBODY, true);
+  await beforeSpawn();
   const shell = spawn("/bin/sh", ["-c", ["exec 8>&2", ...lines, "echo started", "exec cat"].join(" &&\n")], { detached: true });
   run.pid = shell.pid;
   const errors = text(shell.stderr);
@@ -152,6 +153,17 @@ test("a task that takes the port while the relay is down keeps the next containe
   const next = await start(t, relay);
   t.false(next.hasStarted);
   t.regex(await next.stop(), /another program on this host has it/);
+});
+
+test("a task that takes the port after the agent has seen the project's relay there keeps the container from starting", async (t) => {
+  const [port] = await freePorts(1);
+  const relay = relayOf([{ port, service: "app", targetPort: 1 }]);
+  const old = await start(t, relay);
+  const beforeSpawn = async () => {
+    await old.stop();
+    t.is(await intrude(t, port), "listening");
+  };
+  t.false((await start(t, relay, { beforeSpawn })).hasStarted);
 });
 
 test("a container ends when its relay dies, and another of its project keeps the port", async (t) => {
