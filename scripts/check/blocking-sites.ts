@@ -7,7 +7,7 @@ export const BLOCKING_SITES: BlockingSites = {
     "src/agent/checkpoint/file-disk-probe.ts": 1,
     "src/agent/containers/cgroups/control-groups.ts": 9,
     "src/agent/containers/cgroups/hierarchies.ts": 9,
-    "src/agent/containers/cgroups/host-memory.ts": 3,
+    "src/agent/containers/cgroups/host-memory.ts": 4,
     "src/agent/containers/cgroups/memory-guard.ts": 1,
     "src/agent/containers/host/shortages.ts": 3,
     "src/agent/containers/host/process-table.ts": 7,
@@ -28,6 +28,7 @@ export const BLOCKING_SITES: BlockingSites = {
     "src/util/files/tree/entries.ts": 1,
   },
   "the installation: it is a file of this program or of the system": {
+    "src/agent/containers/oci/loopback-owners.ts": 3,
     "src/agent/containers/io/log-copier.ts": 1,
     "src/agent/containers/monitor/monitor-script.ts": 2,
     "src/agent/fetcher/user-shell.ts": 1,

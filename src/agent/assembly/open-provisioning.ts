@@ -4,6 +4,8 @@ import { Provisioner } from "../runs/provisioner.ts";
 import { HostChecks } from "../health-checks/checks.ts";
 import { findHostUser } from "../containers/host/account.ts";
 import { MountedGroupIpc } from "../containers/oci/group-ipc.ts";
+import { withOwners } from "../containers/oci/loopback-owners.ts";
+import { relayingRuns } from "../runs/loopback-ports.ts";
 import { reachesForwarder } from "../names/container-path.ts";
 import type { Forwarder } from "../names/forwarder.ts";
 import { openImages } from "../images/images.ts";
@@ -91,7 +93,8 @@ export async function openProvisioning(
     networks: runtime && isolated,
     groupTables: runtime && (await openGroupTables(assembly, forwarder)),
     nameFiles,
-    relayHost: () => ({ runs: agent.agent!.state.runs, processesIn: (runId) => controlGroups?.processesIn(runId) ?? [] }),
+    withPortOwners: (relay, runId) =>
+      withOwners(relay, runId, { runs: relayingRuns(agent.agent!.state), processesIn: (id) => controlGroups?.processesIn(id) ?? [] }),
   });
   const firewall: FirewallWatchOptions = {
     repair: (signal) => networks.repairFirewall(signal),

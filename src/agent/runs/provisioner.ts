@@ -15,7 +15,7 @@ import type { Fills, RunVolumes } from "../../core/interfaces/task-volumes.ts";
 import type { CommandInfo, ContainerInfo, NetworkInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type ImageFacts, NO_IMAGE_SUPPORT } from "../../core/model/images/image-facts.ts";
 import { imageFactsOf } from "./image-facts.ts";
-import { type RelayHost, withOwners } from "./loopback-owners.ts";
+import type { LoopbackRelay } from "../../core/interfaces/run-container.ts";
 import { withLoopbackRelay } from "./loopback-ports.ts";
 import { nameRequestOf, withNames } from "./container-names.ts";
 import type { Preparation } from "./preparation/pipeline.ts";
@@ -36,7 +36,7 @@ export interface ProvisionerOptions {
   /** Where other agents can fetch this agent's images. */
   readonly address?: string | undefined;
   /** Without it, containers cannot share a loopback port. */
-  readonly relayHost?: () => RelayHost;
+  readonly withPortOwners?: (relay: LoopbackRelay, runId: string) => Promise<LoopbackRelay>;
   /** Looks up a user of this host. Without it, restricted runs get no images. */
   readonly findUser?: (name: string) => Promise<UserIds>;
 }
@@ -187,9 +187,9 @@ export class Provisioner {
   async addLoopbackRelay(preparation: Preparation): Promise<Preparation> {
     const spec = withLoopbackRelay(preparation.spec, preparation.containerRequest.instance);
     const { container, runId } = spec;
-    const { relayHost } = this.#options;
-    if (container?.loopbackRelay === undefined || relayHost === undefined) return { ...preparation, spec };
-    const loopbackRelay = await withOwners(container.loopbackRelay, runId, relayHost());
+    const { withPortOwners } = this.#options;
+    if (container?.loopbackRelay === undefined || withPortOwners === undefined) return { ...preparation, spec };
+    const loopbackRelay = await withPortOwners(container.loopbackRelay, runId);
     return { ...preparation, spec: { ...spec, container: { ...container, loopbackRelay } } };
   }
 

@@ -41,7 +41,9 @@ export class MemoryGrowth {
     const isFirst = this.#accounts === undefined;
     for (const [owner, { usedBytes: exactBytes, reservedBytes }] of samples) {
       const usedBytes = exactBytes - (exactBytes % unit);
-      const { layers, usedBytes: fromBytes } = this.#accounts?.get(owner) ?? { layers: [], usedBytes: isFirst ? reservedBytes : 0 };
+      const account = this.#accounts?.get(owner);
+      const layers = account?.layers ?? [];
+      const fromBytes = account?.usedBytes ?? (isFirst ? reservedBytes : 0);
       if (usedBytes > fromBytes) layers.push({ owner, at: isFirst ? -Infinity : now, fromBytes, toBytes: usedBytes });
       else shrink(layers, usedBytes);
       accounts.set(owner, { usedBytes, reservedBytes, layers });

@@ -16,7 +16,7 @@ const RETRY_MS = 5_000;
 
 /**
  * It writes to descriptor 3 why the container must not start, closes that when it listens, and exits when its input ends.
- * The relays of a project share a port; runs/loopback-owners.ts explains how.
+ * The relays of a project share a port; loopback-owners.ts explains how.
  *
  * | the port cannot be bound, because             | the container                  |
  * | --------------------------------------------- | ------------------------------ |

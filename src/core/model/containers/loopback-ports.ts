@@ -18,6 +18,14 @@ export interface LoopbackPort {
   readonly optional?: true | undefined;
 }
 
+/** A run that has asked for loopback ports. */
+export interface RelayingRun {
+  readonly id: string;
+  /** Identifies its owner and its group. */
+  readonly project: string;
+  readonly ports: readonly LoopbackPort[];
+}
+
 export function isLoopbackAddress(address: string): boolean {
   return ipVersion(address) !== undefined && isLoopback(address);
 }

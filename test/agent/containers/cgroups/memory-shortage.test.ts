@@ -103,7 +103,7 @@ test("a run that sets its own score keeps it", async (t) => {
 async function killedAfter(...steps) {
   const world = guarded();
   for (const [seconds, uses] of steps) {
-    await world.clock.advance(seconds * 1_000);
+    world.clock.advance(seconds * 1_000);
     for (const [runId, usedBytes] of Object.entries(uses)) world.uses.set(runId, { runId, keptMemoryBytes: 30, usedBytes });
     world.usedBytes = [...world.uses.values()].reduce((sum, { usedBytes }) => sum + usedBytes, 0);
     await world.poll();

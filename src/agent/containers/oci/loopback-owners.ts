@@ -2,7 +2,7 @@
  * Decides whose a loopback port is, from facts that no task can create.
  *
  * Linux lets sockets share a port only if the same uid has created them. So each project has a uid for the sockets of its relays, as which
- * no task runs. All of them listen at once, and the port is never free while one of the project's containers runs.
+ * no task runs. All of them listen together, and the port is never free while one of the project's containers runs.
  *
  * Some sockets are not shared: those of agents up to release 0.6.0, those of privileged ports, and those in a user namespace that lacks the
  * uid. For these, the control group of the listening process shows which run has the port.
@@ -10,14 +10,10 @@
 import { createHmac, randomUUID } from "node:crypto";
 import { mkdir, readlink, symlink } from "node:fs/promises";
 import { join } from "node:path";
-import type { AgentState, Run } from "../../core/agent/state.ts";
-import type { LoopbackRelay } from "../../core/interfaces/run-container.ts";
-import { ownerOfTask } from "../../core/model/access/task-owner.ts";
-import { LOOPBACK_PORTS_LABEL, type LoopbackPort, parseLoopbackPorts } from "../../core/model/containers/loopback-ports.ts";
-import { labelOf } from "../../core/model/labels.ts";
-import { DNS_SEARCH_VARIABLE } from "../../core/model/network/service-dns.ts";
-import { TENANT_IDS } from "../containers/host/tenant-account.ts";
-import { listenersOf } from "../containers/statistics/listeners.ts";
+import type { LoopbackRelay } from "../../../core/interfaces/run-container.ts";
+import type { RelayingRun } from "../../../core/model/containers/loopback-ports.ts";
+import { TENANT_IDS } from "../host/tenant-account.ts";
+import { listenersOf } from "../statistics/listeners.ts";
 
 /** All agents of a host share it. Like the relays, it outlives an agent and ends with a reboot. */
 const KEY_DIRECTORY = "/run/mesarch-loopback";
@@ -26,23 +22,16 @@ const KEY_DIRECTORY = "/run/mesarch-loopback";
 const MAX_DESCRIPTORS = 16_384;
 
 export interface RelayHost {
-  readonly runs: AgentState["runs"];
+  readonly runs: readonly RelayingRun[];
   readonly processesIn: (runId: string) => readonly number[];
   readonly keyDirectory?: string;
-}
-
-interface RelayingRun {
-  readonly id: string;
-  readonly project: string;
-  readonly ports: readonly LoopbackPort[];
 }
 
 /** Adds the uid of the run's project, and the present holder of each port. Rejects with a system error. */
 export async function withOwners(relay: LoopbackRelay, runId: string, host: RelayHost): Promise<LoopbackRelay> {
   const { runs, processesIn, keyDirectory = KEY_DIRECTORY } = host;
-  const relaying = [...runs.values()].flatMap((run) => asRelaying(run) ?? []);
-  const project = relaying.find(({ id }) => id === runId)?.project ?? runId;
-  const rivals = relaying.filter((run) => run.id !== runId && relay.ports.some((entry) => relays(run, entry)));
+  const project = runs.find(({ id }) => id === runId)?.project ?? runId;
+  const rivals = runs.filter((run) => run.id !== runId && relay.ports.some((entry) => relays(run, entry)));
   const sockets = await Promise.all(
     rivals.map(async (run) => (await listenersOf(processesIn(run.id), MAX_DESCRIPTORS)).map(([inode, port]) => ({ run, inode, port }))),
   );
@@ -51,15 +40,6 @@ export async function withOwners(relay: LoopbackRelay, runId: string, host: Rela
     return socket === undefined ? entry : { ...entry, holder: { inode: socket.inode, isOwnProject: socket.run.project === project } };
   });
   return { ...relay, ports, socketUid: await socketUidOf(project, keyDirectory) };
-}
-
-/** A task can name any domain, but the masters have checked its owner. */
-function asRelaying({ id, tasks }: Run): RelayingRun | undefined {
-  const { task, framework } = tasks.values().next().value?.accepted ?? {};
-  const label = labelOf(task, LOOPBACK_PORTS_LABEL);
-  if (label === undefined) return undefined;
-  const domain = task?.command?.environment?.variables.findLast(({ name }) => name === DNS_SEARCH_VARIABLE)?.value;
-  return { id, project: JSON.stringify([ownerOfTask(task) ?? framework?.principal, domain]), ports: parseLoopbackPorts(label) ?? [] };
 }
 
 function relays({ ports }: RelayingRun, wanted: LoopbackRelay["ports"][number]): boolean {
