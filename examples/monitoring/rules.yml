@@ -16,16 +16,28 @@ groups:
           sum by (job) (increase(mesarch_failover_duration_seconds_bucket{phase="loaded",le=~"1|1[.]0"}[7d]))
           / (sum by (job) (increase(mesarch_failover_duration_seconds_count{phase="loaded"}[7d])) > 0)
 
-      # 1 while a leader serves calls. The first line that has a value decides:
+      # A collector repeats the last values of a killed master. A running one exports its uptime every 5 s, in releases after 0.6.0.
+      - record: instance:mesarch_master_stale:info
+        expr: >-
+          group by (job, instance) (mesarch_leader_available)
+          and on (job, instance) (process_uptime_seconds == process_uptime_seconds offset 15s and idelta(process_uptime_seconds[3m]) == 0)
+      # 1 while a leader serves calls. The first of these that has a value decides:
       #   1. the leader, which stays in office while etcd has no quorum;
-      #   2. the standbys, if the leader's metrics are missing;
-      #   3. a recent export, because a collector that has restarted is empty until the next one.
+      #   2. the standbys, if the leader's metrics are missing or stale;
+      #   3. 0, if all masters are stale;
+      #   4. a recent export, because a collector that has restarted is empty until the next one;
+      #   5. 0 for an hour, so that the alert continues when the collector drops the masters.
       # Masters up to 0.6.0 have only mesarch_leader_status.
       - record: job:mesarch_leader_available:max
         expr: >-
-          max by (job) ((mesarch_leader_available or mesarch_leader_status) and mesarch_leader_status == 1)
-          or max by (job) (mesarch_leader_available or mesarch_leader_status)
+          max by (job) (
+            (mesarch_leader_available or mesarch_leader_status) and mesarch_leader_status == 1
+            unless on (job, instance) instance:mesarch_master_stale:info
+          )
+          or max by (job) ((mesarch_leader_available or mesarch_leader_status) unless on (job, instance) instance:mesarch_master_stale:info)
+          or 0 * group by (job) (instance:mesarch_master_stale:info)
           or group by (job) (changes(process_uptime_seconds{job=~".+/mesarch-master"}[2m]) > 0)
+          or 0 * group by (job) (last_over_time(instance:mesarch_master_stale:info[1h]))
       - alert: MesarchNoLeader
         expr: job:mesarch_leader_available:max == 0 or absent(job:mesarch_leader_available:max)
         for: 20s
@@ -264,14 +276,13 @@ groups:
         annotations:
           summary: "A run of {{ $labels.cron_job }} is delayed, or was missed"
           runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
-      # Through a collector, each kind of daemon has a job CLUSTER/mesarch-KIND. Up to 0.6.0, that of a framework lacked the cluster.
+      # Through a collector, the masters' job is CLUSTER/mesarch-master. A framework's has that prefix only if service.namespace is set.
       - alert: MesarchWorkloadsUnknown
         expr: >-
           max by (job, kind) (last_over_time(mesarch_workloads[1d]))
           unless max by (job, kind) (mesarch_workloads)
-          unless on (job) label_replace(
-            label_replace(mesarch_workloads{job=~".+/.+"}, "cluster", "$1", "job", "(.+)/.+"), "job", "$1", "job", ".+/(.+)"
-          )
+          unless on (job) label_replace(ALERTS{alertname="MesarchNoLeader",alertstate="firing"}, "job", "mesarch-services", "job", ".+/mesarch-master")
+          unless on (job) label_replace(ALERTS{alertname="MesarchNoLeader",alertstate="firing"}, "job", "mesarch-cron", "job", ".+/mesarch-master")
           unless on (job) label_replace(ALERTS{alertname="MesarchNoLeader",alertstate="firing"}, "job", "$1-services", "job", "(.+/mesarch)-master")
           unless on (job) label_replace(ALERTS{alertname="MesarchNoLeader",alertstate="firing"}, "job", "$1-cron", "job", "(.+/mesarch)-master")
           unless on () ALERTS{alertname="MesarchNoLeader",alertstate="firing",job=""}

@@ -16,8 +16,10 @@ export class Identity {
   readonly #known = Promise.withResolvers<void>();
   #cluster: string | undefined;
 
-  constructor(facts: ProcessAttributes) {
+  /** Only masters and agents have the cluster's id. Adding it to the others would rename their jobs in Prometheus. */
+  constructor(facts: ProcessAttributes, awaitsCluster: boolean = true) {
     this.#facts = facts;
+    if (!awaitsCluster) this.#known.resolve();
   }
 
   /** Keyed by the OpenTelemetry attribute names. */
@@ -39,7 +41,7 @@ export class Identity {
     this.#known.resolve();
   }
 
-  /** Resolves when the attributes have the cluster's id. */
+  /** Resolves when the attributes are final. */
   get complete(): Promise<void> {
     return this.#known.promise;
   }

@@ -26,7 +26,7 @@ const metricsOf = { master: masterMetrics, agent: agentMetrics, services: ofFram
  * is not even loaded. Once per process: the exporters read the process's own environment, and report their errors globally.
  */
 export async function startTelemetry({ role, log, ...facts }: TelemetryOptions): Promise<Telemetry> {
-  const identity = new Identity({ ...facts, service: `mesarch-${role}` });
+  const identity = new Identity({ ...facts, service: `mesarch-${role}` }, role === "master" || role === "agent");
   const metrics = new Metrics([...Object.values(metricsOf[role]), ...Object.values(daemonMetrics)]);
   observeRuntime(metrics.instruments);
   if (role === "services" || role === "cron") for (const event of frameworkEventNames[role]) metrics.instruments.frameworkEvents.add(0, { event });

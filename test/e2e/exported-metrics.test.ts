@@ -113,12 +113,15 @@ test.serial.skipIf(IngressTools.missing)("every daemon exports what its /metrics
   await agree(t, "after the removal");
 });
 
-test.serial.skipIf(IngressTools.missing)("every export of every daemon has the cluster's id, and its first has all its counters", async (t) => {
+test.serial.skipIf(IngressTools.missing)("every daemon keeps its released identity, and its first export has all its counters", async (t) => {
   const { clusterId } = JSON.parse((await cli("status", "-o", "json")).out).status;
-  t.deepEqual(
-    [...new Set(collector.exports.map(({ resource }) => `${resource["service.namespace"]}/${resource["service.name"]}`))].sort(),
-    ["agent", "cron", "ingress", "master", "services"].map((role) => `${clusterId}/mesarch-${role}`),
-  );
+  t.deepEqual([...new Set(collector.exports.map(({ resource }) => `${resource["service.namespace"] ?? ""}/${resource["service.name"]}`))].sort(), [
+    "/mesarch-cron",
+    "/mesarch-ingress",
+    "/mesarch-services",
+    `${clusterId}/mesarch-agent`,
+    `${clusterId}/mesarch-master`,
+  ]);
   const counters = new Set(declared.filter(({ kind }) => kind === "counter").map(({ name }) => name));
   const countersIn = ({ points }) => points.filter(({ name }) => counters.has(name)).map(({ name, attributes }) => [name, attributes]);
   for (const exports of Map.groupBy(collector.exports, ({ resource }) => resource["service.instance.id"]).values()) {

@@ -30,6 +30,8 @@ const outages = (kind, values, le) => ({
   [`mesarch_outage_duration_seconds_bucket{instance="m1",kind="${kind}",le="${le}"}`]: NEVER,
 });
 const slowOutages = (kind, values, le = "5") => ({ ...oldSlowOutages(values, le), ...outages("failover", NEVER, le), ...outages(kind, values, le) });
+const uptime = (name, values) => ({ [`process_uptime_seconds{${COLLECTED},instance="${name}"}`]: values });
+const KILLED_LEADER = { ...master("m1", "1x16 stale", "1x16 stale", COLLECTED), ...uptime("m1", "0+10x5 50x10 stale") };
 const LOST_HOST = {
   ...HEALTHY,
   ...stopped("master"),
@@ -69,13 +71,19 @@ const CAUSES = {
     },
   ],
   "a brief problem that a collector shows for one interval": [{ ...HEALTHY, ...problem("route", "/web", "1x6 0x30") }],
-  "upgraded frameworks behind a collector": [
-    {
-      ...HEALTHY,
-      'mesarch_workloads{job="mesarch-cron"}': VANISHES,
-      'mesarch_workloads{job="c1/mesarch-cron"}': ALWAYS,
-      'mesarch_workloads{job="c2/mesarch-cron"}': ALWAYS,
-    },
+  "a killed leader without a successor behind a collector": [
+    { ...KILLED_LEADER, 'mesarch_workloads{job="mesarch-cron"}': VANISHES, ...HEALTHY },
+    "NoLeader",
+  ],
+  "a leader that is dead for a minute behind a collector": [
+    { ...master("m1", ALWAYS, ALWAYS, COLLECTED), ...uptime("m1", "0+10x5 50x5 1+10x48"), ...master("m2", NEVER, "1x5 0x5 1x48", COLLECTED) },
+    "NoLeader",
+  ],
+  "a killed leader with a successor behind a collector": [
+    { ...KILLED_LEADER, ...master("m2", BEGINS, ALWAYS, COLLECTED), ...uptime("m2", "0+10x60"), ...master("m3", NEVER, ALWAYS, COLLECTED) },
+  ],
+  "a healthy cluster that is scraped once a minute": [
+    { ...HEALTHY, 'process_uptime_seconds{instance="m1"}': "1 _x5 61 _x5 121", 'process_uptime_seconds{instance="m2"}': "1 _x5 61 _x5 121" },
   ],
   "an outage of the collector": [{ ...HEALTHY, ...problem("telemetry", "masters"), ...problem("telemetry", "agents") }, "Problem"],
   "a stopped standby": [{ ...master("m1", ALWAYS, ALWAYS), ...stopped("master"), ...problem("master", "h3") }, "ProcessDown"],

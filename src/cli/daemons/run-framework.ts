@@ -15,7 +15,6 @@ import type { FrameworkConfig } from "../config/framework-options.ts";
 import type { DaemonSignals } from "../io.ts";
 import { readToken } from "../security/join-token.ts";
 import { version } from "../version.ts";
-import { discoverClusterId } from "./cluster-id.ts";
 import { frameworkReporting } from "./framework-reporting.ts";
 import { readinessNotifier } from "./systemd-notify.ts";
 import { tuneHeap } from "../../util/heap/tune-heap.ts";
@@ -51,7 +50,6 @@ export async function runFramework(
   const principal = own?.grant?.principal ?? "";
   if (own !== undefined) warnIfHostUnnamed(new X509Certificate(own.chain), advertiseHost, log);
   const mastersFile = identity && `${identity}.masters`;
-  await using _discovery = discoverClusterId({ masters, mastersFile, identity }, telemetry);
   await host({
     masters,
     mastersFile,

@@ -20,7 +20,6 @@ import type { IngressConfig } from "../config/ingress-options.ts";
 import type { DaemonSignals } from "../io.ts";
 import { version } from "../version.ts";
 import { advertisedAddress } from "./advertised-address.ts";
-import { discoverClusterId } from "./cluster-id.ts";
 import { enrol } from "./run-framework.ts";
 import { readinessNotifier } from "./systemd-notify.ts";
 import { tuneHeap } from "../../util/heap/tune-heap.ts";
@@ -40,9 +39,7 @@ export async function runIngress(config: IngressConfig, { signal, onHangup }: Da
   if (metricsPort !== 0) serveMetrics({ host: metricsIp, port: metricsPort }, () => telemetry.metricsPage(), log);
   await enrol(config, log, signal, "viewer");
   if (signal.aborted) return;
-  const cluster = { masters, identity, mastersFile: identity && `${identity}.masters` };
-  using operator = new OperatorClient(cluster);
-  await using _discovery = discoverClusterId(cluster, telemetry);
+  using operator = new OperatorClient({ masters, identity, mastersFile: identity && `${identity}.masters` });
   const ingress = await Ingress.start({
     ...config,
     ip: await listenAddress(config.ip),

@@ -38,8 +38,6 @@ export interface Declaration<Kind extends InstrumentKind = InstrumentKind, K ext
   readonly keys: Keys<K>;
   /** Upper bounds of a histogram's buckets, in its unit. */
   readonly boundaries?: readonly number[];
-  /** The gauge is 1 while a condition holds, so 0 means the same as no series. */
-  readonly isCondition?: true;
 }
 
 /**
@@ -59,7 +57,6 @@ const counter = declare("counter");
 const gauge = declare("gauge");
 const upDownCounter = declare("updowncounter");
 const total = declare("total");
-const condition: Declare<"gauge"> = (...args) => ({ ...gauge(...args), isCondition: true });
 
 function declare<Kind extends InstrumentKind>(kind: Kind): Declare<Kind> {
   return (name, unit, description, keys) => ({ kind, name, unit, description, keys: keys ?? ({} as NonNullable<typeof keys>) });
@@ -111,7 +108,7 @@ export const taskStates = Object.freeze([
 /** Only the leader reports cluster-wide metrics. */
 export const masterMetrics = Object.freeze({
   leaderStatus: upDownCounter("mesarch.leader.status", "{leader}", "1 on the leading master, 0 on a standby"),
-  leaderAvailable: condition("mesarch.leader.available", "{leader}", "1 while this master knows a leader and reaches etcd, so that calls are served"),
+  leaderAvailable: gauge("mesarch.leader.available", "{leader}", "1 while this master knows a leader and reaches etcd, so that calls are served"),
   failoverDuration: histogram(
     "mesarch.failover.duration", "s", "Time from when a leader last served calls to the end of a phase",
     FAILOVER_SECONDS, { phase: failoverPhases },
@@ -133,7 +130,7 @@ export const masterMetrics = Object.freeze({
     state: ["confirmed", "unconfirmed", "disconnected", "unreachable"],
   }),
   silentHosts: upDownCounter("mesarch.hosts.silent", "{agent}", "Registered agents that are silent or overdue, reported by the leader"),
-  problems: condition("mesarch.problems", "{problem}", "1 for each entry in the list of problems, reported by the leader and the frameworks", {
+  problems: gauge("mesarch.problems", "{problem}", "1 for each entry in the list of problems, reported by the leader and the frameworks", {
     kind: [], subject: [], severity: ["failure", "warning"],
   }),
   agentVerdicts: counter("mesarch.hosts.verdicts", "{verdict}", "The leader's verdicts on agents and their hosts", {
@@ -211,11 +208,11 @@ export const frameworkMetrics = Object.freeze({
   ),
   workloads: gauge("mesarch.workloads", "{workload}", "Services and jobs by health state", { kind: [], state: [] }),
   // The frameworks limit the number of services and jobs that have these series.
-  serviceHealth: condition("mesarch.service.health", "{service}", "1 for the service's health state", { service: [], state: [] }),
+  serviceHealth: gauge("mesarch.service.health", "{service}", "1 for the service's health state", { service: [], state: [] }),
   serviceReady: gauge("mesarch.service.instances.ready", "{instance}", "Ready instances of any version", { service: [] }),
   serviceDesired: gauge("mesarch.service.instances.desired", "{instance}", "Instances that the service should have", { service: [] }),
   serviceRestarts: total("mesarch.service.restarts", "{restart}", "Instances that ended unexpectedly", { service: [] }),
-  serviceRollout: condition(
+  serviceRollout: gauge(
     "mesarch.service.rollout", "{service}", "1 for the state of the latest rollout: `blocked`, `step`, `rolling`, `done`, `failed`, `rolling_back` or `rolled_back`",
     { service: [], state: [] },
   ),
@@ -226,7 +223,7 @@ export const frameworkMetrics = Object.freeze({
     { service: [], reason: [] },
   ),
   serviceImageAtRisk: gauge("mesarch.service.image.at_risk", "{service}", "1 while an uploaded image of the service is on too few hosts", { service: [] }),
-  jobHealth: condition("mesarch.job.health", "{job}", "1 for the job's health state", { cron_job: [], state: [] }),
+  jobHealth: gauge("mesarch.job.health", "{job}", "1 for the job's health state", { cron_job: [], state: [] }),
   jobLastSuccess: gauge("mesarch.job.last_success.timestamp", "s", "End of the last successful run, since 1970; 0 if there was none", { cron_job: [] }),
   jobLastDuration: gauge("mesarch.job.last_success.duration", "s", "Duration of the last successful run", { cron_job: [] }),
   jobFailures: total("mesarch.job.failures", "{run}", "Runs that started and did not succeed, after their retries", { cron_job: [] }),

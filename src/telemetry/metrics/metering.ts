@@ -3,12 +3,12 @@ import type { Meter } from "@opentelemetry/api";
 import { AggregationTemporality, InstrumentType, MeterProvider, type PushMetricExporter } from "@opentelemetry/sdk-metrics";
 import type { TelemetryConfiguration } from "../configuration.ts";
 import { HistogramProducer } from "./histogram-producer.ts";
-import { masterMetrics, watchedMetrics } from "./instruments.ts";
+import { daemonMetrics, masterMetrics, watchedMetrics } from "./instruments.ts";
 import { DaemonMetricReader, type ReaderOptions } from "./metric-reader.ts";
 import { CounterMetric, HistogramMetric, type Metric, ObservedMetric } from "./metrics.ts";
 import { ObservedProducer, type ProducerOptions } from "./observed-producer.ts";
 
-export interface MeteringOptions extends Pick<ProducerOptions, "resource" | "scope">, Omit<ReaderOptions, "watched"> {
+export interface MeteringOptions extends Pick<ProducerOptions, "resource" | "scope">, Omit<ReaderOptions, "watched" | "heartbeat"> {
   readonly exporters: readonly PushMetricExporter[];
   readonly interval: TelemetryConfiguration["metricInterval"];
 }
@@ -19,14 +19,20 @@ export function exportMetrics(metrics: readonly Metric[], { resource, scope, exp
   const histograms = metrics.filter((metric) => metric instanceof HistogramMetric);
   const isMaster = metrics.some(({ declaration }) => declaration === masterMetrics.leaderStatus);
   const watched = isMaster ? metrics.filter(({ declaration }) => watchedMetrics.has(declaration)) : [];
+  const uptime = observed.filter(({ declaration }) => declaration === daemonMetrics.processUptime);
   const readers = exporters.map((exporter) => {
     const temporalityOf = (type: InstrumentType): AggregationTemporality =>
       exporter.selectAggregationTemporality?.(type) ?? AggregationTemporality.CUMULATIVE;
     const metricProducers = [
-      new ObservedProducer({ resource, scope, metrics: observed, temporality: temporalityOf(InstrumentType.OBSERVABLE_COUNTER) }),
+      new ObservedProducer(
+        { resource, scope, metrics: observed, temporality: temporalityOf(InstrumentType.OBSERVABLE_COUNTER) },
+        () => reader.isEarly,
+      ),
       new HistogramProducer({ resource, scope, metrics: histograms, temporality: temporalityOf(InstrumentType.HISTOGRAM) }),
     ];
-    return new DaemonMetricReader({ exporter, ...interval, ...timing, watched, metricProducers });
+    const heartbeat = new ObservedProducer({ resource, scope, metrics: uptime, temporality: AggregationTemporality.CUMULATIVE });
+    const reader: DaemonMetricReader = new DaemonMetricReader({ exporter, ...interval, ...timing, watched, heartbeat, metricProducers });
+    return reader;
   });
   const provider = new MeterProvider({ resource, readers });
   const meter = provider.getMeter(scope.name, scope.version);

@@ -7,24 +7,33 @@
  * | the id has just become known        | immediately | counters must be seen at zero before their first event       |
  * | a watched metric has changed        | within 5 s  | a moment without a leader must not look like a minute        |
  * | watched metrics were not delivered  | every 5 s   | the same                                                     |
+ * | watched metrics are unchanged       | only uptime | rules must distinguish a killed leader from an idle one      |
  * | the interval ends, or the process   | always      |                                                              |
  */
 import { globalErrorHandler } from "@opentelemetry/core";
 import { emptyResource } from "@opentelemetry/resources";
-import { type CollectionResult, PeriodicExportingMetricReader, type PeriodicExportingMetricReaderOptions } from "@opentelemetry/sdk-metrics";
+import {
+  type CollectionResult,
+  type MetricProducer,
+  PeriodicExportingMetricReader,
+  type PeriodicExportingMetricReaderOptions,
+} from "@opentelemetry/sdk-metrics";
 import { HistogramMetric, type Metric } from "./metrics.ts";
 
 export interface ReaderOptions {
   /** Resolves when the resource has its final attributes. */
   readonly identified: Promise<void>;
   readonly watched: readonly Metric[];
+  readonly heartbeat: MetricProducer;
   readonly hasLastExportFailed: () => boolean;
 }
 
 const CHECK_INTERVAL_MS = 5_000;
 
 export class DaemonMetricReader extends PeriodicExportingMetricReader {
-  readonly #options: ReaderOptions;
+  /** True during an export that does not wait for the interval. */
+  isEarly: boolean = false;
+  readonly #options: ReaderOptions & PeriodicExportingMetricReaderOptions;
   #isIdentified: boolean = false;
   #isClosed: boolean = false;
   /** The values of the watched metrics in the latest collection. */
@@ -61,9 +70,22 @@ export class DaemonMetricReader extends PeriodicExportingMetricReader {
   }
 
   async #check(): Promise<void> {
-    const { watched, hasLastExportFailed } = this.#options;
-    if (hasLastExportFailed() || (await this.#readWatched()) !== this.#collected) await this.forceFlush().catch(globalErrorHandler);
+    const { watched, hasLastExportFailed, exportIntervalMillis = Infinity } = this.#options;
+    if (hasLastExportFailed() || (await this.#readWatched()) !== this.#collected) await this.#exportEarly();
+    else if (exportIntervalMillis > CHECK_INTERVAL_MS) await this.#exportHeartbeat().catch(globalErrorHandler);
     if (watched.length > 0) this.#checkAfter(CHECK_INTERVAL_MS);
+  }
+
+  async #exportEarly(): Promise<void> {
+    this.isEarly = true;
+    await this.forceFlush().catch(globalErrorHandler);
+    this.isEarly = false;
+  }
+
+  async #exportHeartbeat(): Promise<void> {
+    const { heartbeat, exporter } = this.#options;
+    const { resourceMetrics } = await heartbeat.collect();
+    await new Promise((resolve) => exporter.export(resourceMetrics, resolve));
   }
 
   async #readWatched(): Promise<string> {

@@ -8,7 +8,7 @@
  *     collection   1: standby   2: leader   3: standby   4: standby
  *     exported     0            3           0            nothing
  *
- * So does a series of a gauge that is 1 while a condition holds, so that its alert ends with the condition.
+ * So does a problem, so that a rule can ignore a brief one. Other gauges do not: rules that test only for a series would fire sooner.
  *
  * The first collection also ends the declared series, because an earlier process with the same identity may have crashed as the leader.
  */
@@ -23,6 +23,7 @@ import {
   type MetricData,
   type MetricProducer,
 } from "@opentelemetry/sdk-metrics";
+import { masterMetrics } from "./instruments.ts";
 import { combinations, type ObservedMetric, type Point } from "./metrics.ts";
 
 export interface ProducerOptions<M = ObservedMetric> {
@@ -41,10 +42,13 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 /** It remembers its last collection, so each reader needs its own. */
 export class ObservedProducer implements MetricProducer {
   readonly #options: ProducerOptions;
+  readonly #isEarly: () => boolean;
   readonly #previous = new Map<ObservedMetric, Series>();
   #collectedAt = millisToHrTime(Date.now());
 
-  constructor(options: ProducerOptions) {
+  /** `isEarly` returns whether the current collection comes before the end of the interval. */
+  constructor(options: ProducerOptions, isEarly: () => boolean = () => false) {
+    this.#isEarly = isEarly;
     this.#options = options;
     const [startTime, endTime] = [this.#collectedAt, this.#collectedAt];
     for (const metric of options.metrics) {
@@ -66,7 +70,8 @@ export class ObservedProducer implements MetricProducer {
   }
 
   #dataOf(metric: ObservedMetric, points: readonly Point[], endTime: HrTime): MetricData {
-    const { name, unit, description, kind, isCondition } = metric.declaration;
+    const { name, unit, description, kind } = metric.declaration;
+    const isProblem = metric.declaration === masterMetrics.problems;
     const isDelta = kind === "total" && this.#options.temporality === AggregationTemporality.DELTA;
     const previous = this.#previous.get(metric)!;
     const current = new Map<string, DataPoint<number>>();
@@ -74,13 +79,15 @@ export class ObservedProducer implements MetricProducer {
     for (const { attributes, value } of points) {
       const key = keyOf(attributes);
       const last = previous.get(key);
+      // Early exports coincide with failovers, whose brief problems a collector would show for minutes. Only a host's alert is urgent.
+      if (isProblem && last === undefined && attributes["kind"] !== "host" && this.#isEarly()) continue;
       const wasReset = kind === "total" && last !== undefined && value < last.value;
       const before = wasReset ? undefined : last;
       const point = { attributes, value, startTime: before?.startTime ?? this.#collectedAt, endTime };
       current.set(key, point);
       exported.set(key, isDelta ? { ...point, value: value - (before?.value ?? 0), startTime: before?.endTime ?? point.startTime } : point);
     }
-    if (kind === "updowncounter" || isCondition === true) {
+    if (kind === "updowncounter" || isProblem) {
       for (const [key, point] of previous) if (!current.has(key)) exported.set(key, { ...point, value: 0, endTime });
     }
     this.#previous.set(metric, current);

@@ -52,7 +52,7 @@ test.serial.skipIf(Host.missing)("the example scrapes every daemon over TLS, wit
     if (failures.length > 0) throw new Error(failures.join("\n"));
     return activeTargets.length === 12;
   });
-  await prometheus.until('count by (service_namespace) (target_info{service_namespace!=""}) == 12');
+  await prometheus.until('count by (service_namespace) (target_info{service_namespace!=""}) == 6');
 });
 
 test.serial.skipIf(Host.missing)("the power cut of a host with four daemons raises one alert", async (t) => {

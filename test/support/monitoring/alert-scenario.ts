@@ -61,6 +61,11 @@ export async function checkAlerts(t: ExecutionContext, collector?: { endpoint: s
   t.deepEqual(await afterOutage(".+"), ["MesarchFailoverSlow", "MesarchNoLeader"], "a lost quorum");
   await prometheus.until(`${slowOutages} > ${outagesBefore}`);
   t.deepEqual(await prometheus.query(slowAlerts), alertsBefore, "the lost quorum is not also reported as a slow failover");
+
+  if (collector === undefined) return;
+  await cluster.kill(...cluster.masters);
+  // The alert fires while the collector still shows the dead leader.
+  await prometheus.until('ALERTS{alertname="MesarchNoLeader",alertstate="firing"} and on () mesarch_leader_status == 1');
 }
 
 /** Everything loses power, and the masters then wait for etcd for longer than logs wait for the cluster's id. */

@@ -1,14 +1,14 @@
 import { emptyResource } from "@opentelemetry/resources";
 import { AggregationTemporality } from "@opentelemetry/sdk-metrics";
 import test from "ava";
-import { masterMetrics } from "../../../src/telemetry/metrics/instruments.ts";
+import { daemonMetrics, masterMetrics } from "../../../src/telemetry/metrics/instruments.ts";
 import { exportMetrics } from "../../../src/telemetry/metrics/metering.ts";
 import { Metrics } from "../../../src/telemetry/metrics/metrics.ts";
 import { eventually } from "../../support/time/eventually.ts";
 
 /** A master's metrics, with an interval that never ends during a test. */
 function start(t, { temporality = AggregationTemporality.CUMULATIVE, ...options } = {}) {
-  const { all, instruments } = new Metrics(Object.values(masterMetrics));
+  const { all, instruments } = new Metrics([...Object.values(masterMetrics), daemonMetrics.processUptime]);
   const exports = [];
   const exporter = {
     export({ scopeMetrics }, done) {
@@ -52,6 +52,22 @@ test("a master exports a change of leader without waiting for the interval", asy
   status = 1;
   await eventually("the leader", () => latest("mesarch.leader.status") === 1);
   t.is(exports.length, 2);
+});
+
+test("an idle master exports only its uptime between the intervals", async (t) => {
+  const { instruments, exports } = start(t);
+  instruments.processUptime.observe((report) => report(exports.length));
+  t.like(await eventually("a heartbeat", () => exports[1]), [{ descriptor: { name: "process.uptime" }, dataPoints: [{ value: 1 }] }, undefined]);
+});
+
+test("a problem waits for the interval, unless it is about a host", async (t) => {
+  const { instruments, provider, exports } = start(t);
+  instruments.problems.observe((report) => ["master", "host"].forEach((kind) => report(1, { kind, subject: "h1", severity: "warning" })));
+  const kindsIn = (metrics) =>
+    metrics.find(({ descriptor }) => descriptor.name === "mesarch.problems").dataPoints.map(({ attributes }) => attributes.kind);
+  t.deepEqual(kindsIn(await eventually("an early export", () => exports[0])), ["host"]);
+  await provider.forceFlush();
+  t.deepEqual(kindsIn(exports.at(-1)), ["master", "host"]);
 });
 
 test("a master repeats a failed export without waiting for the interval", async (t) => {

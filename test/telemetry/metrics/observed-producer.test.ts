@@ -47,3 +47,8 @@ test("a new series is exported however many others exist or have ended", async (
 test("the series of a problem ends with one 0, because a collector would keep showing it", async (t) => {
   t.deepEqual(await exported(declarations.problems, [{ disk: 1 }, {}, {}]), [{ disk: 1 }, { disk: 0 }, {}]);
 });
+
+test("a state of health or of a rollout ends without a 0, which rules that test for its series would count", async (t) => {
+  for (const name of ["serviceHealth", "serviceRollout", "jobHealth"])
+    t.deepEqual(await exported(declarations[name], [{ web: 1 }, {}]), [{ web: 1 }, {}]);
+});
