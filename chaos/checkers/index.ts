@@ -26,6 +26,7 @@ import { frameworks } from "./frameworks.ts";
 import { gaps } from "./gaps.ts";
 import { hostDetection } from "./hosts/detection.ts";
 import { hostTakeovers } from "./hosts/takeovers.ts";
+import { bystanders } from "./hosts/bystanders.ts";
 import { failedDisks } from "./hosts/disks.ts";
 import { discovery } from "./hosts/discovery.ts";
 import { replacements } from "./hosts/replacements.ts";
@@ -113,6 +114,7 @@ const CHECKERS: readonly Checker[] = [
   hostDetection,
   hostTakeovers,
   failedDisks,
+  bystanders,
   discovery,
   replacements,
   spread,
@@ -179,6 +181,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I81",
   "I83",
   "I84",
+  "I89",
   "I87",
   "I88",
   ...Array.from({ length: 9 }, (_, index) => `I${index + 67}`),

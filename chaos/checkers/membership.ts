@@ -1,9 +1,11 @@
 /** I22 and I23: how agents leave, and that coming back does no harm. */
 import type { TaskStateName } from "../../src/sdk/index.ts";
+import { isDiskFault } from "../history/disk-faults.ts";
 import { Contacts } from "./contacts.ts";
 import { mayBeDown } from "./drains.ts";
 import type { Evidence } from "./evidence.ts";
 import { decidedAt, epochsBegun } from "./frameworks.ts";
+import { Periods } from "./hosts/periods.ts";
 import { type AgentVersion, type Commit, lasting } from "./registry-log.ts";
 import { isEnd, isNewer } from "./states-table.ts";
 import { type CheckOptions, type Policy, PRODUCTION, Tally, type Verdict } from "./verdict.ts";
@@ -12,6 +14,8 @@ import { type CheckOptions, type Policy, PRODUCTION, Tally, type Verdict } from 
 const SLACK_MS = 1_000;
 /** A verdict can take this long to be committed. A response that arrives meanwhile is too late to prevent it. */
 const MAX_COMMIT_DELAY_MS = 5_000;
+/** An agent reports the repair of its disk within this time (8.17). */
+const DISK_CHECK_MS = 4_000;
 const MINUTE_MS = 60_000;
 
 export function membership(evidence: Evidence, options: CheckOptions): readonly Verdict[] {
@@ -40,7 +44,8 @@ function leaving(evidence: Evidence, policy: Policy): Verdict {
     verdicts.push(commit);
     const response = contacts.lastResponse(agent, commit.epoch, decidedAt(evidence, commit) - commitDelayMs);
     const times = [begun.get(commit.epoch ?? ""), response?.t, contacts.lastCommitted(agent, commit)?.t];
-    const since = Math.max(...times.filter((time) => time !== undefined));
+    const respondedAt = Math.max(...times.filter((time) => time !== undefined));
+    const since = Math.min(respondedAt, Math.max(times[0] ?? 0, diskFailedSince(evidence, agent, decidedAt(evidence, commit) - commitDelayMs)));
     if (commit.t - since < policy.unreachableAfterMs - SLACK_MS) {
       tally.violated(`${agent} is unreachable at revision ${version.revision}, ${Math.round(commit.t - since)} ms after epoch ${commit.epoch} could hear it`, response, commit);
     } else if (isUndisturbed(evidence, agent, commit)) {
@@ -51,6 +56,13 @@ function leaving(evidence: Evidence, policy: Policy): Verdict {
   sentAway(tally, evidence);
   inTheirWords(tally, evidence);
   return tally.verdict();
+}
+
+/** The responses of an agent that cannot write to its work directory do not count (5.9). Infinity if it could at that time. */
+function diskFailedSince(evidence: Evidence, agent: string, time: number): number {
+  const faults = evidence.faults.all.filter((fault) => isDiskFault(fault) && fault.target === `agent/${evidence.hostOf(agent)}`);
+  const failed = new Periods(faults.map(({ from, to }) => [from, to + DISK_CHECK_MS]));
+  return failed.all.find(([from, to]) => from <= time && time < to)?.[0] ?? Infinity;
 }
 
 /** An agent that has reached the leader of a commit responds until a fault occurs. If there was no contact, the leader sent no pings. */

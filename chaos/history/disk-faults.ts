@@ -3,8 +3,17 @@
 /** These strike one host. `stallDisks` strikes all of them, as shared storage does. */
 export const hostDiskFaultNames = ["hangDisk", "failDisk", "readOnlyDisk"] as const;
 export const diskFaultNames = [...hostDiskFaultNames, "stallDisks"] as const;
-export type DiskFaultName = (typeof diskFaultNames)[number];
+/** These strike the second disk of a host. Only `ARCHIVE` has volumes there. */
+export const secondDiskFaultNames = ["hangSecondDisk", "readOnlySecondDisk"] as const;
+export type DiskFaultName = (typeof diskFaultNames)[number] | (typeof secondDiskFaultNames)[number];
 
+export const ARCHIVE = "/archive";
+
+/** Whether it strikes the disk of a work directory. */
 export function isDiskFault({ name }: { readonly name: string }): boolean {
   return diskFaultNames.some((each) => each === name);
+}
+
+export function isSecondDiskFault({ name }: { readonly name: string }): boolean {
+  return secondDiskFaultNames.some((each) => each === name);
 }

@@ -13,8 +13,13 @@ export interface HostObservations {
   };
   /** A leader has decided that the agent's host is silent, `delayMs` before this event. */
   readonly hostSilent: { readonly master: string; readonly agent: string; readonly delayMs?: number };
-  /** A framework received a HOSTS event. The states are by agent. */
-  readonly hostReport: { readonly framework: string; readonly states: Readonly<Record<string, HostState>>; readonly complete: boolean };
+  /** A framework received a HOSTS event. The states are by agent. `failedDisks` are the agents that cannot write to their work directories. */
+  readonly hostReport: {
+    readonly framework: string;
+    readonly states: Readonly<Record<string, HostState>>;
+    readonly failedDisks?: readonly string[];
+    readonly complete: boolean;
+  };
   /** While this is on, the leader and the services framework each have a standby, and any host has room for all instances. */
   readonly hostEpisodes: { readonly on: boolean };
   /** The service is deployed, and is not changed during the episodes. An exclusive service must not get early replacements. */

@@ -19,6 +19,8 @@ import { healAt, type Plan } from "./plan.ts";
 import { SimStoreServer } from "./world/store.ts";
 import { VirtualTime } from "./world/virtual-time.ts";
 import { Watcher } from "./actors/watchers.ts";
+import { hasSecondDisks } from "./disks/plan.ts";
+import { SECOND_DISK } from "./world/disk.ts";
 
 const AGENT_RESOURCES = "cpus:4;mem:4096";
 /** The same room for tasks, and some for their executors and volumes. */
@@ -76,10 +78,10 @@ export class SimCluster {
     this.masters = Array.from({ length: plan.masters }, (_, i) => new MasterNode(mastersWorld, `m${i + 1}`));
     const addresses = this.masters.map(({ address }) => address);
     const hasLastingFullDisk = plan.broken?.agents.some(({ how }) => how === "diskFull") === true;
-    const checksDisks = hasLastingFullDisk || plan.faults.some(isDiskFault);
+    const checksDisks = hasLastingFullDisk || hasSecondDisks(plan) || plan.faults.some(isDiskFault);
     const agentsWorld = { seed, time, network, masters: addresses, told: plan.told ?? plan.masters, write, syncMs: plan.syncMs, checksDisks, hasClusterNetwork: plan.clusterNetwork !== undefined, hasCopies: plan.builtIn?.copies !== undefined };
     const needsMore = plan.frameworks.some(({ inExecutors, grouped, volumes }) => (inExecutors ?? grouped ?? volumes) !== undefined);
-    const forBuiltIn = agentsWorld.hasCopies ? WITH_COPIES : WITH_BUILT_IN;
+    const forBuiltIn = (agentsWorld.hasCopies ? WITH_COPIES : WITH_BUILT_IN) + (hasSecondDisks(plan) ? `;disk[path ${SECOND_DISK}]:1024` : "");
     const resources = plan.builtIn !== undefined ? forBuiltIn : needsMore ? WITH_EXECUTORS : AGENT_RESOURCES;
     this.agents = Array.from({ length: plan.agents }, (_, i) => new AgentHost(agentsWorld, `a${i + 1}`, resources, zoneOf(plan, i)));
     const clientsWorld = { seed, time, network, masters: addresses, write };

@@ -44,7 +44,7 @@ import { runLogFields } from "./reporting/run-log-fields.ts";
 import { Copies, type CopyPorts } from "./copies/copies.ts";
 import { inventoryAnswer } from "./copies/inventory.ts";
 import { Durability } from "./durability.ts";
-import { journalErrorOf, runDespiteStall, volumeRootsOf, writersOf } from "./health/disk-effects.ts";
+import { CheckResults, diskReportOf, diskRootsIn, diskRootsOf, journalErrorOf, runDespiteStall, writersOf } from "./health/disk-effects.ts";
 import { HostHealth } from "./health/host-health.ts";
 import { MasterLinks } from "./links.ts";
 import { MesosReport, type AgentProcessInfo } from "./reporting/mesos-report.ts";
@@ -151,6 +151,7 @@ export class Agent implements Component {
   readonly #copies: Copies | undefined;
   readonly #standbyImages: StandbyImages;
   readonly #health: HostHealth | undefined;
+  readonly #checkResults = new CheckResults();
   #left: AgentLeft | undefined;
 
   /** `masters`: host:port of each. Rejects when the runs of earlier processes cannot be looked at. */
@@ -192,14 +193,22 @@ export class Agent implements Component {
       this.#abortWriter(runId);
       this.#runner.kill(runId, 0);
     };
-    const directories = (): string[] => volumeRootsOf(this.state, ports.diskProbe!.workDirectory);
-    this.#health = ports.diskProbe && new HostHealth({ probe: ports.diskProbe, directories, launchObstacle: ports.launchObstacle, clock, onChange: (fault) => this.#faultChanged(fault) });
-    const hasFailedDisk = (): boolean => this.#health?.hasFailedDisk === true;
+    this.#health =
+      ports.diskProbe &&
+      new HostHealth({
+        probe: ports.diskProbe,
+        roots: diskRootsIn(settings.resources),
+        launchObstacle: ports.launchObstacle,
+        clock,
+        onChange: (fault) => this.#faultChanged(fault),
+        onVolumeDiskChange: (directory, failure) => this.#volumeDiskChanged(directory, failure),
+      });
+    const diskFailureOf = (runId: string): string | undefined => this.#diskFailureOf(runId);
     const { signal } = this.#scope;
     const onImageProblem = (error: unknown): void => telemetry.log.warn("cannot release the images of a volume's copy", { error });
     const standbyImages = new StandbyImages({ provisioner: this.#provisioner, clock, signal, onProblem: onImageProblem });
     this.#standbyImages = standbyImages;
-    const copies = ports.copies && new Copies({ ...ports.copies, standbyImages, state: this.state, clock, random, log: telemetry.log, signal, deliver, kill, hasFailedDisk });
+    const copies = ports.copies && new Copies({ ...ports.copies, standbyImages, state: this.state, clock, random, log: telemetry.log, signal, deliver, kill, diskFailureOf });
     this.#copies = copies;
     this.launchVolumes =
       ports.taskVolumes &&
@@ -433,7 +442,7 @@ export class Agent implements Component {
     for (const { task } of step.ended) this.launchVolumes?.taskEnded(task);
     for (const { task } of step.ended) this.#standbyImages.taskEnded(task);
     this.#copies?.stepped(step);
-    if (this.#health?.fault !== undefined && this.state.leader !== leader) this.#reportFault();
+    if (this.state.leader !== leader && (this.#health?.fault ?? this.#health?.failedVolumeDisks[0]) !== undefined) this.#reportFault();
     for (const output of step.outputs) if (output.kind === "kill") this.#abortWriter(output.runId);
     this.#durability.push(step);
     this.#timer.armAt(this.#machine.nextDeadline());
@@ -444,6 +453,21 @@ export class Agent implements Component {
     if (fault === undefined) log.info("this host takes new tasks again");
     else if (fault.isDiskFailed) log.error(`this host takes no new tasks, because ${fault.cause}`);
     else log.warn(`this host takes no new tasks, because ${fault.cause}`);
+    this.#healthChanged();
+  }
+
+  #volumeDiskChanged(directory: string, failure: string | undefined): void {
+    const { log } = this.#ports.telemetry;
+    if (failure === undefined) log.info(`the disk of ${directory} works again`);
+    else log.warn(`the disk of ${directory} ${failure}, so it is not offered`);
+    this.#healthChanged();
+  }
+
+  #diskFailureOf(runId: string): string | undefined {
+    return this.#health?.diskFailureFor(diskRootsOf(this.state.tasks.get(runId)));
+  }
+
+  #healthChanged(): void {
     this.#reportFault();
     for (const { run, ended, killGraceMs } of this.state.tasks.values()) if (!ended && killGraceMs !== undefined) this.#abortWriter(run.id);
   }
@@ -456,7 +480,7 @@ export class Agent implements Component {
 
   /** A usual kill needs the journal and the ledger. A writer that is recovered elsewhere must not wait for them (8.17). */
   #abortWriter(runId: string): void {
-    if (this.#health?.hasFailedDisk !== true) return;
+    if (this.#diskFailureOf(runId) === undefined) return;
     for (const writer of writersOf(this.state, runId)) this.#ports.containers.abort?.(writer);
   }
 
@@ -472,7 +496,8 @@ export class Agent implements Component {
     const telemetryFailure = this.#ports.telemetry.exportFailure();
     const fault = this.#health?.fault;
     const warnings = { ...(fault && { fault, agentId: this.state.identity.agentId }), ...(certificateDoubt && { certificateDoubt }), ...(telemetryFailure && { telemetryFailure }) };
-    const value = { ...body.value, ...warnings, ...(acceptsAnyIssuer === true && { acceptsAnyIssuer }) };
+    const report = this.#health && diskReportOf(this.state, this.#health, this.#checkResults);
+    const value = { ...body.value, ...warnings, ...(report && { disks: report }), ...(acceptsAnyIssuer === true && { acceptsAnyIssuer }) };
     const disks = fillingDisks(this.#ports.disks?.disks ?? []);
     return { ...message, body: { $case: "pong", value: disks.length === 0 ? value : { ...value, fillingDisks: { disks } } } };
   }
@@ -586,8 +611,13 @@ export class Agent implements Component {
     const { agentId } = this.state.identity;
     const variables = { ...mesosVariables(task, this.#settings, agentId), ...noGpuVariables(task, this.#settings) };
     const probe = probeOf(order, this.#ports.sandboxes.path(runIdOf(task)), agentId, networks, this.#settings.ip, group, variables);
-    const run = (): Promise<ProbeResult> => this.#ports.checks.run(probe, timeoutMs, this.#scope.signal);
-    const finding = await (this.#health === undefined ? run() : runDespiteStall(run, this.#health, this.#ports.clock));
+    const checked = this.state.tasks.get(task.launchId);
+    const run = async (): Promise<ProbeResult> => {
+      const result = await this.#ports.checks.run(probe, timeoutMs, this.#scope.signal);
+      this.#checkResults.record(checked, which, result);
+      return result;
+    };
+    const finding = await (this.#health === undefined ? run() : runDespiteStall(run, this.#health, diskRootsOf(checked), this.#ports.clock));
     if (needsScanBefore(this.state.tasks.get(task.launchId), which, finding)) await this.#scan(task);
     this.#mailbox.deliver({ kind: "checked", launchId: task.launchId, which, finding });
   }

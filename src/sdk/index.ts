@@ -8,6 +8,7 @@ import "./node-version.ts";
 
 export { connectScheduler, SchedulerSession, type OfferLike, type SchedulerOptions } from "./scheduler/scheduler.ts";
 export type { AgentReport, HostReport, SchedulerEvent } from "./scheduler/events.ts";
+export type { DiskFailure } from "./scheduler/events.ts";
 export { type Silence, SilentHosts } from "./scheduler/silent-hosts.ts";
 export { connectExecutor, ExecutorSession, type ExecutorOptions, type UpdateOptions } from "./executor/executor.ts";
 export type { ExecutorEvent } from "./executor/executor-events.ts";

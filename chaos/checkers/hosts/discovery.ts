@@ -15,12 +15,19 @@ export function discovery(evidence: Evidence): readonly Verdict[] {
   const takeovers = takeoverPeriods(evidence, timeline);
   for (const service of new Set(evidence.of("serviceDiscovery").map(({ value }) => value.service))) {
     const instances = instancesOf(evidence, service);
-    const hasAlternative = Periods.any(instances.map(({ host, listed }) => listed.without(timeline.suspected(host))));
+    const hasAlternative = Periods.any(
+      instances.map(({ host, listed }) => listed.without(timeline.suspected(host).without(timeline.diskReported(host)))),
+    );
     for (const instance of instances) {
       const { task, host, listed, event } = instance;
       const suspected = timeline.suspected(host);
       const ready = readyPeriod(instance);
-      const silent = suspected.and(hasAlternative).and(timeline.episodes);
+      const successors = instances.filter((other) => other !== instance && other.index === instance.index);
+      const hasSuccessor = Periods.any(
+        successors.map((other) => other.listed.without(timeline.suspected(other.host)).without(timeline.diskReported(other.host))),
+      );
+      const diskReported = timeline.diskReported(host);
+      const silent = suspected.without(diskReported).and(hasAlternative).or(diskReported.and(hasSuccessor)).and(timeline.episodes);
       const dropped = silent.without(takeovers).after(LAG_MS);
       checkRule(tally, { during: dropped, mustNot: listed }, `${task} is listed, although ${host} is silent`, event);
       if (silent.after(LAG_MS).without(dropped).and(listed).all.length > 0) tally.exempted("I52: a new term does not serve discovery yet");

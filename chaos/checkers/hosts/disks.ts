@@ -1,30 +1,37 @@
 /** I83 and I84: a host with a failed disk counts as lost, and a stall of all disks ends nothing. */
 import { followersAt } from "../copies/availability.ts";
 import type { Evidence } from "../evidence.ts";
-import { Tally, type Verdict } from "../verdict.ts";
+import { type CheckOptions, PRODUCTION, Tally, type Verdict } from "../verdict.ts";
 import { instancesOf } from "./instances.ts";
 import { Periods } from "./periods.ts";
 import { checkRule, HostTimeline } from "./timeline.ts";
 
 /** A write may begin 3 s after the failure, and counts as hung after 15 s. */
 const REPORT_MS = 21_000;
+/** In a small cluster, one agent becomes unreachable in this time (5.5). */
+const BRAKE_MS = 61_000;
 /** The effects of an earlier fault, such as the stop of an extra instance, have ended by then. */
 const QUIET_BEFORE_MS = 120_000;
 /** This outlasts the time in which a returned host gets no new tasks. */
 const WATCHED_AFTER_MS = 20_000;
 
-export function failedDisks(evidence: Evidence): readonly Verdict[] {
-  return [reports(evidence), stalls(evidence)];
+export function failedDisks(evidence: Evidence, options: CheckOptions): readonly Verdict[] {
+  return [reports(evidence, { ...PRODUCTION, ...options.policy }.unreachableAfterMs), stalls(evidence)];
 }
 
 /** I83. Tested: periods in which a disk had failed. */
-function reports(evidence: Evidence): Verdict {
+function reports(evidence: Evidence, pingTimeoutMs: number): Verdict {
   const tally = new Tally("I83");
   const timeline = new HostTimeline(evidence);
   const instances = evidence.of("serviceSteady").flatMap(({ value }) => instancesOf(evidence, value.service));
+  const braked = new Periods(timeline.hosts.flatMap((host) => timeline.registered(host).all.map(([, to]) => [to, to + BRAKE_MS] as const)));
   for (const host of timeline.hosts) {
     const during = timeline.due(timeline.diskFailed(host).and(timeline.agentRunning(host)), REPORT_MS).and(timeline.registered(host));
     checkRule(tally, { during, must: timeline.suspected(host) }, `the disk of ${host} has failed, but the host is not reported`);
+    const others = timeline.hosts.filter((other) => other !== host);
+    const alone = others.reduce((all, other) => all.and(timeline.healthy(other)), timeline.diskFailed(host));
+    const overdue = timeline.due(alone, REPORT_MS + pingTimeoutMs).without(braked);
+    checkRule(tally, { during: overdue, mustNot: timeline.registered(host) }, `the disk of ${host} has failed, but its agent is not unreachable`);
     for (const { task, event } of instances.filter((each) => each.host === host && during.has(each.launchedAt))) {
       tally.violated(`${task} was launched on ${host}, whose disk has failed`, event);
     }

@@ -1,5 +1,5 @@
 /** The true and the reported state of each host over time. */
-import { diskFaultNames, isDiskFault } from "../../history/disk-faults.ts";
+import { diskFaultNames, isDiskFault, secondDiskFaultNames } from "../../history/disk-faults.ts";
 import type { EventOf, HistoryEvent } from "../../history/event.ts";
 import type { HostState } from "../../history/host-events.ts";
 import type { Evidence } from "../evidence.ts";
@@ -25,6 +25,7 @@ const AGENT_FAULTS = new Set([
   "cutAgentFromLeader",
   "cutMasterFromAgents",
   ...diskFaultNames,
+  ...secondDiskFaultNames,
 ]);
 /** A standby takes over, however long these faults last. */
 const FAILOVER_FAULTS = new Set(["loseMasterHost", "loseInstanceHost", "killMaster", "killInstance", "stepDown"]);
@@ -33,6 +34,7 @@ interface Report {
   readonly t: number;
   readonly agent: string;
   readonly state: HostState;
+  readonly isDiskFailed?: boolean | undefined;
 }
 
 export class HostTimeline {
@@ -85,10 +87,20 @@ export class HostTimeline {
     return new Periods(faults.map(({ from, to }) => [from, to]));
   }
 
-  /** The host's agent runs, its disk works, and the leader can reach it. */
-  healthy(host: string): Periods {
+  /** The host's agent runs, and the leader can reach it. */
+  answering(host: string): Periods {
     const reached = this.masters.map((master) => this.leading(master).and(this.reachedBy(master, host)));
-    return Periods.any(reached).and(this.agentRunning(host)).without(this.diskFailed(host));
+    return Periods.any(reached).and(this.agentRunning(host));
+  }
+
+  /** The host answers, and the disk of its work directory works. */
+  healthy(host: string): Periods {
+    return this.answering(host).without(this.diskFailed(host));
+  }
+
+  /** The services framework knows that the host answers, but cannot write to its work directory. */
+  diskReported(host: string): Periods {
+    return Periods.where(this.#reports.get(host) ?? [], ({ isDiskFailed }) => isDiskFailed === true);
   }
 
   /** The registry has the host's agent as neither unreachable nor gone. */
@@ -150,7 +162,7 @@ function* reportsOf(evidence: Evidence): Generator<Report> {
     for (const [agent, state] of Object.entries(value.states)) {
       known.add(agent);
       named.add(agent);
-      if (state !== "unconfirmed") yield { t, agent, state };
+      if (state !== "unconfirmed") yield { t, agent, state, isDiskFailed: value.failedDisks?.includes(agent) };
     }
     if (value.complete) for (const agent of known.difference(named)) yield { t, agent, state: "responding" };
   }

@@ -81,6 +81,7 @@ export const meanings: Readonly<Record<string, string>> = {
   I81: "No table leads to a port or an address that another service has got",
   I83: "A host whose disk has failed counts as lost",
   I84: "A stall of all disks ends no task",
+  I89: "Work that no fault touched keeps running, stays listed, and loses no write",
   I76: "A lasting problem is reported once, and so is its end",
   I77: "Autoscaling follows the measured load, within its range",
   I60: "A claim has one set of victims",

@@ -20,7 +20,7 @@ import type { HostData } from "../copies/host-data.ts";
 import { SimImages } from "../copies/images.ts";
 import { SimLeases } from "../copies/leases.ts";
 import { SimCopyTransport } from "../copies/transport.ts";
-import { SimDisk } from "../world/disk.ts";
+import { SimDisk, SimDisks } from "../world/disk.ts";
 import { SimMasterDialer } from "../world/master-dialer.ts";
 import type { Network } from "../world/network.ts";
 import type { HostTables } from "../stable/host-tables.ts";
@@ -52,6 +52,7 @@ const SET_UP_ANEW = 0.7;
 export class AgentHost {
   readonly name: string;
   readonly disk: SimDisk;
+  readonly disks: SimDisks;
   readonly host: SimHost;
   /** Only in plans with stable addresses. It is set before the first start. */
   tables: HostTables | undefined;
@@ -94,7 +95,8 @@ export class AgentHost {
     this.#domain = zone === undefined ? undefined : { faultDomain: { region: { name: "r1" }, zone: { name: zone } } };
     this.#told = world.masters.slice(0, world.told);
     this.disk = new SimDisk(time, new Chance(seed, `disk/${name}`), syncMs);
-    this.#volumes = new SimVolumes(name, this.disk, new Chance(seed, `volumes/${name}`), write, world.hasCopies === true);
+    this.disks = new SimDisks(this.disk);
+    this.#volumes = new SimVolumes(name, this.disks, new Chance(seed, `volumes/${name}`), write, world.hasCopies === true);
     this.host = new SimHost({
       seed,
       name,
@@ -177,7 +179,7 @@ export class AgentHost {
       {
         checkpoint,
         containers,
-        diskProbe: this.#world.checksDisks === true ? this.disk.probe(process) : undefined,
+        diskProbe: this.#world.checksDisks === true ? this.disks.probe(process) : undefined,
         ...this.#volumes.open(process),
         provisioner: this.#provisioner(process),
         copies: this.data && { store: this.data.open(process), transport, watchdog: this.#leases.open(process) },

@@ -5,8 +5,8 @@ export const agentBugs: readonly PlantedBug[] = [
   {
     name: "agents are given up without a window",
     file: "src/core/master/agents/liveness.ts",
-    find: "const left = agentPingTimeoutMs - (state.listening.at(tx.now) - state.agents.lastHeard(agentId));",
-    replace: "const left = agentPingTimeoutMs / 20 - (state.listening.at(tx.now) - state.agents.lastHeard(agentId));",
+    find: "agentPingTimeoutMs - (state.listening.at(tx.now) - time);",
+    replace: "agentPingTimeoutMs / 20 - (state.listening.at(tx.now) - time);",
     breaks: ["I22"],
     seeds: 20,
   },

@@ -21,6 +21,7 @@ import { SERVICES } from "./service-definitions.ts";
 import { ServicesWorkload } from "./services-workload.ts";
 import { WorkWorkload } from "./work-workload.ts";
 import type { BuiltInWorkload } from "./workload.ts";
+import { secondDiskServices } from "../disks/plan.ts";
 
 const START_MS = 200;
 /** Both frameworks have an active instance by then. */
@@ -49,7 +50,7 @@ export class BuiltInFrameworks {
     const copied = plan.hasGuests === true ? [...COPY_SERVICES, ...GUEST_SERVICES] : COPY_SERVICES;
     const ordinary = plan.hasStableAddresses === true ? STABLE_SERVICES : SERVICES;
     const definitions = hasEpisodes ? HOST_SERVICES : plan.copies === undefined ? ordinary : copied;
-    this.#services = new ServicesWorkload(world, cluster, definitions, plan.volumeRetentionMs);
+    this.#services = new ServicesWorkload(world, cluster, [...definitions, ...secondDiskServices(cluster.plan)], plan.volumeRetentionMs);
     this.#copies = plan.copies && new CopiesWorkload(cluster, this.#services);
     this.#hostServices = hasEpisodes ? new HostServices(cluster, this.#services) : undefined;
     this.#cron = new CronWorkload(world, cluster.plan);

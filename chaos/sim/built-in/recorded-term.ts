@@ -117,7 +117,8 @@ class SessionRecorder {
     else if (event.type === "failure") this.#observe("failure", { framework, agent: event.agentId ?? "" });
     else if (event.type === "hosts") {
       const states = Object.fromEntries(event.hosts.map(({ agentId, state }) => [agentId, state]));
-      this.#observe("hostReport", { framework, states, complete: event.isComplete });
+      const failedDisks = event.hosts.flatMap(({ agentId, isDiskFailed }) => (isDiskFailed ? [agentId] : []));
+      this.#observe("hostReport", { framework, states, ...(failedDisks.length > 0 && { failedDisks }), complete: event.isComplete });
     }
   }
 

@@ -1,11 +1,11 @@
 /** The data of services with copies on one simulated host. It lets their instances write, and records every change of a volume set. */
-import type { SnapshotStore } from "../../../src/core/interfaces/snapshot-store.ts";
+import type { SetKey, SnapshotStore } from "../../../src/core/interfaces/snapshot-store.ts";
 import type { VolumeSpec } from "../../../src/core/model/volumes/volume-spec.ts";
 import { type CopyObservations, type Data, WRITE_MS } from "../../history/copy-events.ts";
 import type { Unrecorded } from "../../history/event.ts";
 import type { MemoryVolumes } from "../../twins/memory-volumes.ts";
 import type { Chance } from "../world/chance.ts";
-import type { SimDisk } from "../world/disk.ts";
+import type { SimDisks } from "../world/disk.ts";
 import { type Contents, MemorySnapshots, type StoreCall } from "../world/snapshot-store.ts";
 import type { SimProcess } from "../world/virtual-time.ts";
 
@@ -18,16 +18,16 @@ export class HostData {
   readonly snapshots: MemorySnapshots;
   readonly #host: string;
   readonly #volumes: MemoryVolumes;
-  readonly #disk: SimDisk;
+  readonly #disks: SimDisks;
   readonly #chance: Chance;
   readonly #write: (event: Unrecorded) => void;
   /** By task: makes its last write. */
   readonly #writers = new Map<string, () => void>();
 
-  constructor(host: string, volumes: MemoryVolumes, disk: SimDisk, chance: Chance, write: (event: Unrecorded) => void) {
+  constructor(host: string, volumes: MemoryVolumes, disks: SimDisks, chance: Chance, write: (event: Unrecorded) => void) {
     this.#host = host;
     this.#volumes = volumes;
-    this.#disk = disk;
+    this.#disks = disks;
     this.#chance = chance;
     this.#write = write;
     this.snapshots = new MemorySnapshots(volumes);
@@ -47,14 +47,16 @@ export class HostData {
 
   /** A call takes effect only if the process is alive when its time has passed. */
   open(process: SimProcess): SnapshotStore {
-    const { syncMs } = this.#disk;
-    const delay = (call: StoreCall): Promise<void> =>
-      new Promise((resolve) => this.#disk.after(this.#chance.tailed(TYPICAL_MS[call] ?? syncMs), () => process.deliver(resolve)));
+    const { syncMs } = this.#disks.work;
+    const delay = (call: StoreCall, key?: SetKey): Promise<void> => {
+      const disk = this.#disks.of(key && this.snapshots.setOf(key)?.volumes[0]?.spec);
+      return new Promise((resolve) => disk.after(this.#chance.tailed(TYPICAL_MS[call] ?? syncMs), () => process.deliver(resolve)));
+    };
     return this.snapshots.open(delay);
   }
 
   instanceStarted(task: string, environment: Readonly<Record<string, string>>, specs: readonly VolumeSpec[]): void {
-    const { time } = this.#disk;
+    const { time } = this.#disks.work;
     const volumes = specs.map((spec): Files => this.#volumes.find(spec)?.files ?? new Map());
     const found = latestOf([volumes]);
     const set = this.snapshots.setOf(specs[0]!);

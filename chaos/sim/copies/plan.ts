@@ -1,7 +1,7 @@
 /** Plans in which services have standby copies: their users' commands, and the faults that concern copies. */
 import { diskFaultNames } from "../../history/disk-faults.ts";
 import { Chance } from "../world/chance.ts";
-import { drawsDiskFaults } from "../disks/plan.ts";
+import { drawSecondDiskFaults, drawsDiskFaults } from "../disks/plan.ts";
 import { type Fault, type FaultName, healAt, type Plan, QUIET_MS } from "../plan.ts";
 import { byTime, drawTimes } from "../timing.ts";
 
@@ -28,7 +28,7 @@ export function withCopies(plan: Plan): Plan {
   const builtIn = plan.builtIn!;
   const kept = plan.faults.filter(isKept);
   const outages = [...copyFaultNames, "killAllMasters", "storeWithoutQuorum", ...(drawsDiskFaults(plan) ? diskFaultNames : [])] as const;
-  const faults = [...kept, ...outages.flatMap((name) => drawFaults(plan, name)), ...drawRestore(plan, kept)];
+  const faults = [...kept, ...outages.flatMap((name) => drawFaults(plan, name)), ...drawRestore(plan, kept), ...drawSecondDiskFaults(plan)];
   const commands = builtIn.commands.filter((command) => command.name === "update" || (isKept(command) && !command.name.endsWith("Job")));
   const frameworks = plan.frameworks.map((framework) => ({ ...framework, jobs: 0 }));
   // Every second seed has guests, both of consecutive seeds and of every 32nd.

@@ -4,7 +4,7 @@ import type { SimService } from "../built-in/service-definitions.ts";
 export const EVERY_SECONDS = 3;
 
 const MANUAL = { copies: 1, everySeconds: EVERY_SECONDS };
-const AUTOMATIC = { ...MANUAL, onHostLoss: "recover", leaseSeconds: 12 };
+export const AUTOMATIC: object = { ...MANUAL, onHostLoss: "recover", leaseSeconds: 12 };
 
 export const COPY_SERVICES: readonly SimService[] = [
   { id: "/db", instances: 2, fields: { durability: MANUAL, portDefinitions: [{ port: 0 }], routes: [{ publicPort: 5432 }] }, hasVolume: true },

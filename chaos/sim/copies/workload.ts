@@ -4,6 +4,7 @@ import { wantsCopy } from "../../../src/frameworks/services/definitions/durabili
 import type { Queries } from "../../../src/frameworks/services/machine/views/queries.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import type { CopyObservations } from "../../history/copy-events.ts";
+import { ARCHIVE } from "../../history/disk-faults.ts";
 import type { Instances } from "../built-in/instances.ts";
 import type { ServicesWorkload } from "../built-in/services-workload.ts";
 import type { BuiltInWorkload } from "../built-in/workload.ts";
@@ -22,6 +23,7 @@ type Handler = (services: Services, target: number) => Promise<unknown> | undefi
 /** After healing, the user waits this long for the report of a host. */
 const REPORT_WAIT_MS = 20_000;
 const STAGING = "/staging";
+const COPIED = [...COPY_SERVICES.map(({ id }) => id), ARCHIVE];
 
 export class CopiesWorkload implements BuiltInWorkload {
   readonly framework: Instances<Services>;
@@ -145,7 +147,7 @@ export class CopiesWorkload implements BuiltInWorkload {
   }
 
   #recordViews(queries: Queries): void {
-    for (const service of [...COPY_SERVICES.map(({ id }) => id), STAGING]) {
+    for (const service of [...COPIED, STAGING]) {
       const view = queries.service(service);
       if (view === undefined) continue;
       this.#recordChange(service, "copiesWanted", { service, isWanted: wantsCopy(view.app) });
@@ -167,7 +169,7 @@ export class CopiesWorkload implements BuiltInWorkload {
 }
 
 function indexesOf(queries: Queries): Index[] {
-  return COPY_SERVICES.flatMap(({ id: service }) => (queries.service(service)?.copies ?? []).map((view) => ({ ...view, service })));
+  return COPIED.flatMap((service) => (queries.service(service)?.copies ?? []).map((view) => ({ ...view, service })));
 }
 
 function copyHostsOf(queries: Queries, { service, index, copies }: Index): CopyObservations["copiesAtRest"] {

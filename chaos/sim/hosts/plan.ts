@@ -2,7 +2,7 @@
 import { hostDiskFaultNames } from "../../history/disk-faults.ts";
 import type { UserCommand } from "../built-in/plan.ts";
 import { Chance } from "../world/chance.ts";
-import { drawsDiskFaults } from "../disks/plan.ts";
+import { drawSecondDiskFaults, drawsDiskFaults } from "../disks/plan.ts";
 import { type Fault, type FaultName, healAt, LEADER, type Plan } from "../plan.ts";
 
 interface Episode {
@@ -63,7 +63,7 @@ const DISK_EPISODES: readonly ((episode: Episode) => Fault[])[] = [
 export function withHostEpisodes({ broken: _broken, ...drawn }: Plan): Plan {
   const chance = new Chance(drawn.seed, "hosts");
   const plan = { ...drawn, ...chance.pick(SHAPES), masters: 3, heartbeatMs: 250, frameworks: [], actions: [], orders: [] };
-  const faults = drawEpisodes(plan, chance);
+  const faults = [...drawEpisodes(plan, chance), ...drawSecondDiskFaults(plan)];
   const commands = Array.from({ length: 4 }, (): UserCommand => ({ at: chance.integer(FIRST_EPISODE_MS, healAt(plan)), name: "update", target: 0 }));
   return { ...plan, hostChecks: true, faults, builtIn: { volumeRetentionMs: 0, commands } };
 }

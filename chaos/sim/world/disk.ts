@@ -5,6 +5,7 @@ import { type Epoch, NO_EPOCH } from "../../../src/util/base/epoch.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
 import type { Checkpoint } from "../../../src/core/interfaces/checkpoint.ts";
 import type { DiskProbe } from "../../../src/core/interfaces/disk-probe.ts";
+import type { VolumeSpec } from "../../../src/core/model/volumes/volume-spec.ts";
 import { encoded } from "../../../src/wire/encoded.ts";
 import { JournalRecord } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import type { BatchMark } from "../../../src/wire/gen/mesarch/v1/registry.ts";
@@ -12,6 +13,30 @@ import type { Chance } from "./chance.ts";
 import type { SimProcess, VirtualTime } from "./virtual-time.ts";
 
 export type DiskFailure = "hung" | "EIO" | "EROFS";
+
+/** The root of a host's PATH disk. */
+export const SECOND_DISK = "/second";
+
+/** The disks of one host. `work` has the work directory, with the volumes of the ROOT disk. */
+export class SimDisks {
+  readonly work: SimDisk;
+  readonly second: SimDisk;
+
+  constructor(work: SimDisk) {
+    this.work = work;
+    this.second = new SimDisk(work.time, work.chance, work.syncMs);
+  }
+
+  of(volume: VolumeSpec | undefined): SimDisk {
+    return volume?.disk.type === "PATH" ? this.second : this.work;
+  }
+
+  probe(process: SimProcess): DiskProbe {
+    // The real probe skips a further directory on the disk of the work directory too.
+    const disks = new Map([["/work", this.work], [SECOND_DISK, this.second]]);
+    return { workDirectory: "/work", write: async (directory) => disks.get(directory)?.writeBlock(process), completedWrites: () => undefined };
+  }
+}
 
 export class SimDisk {
   readonly time: VirtualTime;
@@ -64,10 +89,8 @@ export class SimDisk {
     });
   }
 
-  probe(process: SimProcess): DiskProbe {
-    const write = (): Promise<void> =>
-      new Promise((resolve, reject) => this.write(this.syncMs, (error) => process.deliver(() => (error === undefined ? resolve() : reject(error)))));
-    return { workDirectory: "/work", write, completedWrites: () => undefined };
+  writeBlock(process: SimProcess): Promise<void> {
+    return new Promise((resolve, reject) => this.write(this.syncMs, (error) => process.deliver(() => (error === undefined ? resolve() : reject(error)))));
   }
 
   /** Everything on it is deleted. */

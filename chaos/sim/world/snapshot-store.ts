@@ -55,9 +55,9 @@ export class MemorySnapshots<State extends SetState = SetState> {
   }
 
   /** The store for one agent process. `before` is awaited before each change and each chunk. It may delay them, reject, or never settle. */
-  open(before: (call: StoreCall) => Promise<void> | void = () => {}): SnapshotStore<State> {
+  open(before: (call: StoreCall, key?: SetKey) => Promise<void> | void = () => {}): SnapshotStore<State> {
     const change = async (call: StoreCall, key: SetKey, id: SnapshotId | undefined, apply: (set: MemorySet<State>) => void): Promise<void> => {
-      await before(call);
+      await before(call, key);
       const set = this.#require(key);
       apply(set);
       this.onCall(call, set, id);
@@ -124,7 +124,7 @@ export class MemorySnapshots<State extends SetState = SetState> {
     id: SnapshotId,
     parent: SnapshotId | undefined,
     signal: AbortSignal,
-    before: (call: StoreCall) => Promise<void> | void,
+    before: (call: StoreCall, key?: SetKey) => Promise<void> | void,
   ): AsyncIterable<Uint8Array> {
     const set = this.#require(key);
     const earlier = parent === undefined ? [] : snapshotOf(set, parent);
@@ -133,7 +133,7 @@ export class MemorySnapshots<State extends SetState = SetState> {
     this.onCall("send", set, id);
     const size = Math.ceil(bytes.length / CHUNKS);
     for (let at = 0; at < bytes.length; at += size) {
-      await before("send");
+      await before("send", key);
       signal.throwIfAborted();
       yield bytes.subarray(at, at + size);
     }

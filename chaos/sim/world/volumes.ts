@@ -7,7 +7,7 @@ import type { Unrecorded } from "../../history/event.ts";
 import { MemoryVolumes } from "../../twins/memory-volumes.ts";
 import type { Chance } from "./chance.ts";
 import { HostData } from "../copies/host-data.ts";
-import type { SimDisk } from "./disk.ts";
+import type { SimDisks } from "./disk.ts";
 import type { SimProcess } from "./virtual-time.ts";
 
 /** Removing data is slow, so that faults and later operations overlap with it. */
@@ -17,7 +17,7 @@ export class SimVolumes {
   /** Only in plans with copies. */
   readonly copied: HostData | undefined;
   readonly #host: string;
-  readonly #disk: SimDisk;
+  readonly #disks: SimDisks;
   readonly #chance: Chance;
   readonly #write: (event: Unrecorded) => void;
   readonly #data = new MemoryVolumes();
@@ -26,10 +26,10 @@ export class SimVolumes {
   /** By task. A volume that was moved here also has the files of tasks that ran elsewhere. */
   readonly #used = new Map<string, readonly VolumeSpec[]>();
 
-  constructor(host: string, disk: SimDisk, chance: Chance, write: (event: Unrecorded) => void, hasCopies: boolean) {
-    this.copied = hasCopies ? new HostData(host, this.#data, disk, chance, write) : undefined;
+  constructor(host: string, disks: SimDisks, chance: Chance, write: (event: Unrecorded) => void, hasCopies: boolean) {
+    this.copied = hasCopies ? new HostData(host, this.#data, disks, chance, write) : undefined;
     this.#host = host;
-    this.#disk = disk;
+    this.#disks = disks;
     this.#chance = chance;
     this.#write = write;
   }
@@ -57,7 +57,7 @@ export class SimVolumes {
 
   /** The ports of one agent process. */
   open(process: SimProcess): { readonly volumes: Volumes; readonly taskVolumes: TaskVolumes } {
-    const { syncMs } = this.#disk;
+    const { syncMs } = this.#disks.work;
     let previous: Promise<unknown> = Promise.resolve();
     const inOrder = (typicalMs: number, change: () => Promise<void>): Promise<void> => {
       const done = previous.then(() => this.#after(process, typicalMs, change));
@@ -74,7 +74,7 @@ export class SimVolumes {
       prepare: async (spec, { own }) => {
         const specs = own.map(({ volume }) => volume);
         // Like the real adapter, it makes up for a create that failed.
-        for (const volume of specs) await this.#after(process, syncMs, () => this.#data.create(volume));
+        for (const volume of specs) await this.#after(process, syncMs, () => this.#data.create(volume), volume);
         this.#mounted.set(spec.runId, specs);
         return spec;
       },
@@ -88,7 +88,7 @@ export class SimVolumes {
   }
 
   async #unlessFull(change: () => Promise<void>): Promise<void> {
-    if (this.#disk.full) throw new MesarchError("exhausted", "no space left on the device");
+    if (this.#disks.work.full) throw new MesarchError("exhausted", "no space left on the device");
     await change();
   }
 
@@ -101,9 +101,9 @@ export class SimVolumes {
   }
 
   /** Never settles if the process dies first. */
-  #after(process: SimProcess, typicalMs: number, change: () => Promise<void>): Promise<void> {
+  #after(process: SimProcess, typicalMs: number, change: () => Promise<void>, used?: VolumeSpec): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#disk.after(this.#chance.tailed(typicalMs), () => {
+      this.#disks.of(used).after(this.#chance.tailed(typicalMs), () => {
         if (!process.alive) return;
         change().then(
           () => process.deliver(resolve),

@@ -31,7 +31,7 @@ import { SHORT_OF_SPACE, SnapshotSource } from "./source.ts";
 import { nameOf, VolumeSets } from "./volume-sets.ts";
 
 const KILLED_STATUS = 137;
-const EXPIRED: CopyProblem = { code: "expired", message: "its lease expired: this host could reach neither its copy nor its framework" };
+const CUT_OFF = "this host could reach neither its copy nor its framework";
 
 const READ_ONLY: CopyProblem = {
   code: "failed",
@@ -56,7 +56,8 @@ export interface CopiesOptions extends CopyPorts {
   readonly standbyImages: Pick<StandbyImages, "keep">;
   /** Kills a run without a grace period. */
   readonly kill: (runId: string) => void;
-  readonly hasFailedDisk: () => boolean;
+  /** Describes a failed disk that the run needs, if there is one. */
+  readonly diskFailureOf: (runId: string) => string | undefined;
 }
 
 /** The owners of an agent's volumes, by name. */
@@ -192,8 +193,9 @@ export class Copies {
     }
   }
 
+  /** Acknowledgements would keep the lease of a writer whose disk has failed, and so prevent its recovery. */
   acknowledged(runId: string, seq: number): void {
-    this.#tasks.get(runId)?.lease?.acknowledged(seq);
+    if (this.#options.diskFailureOf(runId) === undefined) this.#tasks.get(runId)?.lease?.acknowledged(seq);
   }
 
   /** Call it after the signal has fired. The leases stay with the watchdog. */
@@ -252,7 +254,7 @@ export class Copies {
   }
 
   #leaseFor(task: CopyTask, leaseSeconds: number): Lease {
-    const { state, watchdog, clock, random, log, kill, hasFailedDisk } = this.#options;
+    const { state, watchdog, clock, random, log, kill, diskFailureOf } = this.#options;
     const { runId, task: launch } = task;
     return (task.lease ??= new Lease({
       runId,
@@ -261,8 +263,7 @@ export class Copies {
       clock,
       random,
       mayRenew: () => !launch.ended && launch.killGraceMs === undefined,
-      // Acknowledgements would keep the lease of a writer whose volumes have failed, and so prevent its recovery.
-      sendStatus: () => void (hasFailedDisk() || task.report("always")),
+      sendStatus: () => void (diskFailureOf(runId) ?? task.report("always")),
       kill: () => kill(runId),
       onProblem: (error) => log.warn("cannot renew the lease of a task", { ...runLogFields(state, runId), error }),
     }));
@@ -285,12 +286,13 @@ export class Copies {
 
   /** Never rejects. */
   async #finish(task: CopyTask, run: RunState): Promise<void> {
-    const { watchdog } = this.#options;
+    const { watchdog, diskFailureOf } = this.#options;
     await task.stop();
     const endedByItself = run.kind === "exited" && !run.killed && run.status !== KILLED_STATUS;
     const mayHaveExpired = task.findings.leaseSeconds !== undefined && !endedByItself;
     const until = mayHaveExpired ? await watchdog.endOf(task.runId).catch(() => undefined) : undefined;
-    task.report("never", watchdog.now() >= (until ?? Infinity) ? { problem: EXPIRED } : {});
+    const problem: CopyProblem = { code: "expired", message: `its lease expired: ${diskFailureOf(task.runId) ?? CUT_OFF}` };
+    task.report("never", watchdog.now() >= (until ?? Infinity) ? { problem } : {});
   }
 
   /** The next task mounts the image again. One that is still starting is about to do that. */

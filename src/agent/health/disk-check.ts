@@ -19,6 +19,8 @@ export class DiskCheck implements Disposable {
   #wroteAt = -Infinity;
   #stalledAt = -Infinity;
   #recoveryEndsAt = -Infinity;
+  /** Whether the disk has counted as hung during the current write. */
+  #hasHung = false;
   #completedWrites: number | undefined;
   #cancelTimer: () => void = () => {};
 
@@ -57,28 +59,31 @@ export class DiskCheck implements Disposable {
 
   async #writeOnce(): Promise<void> {
     this.#completedWrites = undefined;
-    this.#countSecond();
+    this.#hasHung = false;
+    this.#countSecond(false);
     const code = await this.#probe.write(this.directory).then(
       () => undefined,
       (error: unknown) => (error as NodeJS.ErrnoException).code ?? "",
     );
     this.#cancelTimer();
     this.#wroteAt = this.#clock.now();
-    if (this.#failure === HANGS) this.#recoveryEndsAt = this.#wroteAt + Math.min(this.#record.waitedSeconds, MAX_RECOVERY_SECONDS) * SECOND_MS;
+    if (this.#hasHung) this.#recoveryEndsAt = this.#wroteAt + Math.min(this.#record.waitedSeconds, MAX_RECOVERY_SECONDS) * SECOND_MS;
     const errors = code !== undefined && isDiskError(code) ? [...this.#record.errors, code].slice(-ERRORS_IN_A_ROW) : [];
     this.#update({ waitedSeconds: 0, idleSeconds: 0, errors, hasWorked: this.#record.hasWorked || code === undefined });
   }
 
-  #countSecond(): void {
+  #countSecond(hadProgress: boolean): void {
     this.#cancelTimer = this.#clock.after(SECOND_MS, () => {
       const [before, now] = [this.#completedWrites, this.#probe.completedWrites(this.directory)];
       this.#completedWrites = now;
       const waitedSeconds = this.#record.waitedSeconds + 1;
       if (waitedSeconds >= STALL_SECONDS) this.#stalledAt = this.#clock.now();
-      // Only a write of its own clears a disk that hangs.
-      const hasProgress = before !== undefined && now !== before && this.#failure === undefined;
-      this.#countSecond();
-      this.#update({ waitedSeconds, idleSeconds: hasProgress ? 0 : this.#record.idleSeconds + 1 });
+      const hasProgress = before !== undefined && now !== before;
+      // The kernel also counts the writes that time out, so a single second with progress does not end a hang.
+      const isWorking = hasProgress && (hadProgress || this.#failure === undefined);
+      this.#countSecond(hasProgress);
+      this.#update({ waitedSeconds, idleSeconds: isWorking ? 0 : this.#record.idleSeconds + 1 });
+      this.#hasHung ||= this.#failure === HANGS;
     });
   }
 

@@ -1,23 +1,30 @@
-/** Finds out whether this agent can do its job (8.17). Its pongs carry the result, so telling the leader needs no disk. */
+/**
+ * Finds out whether this agent can do its job (8.17). Its pongs carry the result, so telling the leader needs no disk.
+ *
+ * Every task needs the work directory, so the failure of its disk is a fault of the host. Any other disk concerns only the tasks that have
+ * volumes on it. A task's `roots` name those disks.
+ */
+import { resolve } from "node:path";
 import type { DiskProbe } from "../../core/interfaces/disk-probe.ts";
+import { ROOT_VOLUMES } from "../../core/model/volumes/disk-report.ts";
 import { repeat } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
-import type { HostFault } from "../../wire/gen/mesarch/v1/agents.ts";
+import type { FailedVolumeDisk, HostFault } from "../../wire/gen/mesarch/v1/agents.ts";
 import { DiskCheck } from "./disk-check.ts";
 
 const INTERVAL_MS = 3_000;
 /** After a stall of shared storage, all hosts are back before one of them could be given the replacements for the others. */
 const PROBATION_MS = 10_000;
-const NAMED_DISKS = 3;
 
 export interface HostHealthOptions {
   readonly probe: DiskProbe;
-  /** The directories of further disks that have volumes. */
-  readonly directories: () => Iterable<string>;
+  /** The roots of the disks for volumes. */
+  readonly roots: Iterable<string>;
   /** Returns why the host cannot start tasks, although its disks work (8.21). */
   readonly launchObstacle?: (() => string | undefined) | undefined;
   readonly clock: Clock;
   readonly onChange: (fault: HostFault | undefined) => void;
+  readonly onVolumeDiskChange: (directory: string, failure: string | undefined) => void;
 }
 
 export interface JournalStall {
@@ -27,39 +34,53 @@ export interface JournalStall {
 
 export class HostHealth {
   readonly #options: HostHealthOptions;
-  /** By directory. */
-  readonly #checks = new Map<string, DiskCheck>();
+  readonly #workDisk: DiskCheck;
+  /** By root. */
+  readonly #volumeDisks = new Map<string, DiskCheck>();
   #journalStall: JournalStall | undefined;
   #probationEndsAt = -Infinity;
   #fault: HostFault | undefined;
 
   constructor(options: HostHealthOptions) {
+    const { probe, roots, clock, onVolumeDiskChange } = options;
     this.#options = options;
+    this.#workDisk = new DiskCheck(probe.workDirectory, probe, clock, () => this.#review());
+    for (const root of roots) {
+      const directory = resolve(probe.workDirectory, root === ROOT_VOLUMES ? "volumes" : root);
+      const check: DiskCheck = new DiskCheck(directory, probe, clock, () => onVolumeDiskChange(directory, check.failure));
+      this.#volumeDisks.set(root, check);
+    }
   }
 
   get fault(): HostFault | undefined {
     return this.#fault;
   }
 
-  get hasFailedDisk(): boolean {
-    return this.#fault?.isDiskFailed === true;
+  get failedVolumeDisks(): FailedVolumeDisk[] {
+    return [...this.#volumeDisks].flatMap(([root, { directory, failure }]) => (failure === undefined ? [] : [{ root, directory, failure }]));
   }
 
-  /** Whether programs may still be working off what has piled up while a disk hung. */
-  get isRecovering(): boolean {
-    return this.#checks.values().some(({ recoveryEndsAt }) => this.#options.clock.now() < recoveryEndsAt);
+  /** Describes a failed disk that a task needs, if there is one. */
+  diskFailureFor(roots: readonly string[]): string | undefined {
+    const failed = this.#checksOf(roots).find(({ failure }) => failure !== undefined);
+    if (failed !== undefined) return `the disk of ${failed.directory} ${failed.failure}`;
+    const code = this.#journalStall?.errorCode;
+    return code && `the journal on the disk of ${this.#workDisk.directory} cannot be written (${code})`;
+  }
+
+  /** Whether a task may still be working off what has piled up while one of its disks hung. */
+  isRecovering(roots: readonly string[]): boolean {
+    return this.#checksOf(roots).some(({ recoveryEndsAt }) => this.#options.clock.now() < recoveryEndsAt);
   }
 
   /** Resolves when the signal has fired, without waiting for a disk. */
   async run(signal: AbortSignal): Promise<void> {
     await repeat(signal, this.#options.clock, async () => {
-      this.#followDirectories();
-      for (const check of this.#checks.values()) void check.write();
+      for (const check of [this.#workDisk, ...this.#volumeDisks.values()]) void check.write();
       this.#review();
       return INTERVAL_MS;
     });
-    for (const check of this.#checks.values()) check[Symbol.dispose]();
-    this.#checks.clear();
+    for (const check of [this.#workDisk, ...this.#volumeDisks.values()]) check[Symbol.dispose]();
   }
 
   setJournalStall(stall: JournalStall | undefined): void {
@@ -67,40 +88,25 @@ export class HostHealth {
     this.#review();
   }
 
-  /** Waits until each disk has answered, and returns whether one of them has stalled since that time. */
-  async hasStalledSince(time: number): Promise<boolean> {
-    const checks = [...this.#checks.values()];
+  /** Waits until each disk of a task has answered, and returns whether one of them has stalled since that time. */
+  async hasStalledSince(time: number, roots: readonly string[]): Promise<boolean> {
+    const checks = this.#checksOf(roots);
     await Promise.all(checks.map((check) => check.write()));
     return checks.some(({ stalledAt }) => stalledAt >= time);
   }
 
-  #followDirectories(): void {
-    const { probe, directories, clock } = this.#options;
-    const wanted = new Set([probe.workDirectory, ...directories()]);
-    for (const [directory, check] of this.#checks) {
-      if (wanted.delete(directory)) continue;
-      check[Symbol.dispose]();
-      this.#checks.delete(directory);
-    }
-    for (const directory of wanted) this.#checks.set(directory, new DiskCheck(directory, probe, clock, () => this.#review()));
+  #checksOf(roots: readonly string[]): DiskCheck[] {
+    return [this.#workDisk, ...roots.flatMap((root) => this.#volumeDisks.get(root) ?? [])];
   }
 
   #review(): void {
     const { clock, onChange } = this.#options;
-    const failure = this.#diskFailure();
-    if (failure === undefined && this.hasFailedDisk) this.#probationEndsAt = clock.now() + PROBATION_MS;
+    const failure = this.diskFailureFor([]);
+    if (failure === undefined && this.#fault?.isDiskFailed === true) this.#probationEndsAt = clock.now() + PROBATION_MS;
     const fault = failure === undefined ? this.#impairment() : { cause: failure, isDiskFailed: true };
     if (fault?.cause === this.#fault?.cause) return;
     this.#fault = fault;
     onChange(fault);
-  }
-
-  #diskFailure(): string | undefined {
-    const failed = this.#checks.values().filter(({ failure }) => failure !== undefined);
-    const causes = [...failed.take(NAMED_DISKS)].map(({ directory, failure }) => `the disk of ${directory} ${failure}`);
-    if (causes.length > 0) return causes.join("; ");
-    const code = this.#journalStall?.errorCode;
-    return code && `the journal on the disk of ${this.#options.probe.workDirectory} cannot be written (${code})`;
   }
 
   /** An impaired host gets no new tasks, but keeps those that it has. */

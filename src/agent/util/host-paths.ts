@@ -15,7 +15,7 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 
 const HOST_PATH_TIMEOUT_MS = 30_000;
-/** Half of Node's thread pool. */
+/** Half of Node's default thread pool. */
 const MAX_THREADS = 2;
 
 /**

@@ -21,6 +21,7 @@ import { HostAccessFeed } from "./host-access-feed.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
 import { admit } from "../permission.ts";
 import type { RevocationFeed } from "./revocation-feed.ts";
+import { boundedDisks } from "../../core/model/volumes/disk-report.ts";
 
 /** What every batch to an agent carries. */
 export type BatchFence = Pick<MasterBatch, "clusterId" | "epoch" | "session" | "mark">;
@@ -401,6 +402,7 @@ function toInput({ session, parts }: Stream, body: NonNullable<AgentMessage["bod
         acceptsAnyIssuer: body.value.acceptsAnyIssuer,
         ...(body.value.telemetryFailure && { telemetryFailure: body.value.telemetryFailure.slice(0, MAX_FAILURE_LENGTH) }),
         ...(body.value.fault && { fault: { ...body.value.fault, cause: body.value.fault.cause.slice(0, MAX_FAILURE_LENGTH) } }),
+        ...(body.value.disks && { disks: boundedDisks(body.value.disks) }),
         ...(body.value.agentId && { agentId: body.value.agentId }),
         ...(body.value.fillingDisks && { fillingDisks: fillingDisks(body.value.fillingDisks.disks) }),
       };

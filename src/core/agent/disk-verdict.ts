@@ -18,8 +18,6 @@ export interface DiskRecord {
 
 export const HANGS = "hangs";
 const HUNG_SECONDS = 15;
-/** A dying device may still complete a write now and then. */
-const SLOWEST_SECONDS = 120;
 /** One error may be transient. */
 export const ERRORS_IN_A_ROW = 2;
 
@@ -33,8 +31,8 @@ export function isDiskError(code: string): boolean {
 }
 
 /** Completes "the disk …". Returns undefined while it counts as working. */
-export function failureOf({ waitedSeconds, idleSeconds, errors, hasWorked, isWorkDirectory }: DiskRecord): string | undefined {
-  if (idleSeconds >= HUNG_SECONDS || waitedSeconds >= SLOWEST_SECONDS) return HANGS;
+export function failureOf({ idleSeconds, errors, hasWorked, isWorkDirectory }: DiskRecord): string | undefined {
+  if (idleSeconds >= HUNG_SECONDS) return HANGS;
   if (errors.length < ERRORS_IN_A_ROW) return undefined;
   const code = errors.at(-1)!;
   if (code !== "EROFS") return `fails with ${code}`;

@@ -32,6 +32,8 @@ export class AgentLedger {
   /** What remains of the total; "short": more is held than there is; undefined: to be counted once it is asked for. */
   #rest: Resources | "short" | undefined;
   hasGpus: boolean;
+  /** The roots of the disks that are not offered (5.9). */
+  failedDisks: readonly string[] = [];
   /** This agent's part of the free resources that quota has counted. */
   countedFree: Resources = Resources.none;
   hold: AllocatorHold | undefined = undefined;

@@ -153,6 +153,13 @@ export class Allocator {
     if (agent.active !== active) this.updateAgent(agentId, { total: agent.total, active });
   }
 
+  /** The disks with these roots, and their volumes, are left out of later offers. */
+  setFailedDisks(agentId: string, roots: readonly string[]): void {
+    const agent = this.#state.agent(agentId);
+    agent.failedDisks = roots;
+    this.#state.dirtyAgents.add(agent);
+  }
+
   /** Forgets an agent with all that is held on it; unknown ones are ignored. */
   removeAgent(agentId: string): void {
     const agent = this.#state.agents.get(agentId);

@@ -7,6 +7,7 @@ import type { Resources } from "../model/resources/resources.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import type { AllocatorSettings } from "./settings.ts";
 import type { Client } from "./share-tree.ts";
+import { isOnDisks } from "../model/volumes/disk-report.ts";
 
 export interface OfferRequirements {
   readonly gpu: boolean;
@@ -56,7 +57,7 @@ export function usableResources(agent: AgentLedger, client: Client, free: Resour
   if (!free.hasTraits && shared.isEmpty) return free.usableBy(role);
   return (wishes.shared ? free.add(shared) : free)
     .usableBy(role)
-    .filter((entry) => (wishes.refinement || !isRefined(entry)) && (wishes.revocable || !isRevocable(entry)));
+    .filter((entry) => (wishes.refinement || !isRefined(entry)) && (wishes.revocable || !isRevocable(entry)) && !isOnDisks(entry, agent.failedDisks));
 }
 
 /**

@@ -18,10 +18,8 @@ export function faultsOf(tables: Tables, live: LiveFacts | undefined, warnings: 
     .flatMap(([id, each]) => each.map((disk) => ({ ...disk, host: nameOf(tables, id) })));
   const unlistedDisks = Math.max(0, reports.size - MAX_EXAMINED);
   const leftovers = live === undefined ? [] : leftoverHosts(tables, live);
-  return withDisks(
-    { warnings, ...lostHosts(tables, live), impairedHosts: impairedHosts(tables, live), leftovers, disks: [], unlistedDisks, stoppedMembers: [] },
-    [...disks],
-  );
+  const hosts = { ...lostHosts(tables, live), impairedHosts: impairedHosts(tables, live), ...(live && volumeDisks(tables, live)) };
+  return withDisks({ warnings, ...hosts, leftovers, disks: [], unlistedDisks, stoppedMembers: [] }, [...disks]);
 }
 
 /** Keeps the fullest ones. The master and the agent of a host may report the same disk. */
@@ -43,7 +41,7 @@ function lostHosts(tables: Tables, live: LiveFacts | undefined): Pick<Faults, "l
     if (record === undefined || (isUnreachable && hostnames.has(record.info?.hostname ?? ""))) continue;
     const machineState = tables.maintenance.schedule.ofAgent(record)?.machine.down === true ? "down" : undefined;
     const state = hostStateOf({ confirmed: false, silence, isUnreachable, machineState, drainState: drainStateOf(record) });
-    const diskFailure = silence === "diskFailed" ? live?.hosts.faults.get(id)?.cause : undefined;
+    const diskFailure = silence === "diskFailed" || isUnreachable ? live?.hosts.faults.get(id)?.cause : undefined;
     if (state === "lost")
       lost.set(nameOf(tables, id), { name: nameOf(tables, id), isSilent: silence === "silent", ...(diskFailure && { diskFailure }) });
   }
@@ -55,6 +53,16 @@ function impairedHosts(tables: Tables, live: LiveFacts | undefined): ImpairedHos
   const examined = [...(live?.hosts.faults.entries().take(MAX_EXAMINED) ?? [])];
   const impaired = examined.filter(([id]) => !live!.hosts.silences.has(id) && live!.agents.confirmed.has(id));
   return impaired.slice(0, MAX_LISTED).map(([id, { cause }]) => ({ name: nameOf(tables, id), cause }));
+}
+
+function volumeDisks(tables: Tables, { hosts, agents }: LiveFacts): Pick<Faults, "volumeDisks"> {
+  const examined = hosts.diskReports.entries().take(MAX_EXAMINED);
+  const disks = examined
+    .filter(([id]) => !hosts.silences.has(id) && agents.confirmed.has(id))
+    .flatMap(([id, report]) => report.volumeDisks.map(({ directory, failure }) => ({ host: nameOf(tables, id), directory, failure })))
+    .take(MAX_LISTED)
+    .toArray();
+  return disks.length === 0 ? {} : { volumeDisks: { disks } };
 }
 
 /** An agent that is still connected looks after its tasks itself. Several agents of one host can report the same tasks. */

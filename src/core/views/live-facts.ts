@@ -3,7 +3,7 @@ import type { Epoch } from "../../util/base/epoch.ts";
 import type { DiskSpace } from "../model/volumes/disk-space.ts";
 import type { FrameworkConstraints } from "../model/offers/offer-constraints.ts";
 import type { Resources } from "../model/resources/resources.ts";
-import type { HostFault, LeftoverTasks } from "../../wire/gen/mesarch/v1/agents.ts";
+import type { DiskReport, HostFault, LeftoverTasks } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { InverseOffer } from "../../wire/gen/mesos/v1/mesos.ts";
 
 export interface LiveOffer {
@@ -39,7 +39,11 @@ export interface LiveFacts {
     isLost(agentId: string): boolean;
   };
   readonly leftovers: ReadonlyMap<string, { readonly groups: readonly LeftoverTasks[] }>;
-  readonly hosts: { readonly silences: ReadonlyMap<string, Silence>; readonly faults: ReadonlyMap<string, HostFault> };
+  readonly hosts: {
+    readonly silences: ReadonlyMap<string, Silence>;
+    readonly faults: ReadonlyMap<string, HostFault>;
+    readonly diskReports: ReadonlyMap<string, DiskReport>;
+  };
   readonly subscriptions: { readonly byFramework: ReadonlyMap<string, LiveSubscription> };
   readonly offers: ReadonlyMap<string, LiveOffer>;
   readonly offersByAgent: ReadonlyMap<string, ReadonlySet<string>>;

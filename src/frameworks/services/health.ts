@@ -1,6 +1,6 @@
 /** Decides the health of a service from its view. The first rule that applies gives the state and the reason. */
 import type { Health } from "../../core/model/workload-health.ts";
-import { isStep } from "./definitions/app.ts";
+import { isStateful, isStep } from "./definitions/app.ts";
 import type { Failure, Notice, ServiceView } from "./views.ts";
 
 type Facts = Omit<ServiceView, "health">;
@@ -120,7 +120,9 @@ export function hasEndedBehindRoutes(view: Facts): boolean {
 }
 
 function shortage(view: Facts, reason: string): Health {
-  const isDown = view.counts.ready === 0 && noticeOf(view, "listed_while_failing") === undefined;
+  // A database can pass its checks although it stores nothing.
+  const survives = !isStateful(view.app) && noticeOf(view, "listed_despite_disk") !== undefined;
+  const isDown = view.counts.ready === 0 && !survives && noticeOf(view, "listed_while_failing") === undefined;
   return { state: isDown ? "down" : "degraded", reason };
 }
 

@@ -153,8 +153,9 @@ function recoveryStep({ id }: ServiceView, volumes: IndexCopiesView): NextStep {
   const isRecovering = transfer?.kind === "recovery" && transfer.stage !== "done" && transfer.stage !== "failed";
   if (isRecovering && (transfer.cause !== "automatic" || transfer.stage === "starting"))
     return { remedy: "A recovery is in progress.", commands: look };
-  const choices = "docs/recover/losing-a-host.md has the other choices.";
-  if (best?.takenAt === undefined) return { remedy: `Instance ${index} has no copy, so bring ${host} back. ${choices}`, commands: look };
+  const choices = `docs/recover/${volumes.isDiskFailed ? "failed-disks" : "losing-a-host"}.md has the other choices.`;
+  const repair = volumes.isDiskFailed ? `repair the disk of ${host}` : `bring ${host} back`;
+  if (best?.takenAt === undefined) return { remedy: `Instance ${index} has no copy, so ${repair}. ${choices}`, commands: look };
   if (best.isUnreachable === true) {
     const hosts = hostState === "gone" ? best.host : `${host} or ${best.host}`;
     return { remedy: `Instance ${index} has no reachable copy, so bring ${hosts} back. ${choices}`, commands: look };

@@ -229,6 +229,7 @@ export interface Notice {
     | "host_silent"
     | "listed_while_silent"
     | "listed_while_failing"
+    | "listed_despite_disk"
     | "image_at_risk"
     | "edits_left_out"
     | "image_waiting"
@@ -305,7 +306,7 @@ export interface InstanceView {
   readonly host: string;
   /** Set while the masters get no answer from its host or agent, until they declare the agent unreachable. */
   readonly hostState?: Silence["state"] | undefined;
-  /** Set if `hostState` is due to a failed disk. */
+  /** Set if its host answers, but a disk that it needs has failed. */
   readonly isDiskFailed?: true | undefined;
   /** The agent's IP address, if its offer had one. */
   readonly hostAddress: string | undefined;

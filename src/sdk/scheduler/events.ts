@@ -50,8 +50,19 @@ export interface HostReport {
   readonly state: "responding" | "silent" | "overdue" | "unconfirmed" | "removed";
   /** How long this leader has considered it silent or overdue. */
   readonly seconds: number;
-  /** Only with `overdue`: the agent responds, but cannot write to its disk. */
+  /** With `overdue`, and later with `removed`: the agent responds, but cannot write to its work directory. */
   readonly isDiskFailed?: true;
+  /** Set while the agent responds, and reports the failure of any disk. */
+  readonly diskFailure?: DiskFailure;
+}
+
+export interface DiskFailure {
+  /** Every task needs that disk. */
+  readonly includesWorkDirectory: boolean;
+  /** The roots of the failed PATH and MOUNT disks. An empty one stands for the volumes of the ROOT disk. */
+  readonly roots: readonly string[];
+  /** This framework's tasks on a failed disk that have ended, or fail a check. Their statuses may be unable to report that. */
+  readonly failingTaskIds: readonly string[];
 }
 
 const HOST_STATES: ReadonlyMap<Event_Hosts_State | undefined, HostReport["state"]> = new Map([
@@ -62,12 +73,15 @@ const HOST_STATES: ReadonlyMap<Event_Hosts_State | undefined, HostReport["state"
 ]);
 
 /** A state of a newer version counts as unconfirmed. */
-function hostReport({ agentId, state, seconds = 0, diskFailed }: Event_Hosts_Host): HostReport {
+function hostReport({ agentId, state, seconds = 0, diskFailed = false, diskFailure }: Event_Hosts_Host): HostReport {
+  const { roots = [], failingTasks = [] } = diskFailure ?? {};
+  const failingTaskIds = failingTasks.map(({ value = "" }) => value);
   return {
     agentId: agentId?.value ?? "",
     state: HOST_STATES.get(state) ?? "unconfirmed",
     seconds,
-    ...(diskFailed === true && { isDiskFailed: true }),
+    ...(diskFailed && { isDiskFailed: true }),
+    ...((diskFailed || roots.length > 0) && { diskFailure: { includesWorkDirectory: diskFailed, roots, failingTaskIds } }),
   };
 }
 

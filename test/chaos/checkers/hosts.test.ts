@@ -344,7 +344,13 @@ for (const fault of ["hangDisk", "failDisk", "readOnlyDisk", "stallDisks"]) {
 
 test("I83: a host whose disk has failed must get no new task", (t) => {
   const { accepts, rejects } = assertions(t, "I83");
-  const failed = () => new Web().fault("failDisk", "agent/h-s1").after(6_000).reports({ s1: "overdue" }).lists("b").after(16_000).replaces("a");
+  const failed = () =>
+    new Web()
+      .fault("failDisk", "agent/h-s1")
+      .after(6_000)
+      .record("hostReport", { framework: "services", states: { s1: "overdue" }, failedDisks: ["s1"] })
+      .after(16_000)
+      .replaces("a");
   accepts(failed().instance("c", "s3"));
   rejects(failed().instance("c", "s1"), /web.c was launched on h-s1, whose disk has failed/);
 });
@@ -377,4 +383,12 @@ test("I84: a lease must outlast a stall of all disks if a copy was renewing it",
   rejected(t, expired(leased(1)), "I84", /the lease of db ended/);
   t.is(verdictOn(expired(leased(undefined)).events, "I84").outcome, "held");
   t.is(verdictOn(expired(leased(1).killed("copy")).events, "I84").outcome, "held");
+});
+
+test("I89: an instance must keep running and stay listed while another disk of its host has failed", (t) => {
+  const { accepts, rejects } = assertions(t, "I89");
+  const failed = () => new Web().fault("hangSecondDisk", "secondDisk/h-s1").after(20_000);
+  accepts(failed());
+  rejects(failed().lists("b"), /web.a is stopped or unlisted/);
+  rejects(failed().endsProcess("a"), /web.a is stopped or unlisted/);
 });

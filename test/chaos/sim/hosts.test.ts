@@ -28,6 +28,12 @@ test.serial("8.17: a stall of all disks ends nothing, and a host whose disk fail
   for (const invariant of ["I53", "I83", "I84"]) t.true(tested[invariant] > 0, invariant);
 });
 
+test.serial("I89: failed disks stop no bystander, and unlist no instance before its replacement is ready", async (t) => {
+  const { flaws, tested } = await judge(JSON.parse(readFileSync(new URL("../../../chaos/sim/plans/second-disk.json", import.meta.url), "utf8")));
+  t.deepEqual(flaws, []);
+  for (const invariant of ["I22", "I83", "I89"]) t.true(tested[invariant] > 0, invariant);
+});
+
 test("an eighth of the seeds lose hosts, and the seeds of the core's planted bugs have no host checks", (t) => {
   const seeds = Array.from({ length: 16 }, (_, index) => 1e6 + index);
   t.is(seeds.filter((seed) => planOfSeed(seed).zones !== undefined).length, 2);

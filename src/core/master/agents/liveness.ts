@@ -1,8 +1,9 @@
 /** Pings, silence and what follows from it (5.5). A leader never infers death from what it could not have heard. */
+import { Refusal_Kind } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { isExecutor, taskIdOf } from "../../registry/tables.ts";
 import * as allocation from "../offers/allocation.ts";
-import { drop } from "./disconnection.ts";
+import { drop, refuse } from "./disconnection.ts";
 import * as frameworks from "../outbound/to-framework.ts";
 import * as identity from "./identity.ts";
 import type { Input } from "../step/input.ts";
@@ -19,9 +20,9 @@ import { masterStatus } from "../outbound/task-status.ts";
 import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
 import * as hostChecks from "../hosts/checks.ts";
-import { applyFault } from "../hosts/faults.ts";
+import { applyFault, extendReport } from "../hosts/faults.ts";
 import { pingIntervalMs } from "../hosts/timing.ts";
-import { beginSilence, forgetHost, logVerdict } from "../hosts/verdicts.ts";
+import { beginSilence, forgetFaults, forgetHost, logVerdict } from "../hosts/verdicts.ts";
 
 const MINUTE_MS = 60_000;
 /** What a ping costs, in items of a step: it is sent at once. */
@@ -47,13 +48,14 @@ export function outreached(state: MasterState, _tx: Tx, { on }: Extract<Input, {
 export function pong(
   state: MasterState,
   tx: Tx,
-  { session, sequence, certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure, fault }: Extract<Input, { kind: "agentPong" }>,
+  { session, sequence, certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure, fault, disks }: Extract<Input, { kind: "agentPong" }>,
 ): void {
   const stream = state.agents.open.get(session);
   if (stream === undefined) return;
   stream.heardAt = state.listening.at(tx.now);
   state.agents.setWarnings(stream, { certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure });
   stream.fault = fault;
+  stream.disks = disks;
   applyFault(state, tx, stream);
   identity.answered(state, tx, stream, sequence);
 }
@@ -95,9 +97,12 @@ export function watch(state: MasterState, tx: Tx, agentId: string): void {
 /** Deadline `agent/<id>`: a window ends. */
 export function silenceDue(state: MasterState, tx: Tx, agentId: string): void {
   const row = state.tables.agents.get(agentId);
-  if (row?.standing?.$case !== "in") return;
+  if (row?.standing?.$case !== "in") return forgetFaults(state, agentId, tx.now);
   const { agentPingTimeoutMs, agentPingIntervalMs } = state.settings;
-  const left = agentPingTimeoutMs - (state.listening.at(tx.now) - state.agents.lastHeard(agentId));
+  const diskFailure = state.hosts.workDiskFailureOf(agentId);
+  const leftSince = (time = Infinity): number => agentPingTimeoutMs - (state.listening.at(tx.now) - time);
+  const leftUnheard = leftSince(state.agents.lastHeard(agentId));
+  const left = diskFailure === undefined ? leftUnheard : Math.min(leftUnheard, leftSince(state.hosts.silences.get(agentId)?.lostAt));
   const reviewAfter = (ms: number): void => state.deadlines.set(`agent/${agentId}`, tx.now + ms);
   // Not before the next millisecond: what is left may be a rounding error, and would be due at once, again and again.
   if (left > 0 && !state.stalled) return reviewAfter(Math.max(1, left));
@@ -105,21 +110,23 @@ export function silenceDue(state: MasterState, tx: Tx, agentId: string): void {
   const delayMs = state.readOnly === "" ? brakeMs(state, tx) : agentPingIntervalMs;
   if (delayMs === 0) return declareUnreachable(state, tx, agentId, row);
   reviewAfter(delayMs);
+  if (leftUnheard > 0) return;
   const obstacle = state.readOnly || "too many agents were lost at the same time";
   beginSilence(state, tx, agentId, "overdue", `${timeoutReason(state)}; it is not marked unreachable yet, because ${obstacle}`);
 }
 
 /** Milliseconds until one more agent may be declared unreachable; 0: now. */
 function brakeMs(state: MasterState, tx: Tx): number {
-  const { agents, settings, tables } = state;
+  const { agents, hosts, settings, tables } = state;
   const members = tables.agentsIn;
-  const away = members - agents.confirmed.size;
+  const away = members - agents.confirmed.size + hosts.disabled.size;
   if (away > FEW_AWAY && 3 * away > members) {
     tx.send({
       kind: "alarm",
       cause: "agents-away",
       message:
         `${away} of ${members} agents are disconnected, more than a third, so none is marked unreachable. ` +
+        (hosts.disabled.size > 0 ? `That includes ${hosts.disabled.size} that answer, but have a failed disk. ` : "") +
         "Look for a common cause. Read docs/recover/losing-a-host.md before you give up a host",
     });
     return settings.agentPingIntervalMs;
@@ -135,7 +142,7 @@ function brakeMs(state: MasterState, tx: Tx): number {
 function declareUnreachable(state: MasterState, tx: Tx, agentId: string, row: AgentRecord): void {
   if (!state.agents.isLost(agentId) && state.agents.lastHeard(agentId) === 0) state.tallies.agentsNotRecovered += 1;
   state.losses = [...state.losses, state.listening.at(tx.now)];
-  markUnreachable(state, tx, agentId, row, timeoutReason(state));
+  markUnreachable(state, tx, agentId, row, state.hosts.workDiskFailureOf(agentId) ?? timeoutReason(state));
 }
 
 function timeoutReason({ settings }: MasterState): string {
@@ -151,10 +158,24 @@ export function markUnreachable(state: MasterState, tx: Tx, agentId: string, row
     unreachableTimeMs: Math.floor(wallClock(state, tx.now)),
   };
   tx.put({ table: "agents", id: agentId, record });
-  for (const stream of state.agents.claiming(agentId)) drop(state, tx, stream, reason);
+  const hasFailedDisk = state.hosts.silences.get(agentId)?.kind === "diskFailed";
+  for (const stream of state.agents.claiming(agentId)) if (!hasFailedDisk || !refuseForDisk(state, tx, stream)) drop(state, tx, stream, reason);
+  if (hasFailedDisk) extendReport(state, agentId, tx.now);
   logVerdict(state, tx, agentId, "unreachable", reason);
-  tellLoss(state, tx, agentId, `Agent ${record.info?.hostname ?? agentId} is unreachable`);
+  tellLoss(
+    state,
+    tx,
+    agentId,
+    `Agent ${record.info?.hostname ?? agentId} is unreachable${hasFailedDisk ? ", because the disk of its work directory has failed" : ""}`,
+  );
   noteConfirmed(state, tx);
+}
+
+/** An agent with a failed disk stays unreachable, but keeps its stream for its pongs (5.9). Returns false if its disk works. */
+export function refuseForDisk(state: MasterState, tx: Tx, stream: AgentStream): boolean {
+  if (stream.fault?.isDiskFailed !== true) return false;
+  refuse(state, tx, stream, Refusal_Kind.KIND_LATER, stream.fault.cause, state.settings.agentPingIntervalMs);
+  return true;
 }
 
 /** The agent's row says that it is unreachable or gone: withdraws its offers and tells everybody concerned. */

@@ -74,7 +74,11 @@ function claim(state: MasterState, stream: AgentStream, agentId: string): void {
 export function pong(state: MasterState, tx: Tx, input: Of<"agentPong">): void {
   const stream = state.agents.open.get(input.session);
   if (stream?.agentId === "" && input.agentId !== undefined) claim(state, stream, input.agentId);
-  liveness.pong(state, tx, input);
+  const wasKeptOut = stream?.phase === "refused" && stream.fault?.isDiskFailed === true;
+  if (!wasKeptOut || input.fault?.isDiskFailed === true) return liveness.pong(state, tx, input);
+  // It returns in a new session, like any unreachable agent.
+  drop(state, tx, stream, "its disk works again");
+  resumeContests(state, tx, stream.agentId);
 }
 
 /** A process that speaks on another stream is asked there first: this may be somebody who only says that it is the same (8.6). */
@@ -203,6 +207,7 @@ function consider(state: MasterState, tx: Tx, stream: AgentStream, report: Repor
   if (isKeptOut(state, agentId, report)) return refuse(state, tx, stream, Kind.KIND_INVALID, MACHINE_DOWN);
   // Not earlier: who claims an id is heard as that agent.
   if (stream.agentId === "" && known !== undefined) state.agents.claim(stream, known);
+  if (before?.standing?.$case === "unreachableAt" && liveness.refuseForDisk(state, tx, stream)) return;
   const verdict = identity.judge(state, tx, stream, report, before?.incarnation);
   if (verdict === "contested" || verdict === "outdated") return;
   if (verdict === "refused") {

@@ -44,6 +44,7 @@ export function confirmed(state: MasterState, tx: Tx, stream: AgentStream): void
 
 export function disconnected(state: MasterState, tx: Tx, agentId: string): void {
   state.hosts.cutOff.delete(agentId);
+  state.hosts.disabled.delete(agentId);
   suspect(state, agentId, tx.now);
 }
 

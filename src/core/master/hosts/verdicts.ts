@@ -14,6 +14,10 @@ export function isRegistered({ tables }: MasterState, agentId: string): boolean 
   return tables.agents.get(agentId)?.standing?.$case === "in";
 }
 
+export function isUnreachable({ tables }: MasterState, agentId: string): boolean {
+  return tables.agents.get(agentId)?.standing?.$case === "unreachableAt";
+}
+
 export function logVerdict({ tables }: MasterState, tx: Tx, agentId: string, verdict: AgentVerdict, reason: string): void {
   tx.send({ kind: "agentVerdict", agentId, hostname: tables.agents.get(agentId)?.info?.hostname ?? "", verdict, reason, decidedAt: tx.now });
 }
@@ -33,7 +37,8 @@ export function setDiskFailed(state: MasterState, tx: Tx, agentId: string, cause
 
 function setSilence(state: MasterState, tx: Tx, agentId: string, kind: Silence["kind"], reason: string): void {
   const { silences } = state.hosts;
-  silences.set(agentId, { kind, since: silences.get(agentId)?.since ?? tx.now, decidedAt: tx.now });
+  const { since = tx.now, lostAt = state.listening.at(tx.now) } = silences.get(agentId) ?? {};
+  silences.set(agentId, { kind, since, lostAt, decidedAt: tx.now });
   offers.rescindAgent(state, tx, agentId);
   announce(state, tx, agentId, kind, reason);
 }
@@ -42,6 +47,7 @@ function setSilence(state: MasterState, tx: Tx, agentId: string, kind: Silence["
 export function setFault(state: MasterState, tx: Tx, agentId: string, fault: HostFault | undefined): void {
   const { faults } = state.hosts;
   if (faults.get(agentId)?.cause === fault?.cause) return;
+  if (faults.get(agentId)?.isDiskFailed === true || fault?.isDiskFailed === true) noteChange(state, agentId, tx.now);
   if (fault === undefined) faults.delete(agentId);
   else faults.set(agentId, fault);
   if (fault !== undefined) offers.rescindAgent(state, tx, agentId);
@@ -66,11 +72,18 @@ export function clearSuspicion(state: MasterState, agentId: string, now: number)
 export function forgetHost(state: MasterState, tx: Tx, agentId: string): void {
   if (isRegistered(state, agentId)) return;
   const { hosts } = state;
+  const stillAnswers = isUnreachable(state, agentId) && hosts.silences.get(agentId)?.kind === "diskFailed";
+  if (!stillAnswers) forgetFaults(state, agentId, tx.now);
   if (hosts.silences.delete(agentId)) noteChange(state, agentId, tx.now);
   clearSuspicion(state, agentId, tx.now);
-  hosts.faults.delete(agentId);
   hosts.filtered.delete(agentId);
   hosts.nextTrials.clear(agentId);
+}
+
+export function forgetFaults(state: MasterState, agentId: string, now: number): void {
+  const { hosts } = state;
+  if (hosts.diskReports.delete(agentId) || hosts.workDiskFailureOf(agentId) !== undefined) noteChange(state, agentId, now);
+  hosts.faults.delete(agentId);
 }
 
 function announce(state: MasterState, tx: Tx, agentId: string, verdict: AgentVerdict, reason: string): void {

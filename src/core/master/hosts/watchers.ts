@@ -1,11 +1,15 @@
 /** Sends HOSTS events to the frameworks that asked for them (10.11). */
 import { type Event_Hosts_Host, Event_Hosts_State as HostState, Event_Type } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { failedRootsOf } from "../../model/volumes/disk-report.ts";
+import { taskIdOf } from "../../registry/tables.ts";
 import { inSteps } from "../state/in-steps.ts";
 import type { MasterState } from "../state/state.ts";
 import type { SubscriptionId } from "../step/input.ts";
 import type { Tx } from "../step/tx.ts";
 
 const HOSTS_PER_EVENT = 100;
+/** The report of a failed disk can name hundreds of tasks. */
+const HOSTS_PER_EVENT_WITH_DISKS = 10;
 /** Changes within this time share an event. */
 const BATCH_MS = 20;
 
@@ -30,18 +34,22 @@ export function due(state: MasterState, tx: Tx): void {
   for (const watcher of hosts.watchers) if (!subscriptions.byId.has(watcher)) hosts.watchers.delete(watcher);
   if (hosts.changed.size > 0) send(state, tx, [...hosts.watchers], [...hosts.changed], false);
   hosts.changed.clear();
-  if (hosts.newWatchers.size > 0) send(state, tx, [...hosts.newWatchers], [...hosts.unconfirmed.union(hosts.silences)], true);
+  if (hosts.newWatchers.size > 0)
+    send(state, tx, [...hosts.newWatchers], [...hosts.unconfirmed.union(hosts.silences).union(hosts.diskReports)], true);
   for (const watcher of hosts.newWatchers) hosts.watchers.add(watcher);
   hosts.newWatchers.clear();
 }
 
 /** Each event has the states at the time of its own step, so a long list never overwrites a newer change. */
 function send(state: MasterState, tx: Tx, watchers: readonly SubscriptionId[], agentIds: readonly string[], isList: boolean): void {
-  const pages = Math.max(1, Math.ceil(agentIds.length / HOSTS_PER_EVENT));
+  const size = state.hosts.diskReports.size > HOSTS_PER_EVENT_WITH_DISKS ? HOSTS_PER_EVENT_WITH_DISKS : HOSTS_PER_EVENT;
+  const pages = Math.max(1, Math.ceil(agentIds.length / size));
   const events = watchers.values().flatMap((subscription) => Array.from({ length: pages }, (_, page) => ({ subscription, page })));
   const sendPage = (next: Tx, { subscription, page }: { subscription: SubscriptionId; page: number }): void => {
-    if (!state.subscriptions.byId.has(subscription)) return;
-    const hosts = agentIds.slice(page * HOSTS_PER_EVENT, (page + 1) * HOSTS_PER_EVENT).map((id) => describe(state, id, next.now));
+    const frameworkId = state.subscriptions.byId.get(subscription)?.frameworkId;
+    if (frameworkId === undefined) return;
+    const ids = agentIds.slice(page * size, (page + 1) * size);
+    const hosts = ids.map((id) => ({ ...describe(state, id, next.now), ...describeDisks(state, id, frameworkId) }));
     const complete = isList && page === pages - 1;
     next.send({ kind: "event", subscription, event: { type: Event_Type.HOSTS, hosts: { hosts, ...(complete && { complete }) } } });
   };
@@ -54,8 +62,20 @@ function describe({ hosts, tables }: MasterState, id: string, now: number): Even
   if (silence !== undefined) {
     // A framework that knows no failed disks takes such a host for lost too.
     const state = silence.kind === "silent" ? HostState.SILENT : HostState.OVERDUE;
-    return { agentId, state, seconds: (now - silence.since) / 1_000, ...(silence.kind === "diskFailed" && { diskFailed: true }) };
+    return { agentId, state, seconds: (now - silence.since) / 1_000 };
   }
   if (hosts.unconfirmed.has(id)) return { agentId, state: HostState.UNCONFIRMED };
   return { agentId, state: tables.agents.get(id)?.standing?.$case === "in" ? HostState.RESPONDING : HostState.REMOVED };
+}
+
+/** A report counts only while its host answers. */
+function describeDisks({ hosts, tables }: MasterState, id: string, frameworkId: string): Pick<Event_Hosts_Host, "diskFailed" | "diskFailure"> {
+  if ((hosts.silences.get(id)?.kind ?? "diskFailed") !== "diskFailed") return {};
+  const report = hosts.diskReports.get(id);
+  const failing = (report?.failingLaunchIds ?? []).flatMap((launchId) => tables.tasks.get(launchId) ?? []);
+  const own = failing.filter((task) => task.frameworkId === frameworkId && task.agentId === id);
+  return {
+    ...(hosts.workDiskFailureOf(id) !== undefined && { diskFailed: true }),
+    ...(report && { diskFailure: { roots: failedRootsOf(report), failingTasks: own.map((task) => ({ value: taskIdOf(task) })) } }),
+  };
 }

@@ -8,6 +8,7 @@ import { assert } from "../../../util/base/assert.ts";
 import { UNRESERVED } from "../../model/resources/resource-entries.ts";
 import { coalesce, differenceOf, rangesMeet } from "../../model/resources/ranges.ts";
 import { Resources } from "../../model/resources/resources.ts";
+import { failedRootsOf } from "../../model/volumes/disk-report.ts";
 import type { FrameworkRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { isOfferable } from "../../registry/agent-maintenance.ts";
 import { totalOf } from "../../registry/agent-total.ts";
@@ -128,6 +129,14 @@ export function agentActive(state: MasterState, agentId: string, active: boolean
   request(state, now);
 }
 
+/** A disk for volumes has failed, or works again (5.9). */
+export function disksChanged(state: MasterState, tx: Tx, agentId: string): void {
+  if (confirmedStream(state, agentId) === undefined) return;
+  state.allocator.setFailedDisks(agentId, failedRootsOf(state.hosts.diskReports.get(agentId)));
+  offers.rescindAgent(state, tx, agentId);
+  request(state, tx.now);
+}
+
 /** The agent's word freed a task's resources (4.3). Call once for each task, when its row ends or goes. */
 export function taskFreed(state: MasterState, tx: Tx, task: TaskRecord): void {
   state.allocator.release(task.frameworkId, task.role, task.agentId, resourcesOf(task));
@@ -152,6 +161,7 @@ function charge(state: MasterState, agentId: string): void {
   assert(total.ok, () => `agent ${agentId} was stored with resources that do not add up`);
   const active = isOfferable(tables, record) && !state.hosts.isWithheldFromOffers(agentId);
   allocator.addAgent(agentId, { total: total.value.resources, active, facts: factsOf(record.info) });
+  allocator.setFailedDisks(agentId, failedRootsOf(state.hosts.diskReports.get(agentId)));
   for (const { frameworkId, role, used, clashing } of tables.agentIndex(agentId).holdings) {
     for (const resources of [used, ...clashing]) allocator.charge(frameworkId, role, agentId, resources);
   }

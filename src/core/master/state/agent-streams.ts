@@ -2,7 +2,7 @@
 import type { Caller } from "../../model/access/caller.ts";
 import type { DiskSpace } from "../../model/volumes/disk-space.ts";
 import type { RecentFrameworks } from "../../model/recent-frameworks.ts";
-import type { Greeting, HostFault, LeftoverTasks, Report } from "../../../wire/gen/mesarch/v1/agents.ts";
+import type { DiskReport, Greeting, HostFault, LeftoverTasks, Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { SessionId } from "../step/input.ts";
 import type { NetworkSession } from "./network.ts";
 
@@ -47,6 +47,7 @@ export interface AgentStream {
   readonly warnings?: AgentWarnings;
   /** From its last pong (5.9). */
   fault?: HostFault | undefined;
+  disks?: DiskReport | undefined;
   /** What launches of this session have brought (8.14). */
   readonly frameworks: RecentFrameworks;
   /** Bytes of launches said since it last had read everything, and launches that wait until it has again (8.14). */

@@ -1,5 +1,5 @@
 /** What a leader knows about the hosts of registered agents (5.8). None of it is stored. */
-import type { HostFault } from "../../../wire/gen/mesarch/v1/agents.ts";
+import type { DiskReport, HostFault } from "../../../wire/gen/mesarch/v1/agents.ts";
 import { Deadlines } from "../../deadlines.ts";
 import type { Silence } from "../../views/live-facts.ts";
 import type { SubscriptionId } from "../step/input.ts";
@@ -7,6 +7,8 @@ import type { SubscriptionId } from "../step/input.ts";
 interface Verdict extends Silence {
   /** When it got its `kind`. That is later than `since` if a host with a failed disk has fallen silent. */
   readonly decidedAt: number;
+  /** `since` in listening time. */
+  readonly lostAt: number;
 }
 
 export interface Probe {
@@ -30,6 +32,9 @@ export class Hosts {
   readonly longCutOff: Set<string> = new Set();
   /** What agents have last reported about their hosts (5.9). */
   readonly faults: Map<string, HostFault> = new Map();
+  readonly diskReports: Map<string, DiskReport> = new Map();
+  /** Confirmed agents that have taken no tasks since the disk of their work directory failed. The brake counts them as disconnected (5.5). */
+  readonly disabled: Set<string> = new Set();
   /** The verdicts on suspects, and on agents whose disks have failed. */
   readonly silences: Map<string, Verdict> = new Map();
   /** Agents that answered a ping while their port did not, as behind a firewall. */
@@ -46,6 +51,12 @@ export class Hosts {
   readonly watchers: Set<SubscriptionId> = new Set();
   readonly newWatchers: Set<SubscriptionId> = new Set();
   readonly changed: Set<string> = new Set();
+
+  /** Describes the failure of the disk of the agent's work directory, if there is one. */
+  workDiskFailureOf(agentId: string): string | undefined {
+    const fault = this.faults.get(agentId);
+    return fault?.isDiskFailed === true ? fault.cause : undefined;
+  }
 
   isWithheldFromOffers(agentId: string): boolean {
     return this.silences.has(agentId) || this.faults.has(agentId);

@@ -4,7 +4,7 @@
  */
 import type { DiskSpace } from "../../model/volumes/disk-space.ts";
 import type { AssertAssignable, WithoutFunctions } from "../../../util/base/plain-data.ts";
-import type { Greeting, HostFault, LeftoverTasks, Report, TaskUpdate } from "../../../wire/gen/mesarch/v1/agents.ts";
+import type { DiskReport, Greeting, HostFault, LeftoverTasks, Report, TaskUpdate } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { PlainCaller } from "../../model/access/caller.ts";
 import type { OperatorRequest } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { BatchMark, CallSpan, LeaderRecord, TaskRecord, TraceBaggage } from "../../../wire/gen/mesarch/v1/registry.ts";
@@ -99,6 +99,7 @@ export type Input =
       readonly telemetryFailure?: string | undefined;
       readonly fillingDisks?: readonly DiskSpace[] | undefined;
       readonly fault?: HostFault | undefined;
+      readonly disks?: DiskReport | undefined;
       readonly agentId?: string | undefined;
     }
   | {

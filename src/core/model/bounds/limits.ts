@@ -101,6 +101,10 @@ export const limits = Object.freeze({
   /** Tasks in one part of such a list; of those with their TaskInfo and FrameworkInfo one fits `messageWords` for sure. */
   heldPerPart: 1_000,
   heldInfosPerPart: 1,
+  /** In an agent's report of failed disks (8.17): the disks, the characters of a path, and the failing tasks. */
+  failedDisks: 64,
+  failedDiskPathLength: 1_024,
+  failingTasks: 256,
   /** In an agent's report of leftover tasks (8.20): earlier agents, and for each the tasks that are named and the ranges of ports. */
   leftoverAgents: 8,
   leftoverExamples: 5,

@@ -1,5 +1,6 @@
 /** Decides whether an agent's host is lost. */
 import type { AgentView } from "../../../wire/gen/mesarch/v1/operator.ts";
+import type { FailedDisk } from "../../../wire/gen/mesarch/v1/overview.ts";
 import { command, type Problem } from "./problem.ts";
 
 /** `suspect`: its agent is disconnected, so it may soon be lost. `planned`: it is drained, or down for maintenance. */
@@ -48,6 +49,26 @@ export function failedDiskProblem(name: string, failure: string): Problem {
       `Read the kernel's log on ${name}. The host returns by itself when the disk works again. ` +
       "Its volumes wait for it, except those of services with onHostLoss: recover. docs/recover/failed-disks.md has the steps.",
   };
+}
+
+export function volumeDiskProblem({ host = "", directory, failure }: FailedDisk): Problem {
+  return {
+    kind: "disk",
+    subject: `${host}:${directory}`,
+    severity: "warning",
+    title: `A disk of host ${host} has failed`,
+    cause: `the disk of ${directory} on ${host} ${failure}`,
+    remedy:
+      `Read the kernel's log on ${host}. Only the volumes on that disk are affected, and it is offered again when it works. ` +
+      "docs/recover/failed-disks.md has the steps.",
+    commands: [],
+    occurrence: "failed",
+  };
+}
+
+/** Returns the cause if the agent answers, but is lost because of the disk of its work directory. */
+export function workDiskFailureOf({ record, silence, fault }: AgentView): string | undefined {
+  return silence === "diskFailed" || record?.standing?.$case === "unreachableAt" ? fault : undefined;
 }
 
 export function impairedHostProblem(name: string, cause: string): Problem {

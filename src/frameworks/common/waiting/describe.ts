@@ -84,7 +84,10 @@ const TEXTS: Readonly<Record<Cause["code"], (facts: Facts) => [message: string, 
     "Wait for its end, or add an agent; see mesarch maintenance status.",
   ],
   deactivated: ({ examples }) => [`an operator has deactivated ${examples}`, "Resume launches there with mesarch agent activate."],
-  disconnected: ({ examples }) => [`the masters have no connection to ${examples}`, "Check the host and its agent; see mesarch agent list."],
+  disconnected: ({ subject, examples }) =>
+    subject === "disk"
+      ? [`the disk of the work directory has failed on ${examples}`, "See mesarch status, and docs/recover/failed-disks.md."]
+      : [`the masters have no connection to ${examples}`, "Check the host and its agent; see mesarch agent list."],
   no_agents: () => ["the cluster has no agents", "Add a host with mesarch join, or start mesarch agent."],
 };
 

@@ -1,5 +1,6 @@
 /** Reads the state of the cluster that decides where a task can run: agents, their use, maintenance and quota. */
 import { NO_NETWORK_ATTRIBUTE } from "../../../core/model/network/cluster-network.ts";
+import { workDiskFailureOf } from "../../../core/model/problems/hosts.ts";
 import { Resources } from "../../../core/model/resources/resources.ts";
 import { type AgentView, type Clock, type Offer, type OperatorClient, type QuotaView, type Resource, Value_Type } from "../../../sdk/index.ts";
 import { scaled } from "../../../util/async/timeout.ts";
@@ -10,6 +11,8 @@ export interface AgentSnapshot {
   readonly address?: string | undefined;
   /** Set if the masters assign nothing to it. */
   readonly outage: "maintenance" | "deactivated" | "disconnected" | undefined;
+  /** Set if it counts as disconnected because it cannot write to its work directory. */
+  readonly hasFailedDisk?: true;
   readonly total: Resources;
   readonly used: Resources;
   /** By role: the part of `used` that preemption could free. */
@@ -75,6 +78,7 @@ export function agentSnapshot(view: AgentView, unavailability?: Offer["unavailab
     id: view.id,
     address: view.record?.address,
     outage: outageOf(view),
+    ...(workDiskFailureOf(view) !== undefined && { hasFailedDisk: true }),
     total: resourcesOf(view.total),
     used: resourcesOf(view.used),
     preemptible,

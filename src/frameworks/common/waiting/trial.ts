@@ -136,7 +136,8 @@ class TrialCluster {
     const taken = fit(demand, wanted, { id, total, free });
     // The return of an agent that is too small would not help.
     if (!(taken instanceof Resources) && (taken.code === "too_small" || taken.code === "port_not_offered")) return taken;
-    const unavailable = outage === undefined ? refusal : { code: outage };
+    const unavailable =
+      outage === undefined ? refusal : { code: outage, ...(outage === "disconnected" && agent.hasFailedDisk && { subject: "disk" }) };
     if (unavailable !== undefined) return { ...unavailable, example: offer.hostname };
     return taken instanceof Resources ? (this.#quota.obstacle(demand.role, taken) ?? taken) : taken;
   }

@@ -89,8 +89,9 @@ const loaders: Readonly<Record<string, Loader>> = {
   },
   "silent/": (state, value) => {
     const record = parseRecord<SilenceRecord>(value);
-    state.instances.silentHosts.adopt(record.agentId, record.state);
-    state.instances.storedHosts.add(record.agentId);
+    if (record.state !== undefined) state.instances.silentHosts.adopt(record.agentId, record.state);
+    if (record.diskFailure !== undefined) state.instances.silentHosts.adoptDiskFailure(record.agentId, record.diskFailure);
+    state.instances.storedHosts.set(record.agentId, JSON.stringify(record));
     return "";
   },
   "instance/": (state, value) => {

@@ -22,7 +22,7 @@
  *     changed/<owner>/<name>     SecretHistory, encrypted; releases up to 0.3.0 ignore it
  */
 import type { HealthState } from "../../../core/model/workload-health.ts";
-import type { LaunchOrigin, Owner, Project, Silence } from "../../../sdk/index.ts";
+import type { DiskFailure, LaunchOrigin, Owner, Project, Silence } from "../../../sdk/index.ts";
 import type { App, Group, Network } from "../definitions/app.ts";
 import type { InstanceImage } from "../launch/image.ts";
 import type { Action, HistoryEvent, InstancePort, RolloutFailure, StepView, StopReason } from "../views.ts";
@@ -303,7 +303,9 @@ export interface HostRecord {
 
 export interface SilenceRecord {
   readonly agentId: string;
-  readonly state: Silence["state"];
+  /** Undefined if only a disk for volumes has failed, or the agent is unreachable. */
+  readonly state: Silence["state"] | undefined;
+  readonly diskFailure?: DiskFailure | undefined;
 }
 
 /** The reservation and the persistent volumes of one index of a stateful service. */

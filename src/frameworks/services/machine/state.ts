@@ -45,6 +45,8 @@ export interface Service extends VolumeHolder {
   readyCount: number;
   /** At the last convergence, a ready instance did not await its port; see listing.ts. */
   hasListener?: boolean;
+  /** At the last convergence, an instance served despite a failed disk. */
+  hasSurvivor?: boolean;
   /** See placement/moves.ts. */
   move?: Move | undefined;
   moveBackoff?: MoveBackoff | undefined;

@@ -1,6 +1,7 @@
 import test from "ava";
 import { clusterProblems } from "../../../../src/core/model/problems/cluster.ts";
 import { faultsOf } from "../../../../src/core/views/faults.ts";
+import { AWARE } from "../kit/scenes.ts";
 import { World } from "./world.ts";
 
 const HUNG = { cause: "the disk of /work hangs", isDiskFailed: true };
@@ -17,13 +18,13 @@ function faulty(fault) {
 
 function problems({ tables, state }) {
   return clusterProblems({ warnings: [], faults: faultsOf(tables, state, []) })
-    .filter(({ kind }) => kind === "host")
+    .filter(({ kind }) => kind === "host" || kind === "disk")
     .map(({ cause }) => cause);
 }
 
 test("5.9 a host with a failed disk counts as lost although its agent answers, and returns by itself", (t) => {
   const { world, s, agent } = faulty(HUNG);
-  world.run(100_000);
+  world.run(70_000);
   t.deepEqual(world.reports(), ["complete", "h0 OVERDUE"]);
   t.true(s.output.findLast(({ event }) => event?.hosts).event.hosts.hosts[0].diskFailed);
   t.deepEqual(problems(s), ["h0 counts as lost, because the disk of /work hangs"]);
@@ -68,8 +69,77 @@ for (const confirms of [true, false]) {
     s.step({ kind: "agentPong", session: agent.session, sequence: 0, fault: HUNG });
     if (confirms) agent.report();
     world.framework.subscribe({ watchHosts: true });
-    world.run(100_000);
+    world.run(70_000);
     t.is(s.state.agents.confirmed.has(agent.id), confirms);
     t.deepEqual([world.reports(), s.state.offers.size], [["h0 OVERDUE", "complete"], 0]);
   });
 }
+
+const lastHost = (s) => s.output.findLast(({ event }) => event?.hosts).event.hosts.hosts[0];
+const agentStates = ({ s, agents }) => agents.map(({ id }) => s.tables.agents.get(id).standing.$case);
+
+test("5.9 a failed disk for volumes is listed and left out of offers, and the rest of its host is offered", (t) => {
+  const world = new World(1, {}, "cpus:2;mem:512;disk:100;disk[path /a]:100;disk[mount /b]:100");
+  const { s, agents } = world;
+  const offered = () =>
+    [...s.state.offers.values()].flatMap(({ resources }) => resources.entries.map(({ name, traits }) => traits?.source.root ?? name)).sort();
+  world.report(agents[0], undefined, { volumeDisks: [{ root: "/a", directory: "/a", failure: "hangs" }], failingLaunchIds: [] });
+  world.run(100_000);
+  t.deepEqual([offered(), problems(s), world.verdicts], [["/b", "cpus", "disk", "mem"], ["the disk of /a on h0 hangs"], []]);
+  t.deepEqual(lastHost(s).diskFailure.roots, ["/a"]);
+  world.report(agents[0], undefined);
+  world.run(5_000);
+  t.deepEqual([offered(), problems(s), lastHost(s).diskFailure], [["/a", "/b", "cpus", "disk", "mem"], [], undefined]);
+});
+
+test("10.11 only its own framework learns that a task on a failed disk fails", (t) => {
+  const world = new World(1);
+  const { s, agents, framework } = world;
+  framework.launch(agents[0], "t1");
+  s.subscribe({ ...AWARE, name: "other" }, { watchHosts: true });
+  world.run(2_000);
+  world.report(agents[0], HUNG, { volumeDisks: [], failingLaunchIds: [...s.tables.agentIndex(agents[0].id).launches, "unknown"] });
+  world.run(1_100);
+  const reports = s.output.flatMap(({ event }) => event?.hosts?.hosts ?? []).map(({ diskFailure }) => diskFailure.failingTasks);
+  t.deepEqual(reports, [[{ value: "t1" }], []]);
+});
+
+test("5.9 a host with a failed disk is unreachable from the ping timeout until its disk works, and the other host stays", (t) => {
+  const world = new World(2);
+  const { s, agents } = world;
+  world.run(30_000);
+  world.report(agents[0], HUNG);
+  world.run(74_000);
+  t.deepEqual(agentStates(world), ["in", "in"]);
+  world.run(3_000);
+  agents[0].report();
+  world.run(60_000);
+  t.deepEqual([agentStates(world), lastHost(s).diskFailed], [["unreachableAt", "in"], true]);
+  t.deepEqual(problems(s), ["h0 counts as lost, because the disk of /work hangs"]);
+  world.report(agents[0], undefined);
+  world.run(1_100);
+  agents[0].connectAndReport();
+  world.run(100_000);
+  t.deepEqual([agentStates(world), problems(s), lastHost(s).diskFailed], [["in", "in"], [], undefined]);
+});
+
+test("5.9 the failed disk of an unreachable agent is reported only while the agent answers", (t) => {
+  const { world, s, agent } = faulty(HUNG);
+  world.run(90_000);
+  world.set(agent, "unanswered");
+  world.run(8_000);
+  t.deepEqual([problems(s), lastHost(s).diskFailed], [["the agent on h0 is unreachable"], undefined]);
+});
+
+test("5.5 after a long stall of all disks no agent is unreachable, although one disk returns later", (t) => {
+  const world = new World(3);
+  for (const agent of world.agents) world.report(agent, HUNG);
+  world.run(200_000);
+  for (const agent of world.agents.slice(1)) world.report(agent, IMPAIRED);
+  world.run(20_000);
+  t.deepEqual(agentStates(world), ["in", "in", "in"]);
+  t.deepEqual(
+    world.verdicts.filter((verdict) => verdict.startsWith("h0")),
+    ["h0 diskFailed"],
+  );
+});

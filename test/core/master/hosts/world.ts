@@ -17,10 +17,10 @@ export class World {
   #pending = [];
   #read = 0;
 
-  constructor(count = 1, settings = {}) {
+  constructor(count = 1, settings = {}, resources?) {
     this.s = new Scenario({ settings: { hostCheckIntervalMs: 1_000, ...settings } });
     this.s.checking = count < 20;
-    this.agents = Array.from({ length: count }, (_, index) => confirmedAgent(this.s, `h${index}`));
+    this.agents = Array.from({ length: count }, (_, index) => confirmedAgent(this.s, `h${index}`, resources));
     this.framework = this.s.subscribe(AWARE, { watchHosts: true });
   }
 
@@ -28,8 +28,8 @@ export class World {
     this.#faults.set(agent.id, { outcome, pongs });
   }
 
-  report(agent, fault) {
-    this.#reports.set(agent.id, fault);
+  report(agent, fault, disks?) {
+    this.#reports.set(agent.id, { fault, disks });
   }
 
   heal(agent) {
@@ -66,7 +66,7 @@ export class World {
       this.#pending.push({ agentId: output.agentId, outcome, at: s.now + (isSlow ? output.timeoutMs : 0) });
     } else if (output.kind === "agent" && output.message.body.$case === "ping") {
       const agentId = s.state.agents.open.get(output.session)?.agentId;
-      const pong = { kind: "agentPong", session: output.session, sequence: output.message.body.value.sequence, fault: this.#reports.get(agentId) };
+      const pong = { kind: "agentPong", session: output.session, sequence: output.message.body.value.sequence, ...this.#reports.get(agentId) };
       if (this.#faults.get(agentId)?.pongs ?? true) s.step(pong);
     }
   }

@@ -31,6 +31,7 @@ import {
 import { beginTransfer, endTransfer, recordTransferEvent } from "../volumes/copies/transfer-log.ts";
 import { forgetWaiting } from "../volumes/copies/transfers.ts";
 import { MAX_RECORDED_COPIES } from "../volumes/copies/upkeep.ts";
+import { absenceOf } from "../instances/failed-disks.ts";
 
 /** Each failed move to a new host can leave a copy behind until a good one is known. */
 const MAX_COPIES = 3;
@@ -46,7 +47,7 @@ export function move(state: State, id: string, { index, requestId, to }: MoveReq
   const name = `instance ${index} of ${id}`;
   if (!wantsCopy(currentVersion(service).app)) throw noCopy(id);
   if (isWriterAway(state, writer)) {
-    throw conflict(`${name} cannot move, because ${writer.host} is out of contact`, `Wait for that host, or ${recoveryStep(writer)}`);
+    throw conflict(`${name} cannot move, because ${absenceOf(state, writer)}`, `Wait for that host, or ${recoveryStep(writer)}`);
   }
   if (writer.set.from !== undefined || writer.set.address === undefined) {
     throw conflict(`${name} has not started with snapshots on ${writer.host}`, `See mesarch data copies ${id}.`);
@@ -71,7 +72,7 @@ export function recover(state: State, id: string, request: RecoverRequest, optio
   if (request.isPreview === true || options.dryRun === true) return transferView(transfer);
   if (isAway && writer.set.isGone !== true && request.isHostOff !== true) {
     throw conflict(
-      `${writer.host} is out of contact, so instance ${writer.index} of ${id} may still be running there`,
+      `${absenceOf(state, writer)}, so instance ${writer.index} of ${id} may still be running there`,
       "Switch that host off, and repeat the request with the statement that it is off.",
     );
   }

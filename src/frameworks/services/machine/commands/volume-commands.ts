@@ -20,6 +20,7 @@ import { giveUpVolume, stopIndex, switchBack } from "../volumes/set-aside.ts";
 import { hasSameStorage, volumesOf } from "../volumes/storage-changes.ts";
 import type { Removal } from "../volumes/volume-state.ts";
 import { saveVolume } from "../volumes/volumes.ts";
+import { absenceOf } from "../instances/failed-disks.ts";
 
 /** Defines a removed service again, for its earlier owner and with its volumes. */
 export function restore(state: State, id: string, version: string, options: ChangeOptions): ChangeResult {
@@ -86,7 +87,7 @@ export function switchVolumes(state: State, id: string, version: string, { force
   requireInventory(state, current);
   const isSuccessor = isWriter(current) && current.set.lineage === earlier.volumes.get(setAside.index)?.set?.lineage;
   if (isSuccessor && current.set.isGone !== true && isWriterAway(state, current) && force !== true) {
-    throw new MesarchError("conflict", `${current.host} is out of contact, so instance ${setAside.index} of ${id} may still be running there`, {
+    throw new MesarchError("conflict", `${absenceOf(state, current)}, so instance ${setAside.index} of ${id} may still be running there`, {
       remedy: "Switch that host off, and add --force.",
     });
   }

@@ -26,6 +26,7 @@ import { isCreated } from "../rules/lifecycle.ts";
 import { confirmVolume, saveVolume } from "../volumes/volumes.ts";
 import { acceptExit, hasSuccessor } from "../instances/ended.ts";
 import { addImageVolumes, recordImage, replaceIfOtherImage } from "../tasks/images.ts";
+import { failedDiskOf } from "../instances/failed-disks.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "../instances/instances.ts";
 import { applyOneOffChange } from "../tasks/one-offs.ts";
@@ -107,7 +108,9 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   if (loopbackOnly !== instance.record.isLoopbackOnly) updateInstance(state, instance, { isLoopbackOnly: loopbackOnly });
   instance.diagnosis = diagnosisOf(status) ?? instance.diagnosis;
   instance.isHealthy = status.healthy ?? instance.isHealthy;
-  if (isReconciled && status.healthy === false) instance.hasPassed = instance.service.record.proven.includes(instance.record.runVersion);
+  const mayStillServe = isUnreachable && instance.record.startedAt !== undefined && failedDiskOf(state, instance) !== undefined;
+  if (isReconciled && (status.healthy === false || mayStillServe))
+    instance.hasPassed = instance.service.record.proven.includes(instance.record.runVersion);
   if (status.healthy === true) instance.healthFailures = 0;
   else if (status.healthy === false && status.reason === TaskStatus_Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED) {
     instance.healthFailures += 1;
@@ -157,6 +160,7 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   const cause = record.stopReason === "unhealthy" ? healthFailureOf(instance) : error instanceof Error ? error.message : status?.message;
   instance.status = { state: taskState, message: cause?.slice(0, MAX_MESSAGE_LENGTH) };
   instance.silence = undefined;
+  instance.failedDisk = undefined;
   if (isArriving(instance) || noteEndWithHolder(state, instance, status)) return forgetInstance(state, instance);
   if (status !== undefined && labelOf(status, PORT_HELD_LABEL) !== undefined) return retryForHeldPort(state, instance);
   if (!EVICTIONS.has(status?.reason) && acceptExit(state, instance, status)) return forgetInstance(state, instance);

@@ -53,8 +53,12 @@ export interface Instance {
   /** It is ready, and meets the rules of the rollout. */
   isAvailable: boolean;
   unreachableSince: number | undefined;
-  /** Set while its host is silent or its agent overdue, until it is unreachable. */
+  /** Set while its host is silent, its agent is overdue or one of its disks has failed, until it is unreachable. */
   silence: Silence | undefined;
+  /** Set while its host answers, but one of its disks has failed. `condition` completes "HOST …". */
+  failedDisk?: { readonly condition: string; readonly isTaskFailing: boolean } | undefined;
+  /** With `failedDisk`: another instance serves its index, or the service no longer has that index. */
+  isSuperseded?: boolean | undefined;
   /** When it last stopped being silent or lost, or 0. If it is replaced, a takeover sets this too. */
   returnedAt: number;
   /** Set if it has taken the place of another instance for a better spread, in this term. */
@@ -111,7 +115,7 @@ export class InstanceState {
   readonly silentHosts: SilentHosts = new SilentHosts();
   /** The agents whose entry in `silentHosts` has not been applied to their instances yet. */
   readonly changedHosts = new Set<string>();
-  /** The agents that have a `SilenceRecord`. */
-  readonly storedHosts = new Set<string>();
+  /** By agent id: its `SilenceRecord` in the store, as JSON. */
+  readonly storedHosts = new Map<string, string>();
   readonly replacements: ReplacementQueue = new ReplacementQueue();
 }

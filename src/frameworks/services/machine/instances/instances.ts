@@ -1,5 +1,5 @@
 /** Creates, stops and forgets instances, and makes the changes that time brings to one. */
-import { TaskState } from "../../../../sdk/index.ts";
+import { sameContent, type Silence, TaskState } from "../../../../sdk/index.ts";
 import { isStateful } from "../../definitions/app.ts";
 import { healthChecksOf } from "../../launch/checks.ts";
 import { withImageCheck } from "../../launch/image.ts";
@@ -13,6 +13,7 @@ import { type InstanceRecord, keys } from "../records.ts";
 import { availableAt } from "../rules/rollout-rules.ts";
 import { DRAIN_CHECK_MS, isDraining, newDrain } from "./drains.ts";
 import { endOneOff } from "./one-off-ends.ts";
+import { failedDiskOf } from "./failed-disks.ts";
 import { reviewPrimary } from "./primary.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
 import { recordInstanceEvent, recordPastInstance } from "../history/history.ts";
@@ -21,11 +22,13 @@ import { isCreated } from "../rules/lifecycle.ts";
 import { finishRefill, isHeld } from "../volumes/losses.ts";
 import { confirmVolume, retireVolume } from "../volumes/volumes.ts";
 import type { Instance } from "./instance-state.ts";
-import { appearsUnreachable, hasRetriesLeft, isListed } from "./listing.ts";
+import { appearsUnreachable, awaitsPort, hasRetriesLeft, isListed, survivesDisk } from "./listing.ts";
 
 /** With `everyHost`, an instance continues if its unreachable host returns within this time. */
 const HOST_RETURN_MS = 86_400_000;
 const HOLD_MESSAGE_RETRY_MS = 5_000;
+/** For the instances that use a failed disk, it is as if their host were lost. */
+const DISK_SILENCE: Silence = { state: "overdue", since: undefined, isDiskFailed: true };
 
 export function addInstance(state: State, service: Service, record: InstanceRecord): Instance {
   const instance: Instance = {
@@ -169,7 +172,8 @@ export function reviewInstance(state: State, instance: Instance): void {
   const awaitsDrain = instance.killAt !== undefined && (instance.service.wasRouted === true || mayBeBackend(state, instance));
   const holdsUpRemoval = isLost && stopReason === "removed" && instance.phase !== "unconfirmed" && !awaitsDrain;
   if (isLost && !instance.isLost && stopReason === undefined) recordLoss(state, instance);
-  if (isDue(expungeAt) || holdsUpRemoval) return forgetInstance(state, instance);
+  const awaitsSuccessor = instance.failedDisk !== undefined && instance.isSuperseded !== true && stopReason === undefined;
+  if ((!awaitsSuccessor && isDue(expungeAt)) || holdsUpRemoval) return forgetInstance(state, instance);
   if (isLost !== instance.isLost) {
     instance.isLost = isLost;
     if (!isLost) instance.returnedAt = state.now;
@@ -178,6 +182,20 @@ export function reviewInstance(state: State, instance: Instance): void {
   }
   if (next === Infinity) state.deadlines.clear(`instance:${taskId}`);
   else state.deadlines.set(`instance:${taskId}`, next);
+}
+
+/** An instance with a failed disk is neither unlisted nor given up before its replacement is ready. */
+export function reviewSurvivors(state: State, service: Service): void {
+  const all = [...service.instances.values()];
+  const affected = all.filter(({ failedDisk }) => failedDisk !== undefined);
+  const unserved = new Set(affected.length === 0 || runsOnEveryHost(service) ? affected.map(({ record }) => record.index) : service.record.indexes);
+  for (const instance of all) if (instance.isReady && !awaitsPort(instance)) unserved.delete(instance.record.index);
+  for (const instance of affected) {
+    const wasSuperseded = instance.isSuperseded === true;
+    instance.isSuperseded = !unserved.has(instance.record.index);
+    if (instance.isSuperseded !== wasSuperseded) reviewInstance(state, instance);
+  }
+  service.hasSurvivor = affected.some((instance) => survivesDisk(instance) && isListed(instance));
 }
 
 export function emitInstance(state: State, instance: Instance, change: InstanceChange): void {
@@ -210,13 +228,18 @@ function recordLoss(state: State, instance: Instance): void {
   const { phase, record, service } = instance;
   // After a takeover, lost instances become lost again, but they have their replacements already.
   if (phase === "unconfirmed" || service.history.events.some(({ kind, taskId }) => kind === "move" && taskId === record.taskId)) return;
-  const condition = instance.silence?.isDiskFailed ? "has a failed disk" : "is silent";
-  recordInstanceEvent(state, instance, "move", `replaced, because ${record.launch?.host} ${phase === "unreachable" ? "is unreachable" : condition}`);
+  const condition = instance.failedDisk?.condition ?? (phase === "unreachable" ? "is unreachable" : "is silent");
+  recordInstanceEvent(state, instance, "move", `replaced, because ${record.launch?.host} ${condition}`);
 }
 
 function updateSilence(state: State, instance: Instance): void {
   const { launch } = instance.record;
-  const silence = launch === undefined || instance.phase === "unreachable" ? undefined : state.instances.silentHosts.get(launch.agentId);
+  const failedDisk = failedDiskOf(state, instance);
+  if (!sameContent(failedDisk, instance.failedDisk)) state.dirty.add(instance.service);
+  instance.failedDisk = failedDisk;
+  instance.isSuperseded &&= failedDisk !== undefined;
+  const isRegistered = launch !== undefined && instance.phase !== "unreachable";
+  const silence = isRegistered ? (state.instances.silentHosts.get(launch.agentId) ?? (failedDisk && DISK_SILENCE)) : undefined;
   if (silence === instance.silence) return;
   instance.silence = silence;
   if (silence === undefined) instance.returnedAt = state.now;

@@ -11,7 +11,14 @@ import type { Instance } from "./instance-state.ts";
 export function isListed(instance: Instance): boolean {
   const { isReady, isPassing, service } = instance;
   if (isReady) return service.hasListener !== true || !awaitsPort(instance);
-  return service.readyCount === 0 && (isPassing || hasRetriesLeft(instance));
+  if (survivesDisk(instance)) return instance.isSuperseded !== true;
+  return service.readyCount === 0 && service.hasSurvivor !== true && (isPassing || hasRetriesLeft(instance));
+}
+
+/** Whether one of its disks has failed, but its host answers and it passes its checks. An unreachable task has no status that shows that. */
+export function survivesDisk({ failedDisk, phase, isPassing, hasPassed, hold, record }: Instance): boolean {
+  if (failedDisk?.isTaskFailing !== false) return false;
+  return phase === "unreachable" ? hasPassed && hold === undefined && record.stopReason === undefined : isPassing;
 }
 
 /** Without a check, a new instance is ready before it listens. While the update waits for its port, clients use the other instances. */

@@ -10,7 +10,7 @@ import type { Notice } from "../../views.ts";
 import { backendsChanged } from "../feature.ts";
 import type { Instance } from "./instance-state.ts";
 import { isOutOfContact } from "./lifecycle.ts";
-import { isListed } from "./listing.ts";
+import { isListed, survivesDisk } from "./listing.ts";
 import { ownedOrphans, withTraffic } from "./orphan-traffic.ts";
 import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
 import { recordInstanceEvent } from "../history/history.ts";
@@ -84,5 +84,6 @@ function updateRank(state: State, instance: Instance): void {
 function isCandidate(instance: Instance): boolean {
   const { record, phase, hold } = instance;
   if (record.primaryRank === undefined || record.stopReason !== undefined || hold !== undefined) return false;
+  if (survivesDisk(instance)) return true;
   return (phase === "running" || phase === "unconfirmed") && !isOutOfContact(instance);
 }

@@ -12,6 +12,7 @@ import { isNeededOn } from "./drain-capacity.ts";
 import { heldPortRule } from "./held-port-rule.ts";
 import { loopbackPortRule } from "./loopback-port-rule.ts";
 import { roomRule } from "./room-rule.ts";
+import { diskConditionOf } from "../instances/failed-disks.ts";
 
 export interface Task {
   readonly app: App;
@@ -34,7 +35,7 @@ export function rulesOf(state: State, { app, principal, siblings, isPinned, purp
     ...(isGuest && purpose !== "trial" ? [holderRule(state, app, principal)] : []),
     ...agentRules(state.placement, app, siblings),
     ...(isPinned === true || isGuest ? [] : [availabilityRule(state)]),
-    ...(isStateful(app) ? [diskRule(app), guestConstraintRule(state, app.id, principal)] : []),
+    ...(isStateful(app) ? [diskRule(state, app), guestConstraintRule(state, app.id, principal)] : []),
     ...(isStateful(app) && purpose !== "copy" ? [guestRoomRule(state, app, principal)] : []),
     storeRule(state, principal),
     ...(isPinned === true || isGuest || purpose === "copy" ? [] : [roomRule(state, app, principal)]),
@@ -77,9 +78,14 @@ export function availabilityRule(state: State): PlacementRule {
 }
 
 /** A claim cannot choose a PATH or MOUNT disk. */
-function diskRule(app: App): PlacementRule {
+function diskRule(state: State, app: App): PlacementRule {
   return {
-    obstacle: (offer) => (chooseDisks(app, offer) === undefined ? { code: "placement", subject: NO_DISK } : undefined),
+    obstacle(offer) {
+      const disks = chooseDisks(app, offer)?.disks;
+      if (disks === undefined) return { code: "placement", subject: NO_DISK };
+      const condition = diskConditionOf(state, { agentId: offer.agentId?.value ?? "", disks });
+      return condition === undefined ? undefined : { code: "placement", subject: `it ${condition}` };
+    },
     claim: () => (persistentVolumes(app).every(({ persistent }) => persistent.type === "root") ? {} : undefined),
   };
 }

@@ -32,19 +32,23 @@ export function reviewHosts(state: State): void {
 /** An offer can arrive before its host's return has been applied. Constraints would then overlook the instances on that host. */
 export function declineIfSilent(state: State, { id, agentId }: Offer): boolean {
   const agent = agentId?.value ?? "";
-  if (state.instances.silentHosts.get(agent) === undefined && !state.instances.changedHosts.has(agent)) return false;
+  const { silentHosts, changedHosts } = state.instances;
+  const isLost = silentHosts.get(agent) !== undefined || silentHosts.diskFailureOf(agent)?.includesWorkDirectory === true;
+  if (!isLost && !changedHosts.has(agent)) return false;
   state.calls.push({ type: "decline", offerId: id?.value ?? "", refuseSeconds: REFUSE_SECONDS });
   return true;
 }
 
 /** Without the record, the next term would list the host's instances until the masters have reported it again. */
 function storeSilence(state: State, agentId: string): void {
-  const silence = state.instances.silentHosts.get(agentId);
-  if (silence === undefined) {
-    if (state.instances.storedHosts.delete(agentId)) state.delete(keys.silence(agentId));
-  } else if (!state.instances.storedHosts.has(agentId) && !state.isStoreFull && isInUse(state, agentId)) {
-    state.instances.storedHosts.add(agentId);
-    state.put("", keys.silence(agentId), { agentId, state: silence.state } satisfies SilenceRecord);
+  const { silentHosts, storedHosts } = state.instances;
+  const [silence, failure] = [silentHosts.get(agentId), silentHosts.diskFailureOf(agentId)];
+  const record: SilenceRecord = { agentId, state: silence?.state, diskFailure: failure && { ...failure, failingTaskIds: [] } };
+  if (silence === undefined && failure === undefined) {
+    if (storedHosts.delete(agentId)) state.delete(keys.silence(agentId));
+  } else if (storedHosts.get(agentId) !== JSON.stringify(record) && !state.isStoreFull && isInUse(state, agentId)) {
+    storedHosts.set(agentId, JSON.stringify(record));
+    state.put("", keys.silence(agentId), record);
   }
 }
 

@@ -23,7 +23,7 @@ export function instanceView(instance: Instance): InstanceView {
     agentId: location?.agentId ?? "",
     host: location?.host ?? "",
     ...(silence && { hostState: silence.state }),
-    ...(silence?.isDiskFailed && { isDiskFailed: true }),
+    ...(instance.failedDisk && { isDiskFailed: true }),
     hostAddress: location?.hostAddress,
     ports: portsOf(instance),
     restarts: instance.service.history.restartsByIndex.get(index) ?? 0,

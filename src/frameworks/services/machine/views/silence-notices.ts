@@ -1,10 +1,10 @@
 /** Explains what happens to a service's instances on silent hosts, and why. */
-import type { Silence } from "../../../../sdk/index.ts";
 import type { Notice } from "../../views.ts";
 import { recoveryAdvice } from "../volumes/copies/index-views.ts";
 import { outlookOfHolder } from "../volumes/guests/guest-views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { lifecycleOf } from "../instances/lifecycle.ts";
+import { survivesDisk } from "../instances/listing.ts";
 import { beyondLimit, type Exclusivity, exclusivityOf, MAX_REPLACED_PER_INDEX, silentInstances } from "../instances/replacements.ts";
 import { getsTraffic } from "../instances/primary.ts";
 import type { Service, State } from "../state.ts";
@@ -27,34 +27,39 @@ export function silenceNotices(state: State, service: Service): Notice[] {
     if (indexes.length > 0) notices.push({ code, message, indexes });
   };
   const byMessage = Map.groupBy(silent, (instance) => {
-    return `${causeOf(instance.silence!)}; ${outlookOf(state, instance, excluded.has(instance))}`;
+    return `${causeOf(instance)}; ${outlookOf(state, instance, excluded.has(instance))}`;
   });
   for (const [message, instances] of byMessage) add("host_silent", instances, message);
-  add("listed_while_silent", silent.filter(getsTraffic), "still in discovery, because no instance on another host is ready");
+  const all = [...service.instances.values()];
+  const unreachable = all.filter(({ phase, failedDisk }) => phase === "unreachable" && failedDisk !== undefined);
+  for (const [cause, instances] of Map.groupBy(unreachable, causeOf)) add("host_silent", instances, `${cause}, so its agent counts as unreachable`);
+  const lastResort = silent.filter((instance) => getsTraffic(instance) && !survivesDisk(instance));
+  add("listed_while_silent", lastResort, "still in discovery, because no instance on another host is ready");
+  add("listed_despite_disk", all.filter(survivesDisk).filter(getsTraffic), "still in discovery, because no check fails and no replacement is ready");
   if (exclusivityOf(service) !== undefined) return notices;
   add(
     "surplus",
-    [...service.instances.values()].filter((instance) => lifecycleOf(instance) === "returned"),
-    `a silent host has returned; the extra instance stops when the host has responded for ${state.settings.hostStableMs / 1_000} s and enough others are ready`,
+    all.filter((instance) => lifecycleOf(instance) === "returned"),
+    `a lost host has returned; the extra instance stops when the host has responded for ${state.settings.hostStableMs / 1_000} s and enough others are ready`,
   );
   return notices;
 }
 
-function causeOf({ state, isDiskFailed }: Silence): string {
-  if (isDiskFailed) return "a disk of the host has failed";
-  return state === "silent" ? "the host is silent" : "the agent has exceeded its ping timeout";
+function causeOf({ silence, failedDisk }: Instance): string {
+  if (failedDisk !== undefined) return `the host ${failedDisk.condition}`;
+  return silence?.state === "silent" ? "the host is silent" : "the agent has exceeded its ping timeout";
 }
 
-function outlookOf(state: State, { service, record, silence }: Instance, isBeyondLimit: boolean): string {
+function outlookOf(state: State, { service, record, silence, failedDisk }: Instance, isBeyondLimit: boolean): string {
   const { settings, isStoreFull, now, instances } = state;
-  if (record.stopReason !== undefined) return "the instance stops when the agent returns";
+  if (record.stopReason !== undefined) return `the instance stops when the ${failedDisk === undefined ? "agent" : "disk"} returns`;
   if (record.isReplaced === true) return "another instance takes over the index";
   const holder = instances.byTaskId.get(record.holderTaskId ?? "");
   if (holder !== undefined) return `no replacement starts, because ${outlookOfHolder(state, holder.service)}`;
   const exclusivity = exclusivityOf(service);
   const volume = service.volumes.get(record.index);
   const advice = volume && recoveryAdvice(state, service, volume);
-  if (advice !== undefined) return `the instance continues with all its data if the host returns. ${advice}`;
+  if (advice !== undefined) return `the instance continues with all its data if the ${failedDisk === undefined ? "host" : "disk"} returns. ${advice}`;
   if (exclusivity !== undefined) return NOT_REPLACED[exclusivity];
   if (isBeyondLimit) {
     return `no further replacement starts, because the hosts of ${MAX_REPLACED_PER_INDEX} replacements went silent too. Check whether the program takes its host down`;

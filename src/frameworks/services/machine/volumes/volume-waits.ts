@@ -2,6 +2,7 @@
 import { type Offer, sameContent } from "../../../../sdk/index.ts";
 import { recoveryAdvice } from "./copies/index-views.ts";
 import { orphansOn } from "./copies/sets.ts";
+import { diskConditionOf } from "../instances/failed-disks.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { requestOffer } from "../tasks/launches.ts";
 import type { State } from "../state.ts";
@@ -47,6 +48,8 @@ export function volumeProblem(state: State, { service, record, phase, volumeWait
   const wipe = `mesarch data wipe ${record.serviceId} ${record.index}`;
   const advice =
     recoveryAdvice(state, service, service.volumes.get(record.index)!) ?? `To keep that volume, but start empty elsewhere now, run ${wipe} --keep`;
+  const condition = diskConditionOf(state, service.volumes.get(record.index)!);
+  if (condition !== undefined) return `waiting for its volume on ${host}, which ${condition}. It continues when that disk works again. ${advice}`;
   const remedy = `It continues with its data when that host returns. ${advice}`;
   if (phase === "unreachable" || volumeWait?.agent === "unreachable") return `waiting for its volume on ${host}, which is unreachable. ${remedy}`;
   if (volumeWait?.agent === "unknown") return `its volume is on ${host}, whose agent the masters no longer know. ${remedy}`;

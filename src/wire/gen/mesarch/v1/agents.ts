@@ -220,7 +220,29 @@ export interface Pong {
     | HostFault
     | undefined;
   /** Only with `fault`. The greeting lacks the id if the stream is older than the agent's registration. */
-  agentId?: string | undefined;
+  agentId?:
+    | string
+    | undefined;
+  /** Absent while all disks work. A change is sent like one of `fault`. */
+  disks?: DiskReport | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The extent of the failure of an agent's disks (8.17). */
+export interface DiskReport {
+  /** The failed disks other than that of the work directory. */
+  volumeDisks: FailedVolumeDisk[];
+  /** The tasks on a failed disk that have ended, or fail a check. Their statuses may be unable to report that. */
+  failingLaunchIds: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface FailedVolumeDisk {
+  /** As in the agent's resources. Empty for the volumes of the ROOT disk. */
+  root: string;
+  directory: string;
+  /** Completes "the disk of the directory …". */
+  failure: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -228,7 +250,7 @@ export interface Pong {
 export interface HostFault {
   /** In words for operators. */
   cause: string;
-  /** It cannot write its journal or its volumes, so its host counts as lost. */
+  /** It cannot write to its work directory, so its host counts as lost. Release 0.6.0 sets it for any disk. */
   isDiskFailed: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -1594,6 +1616,7 @@ function createBasePong(): Pong {
     telemetryFailure: undefined,
     fault: undefined,
     agentId: undefined,
+    disks: undefined,
   };
 }
 
@@ -1619,6 +1642,9 @@ export const Pong: MessageFns<Pong> = {
     }
     if (message.agentId !== undefined) {
       writer.uint32(58).string(message.agentId);
+    }
+    if (message.disks !== undefined) {
+      DiskReport.encode(message.disks, writer.uint32(66).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1667,6 +1693,11 @@ export const Pong: MessageFns<Pong> = {
             message.agentId = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) break;
+            message.disks = DiskReport.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1693,6 +1724,128 @@ export const Pong: MessageFns<Pong> = {
       ? HostFault.fromPartial(object.fault)
       : undefined;
     message.agentId = object.agentId ?? undefined;
+    message.disks = (object.disks !== undefined && object.disks !== null)
+      ? DiskReport.fromPartial(object.disks)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseDiskReport(): DiskReport {
+  return { volumeDisks: [], failingLaunchIds: [] };
+}
+
+export const DiskReport: MessageFns<DiskReport> = {
+  encode(message: DiskReport, writer: Writer = new Writer()): Writer {
+    for (const v of message.volumeDisks) {
+      FailedVolumeDisk.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.failingLaunchIds) {
+      writer.uint32(18).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): DiskReport {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseDiskReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.volumeDisks = appended(message.volumeDisks, FailedVolumeDisk.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.failingLaunchIds = appended(message.failingLaunchIds, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<DiskReport>): DiskReport {
+    return DiskReport.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DiskReport>): DiskReport {
+    const message = createBaseDiskReport();
+    message.volumeDisks = object.volumeDisks?.map((e) => FailedVolumeDisk.fromPartial(e)) || [];
+    message.failingLaunchIds = object.failingLaunchIds?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseFailedVolumeDisk(): FailedVolumeDisk {
+  return { root: "", directory: "", failure: "" };
+}
+
+export const FailedVolumeDisk: MessageFns<FailedVolumeDisk> = {
+  encode(message: FailedVolumeDisk, writer: Writer = new Writer()): Writer {
+    if (message.root !== "") {
+      writer.uint32(10).string(message.root);
+    }
+    if (message.directory !== "") {
+      writer.uint32(18).string(message.directory);
+    }
+    if (message.failure !== "") {
+      writer.uint32(26).string(message.failure);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): FailedVolumeDisk {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseFailedVolumeDisk();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.root = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.directory = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.failure = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<FailedVolumeDisk>): FailedVolumeDisk {
+    return FailedVolumeDisk.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FailedVolumeDisk>): FailedVolumeDisk {
+    const message = createBaseFailedVolumeDisk();
+    message.root = object.root ?? "";
+    message.directory = object.directory ?? "";
+    message.failure = object.failure ?? "";
     return message;
   },
 };

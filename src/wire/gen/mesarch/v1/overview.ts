@@ -93,6 +93,10 @@ export interface Faults {
     | undefined;
   /** The hosts that are not lost, but get no new tasks. */
   impairedHosts: ImpairedHost[];
+  /** The first few disks for volumes that take no writes, on hosts that are not lost. Absent while there are none. */
+  volumeDisks?:
+    | FailedDisks
+    | undefined;
   /** The first few hosts with tasks of an earlier agent. */
   leftovers: LeftoverHost[];
   /** Set if masters or members of etcd have been removed, and none of the others is spare. */
@@ -146,7 +150,11 @@ export interface FailedDisk {
   /** Completes "the disk of the directory …". */
   failure: string;
   /** Set only in the status. */
-  master?: string | undefined;
+  master?:
+    | string
+    | undefined;
+  /** In place of `master`, for the disk of an agent. */
+  host?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -610,6 +618,7 @@ function createBaseFaults(): Faults {
     stoppedMembers: [],
     masterDisks: undefined,
     impairedHosts: [],
+    volumeDisks: undefined,
     leftovers: [],
     shrinkage: undefined,
   };
@@ -640,6 +649,9 @@ export const Faults: MessageFns<Faults> = {
     }
     for (const v of message.impairedHosts) {
       ImpairedHost.encode(v!, writer.uint32(162).fork()).join();
+    }
+    if (message.volumeDisks !== undefined) {
+      FailedDisks.encode(message.volumeDisks, writer.uint32(170).fork()).join();
     }
     for (const v of message.leftovers) {
       LeftoverHost.encode(v!, writer.uint32(242).fork()).join();
@@ -699,6 +711,11 @@ export const Faults: MessageFns<Faults> = {
             message.impairedHosts = appended(message.impairedHosts, ImpairedHost.decode(reader, reader.uint32()));
             continue;
           }
+          case 21: {
+            if (tag !== 170) break;
+            message.volumeDisks = FailedDisks.decode(reader, reader.uint32());
+            continue;
+          }
           case 30: {
             if (tag !== 242) break;
             message.leftovers = appended(message.leftovers, LeftoverHost.decode(reader, reader.uint32()));
@@ -734,6 +751,9 @@ export const Faults: MessageFns<Faults> = {
       ? FailedDisks.fromPartial(object.masterDisks)
       : undefined;
     message.impairedHosts = object.impairedHosts?.map((e) => ImpairedHost.fromPartial(e)) || [];
+    message.volumeDisks = (object.volumeDisks !== undefined && object.volumeDisks !== null)
+      ? FailedDisks.fromPartial(object.volumeDisks)
+      : undefined;
     message.leftovers = object.leftovers?.map((e) => LeftoverHost.fromPartial(e)) || [];
     message.shrinkage = (object.shrinkage !== undefined && object.shrinkage !== null)
       ? Shrinkage.fromPartial(object.shrinkage)
@@ -1080,7 +1100,7 @@ export const FailedDisks: MessageFns<FailedDisks> = {
 };
 
 function createBaseFailedDisk(): FailedDisk {
-  return { directory: "", failure: "", master: undefined };
+  return { directory: "", failure: "", master: undefined, host: undefined };
 }
 
 export const FailedDisk: MessageFns<FailedDisk> = {
@@ -1093,6 +1113,9 @@ export const FailedDisk: MessageFns<FailedDisk> = {
     }
     if (message.master !== undefined) {
       writer.uint32(26).string(message.master);
+    }
+    if (message.host !== undefined) {
+      writer.uint32(34).string(message.host);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1121,6 +1144,11 @@ export const FailedDisk: MessageFns<FailedDisk> = {
             message.master = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) break;
+            message.host = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1139,6 +1167,7 @@ export const FailedDisk: MessageFns<FailedDisk> = {
     message.directory = object.directory ?? "";
     message.failure = object.failure ?? "";
     message.master = object.master ?? undefined;
+    message.host = object.host ?? undefined;
     return message;
   },
 };

@@ -6,6 +6,7 @@ import { isTransferring, isVerified, isWriterAway } from "../../../machine/volum
 import { currentVersion, type Service, type State } from "../../../machine/state.ts";
 import { isHeld, isImporting } from "../../../machine/volumes/losses.ts";
 import type { Attempt, BackupRecord, IndexBackups } from "./backup-state.ts";
+import { absenceOf } from "../../../machine/instances/failed-disks.ts";
 
 const FIRST_RETRY_MS = 15_000;
 const MAX_RETRY_MS = { backup: 3_600_000, restore: 300_000 } as const;
@@ -27,7 +28,7 @@ export function obstacleOf(state: State, { service, record }: IndexBackups): Obs
   if (isHeld(service, record.index) || isImporting(service, record.index)) return { message: "the data of its volume has not been accepted" };
   if (service.volumes.size === 0 && service.readyCount > 0) return { message: "the service has no persistent volumes" };
   if (!isWriter(volume)) return { message: "it has not started with snapshots yet", isBrief: true };
-  if (volume.set.isGone === true || isWriterAway(state, volume)) return { message: `its host ${volume.host} is out of contact` };
+  if (volume.set.isGone === true || isWriterAway(state, volume)) return { message: `its host ${absenceOf(state, volume)}` };
   if (isTransferring(volume) || volume.set.from !== undefined) return { message: "it is being moved or recovered", isBrief: true };
   if (state.placement.vacatedAgents.has(volume.agentId)) return { message: `its host ${volume.host} is being drained` };
   if (!isVerified(state, volume)) return { message: "its newest data has not been found since the restore of etcd" };

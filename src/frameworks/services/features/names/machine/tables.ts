@@ -93,7 +93,7 @@ function memberOf(state: State, id: string): Member | undefined {
 
 function endpointOf(instance: Instance): Endpoint[] {
   const { app, phase, hold, addresses, record } = instance;
-  if ((phase !== "staging" && phase !== "running") || hold !== undefined) return [];
+  if ((phase !== "staging" && phase !== "running" && !isListed(instance)) || hold !== undefined) return [];
   const address = addressOf(app.networks[0]?.mode ?? "host", [record.launch!.hostAddress, record.launch!.host], addresses);
   if (address === undefined) return [];
   const isStandIn = record.stopReason === undefined && !isOutOfContact(instance);

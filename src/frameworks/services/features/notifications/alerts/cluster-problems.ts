@@ -1,7 +1,14 @@
 /** Adds the listed problems of hosts, masters and etcd to a check, and marks what the leader's answers cannot decide. */
 import { hostOf, isLoopback } from "../../../../../core/model/network/host-port.ts";
 import { clusterProblems, hostOfEndpoint } from "../../../../../core/model/problems/cluster.ts";
-import { failedDiskProblem, hostName, hostProblem, hostStateOf, impairedHostProblem } from "../../../../../core/model/problems/hosts.ts";
+import {
+  failedDiskProblem,
+  hostName,
+  hostProblem,
+  hostStateOf,
+  impairedHostProblem,
+  workDiskFailureOf,
+} from "../../../../../core/model/problems/hosts.ts";
 import type { Problem as Listed } from "../../../../../core/model/problems/problem.ts";
 import type { AgentView, MasterView, Status } from "../../../../../sdk/index.ts";
 import type { Incident, Incidents } from "./incident.ts";
@@ -42,7 +49,7 @@ export function findClusterProblems(findings: Findings, view: ClusterView, incid
 function findHosts(findings: Findings, { status, agents, isPartial, agentsOn }: ClusterView, incidents: Incidents): void {
   const listed = new Set(agents.map(({ id }) => id));
   for (const agent of agents) {
-    const { id, record, confirmed, silence, fault } = agent;
+    const { id, record, confirmed, silence } = agent;
     const isUnreachable = record?.standing?.$case === "unreachableAt";
     const [name, state] = [hostName(record?.info?.hostname || id), hostStateOf({ ...agent, isUnreachable })];
     // A reinstalled host has a new agent, and the old one stays unreachable.
@@ -53,7 +60,8 @@ function findHosts(findings: Findings, { status, agents, isPartial, agentsOn }: 
     if (!isLoopback(address)) findings.addresses.set(address, name);
     if (!confirmed || silence !== undefined) findings.unknown.add(keyOf("host", name)).add(impairmentKeyOf(name));
     if (state !== "lost") continue;
-    findings.addListed(silence === "diskFailed" && fault !== undefined ? failedDiskProblem(name, fault) : hostProblem(name, silence === "silent"));
+    const diskFailure = workDiskFailureOf(agent);
+    findings.addListed(diskFailure === undefined ? hostProblem(name, silence === "silent") : failedDiskProblem(name, diskFailure));
   }
   for (const { name, cause } of status.faults?.impairedHosts ?? []) {
     // Channels know a host only by its name, so its return is announced first.

@@ -4,6 +4,7 @@ import { briefReason } from "../../../../common/waiting/brief-reason.ts";
 import type { CopyView, IndexCopiesView, SnapshotView, TransferView } from "../../../copy-views.ts";
 import { leaseSecondsOf, wantsCopy } from "../../../definitions/durability.ts";
 import type { Waiting } from "../../../views.ts";
+import { absenceOf, diskConditionOf } from "../../instances/failed-disks.ts";
 import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { imageViewOf } from "./copy-images.ts";
@@ -56,7 +57,7 @@ export function indexViews(state: State, service: Service, withSnapshots: boolea
     index: volume.index,
     host: volume.host,
     hostState: volume.set?.isGone === true ? "gone" : isWriterAway(state, volume) ? "silent" : "up",
-    ...(state.instances.silentHosts.get(volume.agentId)?.isDiskFailed && { isDiskFailed: true }),
+    ...(diskConditionOf(state, volume) !== undefined && { isDiskFailed: true }),
     copies: copyViews(state, service, volume),
     ...(isWriter(volume) && inventoryAndLease(state, service, volume)),
     divergedOn: divergedOf(state, service, volume.index).map(({ host }) => host),
@@ -204,7 +205,7 @@ function whyNoCopy(state: State, service: Service, volume: VolumeRecord): string
     return isRunning ? `the agent on ${host} is too old for copies. Upgrade it, and run mesarch service restart ${serviceId}` : undefined;
   }
   if (isWriter(volume) && !isVerified(state, volume)) return inventoryAdvice(state, volume);
-  if (isWriterAway(state, volume)) return `${host} is out of contact`;
+  if (isWriterAway(state, volume)) return absenceOf(state, volume);
   const { waiting, creationFailure } = state.copies.watches.get(volume.token) ?? {};
   const reason = briefReason(state.tracker, waiting?.taskId ?? "");
   if (reason === undefined || state.now < waiting!.since + SEARCH_MS) return creationFailure;
@@ -219,11 +220,11 @@ function whyBehind(state: State, writer: Writer, copy: CopyRecord): string | und
   const isFull = writer.set.copies.length >= MAX_RECORDED_COPIES;
   const outlook = isFull ? `; no further copy is made until one is destroyed with ${purge}` : "; another host gets a copy after ten minutes";
   const standIn = isWriterAway(state, writer) ? "" : outlook;
-  if (copy.isUnlisted === true ? isAgentAway(state, copy.agentId) : isCopyAway(state, copy)) return `${copy.host} is out of contact${standIn}`;
+  if (copy.isUnlisted === true ? isAgentAway(state, copy.agentId) : isCopyAway(state, copy)) return `${absenceOf(state, copy)}${standIn}`;
   if (copy.isUnlisted === true)
     return `the agent on ${copy.host} has not listed its volumes since etcd was restored, and may need an upgrade${standIn}`;
   if (!isCopyAvailable(state, copy)) return `${copy.host} is drained or deactivated${copy.task === undefined ? standIn : ""}`;
-  if (isWriterAway(state, writer)) return `${writer.host} is ${writer.set.isGone === true ? "gone" : "out of contact"}`;
+  if (isWriterAway(state, writer)) return writer.set.isGone === true ? `${writer.host} is gone` : absenceOf(state, writer);
   return writer.isImporting === true ? "it is paused for an import" : (slotWaitOf(writer.host, copy) ?? copy.problem?.message);
 }
 

@@ -3,6 +3,7 @@
  * is then deleted or set aside. If a takeover finds both, the higher generation wins; see loading.ts.
  */
 import type { SnapshotId } from "../../../../../core/model/volumes/copy-tasks.ts";
+import { diskConditionOf } from "../../instances/failed-disks.ts";
 import { forgetInstance } from "../../instances/instances.ts";
 import { uncountLocations } from "../../placement/placement.ts";
 import { keys, type VolumeRecord } from "../../records.ts";
@@ -40,7 +41,7 @@ export function replaceWriter(state: State, service: Service, old: Writer): void
   const writer = promote(state, service, old, target, nextGeneration(state, old, from ?? "latest", recovered));
   keepReplaced(state, service, old, writer.set.generation);
   for (const instance of launchedAt(service, old.index)) forgetInstance(state, instance);
-  announce(state, writer);
+  announce(state, writer, diskConditionOf(state, old));
 }
 
 export function rewindInPlace(state: State, writer: Writer): void {
@@ -81,11 +82,13 @@ function nextGeneration(state: State, { set }: Writer, from: SnapshotId | "lates
   return { generation: numberAfter(state, set.generation), from, fetchedSerial: undefined, transfer };
 }
 
-function announce(state: State, writer: Writer): void {
+function announce(state: State, writer: Writer, diskCondition?: string): void {
   const transfer = writer.set.transfer!;
+  const because = diskCondition === undefined ? "" : `, because ${transfer.fromHost} ${diskCondition}`;
   if (isMove(transfer) || transfer.lastRound === "fetched")
-    return recordTransferEvent(state, writer, `moved from ${transfer.fromHost} to ${writer.host} with all of its data`);
+    return recordTransferEvent(state, writer, `moved from ${transfer.fromHost} to ${writer.host} with all of its data${because}`);
   const [from, until] = [transfer.lost!.from, transfer.lost!.until].map((time) => new Date(time).toISOString());
-  const how = transfer.reason === "automatic" ? `recovered automatically after the loss of ${transfer.fromHost}` : "recovered from a snapshot";
+  const how =
+    transfer.reason === "automatic" ? `recovered automatically${because || ` after the loss of ${transfer.fromHost}`}` : "recovered from a snapshot";
   recordTransferEvent(state, writer, `${how}, on ${writer.host}; the writes from ${from} until ${until} are lost`);
 }

@@ -3,6 +3,7 @@ import { COPY_LIMITS } from "../../../../../core/model/volumes/copy-labels.ts";
 import { compareSnapshots, type SetAddress, type SnapshotId, takenAtOf } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { TaskState } from "../../../../../sdk/index.ts";
 import type { App } from "../../../definitions/app.ts";
+import { diskConditionOf, type VolumeLocation } from "../../instances/failed-disks.ts";
 import type { Instance } from "../../instances/instance-state.ts";
 import type { DescribedOrphan } from "../../instances/orphan-state.ts";
 import { ownedOrphans } from "../../instances/orphan-traffic.ts";
@@ -144,8 +145,8 @@ export function launchedAt({ instances }: Service, index: number): Instance[] {
   return [...instances.values()].filter(({ record }) => record.index === index && record.launch !== undefined);
 }
 
-export function isWriterAway(state: State, { agentId, serviceId, index, set }: VolumeRecord): boolean {
-  if (set?.isGone === true || isAgentAway(state, agentId)) return true;
+export function isWriterAway(state: State, { agentId, disks, serviceId, index, set }: VolumeRecord): boolean {
+  if (set?.isGone === true || isVolumeAway(state, { agentId, disks })) return true;
   const isHere = ({ record }: Instance): boolean => record.serviceId === serviceId && record.index === index;
   const launched = state.instances.byAgent.get(agentId).values();
   const waiting = state.volumes.waitingByAgent.get(agentId).values();
@@ -176,9 +177,9 @@ export function isInService(state: State, copy: CopyRecord): boolean {
 }
 
 /** Whether nothing can rely on the copy now. */
-export function isCopyAway(state: State, { agentId, task, isUnlisted, isSurplus }: CopyRecord): boolean {
+export function isCopyAway(state: State, { agentId, disks, task, isUnlisted, isSurplus }: CopyRecord): boolean {
   if (isUnlisted === true || isSurplus === true) return true;
-  return isAgentAway(state, agentId) || state.tracker.get(task?.taskId ?? "")?.status?.state === TaskState.TASK_UNREACHABLE;
+  return isVolumeAway(state, { agentId, disks }) || state.tracker.get(task?.taskId ?? "")?.status?.state === TaskState.TASK_UNREACHABLE;
 }
 
 /** Whether an instance could be launched on the copy's host. */
@@ -204,6 +205,10 @@ export function wakeSet(state: State, { serviceId }: Pick<VolumeRecord, "service
 
 export function isAgentAway(state: State, agentId: string): boolean {
   return state.instances.silentHosts.get(agentId) !== undefined || state.roster.stateOf(agentId) === "removed";
+}
+
+function isVolumeAway(state: State, volume: VolumeLocation): boolean {
+  return isAgentAway(state, volume.agentId) || diskConditionOf(state, volume) !== undefined;
 }
 
 /** The tasks of these copies may still renew the lease, until the writer has seen a higher serial (21.6). */

@@ -4,6 +4,7 @@ import type { CopyProblem } from "../../../../../core/model/volumes/copy-tasks.t
 import { TaskState } from "../../../../../sdk/index.ts";
 import { briefReason } from "../../../../common/waiting/brief-reason.ts";
 import { staysEnded } from "../../instances/ended.ts";
+import { absenceOf } from "../../instances/failed-disks.ts";
 import { forgetInstance, stopInstance } from "../../instances/instances.ts";
 import { describeAmounts, isNothing } from "../../placement/amounts.ts";
 import { countReady, DrainCapacity } from "../../placement/drain-capacity.ts";
@@ -163,12 +164,16 @@ function obstacleOf(state: State, writer: Writer, { reason, stage, toAgentId, to
   const isAway = isWriterAway(state, writer);
   if (reason === "automatic" && !isAway) return `${writer.host} has returned`;
   // A handover may have all that it needs already, and otherwise fails by itself.
-  if (reason !== "automatic" && reason !== "declared" && isAway && stage !== "handover") return `${writer.host} is out of contact`;
+  if (reason !== "automatic" && reason !== "declared" && isAway && stage !== "handover") return absenceOf(state, writer);
   if (reason === "drain" && (stage === "reserving" || stage === "syncing") && isDrainCancelled(state, writer)) return "the drain was cancelled";
   if (toAgentId === undefined || stage === "copying") return undefined;
   const target: CopyRecord | undefined = targetOf(writer);
   if (target === undefined) return `the copy on ${toHost} is gone`;
-  return isCopyAvailable(state, target) ? noteUnsupported(state, writer, target) : `${toHost} is out of contact, or being drained`;
+  return isCopyAvailable(state, target)
+    ? noteUnsupported(state, writer, target)
+    : isCopyAway(state, target)
+      ? absenceOf(state, target)
+      : `${toHost} is deactivated, or being drained`;
 }
 
 /** A round that begins after the end of the lease has every write. Only a writer that has served a round since its loss is waited for. */

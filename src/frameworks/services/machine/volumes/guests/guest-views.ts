@@ -7,6 +7,7 @@ import { isRestoring } from "../../feature.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { indexesAwaitingOwner } from "../losses.ts";
 import { guestsOf, holderOf, runningInstanceOf, sharedVolumeOf } from "./holders.ts";
+import { absenceOf } from "../../instances/failed-disks.ts";
 
 /** Undefined unless the service is a guest, or has some. */
 export function sharingView(state: State, service: Service): SharingView | undefined {
@@ -54,7 +55,7 @@ function whyNotRunning(state: State, holder: Service): string {
   const [held] = copyWaits(state, holder);
   if (held !== undefined) return held.message;
   if (volume === undefined) return `it has no host yet. ${details}`;
-  if (isWriterAway(state, volume)) return `${volume.host} is out of contact. ${recoveryAdvice(state, holder, volume) ?? details}`;
+  if (isWriterAway(state, volume)) return `${absenceOf(state, volume)}. ${recoveryAdvice(state, holder, volume) ?? details}`;
   const isStarting = holder.instances.values().some(({ phase, record }) => phase === "staging" && record.stopReason === undefined);
   return isStarting ? `it is starting on ${volume.host}` : `it is not running. ${details}`;
 }

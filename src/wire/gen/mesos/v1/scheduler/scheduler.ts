@@ -197,8 +197,20 @@ export interface Event_Hosts_Host {
   seconds?:
     | number
     | undefined;
-  /** Only with OVERDUE: the agent responds, but cannot write to its disk. */
-  diskFailed?: boolean | undefined;
+  /** With OVERDUE, and later with REMOVED: the agent responds, but cannot write to its work directory. */
+  diskFailed?:
+    | boolean
+    | undefined;
+  /** Set while the agent responds, and reports the failure of any disk. */
+  diskFailure?: Event_Hosts_DiskFailure | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Event_Hosts_DiskFailure {
+  /** The roots of the failed PATH and MOUNT disks. An empty one stands for the volumes of the ROOT disk. */
+  roots: string[];
+  /** This framework's tasks on a failed disk that have ended, or fail a check. */
+  failingTasks: TaskID[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1440,7 +1452,13 @@ export const Event_Hosts: MessageFns<Event_Hosts, "mesos.v1.scheduler.Event.Host
 };
 
 function createBaseEvent_Hosts_Host(): Event_Hosts_Host {
-  return { agentId: undefined, state: undefined, seconds: undefined, diskFailed: undefined };
+  return {
+    agentId: undefined,
+    state: undefined,
+    seconds: undefined,
+    diskFailed: undefined,
+    diskFailure: undefined,
+  };
 }
 
 export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.Event.Hosts.Host"> = {
@@ -1458,6 +1476,9 @@ export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.
     }
     if (message.diskFailed !== undefined) {
       writer.uint32(32).bool(message.diskFailed);
+    }
+    if (message.diskFailure !== undefined) {
+      Event_Hosts_DiskFailure.encode(message.diskFailure, writer.uint32(42).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1491,6 +1512,11 @@ export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.
             message.diskFailed = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) break;
+            message.diskFailure = Event_Hosts_DiskFailure.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1512,6 +1538,69 @@ export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.
     message.state = object.state ?? undefined;
     message.seconds = object.seconds ?? undefined;
     message.diskFailed = object.diskFailed ?? undefined;
+    message.diskFailure = (object.diskFailure !== undefined && object.diskFailure !== null)
+      ? Event_Hosts_DiskFailure.fromPartial(object.diskFailure)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseEvent_Hosts_DiskFailure(): Event_Hosts_DiskFailure {
+  return { roots: [], failingTasks: [] };
+}
+
+export const Event_Hosts_DiskFailure: MessageFns<
+  Event_Hosts_DiskFailure,
+  "mesos.v1.scheduler.Event.Hosts.DiskFailure"
+> = {
+  $type: "mesos.v1.scheduler.Event.Hosts.DiskFailure" as const,
+
+  encode(message: Event_Hosts_DiskFailure, writer: Writer = new Writer()): Writer {
+    for (const v of message.roots) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.failingTasks) {
+      TaskID.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Event_Hosts_DiskFailure {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseEvent_Hosts_DiskFailure();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.roots = appended(message.roots, reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.failingTasks = appended(message.failingTasks, TaskID.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Event_Hosts_DiskFailure>): Event_Hosts_DiskFailure {
+    return Event_Hosts_DiskFailure.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Event_Hosts_DiskFailure>): Event_Hosts_DiskFailure {
+    const message = createBaseEvent_Hosts_DiskFailure();
+    message.roots = object.roots?.map((e) => e) || [];
+    message.failingTasks = object.failingTasks?.map((e) => TaskID.fromPartial(e)) || [];
     return message;
   },
 };
