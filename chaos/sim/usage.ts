@@ -150,7 +150,7 @@ function readPlan(file: string): Plan {
   } catch (error) {
     throw new Error(`--plan ${file}: ${error instanceof Error ? error.message : String(error)}`);
   }
-  const { broken: _, smallBatches: _small, oldFormat: _old, historySlots: _slots, ...needed } = drawPlan(0);
+  const { broken: _, smallBatches: _small, oldFormat: _old, historySlots: _slots, probesService: _probes, ...needed } = drawPlan(0);
   const missing = Object.keys(needed).filter((key) => plan?.[key as keyof Plan] === undefined);
   if (missing.length > 0) throw new Error(`--plan ${file}: no plan of this version, as it lacks ${missing.join(", ")}`);
   return plan as Plan;
