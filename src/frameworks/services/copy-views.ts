@@ -46,7 +46,7 @@ export interface TransferView {
   readonly fromHost: string;
   readonly toHost: string | undefined;
   readonly startedAt: number;
-  /** For a recovery: the writes between these two times are not in the recovered data. Absent if an automatic one has fetched them all. */
+  /** For a recovery: the writes between these two times are not in the recovered data. They are equal if an automatic one has lost none. */
   readonly lost?: { readonly from: number; readonly until: number } | undefined;
   /** The reason for its wait or its failure. */
   readonly message?: string | undefined;

@@ -273,7 +273,8 @@ function capacityProblem(view: ServiceView): Problem[] {
 
 function recoveryNotice(view: ServiceView, { index, host, transfer }: IndexCopiesView, now: number): Problem[] {
   if (transfer?.kind !== "recovery" || transfer.cause === "seed") return [];
-  const { id: occurrence, stage, startedAt, fromHost, lost, cause: reason } = transfer;
+  const { id: occurrence, stage, startedAt, fromHost, cause: reason } = transfer;
+  const lost = reason === "automatic" && transfer.lost?.from === transfer.lost?.until ? undefined : transfer.lost;
   if (stage !== "starting" && (stage !== "done" || now - startedAt >= RECOVERY_LISTED_MS)) return [];
   const time = (ms: number): string => new Date(ms).toISOString();
   const how = { automatic: `recovered automatically from the loss of ${fromHost}`, rewind: "returned to an earlier snapshot" };

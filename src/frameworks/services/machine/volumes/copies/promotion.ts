@@ -34,11 +34,10 @@ export function handOver(state: State, service: Service, old: Writer, last: Snap
 /** The old writer is off, or its lease has ended. */
 export function replaceWriter(state: State, service: Service, old: Writer): void {
   const target = targetOf(old)!;
-  const { from, lastRound } = old.set.transfer!;
-  const recovered = lastRound === "fetched" ? undefined : (from ?? newestOf(target));
+  const { from } = old.set.transfer!;
   stopIndex(state, service, old.index);
   giveUpOrphans(state, old, ({ agentId }) => agentId === old.agentId);
-  const writer = promote(state, service, old, target, nextGeneration(state, old, from ?? "latest", recovered));
+  const writer = promote(state, service, old, target, nextGeneration(state, old, from ?? "latest", from ?? newestOf(target)));
   keepReplaced(state, service, old, writer.set.generation);
   for (const instance of launchedAt(service, old.index)) forgetInstance(state, instance);
   announce(state, writer, diskConditionOf(state, old));
@@ -77,7 +76,8 @@ export function lostSince({ now }: State, snapshot: SnapshotId, set: SetRecord |
 }
 
 function nextGeneration(state: State, { set }: Writer, from: SnapshotId | "latest", recovered = set.transfer!.from): Partial<SetRecord> {
-  const lost = recovered === undefined ? undefined : lostSince(state, recovered, set);
+  const unfetched = recovered === undefined ? undefined : lostSince(state, recovered, set);
+  const lost = set.transfer!.lastRound === "fetched" ? { from: state.now, until: state.now } : unfetched;
   const transfer: Transfer = { ...set.transfer!, stage: "starting", since: state.now, lost };
   return { generation: numberAfter(state, set.generation), from, fetchedSerial: undefined, transfer };
 }

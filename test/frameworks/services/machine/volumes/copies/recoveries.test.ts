@@ -170,7 +170,8 @@ test("21.6: an automatic recovery waits for the lease after the end of the follo
 test("21.6: a lost writer that can still be copied moves with every write", (t) => {
   const cluster = afterLeaseOfLiveWriter();
   cluster.run(20 * SECOND);
-  t.like(cluster.view(), { host: "agent1", transfer: { stage: "done", lost: undefined } });
+  t.like(cluster.view(), { host: "agent1", transfer: { stage: "done" } });
+  t.is(cluster.view().transfer!.lost!.from, cluster.view().transfer!.lost!.until);
   t.is(cluster.dataOf(), cluster.writes);
   t.true(events(cluster).includes("moved from agent0 to agent1 with all of its data"));
 });
