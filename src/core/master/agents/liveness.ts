@@ -126,8 +126,7 @@ function brakeMs(state: MasterState, tx: Tx): number {
       cause: "agents-away",
       message:
         `${away} of ${members} agents are disconnected, more than a third, so none is marked unreachable. ` +
-        (hosts.disabled.size > 0 ? `That includes ${hosts.disabled.size} that answer, but have a failed disk. ` : "") +
-        "Look for a common cause. Read docs/recover/losing-a-host.md before you give up a host",
+        "An agent with a failed disk counts too. Look for a common cause. Read docs/recover/losing-a-host.md before you give up a host",
     });
     return settings.agentPingIntervalMs;
   }
