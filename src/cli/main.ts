@@ -18,6 +18,8 @@ for (const stream of [process.stdout, process.stderr]) {
   stream.on("error", (error: NodeJS.ErrnoException) => {
     // A closed terminal: its SIGHUP is what counts.
     if (error.code === "EIO") return;
+    // Lost messages must not end a command halfway, such as a drill whose own fault has filled the disk.
+    if (error.code === "ENOSPC" && stream === process.stderr) return;
     if (error.code !== "EPIPE") throw error;
     // A reader that has seen enough (`mesarch task list | head`) is no error. What runs something ends that in order.
     if (process.listenerCount("SIGTERM") === 0) process.exit(0);
