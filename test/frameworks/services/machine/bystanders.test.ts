@@ -3,6 +3,7 @@ import test from "ava";
 import * as commands from "../../../../src/frameworks/services/machine/commands/commands.ts";
 import { TaskStatus_Reason as Reason } from "../../../../src/sdk/index.ts";
 import { SimulatedCluster } from "../driver.ts";
+import { SilentCluster } from "../silent-cluster.ts";
 
 const MINUTE = 60_000;
 
@@ -35,4 +36,16 @@ test("the end of a retention destroys only the volumes of the removed service", 
   t.is(existing().length, 2);
   cluster.run(5 * MINUTE);
   t.deepEqual(existing(), others);
+});
+
+test("a silent host loses only its own instance, and the one on another host stays listed", (t) => {
+  const cluster = new SilentCluster(3);
+  cluster.apply({ instances: 2, constraints: [["hostname", "UNIQUE"]] });
+  cluster.run(MINUTE);
+  const [lost, bystander] = cluster.liveTasks();
+  cluster.cutOff(lost.agent.id);
+  cluster.run(1_000);
+  t.deepEqual(cluster.listed(), [bystander.agent.id]);
+  cluster.run(MINUTE);
+  t.deepEqual([cluster.listed().length, cluster.tasks.size, bystander.killedAt], [2, 3, undefined]);
 });
