@@ -99,7 +99,8 @@ export function silenceDue(state: MasterState, tx: Tx, agentId: string): void {
   const row = state.tables.agents.get(agentId);
   if (row?.standing?.$case !== "in") return forgetFaults(state, agentId, tx.now);
   const { agentPingTimeoutMs, agentPingIntervalMs } = state.settings;
-  const diskFailure = state.hosts.workDiskFailureOf(agentId);
+  // An agent of release 0.6.0 sends no report of its disks, and its fault may concern a disk that no task uses.
+  const diskFailure = state.hosts.diskReports.has(agentId) ? state.hosts.workDiskFailureOf(agentId) : undefined;
   const leftSince = (time = Infinity): number => agentPingTimeoutMs - (state.listening.at(tx.now) - time);
   const leftUnheard = leftSince(state.agents.lastHeard(agentId));
   const left = diskFailure === undefined ? leftUnheard : Math.min(leftUnheard, leftSince(state.hosts.silences.get(agentId)?.lostAt));

@@ -66,7 +66,7 @@ for (const confirms of [true, false]) {
     const { world, s, agent } = faulty(HUNG);
     s.failover();
     agent.connect();
-    s.step({ kind: "agentPong", session: agent.session, sequence: 0, fault: HUNG });
+    s.step({ kind: "agentPong", session: agent.session, sequence: 0, fault: HUNG, disks: { volumeDisks: [], failingLaunchIds: [] } });
     if (confirms) agent.report();
     world.framework.subscribe({ watchHosts: true });
     world.run(70_000);
@@ -121,6 +121,13 @@ test("5.9 a host with a failed disk is unreachable from the ping timeout until i
   agents[0].connectAndReport();
   world.run(100_000);
   t.deepEqual([agentStates(world), problems(s), lastHost(s).diskFailed], [["in", "in"], [], undefined]);
+});
+
+test("5.9 an agent of release 0.6.0 stays registered, because its failed disk may be one for volumes", (t) => {
+  const world = new World(2);
+  world.reportWithoutDisks(world.agents[0], { cause: "the disk of /archive is read-only", isDiskFailed: true });
+  world.run(160_000);
+  t.deepEqual([agentStates(world), world.verdicts], [["in", "in"], ["h0 diskFailed"]]);
 });
 
 test("5.9 the failed disk of an unreachable agent is reported only while the agent answers", (t) => {

@@ -28,8 +28,13 @@ export class World {
     this.#faults.set(agent.id, { outcome, pongs });
   }
 
-  report(agent, fault, disks?) {
+  report(agent, fault, disks = fault?.isDiskFailed ? { volumeDisks: [], failingLaunchIds: [] } : undefined) {
     this.#reports.set(agent.id, { fault, disks });
+  }
+
+  /** As an agent of release 0.6.0 does. */
+  reportWithoutDisks(agent, fault) {
+    this.#reports.set(agent.id, { fault });
   }
 
   heal(agent) {
