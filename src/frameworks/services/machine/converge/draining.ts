@@ -65,6 +65,8 @@ export function markDisplaced(state: State, service: Service): void {
       continue;
     }
     state.placement.inverseOffers.dirty.add(launch.agentId);
+    // The drain must not finish with the command, while the data is still on this host.
+    if (stopReason === "lent") moveForDrain(state, service, instance.record.index);
     // A guest leaves with its holder.
     if (stopReason !== undefined || instance.record.holderTaskId !== undefined) continue;
     if (moveForDrain(state, service, instance.record.index)) {

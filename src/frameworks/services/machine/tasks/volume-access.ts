@@ -10,6 +10,7 @@
 import type { VolumeVariants } from "../../launch/one-off-volumes.ts";
 import { awaitsData } from "../feature.ts";
 import { staysEnded } from "../instances/ended.ts";
+import { absenceOf } from "../instances/failed-disks.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { openSeries } from "../instances/stability.ts";
 import { servingVersion } from "../rules/rollout-view.ts";
@@ -50,7 +51,7 @@ export function chooseAccess(state: State, service: Service, request: AccessRequ
   }
 
   const volume = service.volumes.get(index);
-  if (volume !== undefined && isWriterAway(state, volume)) return { kind: "none", reason: `${volume.host} is out of contact` };
+  if (volume !== undefined && isWriterAway(state, volume)) return { kind: "none", reason: absenceOf(state, volume) };
   const obstacle = lendingObstacle(state, service, index, request);
   if (isOverdue) return { kind: "none", reason: obstacle ?? "no host has offered them" };
   return obstacle === undefined ? { kind: "lent", index } : { kind: "pending", reason: obstacle };

@@ -79,11 +79,16 @@ test("a command that cannot get the volumes runs with read-only paths, and repor
   stopped.setReachable(agent, false);
   const busy = withService({ instances: 0 });
   started(busy);
+  const damaged = withService();
+  const diskFailure = { includesWorkDirectory: false, roots: [""], failingTaskIds: [] };
+  damaged.connection.inbox.push({ type: "hosts", hosts: [{ agentId: damaged.liveTasks()[0].agent.id, state: "responding", diskFailure }] });
+  damaged.run(SECOND);
   for (const [cluster, reason] of [
     [withService({ instances: 2 }), /without the volumes of \/web, because each of its instances has its own/],
     [withService(stateful(MOUNT, { ...DATA, containerPath: "cache" })), /through its sandbox/],
     [cutOff, /is out of contact/],
     [stopped, /is out of contact/],
+    [damaged, /has a failed disk/],
     [busy, /another command has them/],
   ]) {
     const task = started(cluster);
@@ -172,6 +177,18 @@ test("a move waits for the command that has the volumes", (t) => {
   finish(cluster, task);
   cluster.runUntil(() => cluster.service().counts.ready === 1);
   t.is(cluster.writerHost, copyHost);
+});
+
+test("a safe drain waits for the command that has the volumes, and ends only when they have moved", (t) => {
+  const { cluster, task } = withCopiedCommand();
+  scaleTo(cluster, 1);
+  const { copyHost } = cluster;
+  cluster.drain(task.agent, "safe");
+  cluster.run(MINUTE);
+  t.is(viewOf(cluster, task.id).state, "running");
+  finish(cluster, task);
+  cluster.runUntil(() => cluster.scenario.tables.agents.get(task.agent.id).drain.drained);
+  t.is(cluster.writerHost.id, copyHost.id);
 });
 
 test("after a restore of etcd that has lost a command's record, only its own service waits for it", (t) => {
