@@ -3,7 +3,7 @@ import { ANONYMOUS, type Caller } from "../../../../src/core/model/access/caller
 import { Digest } from "../../../../src/core/model/digest.ts";
 import { Resources } from "../../../../src/core/model/resources/resources.ts";
 import { isTerminal } from "../../../../src/core/model/task-state.ts";
-import type { HeldTask, Launch, MasterMessage, Report, TaskUpdate } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
+import type { DiskReport, HeldTask, Launch, MasterMessage, Report, TaskUpdate } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
 import type { EpochId, Incarnation } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import type { AgentInfo, TaskStatus } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { TaskState, TaskStatus_Source } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
@@ -51,6 +51,7 @@ export class AgentDouble {
   confirmed = false;
   incarnation: Incarnation;
   storedEpoch: EpochId | undefined;
+  #disks: DiskReport | undefined;
   #uuids = 0;
   #lastUpdate: TaskUpdate | undefined;
 
@@ -204,6 +205,12 @@ export class AgentDouble {
     this.#scenario.step({ kind: "agentPong", session: this.session, sequence: this.received("ping").at(-1)!.sequence });
   }
 
+  /** Its automatic pongs repeat the report. */
+  reportDisks(disks: DiskReport | undefined): void {
+    this.#disks = disks;
+    this.#scenario.step({ kind: "agentPong", session: this.session, sequence: 0, disks });
+  }
+
   /** Says an update about the task of this id. */
   update(taskId: string | undefined, state: TaskState, more: Partial<TaskStatus> = {}, latest: TaskState = state): TaskStatus {
     const held = this.byTask(taskId);
@@ -293,7 +300,7 @@ export class AgentDouble {
         for (const launchId of body.value.start) this.held.get(launchId)!.unstarted = false;
         break;
       case "ping":
-        if (automatic) this.#scenario.step({ kind: "agentPong", session: this.session, sequence: body.value.sequence });
+        if (automatic) this.#scenario.step({ kind: "agentPong", session: this.session, sequence: body.value.sequence, disks: this.#disks });
         break;
       case "acknowledge": {
         const held = this.held.get(body.value.launchId);

@@ -5,6 +5,7 @@
 import type { Offer } from "../../../../sdk/index.ts";
 import { resumeSet } from "./copies/kept-sets.ts";
 import { forgetSeed } from "./copies/seeds.ts";
+import { isVolumeAway } from "./copies/sets.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { reviewInstance, stopInstance } from "../instances/instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
@@ -21,7 +22,8 @@ import { detachVolume, retireVolume, saveVolume } from "./volumes.ts";
 
 /**
  * Takes the volumes away from an index, whose next instance gets empty ones. They are kept until a purge if the owner asks for that.
- * They are kept for the retention if their host is out of contact: the owner then needs a running instance, and may still want the data.
+ * They are kept for the retention if their host is out of contact or their disk has failed: the owner then needs a running instance,
+ * and may still want the data.
  */
 export function giveUpVolume(state: State, service: Service, index: number, keeps: boolean): Removal | undefined {
   const volume = service.volumes.get(index);
@@ -124,8 +126,8 @@ function reattach(state: State, service: Service, earlier: Removal, newer: Remov
   purgeRemoval(state, earlier);
 }
 
-function isOutOfContact(state: State, service: Service, { agentId, index }: VolumeRecord): boolean {
-  if (state.roster.stateOf(agentId) === "removed" || state.instances.silentHosts.get(agentId) !== undefined) return true;
+function isOutOfContact(state: State, service: Service, { agentId, disks, index }: VolumeRecord): boolean {
+  if (isVolumeAway(state, { agentId, disks })) return true;
   return instancesAt(service, index).some(({ phase, volumeWait }) => phase === "unreachable" || volumeWait?.agent !== undefined);
 }
 

@@ -9,6 +9,7 @@ import { isWriter } from "./copies/copy-state.ts";
 import { copyVolumes, isLatestWriter } from "./copies/sets.ts";
 import { raiseFormat } from "./copies/store-format.ts";
 import { endWatch } from "./copies/task-slots.ts";
+import { diskConditionOf } from "../instances/failed-disks.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";
@@ -134,7 +135,9 @@ export function releaseOffered(state: State, offer: Offer): boolean {
     if (record.role !== offer.allocationInfo?.role || isStillInUse(state, record)) continue;
     const needed = releaseOperations(record, offer, state.copies.writers.has(record.token));
     operations.push(...needed);
-    release.absentSince = needed.length > 0 ? undefined : (release.absentSince ?? state.now);
+    // Offers leave out the volumes on a failed disk.
+    const mayExist = needed.length > 0 || diskConditionOf(state, record) !== undefined;
+    release.absentSince = mayExist ? undefined : (release.absentSince ?? state.now);
     if (release.absentSince === undefined) continue;
     const isDone = stageOf(record) === "retired" ? state.now - release.absentSince >= ABSENCE_MS : offeredVolumes(record, offer) !== undefined;
     if (isDone) endRelease(state, record.token);

@@ -1,5 +1,7 @@
 /** Instances on hosts that answer, but have a failed disk (5.9). */
 import test from "ava";
+import { purge, wipe } from "../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
+import { SimulatedCluster } from "../../driver.ts";
 import { SilentCluster } from "../../silent-cluster.ts";
 
 const MINUTE = 60_000;
@@ -94,4 +96,46 @@ test("I89: a failed disk for volumes is named for its own instance, and the othe
   t.regex(cluster.service("/archive").health.reason, /has a failed disk \(\/second\)/);
   cluster.send([{ agentId: "agent0", state: "responding", seconds: 0 }]);
   t.is(cluster.service("/archive").health.state, "healthy");
+});
+
+/** The real master gets the reports, so its offers lack the failed disk. */
+function withVolume() {
+  const cluster = new SimulatedCluster(1, { volumeRetentionMs: MINUTE }, { watchHosts: true });
+  cluster.apply({ container: { volumes: [{ containerPath: "data", persistent: { size: 10 } }] } });
+  cluster.run(10_000);
+  const [agent] = cluster.agents;
+  const volumeIds = (): string[] => agent.total.toMesos().flatMap(({ disk }) => disk?.persistence?.id ?? []);
+  const [persistenceId] = volumeIds();
+  return {
+    wipeVolume: () => cluster.command((state) => wipe(state, "/web", persistenceId)),
+    purgeVolume: (version: string) => cluster.command((state) => purge(state, "/web", version)),
+    hasVolume: () => volumeIds().includes(persistenceId),
+    runWithDisk(condition: "failed" | "working", ms: number): void {
+      const volumeDisks = [{ root: "", directory: "/volumes", failure: "hangs" }];
+      agent.reportDisks(condition === "failed" ? { volumeDisks, failingLaunchIds: [] } : undefined);
+      cluster.run(ms);
+    },
+  };
+}
+
+test("I65: a volume that is wiped on a failed disk is kept until the disk has worked at the end of a retention", (t) => {
+  const { wipeVolume, hasVolume, runWithDisk } = withVolume();
+  runWithDisk("failed", 1_000);
+  t.truthy(wipeVolume());
+  runWithDisk("working", MINUTE / 2);
+  runWithDisk("failed", MINUTE);
+  runWithDisk("working", MINUTE / 2);
+  t.true(hasVolume());
+  runWithDisk("working", 2 * MINUTE);
+  t.false(hasVolume());
+});
+
+test("a volume that is purged on a failed disk is destroyed when the disk works again", (t) => {
+  const { wipeVolume, purgeVolume, hasVolume, runWithDisk } = withVolume();
+  runWithDisk("failed", 1_000);
+  purgeVolume(wipeVolume().version);
+  runWithDisk("failed", 3 * MINUTE);
+  t.true(hasVolume());
+  runWithDisk("working", MINUTE);
+  t.false(hasVolume());
 });

@@ -207,7 +207,7 @@ export function isAgentAway(state: State, agentId: string): boolean {
   return state.instances.silentHosts.get(agentId) !== undefined || state.roster.stateOf(agentId) === "removed";
 }
 
-function isVolumeAway(state: State, volume: VolumeLocation): boolean {
+export function isVolumeAway(state: State, volume: VolumeLocation): boolean {
   return isAgentAway(state, volume.agentId) || diskConditionOf(state, volume) !== undefined;
 }
 
