@@ -52,7 +52,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
     find: "awaitsHost: true, untilPurged: true",
     replace: "awaitsHost: true",
     breaks: ["I72"],
-    plan: "fenced-writer",
+    plan: "isolated-writer",
   },
   {
     name: "a full copy gives up its newest snapshot",

@@ -48,7 +48,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
     find: "this.diskFailureFor([]);",
     replace: "this.diskFailureFor([...this.#volumeDisks.keys()]);",
     breaks: ["I89"],
-    plan: "second-disk-writers",
+    plan: "second-disk",
   },
   {
     name: "a failed disk unlists the instances that pass their checks",

@@ -7,6 +7,7 @@ import type { Plan } from "../../../chaos/sim/plan.ts";
 const PLANS: readonly (readonly [name: string, title: string, invariants: readonly string[]])[] = [
   ["moves", "21.4: a move loses no write, and going back loses only what it states", ["I67", "I68", "I69", "I70", "I72", "I74"]],
   ["fenced-writer", "21.6: a writer that is cut off from the masters has stopped before its copy starts", ["I67", "I69", "I72", "I89"]],
+  ["isolated-writer", "21.6: the writes that a copy could not fetch are stated as lost, and kept", ["I67", "I70", "I71", "I72"]],
   ["restored-writer", "21.7: a restored backup does not start a writer that was replaced since", ["I68", "I70", "I71"]],
   ["lease-outages", "21.6: a lease outlasts an outage of the masters, and one of its copy", ["I73", "I74"]],
   ["hung-writer", "8.17: a lease outlasts a stall of all disks, and a writer whose disk hangs is recovered", ["I67", "I70", "I71", "I84"]],
