@@ -111,10 +111,10 @@ export class FailoverCauseTracker<Candidate extends { readonly key: string }> {
     }
     this.#previousFirst = first;
 
-    // If this master enqueued between two leaders, the assumed leader is a standby. When that one leaves the queue, no lease has expired.
+    // If this master enqueued between two leaders, the assumed leader is a standby. So is the owner of an old key after a power cut.
     if (this.#leader === undefined || this.#leader.key === first?.key) return;
     const wasSuspected = this.#suspected !== undefined || this.#detection !== undefined;
-    if (!wasSuspected && isHealthyStandby(evidenceOn(this.#leader))) this.#startOverWith(first);
+    if (!wasSuspected && wasOnlyStandby(evidenceOn(this.#leader))) this.#startOverWith(first);
   }
 
   #startOverWith(leader: Candidate | undefined): void {
@@ -159,6 +159,6 @@ function hasLedOrFailed({ isLastLeader, verdict }: Evidence): boolean {
   return isLastLeader || CAUSE_OF_VERDICT[verdict] !== undefined;
 }
 
-function isHealthyStandby({ verdict, isLastLeader, hasHandedOver }: Evidence): boolean {
-  return verdict === "alive" && !isLastLeader && !hasHandedOver;
+function wasOnlyStandby(evidence: Evidence): boolean {
+  return !hasLedOrFailed(evidence) && !evidence.hasHandedOver;
 }

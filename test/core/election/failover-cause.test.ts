@@ -94,6 +94,11 @@ const cases = [
     expected: { leader: undefined, cause: "expiry", detectedAt: QUEUED_AT },
   },
   {
+    title: "a standby whose key has outlived a power cut is not recorded as the previous leader",
+    observations: [at(1000, "m2", { m2: { ...neverHeard, isLastLeader: false } }), at(5000, "m3", { m2: { ...neverHeard, isLastLeader: false } })],
+    expected: { leader: undefined, cause: "expiry", detectedAt: QUEUED_AT },
+  },
+  {
     title: "the first leadership of a registry is a bootstrap",
     facts: { isFirstLeadership: true },
     expected: { leader: undefined, cause: "bootstrap", detectedAt: ELECTED_AT },
