@@ -283,3 +283,10 @@ test("complaints: a wrong backup excuses only later errors about that backup", (
   rejected(t, logged(calm(), "etcd was set back").fault("mistakeBackup"), "complaints", /set back/);
   rejected(t, logged(calm().fault("mistakeBackup"), "assertion failed"), "complaints", /assertion failed/);
 });
+
+test("I22: an agent that responds may become unreachable only after its work disk has failed for a whole window", (t) => {
+  const lostAfter = (ms, fault, target) => contact(calm().after(80_000).fault(fault, target).after(ms)).after(10_000).cutOff("s1");
+  exempt(t, lostAfter(70_000, "failDisk", "agent/h-s1"), "I22");
+  rejected(t, lostAfter(30_000, "failDisk", "agent/h-s1"), "I22", /s1 is unreachable/);
+  rejected(t, lostAfter(70_000, "hangSecondDisk", "secondDisk/h-s1"), "I22", /s1 is unreachable/);
+});

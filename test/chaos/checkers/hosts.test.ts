@@ -392,3 +392,12 @@ test("I89: an instance must keep running and stay listed while another disk of i
   rejects(failed().lists("b"), /web.a is stopped or unlisted/);
   rejects(failed().endsProcess("a"), /web.a is stopped or unlisted/);
 });
+
+test("I52: an instance on a failed work disk stays listed only until its successor is", (t) => {
+  const { accepts, rejects } = assertions(t, "I52");
+  const report = { framework: "services", states: { s1: "overdue" }, failedDisks: ["s1"] };
+  const replaced = () =>
+    new Web().fault("failDisk", "agent/h-s1").after(6_000).record("hostReport", report).after(16_000).replaces("a").instance("c", "s3", 0);
+  accepts(replaced().lists("b", "c"));
+  rejects(replaced().lists("a", "b", "c"), /web.a is listed/);
+});
