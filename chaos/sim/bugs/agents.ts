@@ -52,8 +52,8 @@ export const agentBugs: readonly PlantedBug[] = [
   },
   {
     name: "an agent marked as gone is taken back",
-    file: "src/core/master/agents/sessions.ts",
-    find: 'if (before?.standing?.$case === "goneAt") return refuse(state, tx, stream, Kind.KIND_GONE, GONE);',
+    file: "src/core/master/agents/admission.ts",
+    find: 'if (storedRow?.standing?.$case === "goneAt") return refused(Kind.KIND_GONE, GONE);',
     replace: "",
     breaks: ["I21"],
     seeds: 20,

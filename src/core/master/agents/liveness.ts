@@ -172,7 +172,7 @@ export function markUnreachable(state: MasterState, tx: Tx, agentId: string, row
 }
 
 /** An agent with a failed disk stays unreachable, but keeps its stream for its pongs (5.9). Returns false if its disk works. */
-export function refuseForDisk(state: MasterState, tx: Tx, stream: AgentStream): boolean {
+function refuseForDisk(state: MasterState, tx: Tx, stream: AgentStream): boolean {
   if (stream.fault?.isDiskFailed !== true) return false;
   refuse(state, tx, stream, Refusal_Kind.KIND_LATER, stream.fault.cause, state.settings.agentPingIntervalMs);
   return true;

@@ -3,43 +3,25 @@
  * greeted, led, perhaps contested or listing, confirmed.
  */
 import { compareEpochs, epochText } from "../../../util/base/epoch.ts";
-import { denial } from "../../authorization/policy.ts";
 import { idError } from "../../model/ids.ts";
 import { RecentFrameworks } from "../../model/recent-frameworks.ts";
-import type { Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import { Refusal_Kind as Kind } from "../../../wire/gen/mesarch/v1/agents.ts";
-import { totalOf } from "../../registry/agent-total.ts";
 import * as allocation from "../offers/allocation.ts";
-import { isKeptOut, MACHINE_DOWN } from "./down-machines.ts";
-import { confirm } from "./confirmation.ts";
+import { GONE, handleReport, registrationDenial } from "./admission.ts";
 import { depart, drop, refuse } from "./disconnection.ts";
 import * as identity from "./identity.ts";
 import type { Input } from "../step/input.ts";
-import { listNeeded, mayBringTasks } from "./settlement/list-needed.ts";
 import * as liveness from "./liveness.ts";
-import { mayWriteAgent } from "../state/newcomers.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as offers from "../offers/offers.ts";
 import * as pacing from "./pacing.ts";
-import { hasDiskSources, isUpToDate, joinedRow, newAgentId, newcomerError, reportError } from "./registration.ts";
 import * as setBack from "../state/set-back.ts";
-import { settle } from "./settlement/settle.ts";
 import { type AgentPhase, type AgentStream, type MasterState, clusterClock, wallClock, wasLed } from "../state/state.ts";
-import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
-import { whyImpossible } from "./settlement/impossible-list.ts";
-import * as adoption from "../operations/adoption.ts";
-import { MAX_AGENT_ROW_BYTES } from "../operations/commit.ts";
-import { formatError, raiseFormat } from "../state/format.ts";
-import { RESOURCES_FORMAT } from "../../registry/formats.ts";
-import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { logVerdict } from "../hosts/verdicts.ts";
 
 type Of<K extends Input["kind"]> = Extract<Input, { kind: K }>;
 
-/** An agent that cannot be served while the store is full comes back after this. */
-const LATER_MS = 5_000;
-const GONE = "marked gone by an operator";
 /** In these phases a report is awaited, or may be a better one than the last. */
 const REPORTING: readonly AgentPhase[] = ["led", "listing", "refused"];
 
@@ -67,7 +49,7 @@ export function opened(state: MasterState, tx: Tx, { session, caller, greeting }
 
 /** An id that is invalid, or belongs to another principal, is not claimed, and its report will be refused. */
 function claim(state: MasterState, stream: AgentStream, agentId: string): void {
-  if (idError(agentId) === undefined && whyNot(state, stream, agentId) === undefined) state.agents.claim(stream, agentId);
+  if (idError(agentId) === undefined && registrationDenial(state, stream, agentId) === undefined) state.agents.claim(stream, agentId);
 }
 
 /** An agent with a failed disk cannot report, so its pong claims its id as a greeting would (5.9). */
@@ -102,7 +84,7 @@ export function reported(state: MasterState, tx: Tx, { session, report }: Of<"ag
   if (stream === undefined || !REPORTING.includes(stream.phase)) return;
   stream.heardAt = state.listening.at(tx.now);
   stream.deaf = undefined;
-  consider(state, tx, stream, report);
+  handleReport(state, tx, stream, report);
 }
 
 /** Deadline `probe/<session>`: the process the registry knows did not answer, so it is taken for dead. */
@@ -176,104 +158,6 @@ export function setActive(state: MasterState, tx: Tx, agentId: string, active: b
   return true;
 }
 
-function consider(state: MasterState, tx: Tx, stream: AgentStream, report: Report): void {
-  const { tables } = state;
-  if (report.clusterId !== "" && report.clusterId !== state.leadership.clusterId) {
-    return refuse(state, tx, stream, Kind.KIND_OTHER_CLUSTER, `this is cluster ${state.leadership.clusterId}`);
-  }
-  if (setBack.isShown(state, tx, report.actedOn, setBack.by(state, stream))) return;
-  const invalid = isRepeated(state, stream, report) ? undefined : reportError(tx, report);
-  const problem = invalid ?? adoption.journalError(report) ?? setBack.doubtAbout(state, report.actedOn, setBack.by(state, stream));
-  if (problem !== undefined) return refuse(state, tx, stream, Kind.KIND_INVALID, problem);
-  const known = report.agentId === "" ? tables.agents.byNonce(report.registrationNonce) : report.agentId;
-  // Not by its greeting alone does anybody become the agent it names (8.6).
-  if (stream.agentId !== "" && stream.agentId !== known) {
-    return refuse(state, tx, stream, Kind.KIND_INVALID, `greeted as ${stream.agentId}, reported as another`);
-  }
-  if (known === undefined && state.readOnly !== "") return later(state, tx, stream);
-  const agentId = known ?? newAgentId(state);
-  // What is settled already would be taken for all that this agent has.
-  if (state.agents.settling.has(agentId)) return refuse(state, tx, stream, Kind.KIND_LATER, "the list of this agent is being settled", LATER_MS);
-
-  const before = tables.agents.get(agentId);
-  const wrong = before === undefined ? newcomerError(agentId, report) : undefined;
-  if (wrong !== undefined) return refuse(state, tx, stream, Kind.KIND_INVALID, wrong);
-  if (before?.standing?.$case === "goneAt") return refuse(state, tx, stream, Kind.KIND_GONE, GONE);
-  if (before !== undefined && !identity.isProved(before, report)) {
-    return refuse(state, tx, stream, Kind.KIND_INVALID, `agent ${agentId} was registered with another nonce`);
-  }
-  const denied = whyNot(state, stream, agentId);
-  if (denied !== undefined) return refuse(state, tx, stream, Kind.KIND_INVALID, denied);
-  if (isKeptOut(state, agentId, report)) return refuse(state, tx, stream, Kind.KIND_INVALID, MACHINE_DOWN);
-  // Not earlier: who claims an id is heard as that agent.
-  if (stream.agentId === "" && known !== undefined) state.agents.claim(stream, known);
-  if (before?.standing?.$case === "unreachableAt" && liveness.refuseForDisk(state, tx, stream)) return;
-  const verdict = identity.judge(state, tx, stream, report, before?.incarnation);
-  if (verdict === "contested" || verdict === "outdated") return;
-  if (verdict === "refused") {
-    return refuse(state, tx, stream, Kind.KIND_DUPLICATE, `a newer process of agent ${agentId} has registered`);
-  }
-  // A first registration without rows has nothing to settle, and nothing to adopt.
-  stream.adopting ||= known !== undefined && mayBringTasks(state, tx.now, before, report);
-  const need = known === undefined ? "nothing" : listNeeded(state, stream, before, report);
-  // Asked once: what it still does not describe cannot be adopted, and is left alone.
-  const isAnswer = stream.phase === "listing" && report.listed;
-  if (need !== "nothing" && !isAnswer) {
-    state.agents.awaitList(stream);
-    return tell(tx, stream, { $case: "listWanted", value: { withInfos: need === "infos" } });
-  }
-  const impossible = report.listed ? whyImpossible(state, agentId, before, report) : undefined;
-  if (impossible !== undefined) {
-    tx.send({ kind: "alarm", cause: `agent/${agentId}`, message: impossible });
-    return refuse(state, tx, stream, Kind.KIND_INVALID, impossible);
-  }
-  const adoptsJournal = known !== undefined && report.listed && adoption.mustAdopt(state, stream, before, report);
-  const rowAt = (now: number, present: AgentRecord | undefined): AgentRecord => {
-    const joined = joinedRow(state, now, agentId, present, report, ownerOf(state, stream, agentId));
-    return adoptsJournal ? adoption.withJournaledReservations(state, joined, report) : joined;
-  };
-  const row = rowAt(tx.now, before);
-  if (row !== before && tx.sizeOf({ table: "agents", id: agentId, record: row }) > MAX_AGENT_ROW_BYTES) {
-    return refuse(state, tx, stream, Kind.KIND_INVALID, `its AgentInfo and reservations are larger than ${MAX_AGENT_ROW_BYTES} bytes`);
-  }
-  const total = totalOf(row);
-  if (!total.ok) {
-    tx.send({ kind: "alarm", cause: `agent/${agentId}`, message: `agent ${agentId} is refused: ${total.error}` });
-    return refuse(state, tx, stream, Kind.KIND_INVALID, total.error);
-  }
-  const newFeature = adoptsJournal ? "this agent's reservations" : hasDiskSources(row) ? "this agent's PATH and MOUNT disks" : undefined;
-  const tooOld = newFeature === undefined ? undefined : formatError(state, RESOURCES_FORMAT, newFeature);
-  if (tooOld !== undefined) return refuse(state, tx, stream, Kind.KIND_INVALID, tooOld);
-  if (state.readOnly !== "" && (row !== before || report.listed)) return later(state, tx, stream);
-  if (before === undefined && !mayWriteAgent(state, tx.sizeOf({ table: "agents", id: agentId, record: row }), tx.now)) return later(state, tx, stream);
-  // Not before it is taken: refused for now, it reports without an id again.
-  if (stream.agentId === "") state.agents.claim(stream, agentId);
-  if (row !== before && hasDiskSources(row)) raiseFormat(state, tx, RESOURCES_FORMAT);
-  if (!report.listed || known === undefined) return confirm(state, tx, stream, before, row, undefined);
-  if (adoptsJournal) adoption.adoptOperations(state, tx, agentId, before, report);
-  settle(state, tx, stream, row.term, report.held, (last, orders) => {
-    // An operator may have changed its row meanwhile.
-    const present = tables.agents.get(agentId);
-    confirm(state, last, stream, present, rowAt(last.now, present), orders);
-  });
-}
-
-/** After a failover most reports only repeat the agent's row. Their AgentInfo is not stored, so it is not validated again. */
-function isRepeated(state: MasterState, stream: AgentStream, report: Report): boolean {
-  const row = report.listed ? undefined : state.tables.agents.get(report.agentId);
-  return row !== undefined && isUpToDate(state, row, report, ownerOf(state, stream, report.agentId));
-}
-
-/** Registered when nobody was asked, an agent belongs to whoever knows its nonce. */
-function ownerOf({ tables }: MasterState, { caller }: AgentStream, agentId: string): string {
-  return tables.agents.get(agentId)?.principal || caller.principal;
-}
-
-/** Why who opened this stream may not be this agent. */
-function whyNot(state: MasterState, stream: AgentStream, agentId: string): string | undefined {
-  return denial(state.policy, stream.caller, "registerAgent", { owner: ownerOf(state, stream, agentId) });
-}
-
 /** Contestants whose rival is gone are judged anew. */
 function resumeContests(state: MasterState, tx: Tx, agentId: string): void {
   for (const stream of identity.unopposed(state, agentId)) resume(state, tx, stream);
@@ -284,9 +168,5 @@ function resume(state: MasterState, tx: Tx, stream: AgentStream): void {
   state.deadlines.clear(`probe/${stream.session}`);
   const report = state.agents.resume(stream);
   if (report === undefined) welcome(state, tx, stream);
-  else consider(state, tx, stream, report);
-}
-
-function later(state: MasterState, tx: Tx, stream: AgentStream): void {
-  refuse(state, tx, stream, Kind.KIND_LATER, state.readOnly || "too many new agents are registering at the same time", LATER_MS);
+  else handleReport(state, tx, stream, report);
 }
