@@ -34,7 +34,7 @@ export interface AppClusterOptions {
   readonly configs?: Readonly<Record<string, string>>;
   readonly setupFlags?: string;
   /** Runs on each host before `mesarch setup`. */
-  readonly install?: (host: IsolatedHost) => Promise<void>;
+  readonly install?: (host: IsolatedHost, cluster: AppCluster) => Promise<void>;
 }
 
 export class AppCluster extends HostCluster {
@@ -49,7 +49,7 @@ export class AppCluster extends HostCluster {
     const cluster = onFailure.use(new AppCluster(await isolatedHosts(hosts + 1, { runsContainers: true }), masters));
     await cluster.#registry.start(cluster.outside.address, [REGISTRY, "outside.example"]);
     const extended = Object.entries(configs).map(([daemon, text]) => [daemon, (CONFIGS[daemon] ?? "") + text]);
-    for (const host of cluster.hosts) await install?.(host);
+    for (const host of cluster.hosts) await install?.(host, cluster);
     await cluster.setUp({ ...CONFIGS, ...Object.fromEntries(extended) }, without, setupFlags);
     await eventually("the services framework", () => cluster.admin.callServices("GET", "/v2/deployments"));
     onFailure.move();
