@@ -2,7 +2,7 @@
  * Runs one task on the custom executor in `hello-executor.ts`, and a group of two tasks. The agents must be on this host, as
  * those of `mesarch dev` are, to find the executor's file.
  *
- *     npx mesarch dev                           # in one terminal
+ *     scripts/mesarch dev                       # in one terminal
  *     node examples/executor-framework.ts       # in another; MESARCH_MASTERS names other masters
  */
 import { join } from "node:path";

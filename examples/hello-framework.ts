@@ -2,7 +2,7 @@
  * A framework in a few lines: runs a command five times, wherever there is room, and tells how each went. Masters may die
  * meanwhile; it does not notice.
  *
- *     npx mesarch dev                             # in one terminal
+ *     scripts/mesarch dev                         # in one terminal
  *     node examples/hello-framework.ts [COMMAND]  # in another; MESARCH_MASTERS names other masters
  */
 import { commandTask, connectScheduler, fits, isTerminal, TaskState, taskStateName } from "mesarch";

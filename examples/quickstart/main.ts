@@ -134,7 +134,7 @@ async function perform(cluster: QuickstartCluster): Promise<number> {
 function farewell(cluster: QuickstartCluster): string {
   return `The cluster goes on (pid ${cluster.supervisor}, data and logs in ${cluster.directory}). To use it:
   export MESARCH_MASTERS=${cluster.masters.join(",")}
-  npx mesarch status
+  scripts/mesarch status
 To end it, tasks and all:
   kill ${cluster.supervisor}
   rm -r ${cluster.directory}      a few seconds later`;

@@ -41,7 +41,9 @@ function mistakeIn(args: readonly string[]): string | undefined {
 
 /** Returns the words after each `mesarch` that begins a shell command. */
 function shellCommands(script: string): string[][] {
-  const starts = script.replaceAll("\\\n", " ").matchAll(/(?:^|[|;&(]|\b(?:sudo|npx|do|then|exec) |^\$ |^\w+=\S* )\s*mesarch +(?=(.*))/gm);
+  const starts = script
+    .replaceAll("\\\n", " ")
+    .matchAll(/(?:^|[|;&(]|\b(?:sudo|npx|do|then|exec) |^\$ |^\w+=\S* )\s*(?:scripts\/)?mesarch +(?=(.*))/gm);
   return [...starts].map(([, rest]) => {
     const args = rest.match(/(?:'[^']*'|"[^"]*"|\$\([^)]*\)|[^\s|;&)])+|[|;&)]/g) ?? [];
     const end = args.findIndex((arg) => /^([|;&)#]|\d?[<>])/.test(arg));

@@ -222,7 +222,7 @@ test.serial.skipIf(Spark.missing)("Spark in a batch role makes room for a servic
 test.serial.skipIf(Spark.missing)("the spark-submit command in docs/mesos/frameworks.md computes pi", async (t) => {
   const site = await plainCluster(t);
   const [documented] = /^\$SPARK_HOME\/bin\/spark-submit [^`]+/m.exec(readFileSync(join(root, "docs/mesos/frameworks.md"), "utf8"))!;
-  const command = documented.replace("mesos://127.0.0.1:5050", await leaderUrl(site)).replace("$(npx mesarch classpath)", DRIVER);
+  const command = documented.replace("mesos://127.0.0.1:5050", await leaderUrl(site)).replace("$(scripts/mesarch classpath)", DRIVER);
   const program = new ClientProgram(t, ["sh", "-c", `exec ${command}`], ENV);
   t.like(await program.exited, { code: 0 });
   t.regex(await program.waitForLine("Pi is roughly"), /3\.1\d/);

@@ -81,7 +81,7 @@ export const define: Define = (command, io) => {
       let served = false;
       try {
         served = await tracker.next(undefined, stop.signal).then(() => true, () => false);
-        if (served) io.stdout.write(banner(cluster, tracker.leader?.name ?? "", io.env["npm_command"] === "exec" ? "npx mesarch" : "mesarch"));
+        if (served) io.stdout.write(banner(cluster, tracker.leader?.name ?? "", io.env["MESARCH_INVOKED_AS"] ?? (io.env["npm_command"] === "exec" ? "npx mesarch" : "mesarch")));
         // The commands themselves report a damaged file of contexts.
         const warning = await otherClusterWarning(cluster.masters, io.env).catch(() => undefined);
         if (served && warning !== undefined) io.stderr.write(`${warning}\n\n`);
