@@ -96,7 +96,7 @@ test("changed test files follow the gate, and then those of changed sources, and
 });
 
 test("a file that was left out is named, and is not counted as passed", (t) => {
-  const args = ["scripts/runner/main.ts", "--budget", "0", "test/cli/own-disks.test.ts", "test/release-check.test.ts"];
+  const args = ["scripts/runner/main.ts", "--titles", "--budget", "0", "test/cli/own-disks.test.ts", "test/release-check.test.ts"];
   const { status, stdout } = spawnSync(process.execPath, args, { cwd: root, encoding: "utf8" });
   t.regex(stdout, /^left out: 1 of the files .*\n {2}scripts\/test test\/cli\/own-disks\.test\.ts$/m);
   t.notRegex(stdout, /cli › own-disks/);

@@ -53,14 +53,18 @@ test("a run fails without tests, if AVA fails, and if a test fails before it ski
 });
 
 /** Runs the runner on test files with these contents. */
-function runFiles(t, sources: Record<string, string>) {
+function runFiles(t, sources: Record<string, string>, ...flags: string[]) {
   const directory = mkdtempSync(join(tmpdir(), "mesarch-runner-"));
   t.teardown(() => rmSync(directory, { recursive: true }));
   for (const [name, source] of Object.entries(sources)) writeFileSync(join(directory, `${name}.test.ts`), `import test from "ava";\n${source}`);
   writeFileSync(join(directory, "package.json"), '{ "type": "module" }');
   const times = join(directory, "times");
-  const { status, stdout } = spawnSync(process.execPath, ["scripts/runner/main.ts", "--times", times, directory], { cwd: root, encoding: "utf8" });
-  return { status, stdout, times: readFileSync(times, "utf8") };
+  writeFileSync(times, "test/runner.test.ts\t1\t2\ntest/deleted.test.ts\t1\t2\n");
+  const { status, stdout, stderr } = spawnSync(process.execPath, ["scripts/runner/main.ts", ...flags, "--times", times, directory], {
+    cwd: root,
+    encoding: "utf8",
+  });
+  return { status, stdout, stderr, times: readFileSync(times, "utf8") };
 }
 
 test("the summary lists declared and late skips by reason, and --times has every file", (t) => {
@@ -72,18 +76,30 @@ test("the summary lists declared and late skips by reason, and --times has every
   t.regex(stdout, /^2 skipped: needs a tape drive\n +1 .* › a\n +1 .* › b\n2 skipped: needs a modem\n/m);
   t.regex(stdout, /\n2 passed, 0 failed, 4 skipped\n$/);
   t.is(status, 0);
-  t.regex(times, /^#.*\n.*\/a\.test\.ts\t[\d.]+\t[\d.]+\n.*\/b\.test\.ts\t[\d.]+\t[\d.]+\n$/);
+  t.regex(times, /^#.*\n.*\/a\.test\.ts\t[\d.]+\t[\d.]+\n.*\/b\.test\.ts\t[\d.]+\t[\d.]+\ntest\/runner\.test\.ts\t1.0\t2.0\n$/);
 });
 
 test("a failed file is run again alone, both results are printed, and the run fails even if the file then passes", (t) => {
-  const { status, stdout } = runFiles(t, {
-    a: 'test("pollutes", (t) => t.truthy((globalThis.polluted = true)));',
-    b: 'test("is disturbed", (t) => t.falsy(globalThis.polluted));',
-  });
+  const { status, stdout } = runFiles(
+    t,
+    {
+      a: 'test("pollutes", (t) => t.truthy((globalThis.polluted = true)));',
+      b: 'test("is disturbed", (t) => t.falsy(globalThis.polluted));',
+    },
+    "--titles",
+  );
   t.regex(stdout, /^ {2}FAILED .* › b › is disturbed$.*^ {2}ok .* › b › is disturbed$/ms);
   t.regex(stdout, /b\.test\.ts failed beside other files\. Alone it passed: 1 passed, 0 failed\n1 passed, 1 failed\n$/);
   t.is(stdout.match(/pollutes/g).length, 1);
   t.is(status, 1);
+});
+
+test("a job prints neither titles nor output, unless it fails", (t) => {
+  const source = (assertion) => `test("title", (t) => { console.error("written"); t.log("logged"); t.${assertion}(); });`;
+  const { stdout, stderr } = runFiles(t, { a: source("pass") });
+  t.is(stderr + stdout.replaceAll(/^# \d.* have ended\n/gm, ""), "1 passed, 0 failed\n");
+  const failed = runFiles(t, { a: source("fail") }).stdout;
+  for (const line of [/FAILED .* title$/m, /^written$/m, /^# .*logged$/m]) t.regex(failed, line);
 });
 
 test("the processor time of a command includes its children, and its exit code is kept", (t) => {

@@ -40,7 +40,7 @@ test("pages name files and headings that exist", (t) => {
 
 test("CI runs the test command that the README names", (t) => {
   const command = /^(scripts\/\w+ --all) .*runs every test$/m.exec(read("README.md"))?.[1];
-  t.regex(read(".ci/run"), new RegExp(`^stage tests ${command} --budget ".*" --allowed-skips .ci/allowed-skips "\\$@"$`, "m"));
+  t.regex(read(".ci/run"), new RegExp(`^stage tests ${command} --budget ".*" --allowed-skips .ci/allowed-skips --titles "\\$@"$`, "m"));
 });
 
 test("docs/protocol/README.md lists all rules", (t) => {

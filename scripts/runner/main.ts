@@ -1,6 +1,6 @@
 /** Installs the tools that the selected tests need, and runs them. Ends with a summary, whose last line is "N passed, N failed[, N skipped]". */
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../install/tools.ts";
@@ -10,7 +10,7 @@ import { idleCores } from "./idle-cores.ts";
 import { type Job, jobOf, parseOptions, planRun } from "./plan.ts";
 import { recentChanges } from "./recent-changes.ts";
 import { type Results, summarize, titlePrefix, totals } from "./results.ts";
-import { OTHER_JOBS, runJob } from "./run-job.ts";
+import { emptyResults, OTHER_JOBS, runJob } from "./run-job.ts";
 import { nextJob, runScheduled } from "./schedule.ts";
 import { DJANGO_FILE, toolsFor } from "./tiers.ts";
 
@@ -19,6 +19,7 @@ const SLOW_SECONDS = 10;
 const SLOW_FILES_LISTED = 20;
 /** If more files fail, they probably have a common cause, and repeating them all would only delay the result. */
 const MAX_REPEATS = 5;
+const PROGRESS_MS = 20_000;
 
 process.exitCode = await main().catch((error: Error) => {
   console.error(`error: ${error.message}`);
@@ -43,16 +44,24 @@ async function main(): Promise<number> {
   process.on("exit", () => rmSync(directory, { recursive: true }));
   const table = join(directory, "times");
   const results = new Map<Job, Results>();
+  const display = { allowedSkips, showsTitles: options.showsTitles };
+  let ended = 0;
   const run = async (job: Job): Promise<void> => {
     const endMeasurement = budget.measure(job);
-    results.set(job, await runJob(job, table, allowedSkips));
+    const own = emptyResults(job, display);
+    results.set(job, own);
+    await runJob(job, table, own);
     endMeasurement();
-    if (plan.jobs.length > 1) console.log(`# ${results.size} of ${plan.jobs.length} jobs have ended`);
+    ended += 1;
   };
+  if (plan.jobs.length > 1)
+    console.log(`# ${plan.files.length} files in ${plan.jobs.length} jobs${options.showsTitles ? "" : "; --titles shows each test"}`);
+  const progress = setInterval(() => console.log(describeProgress([...results.values()], ended, plan.jobs.length)), PROGRESS_MS).unref();
   const choose: typeof nextJob = hasBudget ? (waiting, running, cores) => budget.next(plan.jobs, waiting, running, cores) : nextJob;
   const notRun = await runScheduled(plan.jobs, availableParallelism(), run, idleCores, choose);
+  clearInterval(progress);
   const measured: Costs = new Map([...parseCosts(readFileSync(table, "utf8"))].filter(([name]) => name !== OTHER_JOBS));
-  if (options.timesFile !== undefined) writeFileSync(options.timesFile, formatCosts(measured));
+  if (options.timesFile !== undefined) updateTimes(options.timesFile, measured);
 
   // A file that was the only one has already run alone.
   const failed = plan.files.length > 1 ? [...results].flatMap(([job, result]) => failedFiles(job, result)) : [];
@@ -65,16 +74,29 @@ async function main(): Promise<number> {
       continue;
     }
     console.log(`# ${file} failed, and now runs alone`);
-    const again = await runJob(job, table, allowedSkips);
+    const again = emptyResults(job, display);
+    await runJob(job, table, again);
     repeats.push(`${file} failed beside other files. Alone it ${again.failures.length > 0 ? "failed again" : "passed"}: ${totals([again])}`);
   }
   if (notRepeated.length > 0) repeats.push(`These failed files were not run again: ${notRepeated.join(" ")}`);
 
   const all = [...results.values()];
-  for (const line of [...slowest(measured), ...describeNotRun(notRun), ...summarize(all), ...repeats]) console.log(line);
+  for (const line of [...(options.showsTitles ? slowest(measured) : []), ...describeNotRun(notRun), ...summarize(all), ...repeats]) console.log(line);
   if (plan.leftOut > 0) console.log(`This was the first tier. scripts/test --all adds ${plan.leftOut} files that are slow or need more tools.`);
   console.log(totals(all));
   return all.some(({ failures }) => failures.length > 0) ? 1 : 0;
+}
+
+function describeProgress(results: readonly Results[], ended: number, jobs: number): string {
+  const elapsed = new Date(performance.now()).toISOString().slice(11, 19);
+  const tests = results.reduce((sum, { passed, failures, skips }) => sum + passed + failures.length + skips.length, 0);
+  return `# ${elapsed}  ${tests} tests and ${ended} of ${jobs} jobs have ended`;
+}
+
+/** Keeps the rows of the test files that did not run, if they still exist. */
+function updateTimes(path: string, measured: Costs): void {
+  const earlier = existsSync(path) ? [...parseCosts(readFileSync(path, "utf8"))] : [];
+  writeFileSync(path, formatCosts(new Map([...earlier.filter(([file]) => existsSync(join(root, file))), ...measured])));
 }
 
 /** A crash of a shared process has no test's title, and so belongs to no file. */

@@ -29,6 +29,7 @@ const AVA_FLAG_WITH_VALUE = /^(-[cmT]|--(concurrency|config|match|node-arguments
 export interface Options {
   /** Applies if there are no patterns. */
   tier: "first" | "rest" | "all";
+  showsTitles?: boolean;
   timesFile?: string;
   allowedSkipsFile?: string;
   budgetSeconds?: number;
@@ -68,6 +69,7 @@ export function parseOptions(args: readonly string[]): Options {
   for (const arg of remaining) {
     if (arg === "--all") options.tier = "all";
     else if (arg === "--rest") options.tier = "rest";
+    else if (arg === "--titles") options.showsTitles = true;
     else if (arg === "--times") options.timesFile = valueOf(arg);
     else if (arg === "--allowed-skips") options.allowedSkipsFile = valueOf(arg);
     else if (arg === "--budget") options.budgetSeconds = parseSeconds(valueOf(arg));

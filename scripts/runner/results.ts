@@ -1,4 +1,4 @@
-/** Collects the test results of one job from AVA's TAP output, and prints them as they arrive. */
+/** Collects the test results of one job from AVA's TAP output, and prints failures and skips as they arrive. */
 import { isAllowed, reasonOf, type Skip, SKIP_LOG, SKIP_TITLE, summarizeSkips } from "./skips.ts";
 
 /** Test logs, and the report of a timeout. The other comments are passed hooks and AVA's totals, which count a late skip as passed. */
@@ -6,12 +6,16 @@ const DETAIL = /^#\s\s|^# \d+ tests? remaining in /;
 const LOGGED_SKIP = new RegExp(`^#\\s+${SKIP_LOG}(.+)`);
 /** Limits each failure when it is repeated in the summary. */
 const FAILURE_MAX_LINES = 40;
+/** A failed job prints this many of its last lines of output. */
+const OUTPUT_MAX_LINES = 1_000;
 
 export interface ResultOptions {
   /** Precedes each title. AVA names the file only if it runs several. */
   readonly prefix?: string;
   /** If it is given, a skip that is not on this list is a failure. */
   readonly allowedSkips?: string | undefined;
+  /** Also prints the titles and logs of passed tests, and all that tests write. Otherwise only a failed job shows its logs and output. */
+  readonly showsTitles?: boolean | undefined;
 }
 
 export interface Failure {
@@ -25,6 +29,7 @@ export class Results {
   passed = 0;
   readonly #print: (line: string) => void;
   readonly #options: ResultOptions;
+  readonly #output: string[] = [];
   #isFailing = false;
   /** The title of the latest test if it passed. Its log follows, and may turn it into a skip. */
   #lastPassed: string | undefined;
@@ -48,16 +53,23 @@ export class Results {
     } else {
       this.passed += 1;
       this.#lastPassed = title;
-      this.#print(`  ok  ${title}`);
+      if (this.#options.showsTitles === true) this.#print(`  ok  ${title}`);
     }
+  }
+
+  /** Takes a line that a test has logged or written. */
+  addOutput(line: string): void {
+    if (this.#options.showsTitles === true) this.#print(line);
+    else if (this.#output.push(line) > OUTPUT_MAX_LINES) this.#output.shift();
   }
 
   /** Call it when AVA has exited. */
   finish(exitCode: number): void {
     const { prefix = "" } = this.#options;
-    if (this.failures.length > 0) return;
-    if (this.passed + this.skips.length === 0) this.#fail(`${prefix}no test was found`);
-    else if (exitCode !== 0) this.#fail(`${prefix}AVA exited with code ${exitCode}`);
+    if (this.failures.length + this.passed + this.skips.length === 0) this.#fail(`${prefix}no test was found`);
+    if (this.failures.length === 0 && exitCode !== 0) this.#fail(`${prefix}AVA exited with code ${exitCode}`);
+    const [first] = this.failures;
+    if (first !== undefined && this.#output.length > 0) this.#print([`# the output of the job with "${first.title}":`, ...this.#output].join("\n"));
   }
 
   #addDetail(line: string): void {
@@ -67,7 +79,7 @@ export class Results {
       this.#skip({ title: this.#lastPassed, missing });
       this.#lastPassed = undefined;
     } else if (line.startsWith("#")) {
-      if (DETAIL.test(line)) this.#print(line);
+      if (DETAIL.test(line)) this.addOutput(line);
     } else if (this.#isFailing && line.startsWith(" ")) {
       this.#print(line);
       this.failures.at(-1)!.lines.push(line);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { root } from "../install/tools.ts";
 import type { Job } from "./plan.ts";
-import { Results, titlePrefix } from "./results.ts";
+import { type ResultOptions, Results, titlePrefix } from "./results.ts";
 
 /** Environment variables that reduce the CPU usage of tests without changing their behaviour. */
 const CPU_SAVING_ENV = {
@@ -17,18 +17,24 @@ const CPU_SAVING_ENV = {
 /** In the table of costs, this name stands for a job that is not one file. */
 export const OTHER_JOBS = "(other jobs)";
 
-/** Appends the costs of the job's files to `table`. */
-export async function runJob({ files, args }: Job, table: string, allowedSkips: string | undefined): Promise<Results> {
-  const isolatedFile = args === undefined ? undefined : files[0];
+const isolatedFileOf = ({ files, args }: Job): string | undefined => (args === undefined ? undefined : files[0]);
+
+export function emptyResults(job: Job, options: ResultOptions): Results {
+  const file = isolatedFileOf(job);
+  return new Results(console.log, { ...options, prefix: file === undefined ? "" : titlePrefix(file) });
+}
+
+/** Fills `results` while the job runs, and appends the costs of its files to `table`. */
+export async function runJob(job: Job, table: string, results: Results): Promise<void> {
+  const { files, args } = job;
   const ava = [process.execPath, "node_modules/ava/entrypoints/cli.js", "--tap", ...(args ?? ["scripts/runner/together.ts"])];
-  const child = spawn(join(root, "scripts/runner/measure"), [table, isolatedFile ?? OTHER_JOBS, ...ava], {
+  const child = spawn(join(root, "scripts/runner/measure"), [table, isolatedFileOf(job) ?? OTHER_JOBS, ...ava], {
     cwd: root,
     env: { ...CPU_SAVING_ENV, ...process.env, TEST_FILES: files.join("\n"), TEST_TIMES: table },
-    stdio: ["ignore", "pipe", "inherit"],
+    stdio: ["ignore", "pipe", "pipe"],
   });
   const exitCode = new Promise<number>((resolve) => child.on("close", (code) => resolve(code ?? 1)));
-  const results = new Results(console.log, { prefix: isolatedFile === undefined ? "" : titlePrefix(isolatedFile), allowedSkips });
+  createInterface({ input: child.stderr }).on("line", (line) => results.addOutput(line));
   for await (const line of createInterface({ input: child.stdout })) results.add(line);
   results.finish(await exitCode);
-  return results;
 }
