@@ -1,51 +1,81 @@
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { PassedSteps } from "../scripts/release/passed-steps.ts";
-import { runSteps } from "../scripts/release/run-steps.ts";
+import { describeOutdated, runSteps } from "../scripts/release/run-steps.ts";
 import { compactionDeadline } from "../scripts/release/soak/compaction.ts";
 import { findGrowth } from "../scripts/release/soak/growth.ts";
-import { parseReleaseCheck } from "../scripts/release/steps.ts";
+import { parseReleaseCheck } from "../scripts/release/options.ts";
+import { root } from "../scripts/install/tools.ts";
+
+const commandsOf = (version, ...args) => parseReleaseCheck(args, version).steps.map(({ command }) => command.join(" "));
 
 test("options select the steps and set their amounts", (t) => {
-  const { steps } = parseReleaseCheck(["--only", "chaos,seeds,copy-seeds", "--seeds", "3"], 7);
-  t.deepEqual(
-    steps.map(({ command }) => command.slice(3).join(" ")),
-    ["sim -- --seeds 3 --seed-base 7", "sim -- --seeds 1 --seed-base 7 --copies", "chaos -- --time 600 --seed 7"],
+  t.regex(
+    commandsOf("1.0.0", "--only", "chaos,seeds,copy-seeds", "--seeds", "3").join("\n"),
+    /^.*--seeds 3 .*\n.*--seeds 1 .*--copies\n.*--time 300 .*$/,
   );
-  t.throws(() => parseReleaseCheck(["--only", "seed"], 7), { message: /there is no step "seed"/ });
-  t.throws(() => parseReleaseCheck(["--seeds", "0"], 7), { message: /positive integer/ });
+  t.deepEqual(commandsOf("1.0.0", "--only", "etcd"), ["scripts/test --etcd 3.5", "scripts/test --etcd 3.6"]);
+  t.throws(() => commandsOf("1.0.0", "--only", "seed"), { message: /there is no step "seed"/ });
+  t.throws(() => commandsOf("1.0.0", "--seeds", "0"), { message: /positive integer/ });
+});
+
+test("the check has the same seeds for a whole version, and each search has new ones", (t) => {
+  t.deepEqual(commandsOf("1.0.0"), commandsOf("1.0.0"));
+  t.notDeepEqual(commandsOf("1.0.0"), commandsOf("1.1.0"));
+  t.notDeepEqual(commandsOf("1.0.0", "--search"), commandsOf("1.0.0", "--search"));
+});
+
+test("the paths of all steps exist, and each suite of scripts/interop is in one step", (t) => {
+  const { steps, others } = parseReleaseCheck([], "1.0.0");
+  const paths = [...steps, ...others].flatMap((step) => step.paths).filter((path) => path !== "." && !path.startsWith(":!"));
+  t.deepEqual(
+    paths.filter((path) => globSync(path, { cwd: root }).length === 0),
+    [],
+  );
+  const suites = commandsOf("1.0.0", "--only", "interop").flatMap((command) => command.split(" ").slice(1));
+  t.deepEqual(suites.map((suite) => `test/interop/${suite}.interop.ts`).sort(), globSync("test/interop/*.interop.ts", { cwd: root }).sort());
 });
 
 test("a failed step fails the check, and the remaining steps still run", (t) => {
   const lines = [];
   const print = (line) => lines.push(line);
   const good = { name: "good", command: ["true"] };
-  t.false(runSteps([{ name: "bad", command: ["false"] }, good], new Set(), print));
+  t.false(runSteps([{ name: "bad", command: ["false"] }, good], new PassedSteps(root), print));
   t.regex(lines.slice(-3).join("\n"), /^FAILED +bad .*\npassed +good .*\n1 of 2 steps passed$/);
-  t.true(runSteps([good], new Set(), print));
+  t.true(runSteps([good], new PassedSteps(root), print));
 });
 
-test("a check continues with the steps that have not passed on this commit", (t) => {
+test("a step that has passed runs again only after a change to its paths or its command", (t) => {
   const checkout = mkdtempSync(join(tmpdir(), "mesarch-release-"));
   t.teardown(() => rmSync(checkout, { recursive: true }));
   const git = (...args) => execFileSync("git", ["-c", "user.name=test", "-c", "user.email=test@example.com", ...args], { cwd: checkout });
   const commit = () => (git("add", "."), git("commit", "--quiet", "--message=change"));
   git("init", "--quiet");
-  writeFileSync(join(checkout, ".gitignore"), ".tools\nlog\n");
+  writeFileSync(join(checkout, ".gitignore"), "log\n");
+  mkdirSync(join(checkout, "scripts/release"), { recursive: true });
   commit();
   const log = join(checkout, "log");
+  const stepOf = (script) => ({
+    name: script.split(" ")[0],
+    command: ["sh", "-c", `cd "$0"; echo "$1" >> log; eval "$1"`, checkout, script],
+    paths: [".", ":!manual"],
+  });
   /** Runs a step for each script, and returns the scripts that were run. */
   const check = (...scripts) => {
     writeFileSync(log, "");
-    const steps = scripts.map((script) => ({ name: "step", command: ["sh", "-c", `cd "$0"; echo "$1" >> log; eval "$1"`, checkout, script] }));
-    runSteps(steps, new PassedSteps(checkout), () => {});
+    runSteps(scripts.map(stepOf), new PassedSteps(checkout), () => {});
     return readFileSync(log, "utf8").split("\n").slice(0, -1);
   };
   t.deepEqual(check("true", "false"), ["true", "false"]);
   t.deepEqual(check("true", "false", "true more"), ["false", "true more"]);
+  t.deepEqual(check("true"), ["true"]);
+  writeFileSync(join(checkout, "manual"), "");
+  commit();
+  t.deepEqual(check("true"), []);
+  t.regex(describeOutdated(["true", "false"].map(stepOf), new PassedSteps(checkout)).at(-1), /--only false$/);
 
   // A step that ends on a changed checkout, or begins on one, has not tested the commit.
   t.deepEqual(check("touch new"), ["touch new"]);

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { withPlanted } from "../plant-bug.ts";
 import type { PlantedBug } from "./bugs/planted-bug.ts";
 import { plantedBugs } from "./planted-bugs.ts";
-import { bugsForCommit } from "./rotation.ts";
+import { bugsForCommit, sampleOfBugs } from "./rotation.ts";
 import { BUGS_USAGE, type Hunt, parseHunt } from "./usage.ts";
 
 /** All that the simulation reads. */
@@ -29,12 +29,16 @@ async function main(args: readonly string[]): Promise<number> {
     console.error(BUGS_USAGE);
     return 2;
   }
-  const candidates = hunt.commit === undefined ? plantedBugs : bugsForCommit(hunt.commit);
-  const chosen = candidates.filter(({ name }) => name.includes(hunt.only));
+  const chosen = candidatesOf(hunt).filter(({ name }) => name.includes(hunt.only));
   if (hunt.help) console.log(BUGS_USAGE);
   else if (chosen.length === 0) console.error(`no planted bug has "${hunt.only}" in its name`);
   else return huntFor(chosen, hunt.jobs);
   return hunt.help ? 0 : 2;
+}
+
+function candidatesOf({ commit, sample }: Hunt): readonly PlantedBug[] {
+  if (sample !== undefined) return sampleOfBugs(commit ?? "0", sample);
+  return commit === undefined ? plantedBugs : bugsForCommit(commit);
 }
 
 async function huntFor(bugs: readonly PlantedBug[], jobs: number): Promise<number> {

@@ -1,4 +1,4 @@
-/** Selects the planted bugs that CI runs for a commit. */
+/** Selects the planted bugs that CI and the release check run. */
 import type { PlantedBug } from "./bugs/planted-bug.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 
@@ -9,4 +9,11 @@ export function bugsForCommit(hash: string): PlantedBug[] {
   const pool = plantedBugs.filter(({ inRotation }) => inRotation === true);
   const first = Number.parseInt(hash.slice(0, 8), 16) % pool.length;
   return [...pool.slice(first), ...pool.slice(0, first)].slice(0, BUGS_PER_COMMIT);
+}
+
+/** Selects among all bugs, at even distances, so that each part of the product has its share. */
+export function sampleOfBugs(hash: string, count: number): PlantedBug[] {
+  const { length } = plantedBugs;
+  const offset = Number.parseInt(hash.slice(0, 8), 16);
+  return plantedBugs.filter((_, index) => ((index + offset) * count) % length < count);
 }

@@ -25,8 +25,9 @@ export const USAGE = `usage:
 Exit code 0: all is well. 1: a seed is red, or the simulation failed. 2: usage.`;
 
 export const BUGS_USAGE = `usage:
-  npm run sim:bugs -- [--only TEXT] [--commit HASH] [--jobs N]
+  npm run sim:bugs -- [--only TEXT] [--commit HASH] [--sample N] [--jobs N]
       --commit: the few bugs that CI runs for this commit
+      --sample: this many of all bugs instead, which the hash selects
       --only: bugs with this in their names
 
 Exit code 0: every bug was found. 1: one was not, or the simulation failed. 2: usage.`;
@@ -124,6 +125,7 @@ export interface Hunt {
   readonly only: string;
   /** Selects the bugs that CI runs for the commit with this hash. */
   readonly commit: string | undefined;
+  readonly sample: number | undefined;
   readonly jobs: number;
 }
 
@@ -133,13 +135,15 @@ export function parseHunt(args: readonly string[]): Hunt {
     options: {
       only: { type: "string", default: "" },
       commit: { type: "string" },
+      sample: { type: "string" },
       jobs: { type: "string", default: String(availableParallelism()) },
       help: { type: "boolean", short: "h", default: false },
     },
   });
   const { commit } = values;
   if (commit !== undefined && !/^[\da-f]+$/.test(commit)) throw new Error(`--commit ${commit}: a hexadecimal commit hash is needed`);
-  return { help: values.help, only: values.only, commit, jobs: whole("jobs", values.jobs, 1) };
+  const sample = values.sample === undefined ? undefined : whole("sample", values.sample, 1);
+  return { help: values.help, only: values.only, commit, sample, jobs: whole("jobs", values.jobs, 1) };
 }
 
 /** As a red seed wrote it. Plans of versions that drew less cannot be run. */

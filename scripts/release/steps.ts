@@ -1,67 +1,111 @@
-/** The checks that are too long for CI, or that need tools which CI may lack. */
-import { parseArgs } from "node:util";
-import { PASSED_STEPS_FILE } from "./passed-steps.ts";
+/**
+ * The steps of `scripts/release-check`.
+ *
+ *   group      when it runs                           seeds
+ *   check      before a release, in about two hours   the same for all commits of a version
+ *   others     after a change to one of its paths     none, or fixed
+ *   search     after a change to a state machine      new for each run
+ */
 
 export interface Step {
   readonly name: string;
   readonly command: readonly [program: string, ...args: string[]];
+  /** Git pathspecs. A result holds until one of these files changes. Without them, the result is not recorded. */
+  readonly paths?: readonly string[];
 }
 
+const EVERYTHING = ["."];
+const PRODUCT = ["src", "proto", "package.json", "package-lock.json", "scripts/build"];
+const HARNESS = [...PRODUCT, "chaos", "test/support", ":!*.md"];
+const STORIES = [...HARNESS, "test/core", "test/frameworks"];
+/** The second tier runs the commands of guides, but reads none of these pages. */
+const UNUSED_PAGES = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "docs/internals", "docs/protocol", "docs/reference/performance.md"];
+const SERVICES = "frameworks/services/machine";
 const HAPROXY_SUITES = ["bookworm", "trixie", "unstable", "experimental"];
 
-export const USAGE = `usage: scripts/release-check [--only STEP,...] [--seeds N] [--chaos-seconds N] [--bugs TEXT] [--list]
-  --only STEP,...     run only these steps
-  --seeds N           the number of fresh simulation seeds (default 1200); a quarter as many more run with copies, and five times as many stories
-  --chaos-seconds N   how long to inject faults into real processes (default 600)
-  --bugs TEXT         plant only the bugs with TEXT in their names
-  --list              print the steps and their commands, and run nothing
+const npm = (script: string, ...args: readonly (string | number)[]): Step["command"] => ["npm", "run", "--silent", script, "--", ...args.map(String)];
+const tests = (...args: readonly string[]): Step["command"] => [
+  "scripts/test",
+  ...args,
+  "--allowed-skips",
+  ".ci/allowed-skips",
+  "--times",
+  "test/times.tsv",
+];
 
-A step that has passed on this commit is not run again. To repeat all steps, delete ${PASSED_STEPS_FILE}.
-Exit code 0: every step passed. 1: a step failed. 2: usage error.`;
-
-/** Throws for invalid arguments. `seed` is the first simulation seed, and the seed of the chaos run. */
-export function parseReleaseCheck(
-  args: readonly string[],
-  seed: number,
-): { readonly action: "help" | "list" | "run"; readonly steps: readonly Step[] } {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      only: { type: "string" },
-      seeds: { type: "string", default: "1200" },
-      "chaos-seconds": { type: "string", default: "600" },
-      bugs: { type: "string" },
-      list: { type: "boolean", default: false },
-      help: { type: "boolean", short: "h", default: false },
-    },
-  });
-  for (const name of ["seeds", "chaos-seconds"] as const) {
-    if (!/^[1-9]\d*$/.test(values[name])) throw new Error(`--${name} must be a positive integer, not "${values[name]}"`);
-  }
-  const npm = (script: string, ...more: readonly string[]): Step["command"] => ["npm", "run", "--silent", script, "--", ...more];
-  const bugFilter = values.bugs === undefined ? [] : ["--only", values.bugs];
-  const all: readonly Step[] = [
-    { name: "tests", command: ["scripts/test", "--all", "--allowed-skips", ".ci/allowed-skips"] },
-    { name: "seeds", command: npm("sim", "--seeds", values.seeds, "--seed-base", String(seed)) },
-    { name: "copy-seeds", command: npm("sim", "--seeds", String(Math.ceil(Number(values.seeds) / 4)), "--seed-base", String(seed), "--copies") },
-    { name: "stories", command: npm("sim:volumes", "--stories", String(5 * Number(values.seeds)), "--seed-base", String(seed)) },
-    { name: "story-bugs", command: npm("sim:volumes", "--bugs", "--stories", "6000", ...bugFilter) },
-    { name: "room-bugs", command: npm("sim:room-bugs") },
-    { name: "sim-bugs", command: npm("sim:bugs", ...bugFilter) },
-    { name: "chaos", command: npm("chaos", "--time", values["chaos-seconds"], "--seed", String(seed)) },
-    { name: "chaos-bugs", command: npm("chaos:bugs", ...bugFilter) },
-    { name: "soak", command: ["node", "scripts/release/soak/main.ts"] },
-    { name: "interop", command: ["scripts/interop"] },
-    { name: "etcd-3.5", command: ["scripts/test", "--etcd", "3.5"] },
-    { name: "etcd-3.6", command: ["scripts/test", "--etcd", "3.6"] },
-    ...HAPROXY_SUITES.map((suite): Step => ({ name: `haproxy-${suite}`, command: ["scripts/test", "--haproxy", suite] })),
-    { name: "packages", command: npm("package", "deb", "npm") },
-    { name: "minimal", command: ["scripts/minimal-root"] },
-    { name: "guest", command: ["scripts/guest"] },
+function simulationSteps(seed: number, seeds: number): Step[] {
+  const base = ["--seed-base", seed];
+  return [
+    { name: "seeds", command: npm("sim", "--seeds", seeds, ...base, "--keep-going"), paths: HARNESS },
+    { name: "copy-seeds", command: npm("sim", "--seeds", Math.ceil(seeds / 3), ...base, "--keep-going", "--copies"), paths: HARNESS },
+    { name: "stories", command: npm("sim:volumes", "--stories", 10 * seeds, ...base), paths: STORIES },
   ];
-  const names = all.map(({ name }) => name);
-  const wanted = values.only?.split(",") ?? names;
-  const unknown = wanted.find((name) => !names.includes(name));
-  if (unknown !== undefined) throw new Error(`--only: there is no step "${unknown}"; the steps are ${names.join(", ")}`);
-  return { action: values.help ? "help" : values.list ? "list" : "run", steps: all.filter(({ name }) => wanted.includes(name)) };
+}
+
+export function searchSteps(seed: number, seeds: number): Step[] {
+  return simulationSteps(seed, seeds).map(({ name, command }) => ({ name, command }));
+}
+
+/** The quick steps come first. */
+export function checkSteps(seed: number, seeds: number, chaosSeconds: number): Step[] {
+  return [
+    { name: "lint", command: npm("check"), paths: EVERYTHING },
+    { name: "packages", command: npm("package", "deb", "npm"), paths: EVERYTHING },
+    { name: "quickstart", command: ["scripts/quickstart"], paths: [...PRODUCT, "examples", "scripts"] },
+    ...simulationSteps(seed, seeds),
+    { name: "ten-bugs", command: npm("sim:bugs", "--commit", seed.toString(16), "--sample", 10), paths: HARNESS },
+    // A namespace that another program creates meanwhile must not keep the harness's disks mounted.
+    { name: "chaos", command: ["unshare", "--mount", ...npm("chaos", "--time", chaosSeconds, "--seed", seed)], paths: HARNESS },
+    { name: "tests", command: tests(), paths: EVERYTHING },
+    { name: "slow-tests", command: tests("--rest"), paths: [...EVERYTHING, ...UNUSED_PAGES.map((page) => `:!${page}`)] },
+  ];
+}
+
+/** Each lists the paths in which it can find a fault that the check would miss. */
+export function otherSteps(bugs: string | undefined): Step[] {
+  const filter = bugs === undefined ? [] : ["--only", bugs];
+  const interop = (name: string, suites: string, ...paths: readonly string[]): Step => ({
+    name: `interop-${name}`,
+    command: ["scripts/interop", ...suites.split(" ")],
+    paths: [...paths, ...suites.split(" ").map((suite) => `test/interop/${suite}*`)],
+  });
+  return [
+    { name: "sim-bugs", command: npm("sim:bugs", ...filter), paths: ["chaos/sim", "chaos/checkers"] },
+    {
+      name: "story-bugs",
+      command: npm("sim:volumes", "--bugs", "--stories", 6000, ...filter),
+      paths: [`src/${SERVICES}/volumes`, `test/${SERVICES}/volumes/stories`],
+    },
+    { name: "room-bugs", command: npm("sim:room-bugs"), paths: [`src/${SERVICES}/room`, `test/${SERVICES}/room`] },
+    { name: "chaos-bugs", command: npm("chaos:bugs", ...filter), paths: ["chaos/real", "chaos/checkers"] },
+    {
+      name: "soak",
+      command: ["node", "scripts/release/soak/main.ts"],
+      paths: ["src/master", "src/core/registry", "src/agent/runs", "scripts/release/soak"],
+    },
+    interop("mesos", "chronos executors fenzo frameworks marathon moving spark zookeeper", "src/api/http", "src/master/zookeeper", "drivers"),
+    interop("systems", "cassandra django django-image grpc hadoop patroni rails storm wildfly", "examples"),
+    interop("compose", "compose docker-compose podman", "src/cli/compose", "src/agent/containers/oci"),
+    interop("disks", "copies disks failed-disks", "src/agent/copies", "src/agent/health", "src/agent/space", "src/agent/volumes"),
+    interop("telemetry", "collector traces", "src/telemetry", "examples/monitoring"),
+    ...["3.5", "3.6"].map((version): Step => ({ name: `etcd-${version}`, command: ["scripts/test", "--etcd", version], paths: ["src/master/etcd"] })),
+    ...HAPROXY_SUITES.map((suite): Step => ({
+      name: `haproxy-${suite}`,
+      command: ["scripts/test", "--haproxy", suite],
+      paths: ["src/ingress/haproxy"],
+    })),
+    { name: "minimal", command: ["scripts/minimal-root"], paths: ["scripts/minimal-root", "scripts/setup", "scripts/install"] },
+    {
+      name: "guest",
+      command: ["scripts/guest"],
+      paths: [
+        "scripts/package",
+        "src/agent/containers/cgroups",
+        "src/agent/containers/systemd",
+        "src/agent/networks/firewall*",
+        "src/cli/daemons/systemd-units.ts",
+        "test/guest",
+      ],
+    },
+  ];
 }

@@ -1,6 +1,6 @@
 import test from "ava";
 import { plantedBugs } from "../../../chaos/sim/planted-bugs.ts";
-import { bugsForCommit } from "../../../chaos/sim/rotation.ts";
+import { bugsForCommit, sampleOfBugs } from "../../../chaos/sim/rotation.ts";
 import { parseHunt } from "../../../chaos/sim/usage.ts";
 
 test("each commit selects three different bugs, and every bug of the rotation gets its turn", (t) => {
@@ -13,4 +13,10 @@ test("each commit selects three different bugs, and every bug of the rotation ge
 test("--commit takes only a hash", (t) => {
   t.is(parseHunt(["--commit", "0a1b"]).commit, "0a1b");
   t.throws(() => parseHunt(["--commit", "HEAD"]), { message: /hexadecimal/ });
+});
+
+test("a sample has the requested size, and every bug is in the sample of some hash", (t) => {
+  const samples = plantedBugs.map((_, index) => sampleOfBugs(index.toString(16), 10));
+  t.deepEqual(new Set(samples.map(({ length }) => length)), new Set([10]));
+  t.is(new Set(samples.flat()).size, plantedBugs.length);
 });
