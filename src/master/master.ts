@@ -194,7 +194,7 @@ export class Master implements AsyncDisposable {
       stopping: this.#stopping.signal,
     };
     this.#candidacy = new Candidacy({ ...parts, own, views: this.views });
-    this.#roles = new RoleCycle({ ...parts, candidacy: this.#candidacy, doors: this, numbers: this.#numbers, seal: deps.seal });
+    this.#roles = new RoleCycle({ ...parts, own, candidacy: this.#candidacy, doors: this, numbers: this.#numbers, seal: deps.seal });
     this.done = this.#scope.done;
     this.#watchtower.start();
   }

@@ -61,7 +61,7 @@ export type CampaignResult =
   | Victory
   /** This master's key is gone: it was deposed, or its lease expired. */
   | { readonly kind: "lost" }
-  /** This master gave up its key for a candidate that can lead sooner, or that reaches far more agents. */
+  /** This master gave up its key for a candidate that can lead sooner, reaches far more agents, or was named by the leader. */
   | { readonly kind: "passed" }
   /** The store was rolled back, so no master may lead (9.6). */
   | { readonly kind: "setBack" };
@@ -88,6 +88,8 @@ export class Campaign {
   /** This master's candidate key. */
   readonly #fence: Fence;
   readonly #wakeup: Wakeup;
+  /** The candidate that a leader has named in its row. It is remembered, because that row is deleted before this master's turn. */
+  #successorKey: string | undefined;
   readonly #failover: FailoverCauseTracker<KnownCandidate>;
   #isKeyLost = false;
   /** Since when some of the candidates ahead have been accused. */
@@ -129,6 +131,7 @@ export class Campaign {
 
   /** Call it when the queue, a verdict or the copy of the registry has changed. */
   wake(): void {
+    this.#successorKey = this.#deps.watchtower.candidates[0]?.record.successorKey ?? this.#successorKey;
     const deposal = this.#deposal;
     if (deposal?.accused.some((one) => this.#hasRecovered(one))) deposal.cancel.abort();
     this.#wakeup.notify();
@@ -173,10 +176,12 @@ export class Campaign {
 
   /** One transaction deletes the accused keys and makes this master the leader, if its key exists and its copy is current (2.4). */
   async #promote(accused: readonly KnownCandidate[], signal: AbortSignal): Promise<CampaignResult | Wait> {
-    const { store, follower, onCandidates } = this.#deps;
-    if (this.#failover.detection?.cause === "handover") {
-      const hasPassed = await this.#passToBetterConnected(signal);
-      if (hasPassed) return { kind: "passed" };
+    const { store, follower, log, onCandidates } = this.#deps;
+    const reasonToPass = this.#reasonToPass();
+    if (reasonToPass !== undefined) {
+      log.info(`${reasonToPass}: letting it lead`);
+      await this.#giveUpKey(signal);
+      return { kind: "passed" };
     }
 
     const head = { modRevision: follower.headModRevision };
@@ -198,16 +203,16 @@ export class Campaign {
     }
   }
 
-  /** A handover is not urgent, so a candidate that reaches more than twice as many agents goes first (2.15). Returns whether one does. */
-  async #passToBetterConnected(signal: AbortSignal): Promise<boolean> {
-    const { report, log } = this.#deps;
-    const oldLeader = this.#failover.leader?.record.master;
-    const better = report.outreachedBy(this.#headSamples.older, oldLeader);
-    if (better === undefined) return false;
+  /** A handover is not urgent, so the named successor goes first, or else a candidate with more than twice as many agents (2.15). */
+  #reasonToPass(): string | undefined {
+    const { watchtower, report } = this.#deps;
+    if (this.#successorKey === this.#fence.candidateKey) return undefined;
+    const named = watchtower.candidates.find((one) => one.key === this.#successorKey && one.createRevision > this.#fence.createRevision);
+    if (named !== undefined && watchtower.verdictOn(named) === "alive") return `the leader hands over to ${named.record.master}`;
 
-    log.info(`${better.record.master} reaches ${report.agentsOf(better)} agents, and this master ${report.reach().agents}: letting it lead`);
-    await this.#giveUpKey(signal);
-    return true;
+    if (this.#failover.detection?.cause !== "handover") return undefined;
+    const better = report.outreachedBy(this.#headSamples.older, this.#failover.leader?.record.master);
+    return better && `${better.record.master} reaches ${report.agentsOf(better)} agents, and this master ${report.reach().agents}`;
   }
 
   /** Waits until this master's copy has the revision. If that is slow and another candidate has it, this master passes its turn (2.5). */

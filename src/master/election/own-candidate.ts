@@ -67,6 +67,11 @@ export class OwnCandidate {
     return this.#options.store.restate(fence, CandidateRecord.encode({ ...this.#row!, reach }).finish(), signal);
   }
 
+  /** Writes into the leader's row which candidate should lead next (2.15). */
+  async nameSuccessor(fence: Fence, successorKey: string, signal: AbortSignal): Promise<void> {
+    await this.#options.store.restate(fence, CandidateRecord.encode({ ...this.#row!, successorKey }).finish(), signal);
+  }
+
   /** A key that could not be deleted in time stays in the queue, and nobody would accuse its living owner. */
   async clearLeftOvers(signal: AbortSignal): Promise<void> {
     const { store } = this.#options;

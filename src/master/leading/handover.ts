@@ -15,8 +15,8 @@ import type { Telemetry } from "../../telemetry/telemetry.ts";
 import type { HandoverOrder } from "../../telemetry/traces/handover.ts";
 import { anySignal, delay, withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
-import { removeKey } from "../election/own-candidate.ts";
-import type { Watchtower } from "../election/watchtower.ts";
+import { type OwnCandidate, removeKey } from "../election/own-candidate.ts";
+import type { KnownCandidate, Watchtower } from "../election/watchtower.ts";
 import type { MasterOptions } from "../options.ts";
 import { HandoverRecord } from "../reporting/handover-record.ts";
 import type { MasterReport } from "../reporting/master-report.ts";
@@ -32,6 +32,7 @@ export interface HandoverDeps {
   readonly loop: LeaderLoop;
   /** The leader's candidate key. */
   readonly fence: Fence;
+  readonly own: OwnCandidate;
   readonly report: MasterReport;
   /** Returns a recent revision of the head. A master whose copy has reached it follows closely. */
   readonly recentHead: () => number;
@@ -45,6 +46,8 @@ type Stage =
   /** The store was too slow for the drain. The other masters may take over anyway, and this one does not wait for them. */
   | "releasedUndrained";
 
+/** The limit for writing a successor's name, and the time that the other masters then get to read it. */
+const NAMING_MS = { write: 1_000, read: 200 } as const;
 /** How long the leader leaves its key for the successor to delete. */
 const PROMOTION_MS = 100;
 /** How long a master that has handed over stays idle. A takeover in a small cluster is complete by then. */
@@ -67,6 +70,22 @@ export class Handover {
   /** Whether the other masters should take over. This master's heartbeats announce it. */
   get isReleased(): boolean {
     return this.#stage === "released" || this.#stage === "releasedUndrained";
+  }
+
+  /**
+   * Hands over to the candidate that is the reason for it, if there is one. Its name goes through the store, because the next in line
+   * may be at the other end of a cut link, where no heartbeat of this master arrives.
+   */
+  async runFor(successor: KnownCandidate | undefined, order: HandoverOrder): Promise<void> {
+    const { own, fence, watchtower, clock, telemetry } = this.#deps;
+    if (successor !== undefined && successor.key !== watchtower.candidates[1]?.key) {
+      using deadline = withDeadline(undefined, NAMING_MS.write, clock);
+      await own.nameSuccessor(fence, successor.key, deadline.signal).catch((error: unknown) => {
+        telemetry.log.debug("the successor could not be named", { error: String(error) });
+      });
+      await delay(NAMING_MS.read, undefined, clock);
+    }
+    if (this.#hasKey()) await this.run(order);
   }
 
   /** Hands over, and ends the leadership. A second call only waits for that end. `traceparent` identifies the operator's call. */

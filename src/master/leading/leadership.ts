@@ -36,6 +36,7 @@ import { LeaderLoop } from "./leader-loop.ts";
 import type { LeaseKeeper } from "../election/lease-keeper.ts";
 import type { MasterReport } from "../reporting/master-report.ts";
 import type { MasterOptions } from "../options.ts";
+import type { OwnCandidate } from "../election/own-candidate.ts";
 import { isOutreached, REACH_LOOK_MS } from "../election/reach.ts";
 import { UpdateTraces } from "../reporting/task-traces.ts";
 import { TraceRelay } from "../reporting/trace-relay.ts";
@@ -63,6 +64,7 @@ export interface LeadershipDeps {
   readonly follower: Follower;
   readonly watchtower: Watchtower;
   readonly lease: LeaseKeeper;
+  readonly own: OwnCandidate;
   readonly report: MasterReport;
   readonly doors: Doors;
   readonly numbers: Numbers;
@@ -339,12 +341,13 @@ export class Leadership {
           own,
           ...others,
         });
-        void this.handover.run("reach");
+        void this.handover.runFor(report.bestConnected(this.#heads[0]), "reach");
         return;
       }
-      if (report.ownFailedDisks() !== undefined && report.hasSoundSuccessor(this.#heads[0]) && report.mayHandOver()) {
+      const sound = report.ownFailedDisks() && report.soundSuccessor(this.#heads[0]);
+      if (sound !== undefined && report.mayHandOver()) {
         telemetry.log.warn("handing over leadership: a disk of this master has failed");
-        void this.handover.run("disk");
+        void this.handover.runFor(sound, "disk");
         return;
       }
       cancel = clock.after(REACH_LOOK_MS, look);

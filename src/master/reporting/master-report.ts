@@ -67,6 +67,8 @@ export class MasterReport {
   readonly #lag = new StandbyLag();
   readonly #roll = new MasterRoll();
   #handedOverAt = -Infinity;
+  /** The standby that has last connected to a host for the leader (5.8). */
+  #lastProberKey: string | undefined;
   /** Epoch and key of the leader heard last, and the revisions that it named first and last. */
   #leader = { epoch: "", key: "", first: 0, last: 0 };
   #size: StoreSize = { usedBytes: 0, quotaBytes: 0 };
@@ -78,6 +80,7 @@ export class MasterReport {
   /** Of a queued master. */
   peer(beat: PeerHeartbeat): void {
     this.#peers.set(beat.master, beat);
+    if (beat.hostProbes?.accepted[0] !== undefined) this.#lastProberKey = beat.candidateKey;
     this.#roll.noteHeartbeat(beat.master, beat.address, this.#options.clock.now());
     const loop = this.#options.leadership();
     if (loop !== undefined) this.#lag.sample(loop.committer.revision, this.#options.clock.now());
@@ -142,6 +145,17 @@ export class MasterReport {
   outreachedBy(revision: number, leaving: string | undefined): KnownCandidate | undefined {
     const own = this.reach().agents;
     return this.#ready(revision).find((one) => one.record.master !== leaving && own * 2 < (this.agentsOf(one) ?? 0));
+  }
+
+  /**
+   * Returns the candidate with the most agents, if it has more than this master (2.16). A standby behind the same cut counts its dead
+   * streams for up to 30 s, so of two equals, the one whose probe was accepted last is better.
+   */
+  bestConnected(revision: number): KnownCandidate | undefined {
+    const agents = (one: KnownCandidate): number => this.agentsOf(one) ?? 0;
+    const hasProof = (one: KnownCandidate): number => Number(one.key === this.#lastProberKey);
+    const better = this.#ready(revision).filter((one) => agents(one) > this.reach().agents);
+    return better.toSorted((a, b) => agents(b) - agents(a) || hasProof(b) - hasProof(a))[0];
   }
 
   #ready(revision: number): KnownCandidate[] {
@@ -240,10 +254,10 @@ export class MasterReport {
     return disks.length === 0 ? undefined : { disks };
   }
 
-  /** Whether a master whose disks work could lead immediately, and reaches enough agents to stay the leader (2.22). */
-  hasSoundSuccessor(revision: number): boolean {
+  /** Returns a master whose disks work, that could lead immediately, and that reaches enough agents to stay the leader (2.22). */
+  soundSuccessor(revision: number): KnownCandidate | undefined {
     const isSound = ({ record }: KnownCandidate): boolean => this.#peers.get(record.master)?.failedDisks === undefined;
-    return this.#ready(revision).some((one) => isSound(one) && 2 * (this.agentsOf(one) ?? 0) >= this.reach().agents);
+    return this.#ready(revision).find((one) => isSound(one) && 2 * (this.agentsOf(one) ?? 0) >= this.reach().agents);
   }
 
   /** Undefined while there are none. */

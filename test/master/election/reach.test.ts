@@ -82,6 +82,18 @@ test("2.15 a handover passes over a master that no agent reaches while another h
   t.deepEqual(masters.leaders(), ["m1"]);
 });
 
+for (const isCut of [false, true]) {
+  test(`2.15 2.16 a handover goes to the master that caused it, past one that is ${isCut ? "cut off from" : "linked to"} the leader`, async (t) => {
+    await using masters = await trio();
+    if (isCut) masters.cut("m1", "m2");
+    for (const [name, count] of [["m1", 1], ["m2", 2], ["m3", 3]] as const) agentsOf(masters.node(name), count);
+    await masters.run(8_000);
+    t.deepEqual(masters.leaders(), ["m3"]);
+    t.true(passed(masters.node("m2")));
+    t.deepEqual(masters.server.candidates().map(({ value }) => CandidateRecord.decode(value).deposals), [0, 0, 0]);
+  });
+}
+
 test("2.15 a master whose heartbeat lags one batch follows closely, even if two idle barriers were moments apart", async (t) => {
   await using masters = new Masters();
   Object.assign(masters.clock, { alignsTicks: true });

@@ -2,8 +2,8 @@ import test from "ava";
 import { delay } from "../../../src/util/async/abort.ts";
 import { AgentClient, confirmedAgent, Masters } from "../masters.ts";
 
-/** One agent with a stream to each of two masters. It answers no ping, and only these masters can connect to its port. */
-async function cluster(reachedBy) {
+/** One agent with a stream to each master. It answers no ping, and only these masters can connect to its port. */
+async function cluster(reachedBy, standbys = ["m2"]) {
   const masters = new Masters();
   masters.hostProber = (name) => ({
     connect: async (address, timeoutMs, signal) => {
@@ -14,10 +14,10 @@ async function cluster(reachedBy) {
       );
     },
   });
-  await masters.start(["m1", "m2"]);
+  await masters.start(["m1", ...standbys]);
   await confirmedAgent(masters);
   const greeting = { protocol: 1, agentId: "", incarnation: { starts: 1, nonce: "n-a" }, clusterId: "", address: "a:1" };
-  new AgentClient(masters.node("m2")).say({ session: 0, body: { $case: "greeting", value: greeting } });
+  for (const name of standbys) new AgentClient(masters.node(name)).say({ session: 0, body: { $case: "greeting", value: greeting } });
   await masters.run(12_000);
   return masters;
 }
@@ -35,6 +35,11 @@ test("5.8 2.16 a leader that alone is cut off from its only agent hands over whi
   await using masters = await cluster(["m2"]);
   t.deepEqual(silences(masters), []);
   t.deepEqual(masters.leaders(), ["m2"]);
+});
+
+test("2.16 a handover passes over a standby that has only a dead stream to the agent", async (t) => {
+  await using masters = await cluster(["m3"], ["m2", "m3"]);
+  t.deepEqual(masters.leaders(), ["m3"]);
 });
 
 test("5.8 a hung agent causes neither a verdict nor a handover", async (t) => {

@@ -14,7 +14,7 @@ import * as allocation from "../offers/allocation.ts";
 import type { AgentStream, MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 import { pingIntervalMs } from "./timing.ts";
-import { clearSuspicion, endSilence, isRegistered, isUnreachable, setDiskFailed, setFault } from "./verdicts.ts";
+import { clearSuspicion, endSilence, isRegistered, isUnreachable, setCutOff, setDiskFailed, setFault } from "./verdicts.ts";
 import { noteChange } from "./watchers.ts";
 
 /** An agent whose disk works again connects and registers within this time. */
@@ -24,6 +24,7 @@ const RETURN_MS = 5_000;
 export function applyFault(state: MasterState, tx: Tx, stream: AgentStream): void {
   const { agentId, fault, disks } = stream;
   if (stream.phase !== "confirmed") return applyBeforeConfirmation(state, tx, stream);
+  setCutOff(state, tx, agentId, false);
   clearSuspicion(state, agentId, tx.now);
   setFault(state, tx, agentId, fault);
   setDiskReport(state, tx, agentId, disks);

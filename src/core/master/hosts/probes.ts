@@ -6,7 +6,7 @@ import type { MasterState } from "../state/state.ts";
 import type { Input } from "../step/input.ts";
 import type { Tx } from "../step/tx.ts";
 import { probeTimeoutMs } from "./timing.ts";
-import { beginSilence, endSilence, isRegistered, logVerdict, setDiskFailed } from "./verdicts.ts";
+import { beginSilence, endSilence, isRegistered, logVerdict, setCutOff, setDiskFailed } from "./verdicts.ts";
 
 const PROBES_PER_TURN = 64;
 /** Each agent needs one trial after it has confirmed. They are not urgent. */
@@ -71,8 +71,7 @@ export function probed(state: MasterState, tx: Tx, { agentId, outcome }: Extract
 }
 
 function concludeProbe(state: MasterState, tx: Tx, agentId: string, outcome: ProbeOutcome): void {
-  if (outcome === "standby" && state.agents.confirmed.has(agentId)) state.hosts.cutOff.add(agentId);
-  else state.hosts.cutOff.delete(agentId);
+  setCutOff(state, tx, agentId, outcome === "standby" && state.agents.confirmed.has(agentId));
   const suspectedMs = tx.now - state.hosts.suspects.get(agentId)!;
   if (outcome === "standby" && suspectedMs >= state.settings.agentPingTimeoutMs / 3) state.hosts.longCutOff.add(agentId);
   else state.hosts.longCutOff.delete(agentId);

@@ -54,6 +54,16 @@ export function setFault(state: MasterState, tx: Tx, agentId: string, fault: Hos
   reviewOffering(state, tx, agentId);
 }
 
+/** A launch would not arrive at an agent that only a standby reaches, so that agent is withheld from offers. */
+export function setCutOff(state: MasterState, tx: Tx, agentId: string, isCutOff: boolean): void {
+  const { cutOff } = state.hosts;
+  if (cutOff.has(agentId) === isCutOff) return;
+  if (isCutOff) cutOff.add(agentId);
+  else cutOff.delete(agentId);
+  if (isCutOff) offers.rescindAgent(state, tx, agentId);
+  reviewOffering(state, tx, agentId);
+}
+
 export function endSilence(state: MasterState, tx: Tx, agentId: string, reason: string): void {
   if (state.hosts.silences.delete(agentId)) announce(state, tx, agentId, "responding", reason);
 }

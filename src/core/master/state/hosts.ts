@@ -59,6 +59,6 @@ export class Hosts {
   }
 
   isWithheldFromOffers(agentId: string): boolean {
-    return this.silences.has(agentId) || this.faults.has(agentId);
+    return this.silences.has(agentId) || this.faults.has(agentId) || this.cutOff.has(agentId);
   }
 }

@@ -72,6 +72,21 @@ for (const [situation, outcome] of [
   });
 }
 
+test("5.8 an agent that only a standby reaches loses its offer until it responds, and another agent keeps its offer", (t) => {
+  const { world, s, agent } = settled(2);
+  const events = () => s.said("event").map(({ event }) => event);
+  const offers = () => events().flatMap((event) => event.offers?.offers ?? []);
+  const held = offers().find(({ hostname }) => hostname === "h0");
+  world.set(agent, "standby");
+  world.run(10_000);
+  t.deepEqual(events().flatMap(({ rescind }) => rescind?.offerId ?? []), [held.id]);
+  t.is(offers().length, 2);
+  agent.pong();
+  world.heal(agent);
+  world.run(2_000);
+  t.deepEqual(offers().slice(2).map(({ hostname }) => hostname), ["h0"]);
+});
+
 test("5.8 an accepted connection ends the silence before TCP has resent the pings", (t) => {
   const { world, agent } = silent();
   world.set(agent, "accepted");

@@ -732,7 +732,11 @@ export interface CandidateRecord {
     | boolean
     | undefined;
   /** It can lead an isolated or encrypted network (19.7). */
-  protectsNetwork?: boolean | undefined;
+  protectsNetwork?:
+    | boolean
+    | undefined;
+  /** The key of the candidate to which this leader is about to hand over (2.15). */
+  successorKey?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -4626,6 +4630,7 @@ function createBaseCandidateRecord(): CandidateRecord {
     seal: "",
     opensDefinitions: undefined,
     protectsNetwork: undefined,
+    successorKey: undefined,
   };
 }
 
@@ -4670,6 +4675,9 @@ export const CandidateRecord: MessageFns<CandidateRecord> = {
     }
     if (message.protectsNetwork !== undefined) {
       writer.uint32(96).bool(message.protectsNetwork);
+    }
+    if (message.successorKey !== undefined) {
+      writer.uint32(106).string(message.successorKey);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -4756,6 +4764,11 @@ export const CandidateRecord: MessageFns<CandidateRecord> = {
             message.protectsNetwork = reader.bool();
             continue;
           }
+          case 13: {
+            if (tag !== 106) break;
+            message.successorKey = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -4783,6 +4796,7 @@ export const CandidateRecord: MessageFns<CandidateRecord> = {
     message.seal = object.seal ?? "";
     message.opensDefinitions = object.opensDefinitions ?? undefined;
     message.protectsNetwork = object.protectsNetwork ?? undefined;
+    message.successorKey = object.successorKey ?? undefined;
     return message;
   },
 };
