@@ -5,7 +5,7 @@ import { drainTracker } from "../../common/tracking.ts";
 import type { ServicesEvent } from "../views.ts";
 import { prepareCopies } from "./volumes/copies/copy-offers.ts";
 import { holdDrains } from "./volumes/copies/drains.ts";
-import { followInventory, repeatQuestion } from "./volumes/copies/inventory.ts";
+import { followInventory, repeatQuestion } from "./volumes/inventory/inventory.ts";
 import { requestSeal } from "./volumes/copies/kept-sets.ts";
 import { noteRenewal } from "./volumes/copies/leases.ts";
 import { followSetHosts } from "./volumes/copies/review.ts";

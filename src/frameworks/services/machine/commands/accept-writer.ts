@@ -3,13 +3,14 @@ import type { ChangeOptions } from "../../views.ts";
 import { currentLineage } from "../instances/task-ids.ts";
 import type { Service, State } from "../state.ts";
 import { isWriter } from "../volumes/copies/copy-state.ts";
-import { isInProgress, requireInventory } from "../volumes/copies/gate.ts";
-import { acceptInventory } from "../volumes/copies/restored-sets.ts";
+import { factsOf } from "../volumes/inventory/facts.ts";
+import { requireInventory } from "../volumes/inventory/gate.ts";
+import { acceptInventory } from "../volumes/inventory/apply.ts";
 import type { Writer } from "../volumes/copies/set-records.ts";
 import { updateSet } from "../volumes/copies/set-updates.ts";
 import { isAgentAway, isVerified, rivalsOf } from "../volumes/copies/sets.ts";
-import { giveUpOrphans } from "../volumes/copies/unrecorded-writers.ts";
-import { acceptedDataOf, chooseWriter, mayRunOnSilentHost } from "../volumes/copies/writer-choice.ts";
+import { giveUpOrphans } from "../volumes/inventory/unrecorded-writers.ts";
+import { acceptedDataOf, chooseWriter, mayRunOnSilentHost, waitReasonOf } from "../volumes/inventory/decision.ts";
 
 export interface AcceptOptions extends Pick<ChangeOptions, "author"> {
   /** The operator's statement about the hosts that have not reported. */
@@ -24,13 +25,16 @@ export function acceptWriter(state: State, service: Service, index: number, { au
   const writer = service.volumes.get(index);
   if (!isWriter(writer)) return false;
   if (isVerified(state, writer)) return isHostOff && giveUpRivals(state, writer);
-  const choice = chooseWriter(state, writer);
-  if (!isHostOff && (isInProgress(state, writer, choice) || mayRunOnSilentHost(state, writer, choice))) {
-    updateSet(state, writer, { acceptance: { givenIn: currentLineage(state), data: acceptedDataOf(state, writer, choice), author } });
+  const facts = factsOf(state, writer);
+  const choice = chooseWriter(facts);
+  const reason = waitReasonOf(facts, choice);
+  const isInProgress = reason === "lookup" || reason === "inProgress";
+  if (!isHostOff && (isInProgress || mayRunOnSilentHost(facts, choice))) {
+    updateSet(state, writer, { acceptance: { givenIn: currentLineage(state), data: acceptedDataOf(facts, choice), author } });
     return true;
   }
-  if (isInProgress(state, writer, choice)) requireInventory(state, writer);
-  acceptInventory(state, service, writer, choice, author);
+  if (isInProgress) requireInventory(state, writer);
+  acceptInventory(state, service, writer, facts, author);
   return true;
 }
 

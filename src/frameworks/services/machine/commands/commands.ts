@@ -16,7 +16,7 @@ import { isStopped, needsStep } from "../rules/rollout-view.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
 import { instanceView } from "../views/instance-view.ts";
-import { requireInventory } from "../volumes/copies/gate.ts";
+import { requireInventory } from "../volumes/inventory/gate.ts";
 import { removalKeyOf } from "../volumes/removals.ts";
 import { giveUpVolume } from "../volumes/set-aside.ts";
 

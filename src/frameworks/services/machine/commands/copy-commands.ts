@@ -9,7 +9,7 @@ import { change } from "../changes/commit.ts";
 import { liveService } from "./commands.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { isWriter } from "../volumes/copies/copy-state.ts";
-import { requireInventory } from "../volumes/copies/gate.ts";
+import { requireInventory } from "../volumes/inventory/gate.ts";
 import { divergedOf, recoveryStep, transferView } from "../volumes/copies/index-views.ts";
 import { lostSince } from "../volumes/copies/promotion.ts";
 import { pinSeed } from "../volumes/copies/seeds.ts";

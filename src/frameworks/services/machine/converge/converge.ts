@@ -3,7 +3,7 @@ import { isStateful } from "../../definitions/app.ts";
 import { deleteService } from "../changes/catalog.ts";
 import { wakeHolderForImages } from "../volumes/copies/copy-images.ts";
 import { reviewSets } from "../volumes/copies/review.ts";
-import { isLaunchHeld, isUndecided } from "../volumes/copies/sets.ts";
+import { isLaunchHeld, isUndecided } from "../volumes/inventory/stage.ts";
 import { convergeHosts } from "../every-host/converge.ts";
 import { reviewCoverage } from "../every-host/selection.ts";
 import { awaitsData, isRestoring } from "../feature.ts";

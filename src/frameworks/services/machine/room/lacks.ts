@@ -11,16 +11,8 @@ import { isWriter } from "../volumes/copies/copy-state.ts";
 import { shownCopies } from "../volumes/copies/index-views.ts";
 import { whyNotAutomatic } from "../volumes/copies/leases.ts";
 import type { CopyRecord, Transfer, Writer } from "../volumes/copies/set-records.ts";
-import {
-  COPY_AMOUNTS,
-  isAgentAway,
-  isCopyAvailable,
-  isLaunchHeld,
-  isTransferring,
-  isWriterAway,
-  targetOf,
-  volumeOf,
-} from "../volumes/copies/sets.ts";
+import { COPY_AMOUNTS, isAgentAway, isCopyAvailable, isTransferring, isWriterAway, targetOf, volumeOf } from "../volumes/copies/sets.ts";
+import { isLaunchHeld } from "../volumes/inventory/stage.ts";
 import { isMove } from "../volumes/copies/transfer-log.ts";
 import { guestNeeds } from "../volumes/guests/guest-rules.ts";
 import { guestsOf, sharedVolumeOf } from "../volumes/guests/holders.ts";

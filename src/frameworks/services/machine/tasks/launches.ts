@@ -13,7 +13,7 @@ import { scalarsOf } from "../../../common/task-parts.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../../definitions/app.ts";
 import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
 import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
-import { awaitsOwnAgent, isLaunchHeld } from "../volumes/copies/sets.ts";
+import { inventoryAllows, isLaunchHeld } from "../volumes/inventory/stage.ts";
 import { isRecovered, writerLaunch } from "../volumes/copies/writers.ts";
 import { runningHolder } from "../volumes/guests/holders.ts";
 import { countLocation, locationOf, placementOf, sharedPlacementOf } from "../placement/placement.ts";
@@ -171,7 +171,7 @@ function onVolume(state: State, instance: Instance, volume: VolumeRecord): Requi
   const byRules = forOffers(volumeRules(state, instance.service, volume, { app }));
   const placement: Placement = (offer, planned, spend) => {
     if (isLaunchHeld(state, instance.service, volume.index)) return "the instance is being moved or recovered";
-    if (awaitsOwnAgent(state, instance.service.volumes.get(volume.index) ?? volume))
+    if (!inventoryAllows(state, instance.service.volumes.get(volume.index) ?? volume, "launch"))
       return "its agent has not listed its volumes since the restore of etcd";
     const { lacksHeadroom = false, waitsUntil = 0 } = instance.volumeWait ?? {};
     if ((needsGrowth(volume, app) || lacksHeadroom) && state.now < waitsUntil) return "it has no room to grow the volume";

@@ -1,6 +1,6 @@
 /** Decides when the orphans of a service give way to its instances. The backup may be out of date, so an orphan stays in case of doubt. */
 import { isStateful } from "../../definitions/app.ts";
-import { isUndecided } from "../volumes/copies/sets.ts";
+import { isUndecided } from "../volumes/inventory/stage.ts";
 import { holdsUpGuest } from "../volumes/guests/guest-orphans.ts";
 import { siblingsOf } from "../placement/placement.ts";
 import { acceptsAgent } from "../placement/rules.ts";

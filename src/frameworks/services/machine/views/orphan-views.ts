@@ -5,8 +5,8 @@ import { undecidedOrphans } from "../tasks/orphan-replacement.ts";
 import { isServing, isStillHeld, orphansOf, withTraffic } from "../instances/orphan-traffic.ts";
 import { isAbandoned } from "../instances/orphans.ts";
 import { isRemoving, type Service, type State } from "../state.ts";
-import { isUndecided } from "../volumes/copies/sets.ts";
-import { isLookingUp } from "../volumes/copies/unrecorded-writers.ts";
+import { isUndecided } from "../volumes/inventory/stage.ts";
+import { isLookingUp } from "../volumes/inventory/unrecorded-writers.ts";
 import { awaitedOrphans } from "../volumes/orphan-volumes.ts";
 
 export function orphanViews(state: State, serviceId: string): OrphanView[] {

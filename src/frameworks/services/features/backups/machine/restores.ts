@@ -6,7 +6,7 @@ import { isStateful } from "../../../definitions/app.ts";
 import { predatesRestore } from "../../../machine/instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../../../machine/state.ts";
 import { recordEvent } from "../../../machine/history/history.ts";
-import { awaitsInventory } from "../../../machine/volumes/copies/sets.ts";
+import { awaitsInventory } from "../../../machine/volumes/inventory/stage.ts";
 import { hasData, stageOf } from "../../../machine/rules/lifecycle.ts";
 import { giveUpVolume } from "../../../machine/volumes/set-aside.ts";
 import { BackupState, type IndexBackups } from "./backup-state.ts";

@@ -4,7 +4,7 @@ import type { TrackerCall } from "../../../../../sdk/index.ts";
 import { MultiMap } from "../../indexes.ts";
 import type { VolumeRecord } from "../../records.ts";
 import type { Service } from "../../state.ts";
-import { Inventory } from "./inventory-state.ts";
+import { Inventory } from "../inventory/inventory-state.ts";
 import type { Writer } from "./set-records.ts";
 
 /** The observations of this term about one volume, which is a writer or a copy. */

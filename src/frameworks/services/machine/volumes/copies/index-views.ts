@@ -10,17 +10,15 @@ import { currentVersion, type Service, type State } from "../../state.ts";
 import { imageViewOf } from "./copy-images.ts";
 import { SEARCH_MS } from "./copy-placement.ts";
 import { isWriter } from "./copy-state.ts";
-import { hostOf } from "./found-sets.ts";
-import { inventoryAdvice } from "./gate.ts";
+import { hostOf } from "../inventory/found-sets.ts";
+import { inventoryAdvice } from "../inventory/gate.ts";
 import { whyNotAutomatic } from "./leases.ts";
 import type { CopyRecord, Reported, Transfer, TransferStage, Writer } from "./set-records.ts";
 import {
-  awaitsInventory,
   isCopyAvailable,
   isCopyAway,
   byNewest,
   isAgentAway,
-  isLaunchHeld,
   isTransferring,
   isVerified,
   isWriterAway,
@@ -29,6 +27,7 @@ import {
   rivalsOf,
   targetOf,
 } from "./sets.ts";
+import { awaitsInventory, isLaunchHeld } from "../inventory/stage.ts";
 import { slotWaitOf } from "./slot-waits.ts";
 import { oldAt, timeOf } from "./snapshot-times.ts";
 import { isMove } from "./transfer-log.ts";

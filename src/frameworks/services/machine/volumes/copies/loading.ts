@@ -2,7 +2,7 @@
 import { keys } from "../../records.ts";
 import type { State } from "../../state.ts";
 import { isWriter } from "./copy-state.ts";
-import { beginInventory } from "./inventory.ts";
+import { beginInventory } from "../inventory/inventory.ts";
 import { watchKeptSet } from "./kept-sets.ts";
 import { keepReplaced } from "./promotion.ts";
 import { pinSeed } from "./seeds.ts";

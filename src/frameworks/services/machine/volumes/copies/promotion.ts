@@ -16,7 +16,7 @@ import { COPY_AMOUNTS, launchedAt, newestOf, numberAfter, targetOf, volumeOf } f
 import { timeOf } from "./snapshot-times.ts";
 import { dropWaiting, endWatch } from "./task-slots.ts";
 import { isMove, recordTransferEvent } from "./transfer-log.ts";
-import { giveUpOrphans } from "./unrecorded-writers.ts";
+import { giveUpOrphans } from "../inventory/unrecorded-writers.ts";
 
 /** The target has the last snapshot, and the old writer is a copy. */
 export function handOver(state: State, service: Service, old: Writer, last: SnapshotId | undefined): void {

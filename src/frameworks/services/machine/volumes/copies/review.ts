@@ -5,13 +5,14 @@ import { loseVolume, probeAgent } from "../volume-agents.ts";
 import { reviewCopyTask } from "./copy-launches.ts";
 import { isWriter } from "./copy-state.ts";
 import { recoverIfLost } from "./leases.ts";
-import { applyInventory } from "./restored-sets.ts";
+import { applyInventory } from "../inventory/apply.ts";
 import type { Writer } from "./set-records.ts";
-import { isCopyAway, isDue, isTransferring, isUndecided, isWriterAway, wakeSet, wakeSetsOn } from "./sets.ts";
+import { isCopyAway, isDue, isTransferring, isWriterAway, wakeSet, wakeSetsOn } from "./sets.ts";
+import { isUndecided } from "../inventory/stage.ts";
 import { noteOldCopies } from "./snapshot-times.ts";
 import { dropWaiting } from "./task-slots.ts";
 import { advanceTransfer, forgetFailedRecovery, forgetWaiting } from "./transfers.ts";
-import { stopRivals, stopSuperseded } from "./unrecorded-writers.ts";
+import { stopRivals, stopSuperseded } from "../inventory/unrecorded-writers.ts";
 import { keepUpCopies } from "./upkeep.ts";
 
 const PROBE_INTERVAL_MS = 10_000;

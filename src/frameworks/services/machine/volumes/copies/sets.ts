@@ -68,31 +68,6 @@ export function isVerified(state: State, { set }: Writer): boolean {
   return set.verifiedIn === currentLineage(state);
 }
 
-/** Whether the inventory has yet to decide with which data this index continues. No successor could start, so its instance is not replaced. */
-export function isUndecided(state: State, { volumes }: Service, index: number): boolean {
-  const volume = volumes.get(index);
-  return isWriter(volume) && !isVerified(state, volume);
-}
-
-/** The gate of 21.7. The record of a plain volume can be wrong too, because the volume may have got snapshots after the backup was made. */
-export function awaitsInventory(state: State, volume: VolumeRecord): boolean {
-  if (isWriter(volume) && !isVerified(state, volume)) return true;
-  return awaitsOwnAgent(state, volume) && !isAgentAway(state, volume.agentId);
-}
-
-export function awaitsOwnAgent(state: State, { agentId, serviceId, token, set }: VolumeRecord): boolean {
-  return set?.isUnlisted === true || (state.copies.inventory.awaits(agentId, serviceId) && predatesRestore(state, token));
-}
-
-/** Whether no instance may be launched in this index now. */
-export function isLaunchHeld(state: State, { volumes }: Service, index: number): boolean {
-  const writer = volumes.get(index);
-  if (writer !== undefined && awaitsInventory(state, writer)) return true;
-  if (!isWriter(writer)) return false;
-  if (writer.set.isGone === true || rivalsOf(state, writer).length > 0) return true;
-  return isTransferring(writer) && ["fencing", "stopping", "handover"].includes(writer.set.transfer!.stage);
-}
-
 /** The highest generation of the writer's lineage, in the record or in the inventory. */
 export function highestGenerationOf(state: State, { set }: Writer): number {
   return Math.max(set.generation, ...state.copies.inventory.setsOf(set.lineage).map((each) => each.state.generation));

@@ -11,7 +11,7 @@ import { currentVersion, type Service, type State } from "../../state.ts";
 import { isHeld } from "../losses.ts";
 import { retireCopies, saveVolume } from "../volumes.ts";
 import { isWriter } from "./copy-state.ts";
-import { compareWithDisk } from "./inventory.ts";
+import { compareWithDisk } from "../inventory/inventory.ts";
 import { lostSince } from "./promotion.ts";
 import { forgetSeed, seedOf, sourceOf } from "./seeds.ts";
 import type { SetRecord, Transfer, Writer } from "./set-records.ts";

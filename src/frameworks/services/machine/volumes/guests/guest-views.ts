@@ -2,7 +2,8 @@
 import type { App } from "../../../definitions/app.ts";
 import type { SharingView } from "../../../views.ts";
 import { copyWaits, recoveryAdvice } from "../copies/index-views.ts";
-import { isUndecided, isWriterAway } from "../copies/sets.ts";
+import { isWriterAway } from "../copies/sets.ts";
+import { isUndecided } from "../inventory/stage.ts";
 import { isRestoring } from "../../feature.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { indexesAwaitingOwner } from "../losses.ts";

@@ -1,7 +1,7 @@
 /** Finds the holder of a guest, and the guests of a holder. An id can pass to another owner, so both must have the same one. */
 import { TaskState } from "../../../../../sdk/index.ts";
 import { type App, isStateful } from "../../../definitions/app.ts";
-import { isLaunchHeld, isUndecided } from "../copies/sets.ts";
+import { isLaunchHeld, isUndecided } from "../inventory/stage.ts";
 import type { Instance } from "../../instances/instance-state.ts";
 import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../../state.ts";

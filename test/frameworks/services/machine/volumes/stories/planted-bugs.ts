@@ -2,6 +2,7 @@
 import type { SourceBug } from "../../../../../../chaos/plant-bug.ts";
 
 const COPIES = "src/frameworks/services/machine/volumes/copies";
+const INVENTORY = "src/frameworks/services/machine/volumes/inventory";
 
 export const PLANTED_BUGS: readonly SourceBug[] = [
   {
@@ -24,14 +25,14 @@ export const PLANTED_BUGS: readonly SourceBug[] = [
   },
   {
     name: "after a restore, only the sets that the record names are considered",
-    file: `${COPIES}/writer-choice.ts`,
-    find: "inventory.setsOf(recorded.set.lineage)",
-    replace: "inventory.setsOf(recorded.set.lineage).filter(({ token }) => state.copies.writers.has(token))",
+    file: `${INVENTORY}/facts.ts`,
+    find: "listedSetsOf(state, recorded)",
+    replace: "listedSetsOf(state, recorded).filter(({ token }) => state.copies.writers.has(token))",
     breaks: ["I69"],
   },
   {
     name: "after an acceptance, a recorded copy is replaced although it was a writer",
-    file: `${COPIES}/restored-sets.ts`,
+    file: `${INVENTORY}/apply.ts`,
     find: 'found.state.role === "copy" && found.state.generation <= generation &&',
     replace: "(recorded !== undefined || found.state.role === 'copy') &&",
     also: [
@@ -45,7 +46,7 @@ export const PLANTED_BUGS: readonly SourceBug[] = [
   },
   {
     name: "after a restore, a volume that the backup shows as kept cannot be the writer",
-    file: `${COPIES}/restored-sets.ts`,
+    file: `${INVENTORY}/apply.ts`,
     find: "  const needsGeneration =",
     replace: "  if (state.copies.writers.get(found?.token ?? '')?.set.replacedBy !== undefined) return;\n  const needsGeneration =",
     breaks: ["I74"],
@@ -66,7 +67,7 @@ export const PLANTED_BUGS: readonly SourceBug[] = [
   },
   {
     name: "after a restore, an index whose instance runs waits for no silent host",
-    file: `${COPIES}/writer-choice.ts`,
+    file: `${INVENTORY}/decision.ts`,
     find: "return needsOnlyOwn ?",
     replace: "return needsOnlyOwn || isInUse(found) ?",
     breaks: ["I65"],

@@ -6,8 +6,8 @@ import { predatesRestore } from "../../instances/task-ids.ts";
 import type { Service, State } from "../../state.ts";
 import { isHeld } from "../losses.ts";
 import { holdIndexesOf } from "../orphan-volumes.ts";
-import type { Writer } from "./set-records.ts";
-import { highestGenerationOf, launchedAt, orphansOn, rivalsOf } from "./sets.ts";
+import type { Writer } from "../copies/set-records.ts";
+import { highestGenerationOf, launchedAt, orphansOn, rivalsOf } from "../copies/sets.ts";
 
 type HostTest = (place: { readonly agentId: string }) => boolean;
 

@@ -4,12 +4,12 @@ import type { Service, State } from "../../state.ts";
 import { recordLoss } from "../losses.ts";
 import { setAside, switchBack } from "../set-aside.ts";
 import type { Removal } from "../volume-state.ts";
+import { latestOfOthers } from "./facts.ts";
 import { copyFor, forgetKept, reportedBy } from "./found-sets.ts";
-import type { FoundSet } from "./inventory-state.ts";
-import { NOT_VERIFIED, type Writer } from "./set-records.ts";
-import { updateSet } from "./set-updates.ts";
-import { highestGenerationOf, isVerified, setNameOf, volumeOf } from "./sets.ts";
-import { recordTransferEvent } from "./transfer-log.ts";
+import { NOT_VERIFIED, type Writer } from "../copies/set-records.ts";
+import { updateSet } from "../copies/set-updates.ts";
+import { isVerified, setNameOf, volumeOf } from "../copies/sets.ts";
+import { recordTransferEvent } from "../copies/transfer-log.ts";
 import { isHeldForOrphan } from "./unrecorded-writers.ts";
 
 /** Keeps the data that the index has had, and of which no record knows. The inventory sorts its sets if the index returns to it. */
@@ -25,16 +25,8 @@ export function keepUnknownLineages(state: State, service: Service, volume: Volu
   }
 }
 
-/** The other lineage that the index had last, if that was later than the recorded one. */
-export function laterLineageOf(state: State, recorded: Writer): string | undefined {
-  const [found] = latestOfOthers(state, recorded);
-  if (found === undefined || found.state.generation <= highestGenerationOf(state, recorded)) return undefined;
-  const relatives = state.copies.byLineage.get(found.state.lineage).values();
-  return relatives.some((each) => isVerified(state, each) || state.services.has(each.serviceId)) ? undefined : found.state.lineage;
-}
-
 /** Switches the index to that lineage, whose writer is not verified yet. The recorded volumes are kept, if they still exist. */
-export function returnToLineage(state: State, service: Service, recorded: Writer, lineage: string): void {
+export function switchLineage(state: State, service: Service, recorded: Writer, lineage: string): void {
   const { inventory, byLineage } = state.copies;
   const removalOf = ({ serviceId }: Writer): Removal => state.volumes.removals.get(serviceId)!;
   // An index can switch only to volumes that are kept by themselves.
@@ -60,12 +52,4 @@ function wasHeld(state: State, recorded: Writer, lineage: string): boolean {
   // An acceptance does not restart the instance, so the set keeps its name.
   const instance = latest.writer && state.orphans.byTaskId.get(latest.writer.taskId);
   return instance?.isAccepted !== true;
-}
-
-/** The set with the highest generation of each other lineage that this index has had, the latest first. */
-function latestOfOthers(state: State, volume: VolumeRecord): FoundSet[] {
-  const named = [false, true].flatMap((isHeld) => state.copies.inventory.setsNamed(setNameOf(volume, isHeld)));
-  const others = named.filter((set) => set.role === volume.role && set.owner === volume.owner && set.state.lineage !== volume.set?.lineage);
-  others.sort((a, b) => b.state.generation - a.state.generation || Number(b.state.role === "writer") - Number(a.state.role === "writer"));
-  return Array.from(Map.groupBy(others, (set) => set.state.lineage).values(), ([latest]) => latest!);
 }

@@ -3,13 +3,15 @@ import { MesarchError } from "../../../../../sdk/index.ts";
 import type { VolumeRecord } from "../../records.ts";
 import type { State } from "../../state.ts";
 import type { Removal } from "../volume-state.ts";
-import { isWriter } from "./copy-state.ts";
+import { isWriter } from "../copies/copy-state.ts";
+import { factsOf } from "./facts.ts";
 import { hostOf } from "./found-sets.ts";
-import type { Writer } from "./set-records.ts";
-import { awaitsInventory, isAgentAway, isVerified, setNameOf } from "./sets.ts";
-import { timeOf } from "./snapshot-times.ts";
-import { isLookingUp } from "./unrecorded-writers.ts";
-import { isInUse, isProven, MAX_SILENT, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
+import type { Writer } from "../copies/set-records.ts";
+import { isVerified, setNameOf } from "../copies/sets.ts";
+import type { FoundSet } from "./inventory-state.ts";
+import { awaitsInventory } from "./stage.ts";
+import { timeOf } from "../copies/snapshot-times.ts";
+import { chooseWriter, isInUse, MAX_SILENT, newestSetOf, waitReasonOf } from "./decision.ts";
 
 const IN_PROGRESS = "etcd was restored, and the agents are being asked which data they have";
 
@@ -27,7 +29,7 @@ export function requireUnused(state: State, { record: { app, setAside, version }
     requireInventory(state, state.services.get(app.id)?.volumes.get(volume.index));
     if (!isWriter(volume) || isVerified(state, volume)) continue;
     const members = [volume, ...volume.set.copies];
-    const silent = members.map(({ agentId }) => agentId).filter((agentId) => inventory.awaits(agentId, app.id) && !inventory.gone.has(agentId));
+    const silent = members.filter(({ agentId }) => inventory.awaits(agentId, app.id) && !inventory.gone.has(agentId));
     if (silent.length > 0) {
       throw new MesarchError("conflict", `etcd was restored, and the kept volumes may have been used again on ${hostNames(state, silent)}`, {
         remedy: "Repeat the request when that host has reported. If it is lost for good, mesarch agent gone gives up all of its volumes.",
@@ -51,33 +53,35 @@ export function inventoryAdvice(state: State, volume: VolumeRecord): string {
 /** The advice names the data with which an acceptance would continue. */
 function explain(state: State, volume: VolumeRecord): readonly [cause: string, remedy?: string] {
   if (!isWriter(volume) || isVerified(state, volume)) return [IN_PROGRESS];
-  const choice = chooseWriter(state, volume);
-  const { silent, lost } = choice;
-  const { inventory } = state.copies;
-  if (isLookingUp(state, volume.serviceId)) {
-    const remedy = `If that takes more than a few seconds, see the notices of mesarch service status ${volume.serviceId}.`;
-    return ["etcd was restored, and the masters have not yet described an instance that the backup lacks", remedy];
-  }
-  if (isInProgress(state, volume, choice)) return [IN_PROGRESS];
+  const facts = factsOf(state, volume);
+  const choice = chooseWriter(facts);
   const accept = `mesarch data accept ${volume.serviceId} ${volume.index}`;
-  const outcome = outcomeOf(state, volume, choice);
-  if (silent.length === 0) {
-    const place = lost.length === 0 ? "no host has the newest data" : `newer data may have been lost with ${hostNames(state, lost)}`;
-    return [`etcd was restored, and ${place}`, `Run ${accept} ${outcome}.`];
+  const outcome = outcomeOf(state, volume, newestSetOf(facts, choice));
+  const hosts = hostNames(state, choice.silent);
+  const unreported = `etcd was restored, and newer data may be on a host that has not reported its volumes: ${hosts}`;
+  switch (waitReasonOf(facts, choice)) {
+    case "lookup":
+      return [
+        "etcd was restored, and the masters have not yet described an instance that the backup lacks",
+        `If that takes more than a few seconds, see the notices of mesarch service status ${volume.serviceId}.`,
+      ];
+    case "inProgress":
+      return [IN_PROGRESS];
+    case "oldAgents":
+      return [
+        unreported,
+        `Upgrade the masters and that agent. Or make sure that the instance does not run there, and run ${accept} --host-is-off ${outcome}.`,
+      ];
+    case "silentHosts":
+      return [unreported, `Waiting for that loses nothing. Or switch ${hosts} off, and run ${accept} --host-is-off ${outcome}.`];
+    case "goneHosts":
+      return [`etcd was restored, and newer data may have been lost with ${hostNames(state, choice.lost)}`, `Run ${accept} ${outcome}.`];
+    case "noWriter":
+      return ["etcd was restored, and no host has the newest data", `Run ${accept} ${outcome}.`];
   }
-  const hosts = hostNames(state, silent);
-  const cause = `etcd was restored, and newer data may be on a host that has not reported its volumes: ${hosts}`;
-  if (silent.every((agentId) => inventory.isTooOld(agentId))) {
-    return [
-      cause,
-      `Upgrade the masters and that agent. Or make sure that the instance does not run there, and run ${accept} --host-is-off ${outcome}.`,
-    ];
-  }
-  return [cause, `Waiting for that loses nothing. Or switch ${hosts} off, and run ${accept} --host-is-off ${outcome}.`];
 }
 
-function outcomeOf(state: State, writer: Writer, choice: WriterChoice): string {
-  const found = newestSetOf(state, writer, choice);
+function outcomeOf(state: State, writer: Writer, found: FoundSet | undefined): string {
   if (found === undefined) return `to trust the backup, which names ${writer.host}, without any later writes elsewhere`;
   const data = found.state.role === "writer" ? "the data" : `the snapshot of ${new Date(timeOf(found.snapshots.at(-1)!, writer.set)).toISOString()}`;
   const action = isInUse(found) ? "restart the instance" : "continue";
@@ -85,16 +89,7 @@ function outcomeOf(state: State, writer: Writer, choice: WriterChoice): string {
   return `to ${action} with ${data} on ${hostOf(state, found.agentId)}${origin}, without any later writes`;
 }
 
-function hostNames(state: State, agentIds: readonly string[]): string {
-  const names = agentIds.map((agentId) => hostOf(state, agentId)).join(", ");
-  return agentIds.length < MAX_SILENT ? names : `${names}, and any others that mesarch agent list shows as disconnected`;
-}
-
-/** Whether the inventory is about to decide, or to learn more. */
-export function isInProgress(state: State, { serviceId }: Writer, choice: WriterChoice): boolean {
-  const isAboutToAnswer = (agentId: string): boolean =>
-    state.copies.inventory.awaits(agentId, serviceId) && state.roster.get(agentId) !== undefined && !isAgentAway(state, agentId);
-  if (state.servingSince === undefined || isProven(choice)) return true;
-  if (isLookingUp(state, serviceId)) return true;
-  return choice.silent.some(isAboutToAnswer) || choice.sets.some(({ isChanging }) => isChanging);
+function hostNames(state: State, agents: readonly { readonly agentId: string }[]): string {
+  const names = agents.map(({ agentId }) => hostOf(state, agentId)).join(", ");
+  return agents.length < MAX_SILENT ? names : `${names}, and any others that mesarch agent list shows as disconnected`;
 }

@@ -1,4 +1,4 @@
-/** Asks every agent for its volume sets after a restore of etcd (21.7). restored-sets.ts draws the conclusions. */
+/** Asks every agent for its volume sets after a restore of etcd (21.7). decision.ts draws the conclusions. */
 import type { SetState } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { encodeInventory, INVENTORY_EXECUTOR, type ListedSet, parseInventoryPage, SETS_PER_PAGE } from "../../../../../core/model/set-inventory.ts";
 import { type SchedulerEvent, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
@@ -9,10 +9,10 @@ import type { State } from "../../state.ts";
 import { askAboutAgent, probedAgentOf } from "../agent-probes.ts";
 import { tokenOf } from "../volume-resources.ts";
 import type { FoundSet } from "./inventory-state.ts";
-import { NOT_VERIFIED, type Writer } from "./set-records.ts";
-import { updateSet } from "./set-updates.ts";
-import { copyOf, isAgentAway, isVerified, serviceIdOfSet, wakeSet } from "./sets.ts";
-import { MAX_SILENT } from "./writer-choice.ts";
+import { NOT_VERIFIED, type Writer } from "../copies/set-records.ts";
+import { updateSet } from "../copies/set-updates.ts";
+import { copyOf, isAgentAway, isVerified, serviceIdOfSet, wakeSet } from "../copies/sets.ts";
+import { MAX_SILENT } from "./decision.ts";
 
 const RETRY_MS = { first: 1_000, max: 60_000 } as const;
 /** Paces the agents without recorded volumes, so that a large cluster is asked at 2,000 agents a second. */

@@ -5,8 +5,8 @@ import type { State } from "../../state.ts";
 import { purgeRemoval } from "../removals.ts";
 import { detachVolume } from "../volumes.ts";
 import type { FoundSet } from "./inventory-state.ts";
-import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
-import { COPY_AMOUNTS, copyOf } from "./sets.ts";
+import type { CopyRecord, SetRecord, Writer } from "../copies/set-records.ts";
+import { COPY_AMOUNTS, copyOf } from "../copies/sets.ts";
 
 export function hostOf(state: State, agentId: string): string {
   const [token = ""] = state.copies.byAgent.get(agentId);

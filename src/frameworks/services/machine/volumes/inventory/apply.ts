@@ -1,4 +1,4 @@
-/** Corrects the records of a lineage after a restore of etcd, so that they match the inventory (21.7). */
+/** Changes the records of an index as decision.ts has decided, with one function for each outcome (21.7). */
 import { compareSnapshots } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { sameContent } from "../../../../../util/base/same-content.ts";
 import { wantsCopy } from "../../../definitions/durability.ts";
@@ -7,82 +7,107 @@ import { currentLineage } from "../../instances/task-ids.ts";
 import { keys, type VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { stopIndex } from "../set-aside.ts";
-import { isWriter } from "./copy-state.ts";
+import { isWriter } from "../copies/copy-state.ts";
+import { factsOf, listedSetsOf } from "./facts.ts";
 import { copyFor, forgetKept, hostOf, reportedBy } from "./found-sets.ts";
 import type { FoundSet } from "./inventory-state.ts";
 import { askAgain } from "./inventory.ts";
-import { requestSeal } from "./kept-sets.ts";
-import { keepUnknownLineages, laterLineageOf, returnToLineage } from "./other-lineages.ts";
-import { keepReplaced, lostSince, promote } from "./promotion.ts";
-import type { SetRecord, Writer } from "./set-records.ts";
-import { forgetCopy, updateCopy, updateSet } from "./set-updates.ts";
-import { copyOf, isAgentAway, isTransferring, isVerified, launchedAt, numberAfter, rivalsOf, volumeOf } from "./sets.ts";
-import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
-import { declareOff, holdIfDataIsUnlisted, isLookingUp, stopOrphansOn } from "./unrecorded-writers.ts";
-import { acceptedDataOf, isProven, MAX_SILENT, mayRunOnSilentHost, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
+import { requestSeal } from "../copies/kept-sets.ts";
+import { keepUnknownLineages, switchLineage } from "./other-lineages.ts";
+import { keepReplaced, lostSince, promote } from "../copies/promotion.ts";
+import type { SetRecord, Writer } from "../copies/set-records.ts";
+import { forgetCopy, updateCopy, updateSet } from "../copies/set-updates.ts";
+import { copyOf, isAgentAway, isTransferring, isVerified, launchedAt, numberAfter, rivalsOf, volumeOf } from "../copies/sets.ts";
+import { endTransfer, recordTransferEvent } from "../copies/transfer-log.ts";
+import { declareOff, holdIfDataIsUnlisted, stopOrphansOn } from "./unrecorded-writers.ts";
+import {
+  acceptedDataOf,
+  chooseWriter,
+  decide,
+  type Facts,
+  highestGeneration,
+  laterLineageOf,
+  MAX_SILENT,
+  newestSetOf,
+  type WriterChoice,
+} from "./decision.ts";
 
 /** Verifies the writer as soon as that is possible. Afterwards it sorts the sets that hosts report late. */
 export function applyInventory(state: State, service: Service, volume: VolumeRecord): void {
   if (state.copies.inventory.id === undefined || !volume.isConfirmed) return;
-  if (isWriter(volume) && !isVerified(state, volume)) return decide(state, service, volume);
+  if (isWriter(volume) && !isVerified(state, volume)) return applyDecision(state, service, volume);
   if (isWriter(volume) && volume.set.isUnlisted === true && !state.copies.inventory.awaits(volume.agentId, volume.serviceId)) {
-    const lineage = laterLineageOf(state, volume);
-    if (lineage !== undefined) return returnToLineage(state, service, volume, lineage);
+    const lineage = laterLineageOf(factsOf(state, volume));
+    if (lineage !== undefined) return switchLineage(state, service, volume, lineage);
     return sortSets(state, service, updateSet(state, volume, { isUnlisted: undefined }));
   }
   if (isWriter(volume)) sortSets(state, service, volume);
   else if (!state.copies.inventory.awaits(volume.agentId, volume.serviceId)) keepUnknownLineages(state, service, volume);
 }
 
-function decide(state: State, service: Service, stored: Writer): void {
-  const choice = chooseWriter(state, stored);
-  const recorded = raiseAcceptance(state, stored, choice);
+function applyDecision(state: State, service: Service, stored: Writer): void {
+  const recorded = raiseAcceptance(state, stored);
   state.copies.inventory.waiting.add(recorded.serviceId);
   holdIfDataIsUnlisted(state, service, recorded);
-  const changing = choice.sets.filter(({ isChanging }) => isChanging);
-  for (const set of changing) askAgain(state, set);
-  // Agents that the backup lacks have had time to register when the term begins to serve.
-  const isComplete = changing.length === 0 && !isLookingUp(state, recorded.serviceId) && state.servingSince !== undefined && state.roster.isListed;
-  const isChosen = recorded.set.chosenIn === currentLineage(state);
-  const lineage = isComplete && !isChosen ? laterLineageOf(state, recorded) : undefined;
-  if (lineage !== undefined) return returnToLineage(state, service, recorded, lineage);
-  if (isComplete && !isProven(choice) && isAcceptanceDue(state, recorded, choice)) {
-    return acceptInventory(state, service, recorded, choice, recorded.set.acceptance!.author);
+  const facts = factsOf(state, recorded);
+  const choice = chooseWriter(facts);
+  switch (decide(facts, choice).kind) {
+    case "wait":
+      return wait(state, recorded, facts, choice);
+    case "switchLineage":
+      return switchLineage(state, service, recorded, laterLineageOf(facts)!);
+    case "confirm":
+      return confirm(state, service, recorded, facts);
+    case "adopt":
+      return adopt(state, service, recorded, facts, choice.writer as FoundSet);
+    case "accept":
+      return acceptInventory(state, service, recorded, facts, recorded.set.acceptance!.author);
   }
-  if (!isComplete || !isProven(choice)) return noteAwaited(state, recorded, choice);
-  const found = choice.writer === "recorded" ? undefined : choice.writer!;
-  // Only a new generation shows the owner's choice to the inventory of a later restore.
-  const hasSet = choice.sets.length > 0 || hasUnlistedSet(state, recorded);
-  const needsGeneration = found?.state.role === "copy" || (isChosen && hasSet);
-  const changes = { ...catchUp(recorded, choice), ...(needsGeneration && raised(state, recorded, choice)) };
-  const writer = verify(state, service, recorded, found, changes);
-  if (writer.token !== recorded.token) {
-    recordTransferEvent(state, writer, `continues on ${writer.host}, where it had gone after the restored backup of etcd was made`);
-  }
-}
-
-/** Whether the recorded set has existed, and its host has not answered. */
-function hasUnlistedSet(state: State, { agentId, serviceId, set }: Writer): boolean {
-  return set.address !== undefined && !state.copies.inventory.hasListed(agentId, serviceId);
 }
 
 /** An acceptance can be given before the agents have answered. It covers no loss of the data that they list later. */
-function raiseAcceptance(state: State, writer: Writer, choice: WriterChoice): Writer {
+function raiseAcceptance(state: State, writer: Writer): Writer {
   const { acceptance } = writer.set;
   if (acceptance === undefined) return writer;
-  const data = acceptedDataOf(state, writer, choice);
+  const data = acceptedDataOf(factsOf(state, writer));
   return compareSnapshots(data, acceptance.data) > 0 ? updateSet(state, writer, { acceptance: { ...acceptance, data } }) : writer;
 }
 
-function isAcceptanceDue(state: State, recorded: Writer, choice: WriterChoice): boolean {
-  const { acceptance } = recorded.set;
-  if (acceptance?.givenIn !== currentLineage(state) || mayRunOnSilentHost(state, recorded, choice)) return false;
-  return compareSnapshots(acceptedDataOf(state, recorded, choice), acceptance.data) >= 0;
+/** Once an agent is gone, the masters no longer report whether that was before the restore. So the agents that matter are stored. */
+function wait(state: State, writer: Writer, { sets }: Facts, { writer: found, silent, lost }: WriterChoice): void {
+  const { inventory } = state.copies;
+  for (const set of sets) if (set.isChanging) askAgain(state, set);
+  const existing = silent.filter(
+    ({ agentId }) => state.roster.get(agentId) !== undefined || inventory.questions.get(agentId)?.isUnreachable === true,
+  );
+  const awaited = [...lost, ...(typeof found === "object" ? [found] : []), ...existing].map(({ agentId }) => agentId);
+  const earlier = (writer.set.awaitedAgents ?? []).filter((agentId) => !inventory.hasListed(agentId, writer.serviceId));
+  const awaitedAgents = [...new Set([...awaited, ...earlier])].slice(0, MAX_SILENT).sort();
+  if (!state.isStoreFull && !sameContent(awaitedAgents, writer.set.awaitedAgents ?? [])) updateSet(state, writer, { awaitedAgents });
+}
+
+function confirm(state: State, service: Service, recorded: Writer, facts: Facts): void {
+  const { record, sets } = facts;
+  const own = sets.find(({ token }) => token === record.token);
+  // The backup may lack the report that the recorded generation has begun, and a running instance does not repeat it.
+  const hasBegun = own?.state.role === "writer" && own.state.generation === record.generation;
+  const hasSet = sets.length > 0 || (recorded.set.address !== undefined && !record.agent.hasListed);
+  // Only a new generation shows the owner's choice to the inventory of a later restore.
+  const changes = { ...(hasBegun && { ...reportedBy(own), from: undefined }), ...(record.isChosen && hasSet && raised(state, facts)) };
+  verify(state, service, recorded, undefined, changes);
+}
+
+function adopt(state: State, service: Service, recorded: Writer, facts: Facts, found: FoundSet): void {
+  const needsGeneration = found.state.role === "copy" || facts.record.isChosen;
+  const writer = verify(state, service, recorded, found, needsGeneration ? raised(state, facts) : {});
+  if (writer.token === recorded.token) return;
+  recordTransferEvent(state, writer, `continues on ${writer.host}, where it had gone after the restored backup of etcd was made`);
 }
 
 /** Continues with the newest data that was listed. The silent hosts are off, and the new generation outranks whatever they have. */
-export function acceptInventory(state: State, service: Service, recorded: Writer, choice: WriterChoice, author: string | undefined): void {
-  const found = newestSetOf(state, recorded, choice);
+export function acceptInventory(state: State, service: Service, recorded: Writer, facts: Facts, author: string | undefined): void {
+  const choice = chooseWriter(facts);
+  const found = newestSetOf(facts, choice);
   declareOff(state, service, recorded, ({ agentId }) => isAgentAway(state, agentId));
   // Only the start of an instance gives the set its new generation.
   if (found?.writer !== undefined) stopIndex(state, service, recorded.index);
@@ -92,34 +117,17 @@ export function acceptInventory(state: State, service: Service, recorded: Writer
   const isLossOpen = rivalsOf(state, recorded).length > 0 || undefined;
   const recovery = { id: state.newId(), reason: "declared", stage: "starting", author, isLossOpen, ...places, ...times } as const;
   // Without data in contact, the index waits for its recorded host. That volume must outrank the later ones when it returns.
-  const awaitsOwnHost = recorded.set.address !== undefined && choice.silent.includes(recorded.agentId) && isAgentAway(state, recorded.agentId);
+  const awaitsOwnHost = recorded.set.address !== undefined && choice.silent.some(({ agentId, isAway }) => agentId === recorded.agentId && isAway);
   const isRaised = found !== undefined || awaitsOwnHost;
-  const changes = { ...(isRaised && raised(state, recorded, choice)), ...(snapshot !== undefined && { transfer: recovery }) };
+  const changes = { ...(isRaised && raised(state, facts)), ...(snapshot !== undefined && { transfer: recovery }) };
   const writer = verify(state, service, recorded, found, changes);
   if (isRaised && service.record.indexes.includes(writer.index)) stopOrphansOn(state, writer);
   const data = times.lost === undefined ? "the data" : `the snapshot of ${new Date(times.lost.from).toISOString()}`;
   recordTransferEvent(state, writer, `continues with ${data} on ${writer.host}, without any later writes on hosts that have not reported`);
 }
 
-/** The backup may lack the report that the recorded generation has begun, and a running instance does not repeat it. */
-function catchUp({ token, set }: Writer, { sets, writer }: WriterChoice): Partial<SetRecord> {
-  const own = sets.find((each) => each.token === token);
-  const hasBegun = writer === "recorded" && own?.state.role === "writer" && own.state.generation === set.generation;
-  return hasBegun ? { ...reportedBy(own), from: undefined } : {};
-}
-
-function raised(state: State, { set }: Writer, { sets }: WriterChoice): Partial<SetRecord> {
-  return { generation: numberAfter(state, Math.max(set.generation, ...sets.map((each) => each.state.generation))), from: "latest" };
-}
-
-/** Once an agent is gone, the masters no longer report whether that was before the restore. So the agents that matter are stored. */
-function noteAwaited(state: State, writer: Writer, { writer: found, silent, lost }: WriterChoice): void {
-  const exists = (agentId: string): boolean =>
-    state.roster.get(agentId) !== undefined || state.copies.inventory.questions.get(agentId)?.isUnreachable === true;
-  const awaited = [...lost, ...(typeof found === "object" ? [found.agentId] : []), ...silent.filter(exists)];
-  const earlier = (writer.set.awaitedAgents ?? []).filter((agentId) => !state.copies.inventory.hasListed(agentId, writer.serviceId));
-  const awaitedAgents = [...new Set([...awaited, ...earlier])].slice(0, MAX_SILENT).sort();
-  if (!state.isStoreFull && !sameContent(awaitedAgents, writer.set.awaitedAgents ?? [])) updateSet(state, writer, { awaitedAgents });
+function raised(state: State, { record, sets }: Facts): Partial<SetRecord> {
+  return { generation: numberAfter(state, highestGeneration(record, sets)), from: "latest" };
 }
 
 /**
@@ -143,7 +151,9 @@ function verify(state: State, service: Service, recorded: Writer, found: FoundSe
     ...changes,
   };
   let writer =
-    found === undefined || found.token === recorded.token ? updateSet(state, recorded, verified) : adopt(state, service, recorded, found, verified);
+    found === undefined || found.token === recorded.token
+      ? updateSet(state, recorded, verified)
+      : promoteFound(state, service, recorded, found, verified);
   if (isTransferring(writer)) writer = endTransfer(state, writer, "failed", "etcd was restored");
   state.copies.inventory.forget(writer.set.lineage, writer.token);
   sortSets(state, service, writer);
@@ -152,7 +162,7 @@ function verify(state: State, service: Service, recorded: Writer, found: FoundSe
   return state.copies.writers.get(writer.token)!;
 }
 
-function adopt(state: State, service: Service, old: Writer, found: FoundSet, changes: Partial<SetRecord>): Writer {
+function promoteFound(state: State, service: Service, old: Writer, found: FoundSet, changes: Partial<SetRecord>): Writer {
   // The instances of the backup had been given up, even those on an unreachable host.
   for (const instance of [...service.instances.values()]) if (instance.record.index === old.index) forgetInstance(state, instance);
   const target = { ...copyFor(state, old, found), amounts: old.amounts, ports: old.ports };
@@ -174,7 +184,7 @@ function sortSets(state: State, service: Service, verified: Writer): void {
   const { inventory, writers, byLineage } = state.copies;
   const { lineage, generation, verifiedIn } = verified.set;
   const current = (): Writer => writers.get(verified.token)!;
-  const sets = inventory.setsOf(lineage).filter(({ role, owner }) => role === verified.role && owner === verified.owner);
+  const sets = listedSetsOf(state, verified);
   const isMissing = ({ token, agentId }: Pick<VolumeRecord, "token" | "agentId">): boolean =>
     inventory.hasListed(agentId, verified.serviceId) && sets.every((set) => set.token !== token);
 
