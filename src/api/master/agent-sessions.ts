@@ -257,6 +257,7 @@ export class AgentSessions {
       else if (this.#listed > limits.allReportsBytes) this.#boundLists();
       return;
     }
+    if (body.$case === "report") this.#hostAccess.reported(stream, body.value.hostAccessDigest);
     const input = toInput(stream, body);
     if (input === undefined) return;
     // What is not taken any more, as this leadership is passed on, the agent says again in the next session.

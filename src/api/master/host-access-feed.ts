@@ -1,4 +1,10 @@
-/** Sends the confirmed agents the hosts that may reach private ports, at a bounded rate (19.6). */
+/**
+ * Sends the confirmed agents the hosts that may reach private ports, at a bounded rate (19.6).
+ *
+ * The list has two parts: the sources from the registry, and the hosts of the masters. The first grows with the cluster, and a failover
+ * changes only the second. So the first part is omitted for an agent that already has it.
+ */
+import { hash } from "node:crypto";
 import { parseHostPort } from "../../core/model/network/host-port.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import type { MasterList } from "../../wire/gen/mesarch/v1/agents.ts";
@@ -10,6 +16,15 @@ const BYTES_PER_TURN = 512 * 1024;
 const MESSAGE_BYTES = 512;
 /** The changes during a pass over the agents and this pause after it are sent together. */
 const PAUSE_MS = 200;
+/** In base64, which makes 72 bits. */
+const DIGEST_LENGTH = 12;
+
+/** The two messages for one state of the list. */
+interface Setting {
+  readonly whole: HostAccess;
+  /** For an agent that has the same digest. */
+  readonly short: HostAccess;
+}
 
 export interface HostAccessFeedDeps<Stream> {
   readonly clock: Clock;
@@ -22,14 +37,21 @@ export interface HostAccessFeedDeps<Stream> {
 export class HostAccessFeed<Stream> {
   readonly #deps: HostAccessFeedDeps<Stream>;
   /** The setting that was last sent to each confirmed agent. */
-  readonly #sent = new Map<Stream, HostAccess>();
+  readonly #sent = new Map<Stream, Setting>();
+  /** The digest of the list that each agent has. Older agents have no entry. */
+  readonly #digests = new Map<Stream, string | undefined>();
   #inputs: { readonly stored: HostAccess; readonly masters: MasterList | undefined } | undefined;
-  #current: HostAccess | undefined;
+  #current: Setting | undefined;
   /** Set during a pass and its pause. */
   #cancel: (() => void) | undefined;
 
   constructor(deps: HostAccessFeedDeps<Stream>) {
     this.#deps = deps;
+  }
+
+  /** Call it for each report. Once a list has been sent, that list counts, because a report may have crossed it. */
+  reported(stream: Stream, digest: string | undefined): void {
+    if (digest !== undefined && digest.length <= DIGEST_LENGTH && !this.#sent.has(stream)) this.#digests.set(stream, digest);
   }
 
   /** Call it before the agent's confirmation. */
@@ -40,6 +62,7 @@ export class HostAccessFeed<Stream> {
 
   delete(stream: Stream): void {
     this.#sent.delete(stream);
+    this.#digests.delete(stream);
   }
 
   /** Call it when the sessions of a leadership end. */
@@ -49,6 +72,7 @@ export class HostAccessFeed<Stream> {
     this.#inputs = undefined;
     this.#current = undefined;
     this.#sent.clear();
+    this.#digests.clear();
   }
 
   /** Call it when the list may have changed. It is cheap if it has not. */
@@ -57,15 +81,16 @@ export class HostAccessFeed<Stream> {
     const [stored, masters] = [this.#deps.read(), this.#deps.masters()];
     if (stored === undefined || (stored === this.#inputs?.stored && masters === this.#inputs.masters)) return;
     this.#inputs = { stored, masters };
-    const access = withMasters(stored, masters);
-    if (access.isRestricted === this.#current?.isRestricted && access.sources === this.#current.sources) return;
-    this.#current = access;
-    if (this.#sent.size > 0) this.#sendTurn(this.#sent.entries(), access);
+    const setting = settingOf(stored, masters);
+    const previous = this.#current?.whole;
+    if (setting.whole.sources === previous?.sources && setting.whole.digest === previous.digest) return;
+    this.#current = setting;
+    if (this.#sent.size > 0) this.#sendTurn(this.#sent.entries(), setting);
   }
 
-  #sendTurn(remaining: MapIterator<[Stream, HostAccess]>, access: HostAccess): void {
+  #sendTurn(remaining: MapIterator<[Stream, Setting]>, setting: Setting): void {
     const { clock } = this.#deps;
-    for (let bytes = 0; bytes < BYTES_PER_TURN; bytes += MESSAGE_BYTES + access.sources.length) {
+    for (let bytes = 0; bytes < BYTES_PER_TURN; bytes += MESSAGE_BYTES) {
       const entry = remaining.next().value;
       if (entry === undefined) {
         this.#cancel = clock.after(PAUSE_MS, () => {
@@ -75,21 +100,28 @@ export class HostAccessFeed<Stream> {
         return;
       }
       const [stream, sent] = entry;
-      if (sent !== access) this.#send(stream, access);
+      if (sent !== setting) bytes += this.#send(stream, setting);
     }
-    this.#cancel = clock.after(TURN_MS, () => this.#sendTurn(remaining, access));
+    this.#cancel = clock.after(TURN_MS, () => this.#sendTurn(remaining, setting));
   }
 
-  #send(stream: Stream, access: HostAccess): void {
-    this.#sent.set(stream, access);
-    this.#deps.send(stream, access);
+  /** Returns the length of the sources that it sent. */
+  #send(stream: Stream, setting: Setting): number {
+    const { whole, short } = setting;
+    const message = this.#digests.get(stream) === whole.digest ? short : whole;
+    if (this.#digests.has(stream)) this.#digests.set(stream, whole.digest);
+    this.#sent.set(stream, setting);
+    this.#deps.send(stream, message);
+    return message.sources.length;
   }
 }
 
-function withMasters(access: HostAccess, list: MasterList | undefined): HostAccess {
-  if (!access.isRestricted) return access;
+function settingOf(stored: HostAccess, list: MasterList | undefined): Setting {
+  if (!stored.isRestricted) return { whole: stored, short: stored };
   const hosts = (list?.masters ?? []).flatMap(({ address }) => parseHostPort(address)?.host ?? []);
-  const sources = new Set([...access.sources.split(" "), ...hosts.sort()]);
-  sources.delete("");
-  return { isRestricted: true, sources: [...sources].join(" ") };
+  const added = new Set(hosts.sort()).difference(new Set(stored.sources.split(" ")));
+  const sources = [stored.sources, ...added].filter((part) => part !== "").join(" ");
+  const whole = { isRestricted: true, sources, digest: hash("sha256", stored.sources, "base64").slice(0, DIGEST_LENGTH) };
+  const omittedLength = stored.sources.length;
+  return { whole, short: { ...whole, sources: sources.slice(omittedLength), omittedLength } };
 }

@@ -131,7 +131,11 @@ export interface Report {
     | RevocableResources
     | undefined;
   /** The release and commit of its program. Absent: 0.1.0. */
-  version?: string | undefined;
+  version?:
+    | string
+    | undefined;
+  /** The digest of its last HostAccess, or empty. Absent: an older agent, which needs all sources in each message (19.6). */
+  hostAccessDigest?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -978,6 +982,7 @@ function createBaseReport(): Report {
     operations: undefined,
     revocable: undefined,
     version: undefined,
+    hostAccessDigest: undefined,
   };
 }
 
@@ -1033,6 +1038,9 @@ export const Report: MessageFns<Report> = {
     }
     if (message.version !== undefined) {
       writer.uint32(962).string(message.version);
+    }
+    if (message.hostAccessDigest !== undefined) {
+      writer.uint32(1130).string(message.hostAccessDigest);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1131,6 +1139,11 @@ export const Report: MessageFns<Report> = {
             message.version = reader.string();
             continue;
           }
+          case 141: {
+            if (tag !== 1130) break;
+            message.hostAccessDigest = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1175,6 +1188,7 @@ export const Report: MessageFns<Report> = {
       ? RevocableResources.fromPartial(object.revocable)
       : undefined;
     message.version = object.version ?? undefined;
+    message.hostAccessDigest = object.hostAccessDigest ?? undefined;
     return message;
   },
 };

@@ -154,6 +154,12 @@ export interface HostAccess {
   isRestricted: boolean;
   /** IP addresses, ranges in CIDR notation and host names, separated by spaces. Empty unless access is restricted. */
   sources: string;
+  /** Identifies the first part of the sources, which comes from the registry. The hosts of the masters follow it. */
+  digest?:
+    | string
+    | undefined;
+  /** Set if `sources` lacks that part, because the agent has it: its number of characters. */
+  omittedLength?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1021,7 +1027,7 @@ export const AgentNetwork: MessageFns<AgentNetwork> = {
 };
 
 function createBaseHostAccess(): HostAccess {
-  return { isRestricted: false, sources: "" };
+  return { isRestricted: false, sources: "", digest: undefined, omittedLength: undefined };
 }
 
 export const HostAccess: MessageFns<HostAccess> = {
@@ -1031,6 +1037,12 @@ export const HostAccess: MessageFns<HostAccess> = {
     }
     if (message.sources !== "") {
       writer.uint32(18).string(message.sources);
+    }
+    if (message.digest !== undefined) {
+      writer.uint32(26).string(message.digest);
+    }
+    if (message.omittedLength !== undefined) {
+      writer.uint32(32).uint32(message.omittedLength);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1054,6 +1066,16 @@ export const HostAccess: MessageFns<HostAccess> = {
             message.sources = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) break;
+            message.digest = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) break;
+            message.omittedLength = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1071,6 +1093,8 @@ export const HostAccess: MessageFns<HostAccess> = {
     const message = createBaseHostAccess();
     message.isRestricted = object.isRestricted ?? false;
     message.sources = object.sources ?? "";
+    message.digest = object.digest ?? undefined;
+    message.omittedLength = object.omittedLength ?? undefined;
     return message;
   },
 };
