@@ -22,6 +22,7 @@ import {
 import { AgentInfo, FrameworkInfo, TaskInfo, TaskStatus } from "../../mesos/v1/mesos.ts";
 import { MasterAddress } from "./cluster.ts";
 import { RevocationUpdate, RevocationVersion } from "./credentials.ts";
+import { LinkPlan, LinkReport } from "./links.ts";
 import { HostAccess, NetworkClaim, NetworkUpdate } from "./network.ts";
 import { OperationFinished, OperationJournal, OperationRecord } from "./operations.ts";
 import { FillingDisks } from "./overview.ts";
@@ -57,6 +58,9 @@ export interface AgentMessage {
     | //
     /** Older masters ignore it. */
     { $case: "leftovers"; value: Leftovers }
+    | //
+    /** To every master, outside any session. Older masters ignore it. */
+    { $case: "linkReport"; value: LinkReport }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -340,6 +344,9 @@ export interface MasterMessage {
     | //
     /** Only in response to Leftovers. */
     { $case: "endLeftovers"; value: EndLeftovers }
+    | //
+    /** Only in response to a LinkReport. */
+    { $case: "linkPlan"; value: LinkPlan }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -600,6 +607,9 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "leftovers":
         Leftovers.encode(message.body.value, writer.uint32(242).fork()).join();
         break;
+      case "linkReport":
+        LinkReport.encode(message.body.value, writer.uint32(402).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -676,6 +686,11 @@ export const AgentMessage: MessageFns<AgentMessage> = {
           case 30: {
             if (tag !== 242) break;
             message.body = { $case: "leftovers", value: Leftovers.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 50: {
+            if (tag !== 402) break;
+            message.body = { $case: "linkReport", value: LinkReport.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -764,6 +779,12 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "leftovers": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "leftovers", value: Leftovers.fromPartial(object.body.value) };
+        }
+        break;
+      }
+      case "linkReport": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "linkReport", value: LinkReport.fromPartial(object.body.value) };
         }
         break;
       }
@@ -2388,6 +2409,9 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "endLeftovers":
         EndLeftovers.encode(message.body.value, writer.uint32(242).fork()).join();
         break;
+      case "linkPlan":
+        LinkPlan.encode(message.body.value, writer.uint32(402).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2499,6 +2523,11 @@ export const MasterMessage: MessageFns<MasterMessage> = {
           case 30: {
             if (tag !== 242) break;
             message.body = { $case: "endLeftovers", value: EndLeftovers.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 50: {
+            if (tag !== 402) break;
+            message.body = { $case: "linkPlan", value: LinkPlan.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -2634,6 +2663,12 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "endLeftovers": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "endLeftovers", value: EndLeftovers.fromPartial(object.body.value) };
+        }
+        break;
+      }
+      case "linkPlan": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "linkPlan", value: LinkPlan.fromPartial(object.body.value) };
         }
         break;
       }

@@ -68,7 +68,11 @@ export interface SubnetRecord {
   problem: string;
   /** As in NetworkClaim. */
   publicKey?: string | undefined;
-  isolationProblem?: string | undefined;
+  isolationProblem?:
+    | string
+    | undefined;
+  /** Most of its peers cannot reach it in the network, so it gets no new containers there. */
+  isCutOff?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -145,7 +149,11 @@ export interface AgentNetwork {
     | string
     | undefined;
   /** It has a subnet, but cannot provide the isolation or the encryption that the network has. */
-  lacksProtection?: boolean | undefined;
+  lacksProtection?:
+    | boolean
+    | undefined;
+  /** As in SubnetRecord. Set if that is the only `problem`. */
+  isCutOff?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -447,6 +455,7 @@ function createBaseSubnetRecord(): SubnetRecord {
     problem: "",
     publicKey: undefined,
     isolationProblem: undefined,
+    isCutOff: undefined,
   };
 }
 
@@ -469,6 +478,9 @@ export const SubnetRecord: MessageFns<SubnetRecord> = {
     }
     if (message.isolationProblem !== undefined) {
       writer.uint32(82).string(message.isolationProblem);
+    }
+    if (message.isCutOff !== undefined) {
+      writer.uint32(88).bool(message.isCutOff);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -512,6 +524,11 @@ export const SubnetRecord: MessageFns<SubnetRecord> = {
             message.isolationProblem = reader.string();
             continue;
           }
+          case 11: {
+            if (tag !== 88) break;
+            message.isCutOff = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -533,6 +550,7 @@ export const SubnetRecord: MessageFns<SubnetRecord> = {
     message.problem = object.problem ?? "";
     message.publicKey = object.publicKey ?? undefined;
     message.isolationProblem = object.isolationProblem ?? undefined;
+    message.isCutOff = object.isCutOff ?? undefined;
     return message;
   },
 };
@@ -954,7 +972,13 @@ export const NetworkStatus: MessageFns<NetworkStatus> = {
 };
 
 function createBaseAgentNetwork(): AgentNetwork {
-  return { subnet: undefined, endpoint: undefined, problem: undefined, lacksProtection: undefined };
+  return {
+    subnet: undefined,
+    endpoint: undefined,
+    problem: undefined,
+    lacksProtection: undefined,
+    isCutOff: undefined,
+  };
 }
 
 export const AgentNetwork: MessageFns<AgentNetwork> = {
@@ -970,6 +994,9 @@ export const AgentNetwork: MessageFns<AgentNetwork> = {
     }
     if (message.lacksProtection !== undefined) {
       writer.uint32(32).bool(message.lacksProtection);
+    }
+    if (message.isCutOff !== undefined) {
+      writer.uint32(40).bool(message.isCutOff);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1003,6 +1030,11 @@ export const AgentNetwork: MessageFns<AgentNetwork> = {
             message.lacksProtection = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) break;
+            message.isCutOff = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1022,6 +1054,7 @@ export const AgentNetwork: MessageFns<AgentNetwork> = {
     message.endpoint = object.endpoint ?? undefined;
     message.problem = object.problem ?? undefined;
     message.lacksProtection = object.lacksProtection ?? undefined;
+    message.isCutOff = object.isCutOff ?? undefined;
     return message;
   },
 };

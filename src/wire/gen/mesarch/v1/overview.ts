@@ -8,6 +8,7 @@
 import { appended, readUnknown, writeUnknown } from "../../../protobuf/fields.ts";
 import { Reader } from "../../../protobuf/reader.ts";
 import { Writer } from "../../../protobuf/writer.ts";
+import { FailedLinks } from "./links.ts";
 
 export const protobufPackage = "mesarch.v1";
 
@@ -100,7 +101,11 @@ export interface Faults {
   /** The first few hosts with tasks of an earlier agent. */
   leftovers: LeftoverHost[];
   /** Set if masters or members of etcd have been removed, and none of the others is spare. */
-  shrinkage?: Shrinkage | undefined;
+  shrinkage?:
+    | Shrinkage
+    | undefined;
+  /** Absent while there are none. */
+  links?: FailedLinks | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -621,6 +626,7 @@ function createBaseFaults(): Faults {
     volumeDisks: undefined,
     leftovers: [],
     shrinkage: undefined,
+    links: undefined,
   };
 }
 
@@ -658,6 +664,9 @@ export const Faults: MessageFns<Faults> = {
     }
     if (message.shrinkage !== undefined) {
       Shrinkage.encode(message.shrinkage, writer.uint32(362).fork()).join();
+    }
+    if (message.links !== undefined) {
+      FailedLinks.encode(message.links, writer.uint32(562).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -726,6 +735,11 @@ export const Faults: MessageFns<Faults> = {
             message.shrinkage = Shrinkage.decode(reader, reader.uint32());
             continue;
           }
+          case 70: {
+            if (tag !== 562) break;
+            message.links = FailedLinks.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -757,6 +771,9 @@ export const Faults: MessageFns<Faults> = {
     message.leftovers = object.leftovers?.map((e) => LeftoverHost.fromPartial(e)) || [];
     message.shrinkage = (object.shrinkage !== undefined && object.shrinkage !== null)
       ? Shrinkage.fromPartial(object.shrinkage)
+      : undefined;
+    message.links = (object.links !== undefined && object.links !== null)
+      ? FailedLinks.fromPartial(object.links)
       : undefined;
     return message;
   },

@@ -20,6 +20,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { BackupStatus } from "./backup.ts";
+import { LinkObservations } from "./links.ts";
 import { FailedDisks, FillingDisks, Warning } from "./overview.ts";
 import { EpochId } from "./registry.ts";
 
@@ -73,7 +74,11 @@ export interface PeerHeartbeat {
     | FailedDisks
     | undefined;
   /** Set while leading. Absent from 0.6.0 and earlier. */
-  serving?: ServingState | undefined;
+  serving?:
+    | ServingState
+    | undefined;
+  /** Each is sent once. Absent while all tests of links pass. */
+  links?: LinkObservations | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -166,6 +171,7 @@ function createBasePeerHeartbeat(): PeerHeartbeat {
     clientWarnings: undefined,
     failedDisks: undefined,
     serving: undefined,
+    links: undefined,
   };
 }
 
@@ -236,6 +242,9 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     }
     if (message.serving !== undefined) {
       ServingState.encode(message.serving, writer.uint32(178).fork()).join();
+    }
+    if (message.links !== undefined) {
+      LinkObservations.encode(message.links, writer.uint32(402).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -359,6 +368,11 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
             message.serving = ServingState.decode(reader, reader.uint32());
             continue;
           }
+          case 50: {
+            if (tag !== 402) break;
+            message.links = LinkObservations.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -409,6 +423,9 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
       : undefined;
     message.serving = (object.serving !== undefined && object.serving !== null)
       ? ServingState.fromPartial(object.serving)
+      : undefined;
+    message.links = (object.links !== undefined && object.links !== null)
+      ? LinkObservations.fromPartial(object.links)
       : undefined;
     return message;
   },
