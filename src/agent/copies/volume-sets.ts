@@ -7,6 +7,7 @@ import type { Clock } from "../../util/async/clock.ts";
 import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { CopyError } from "./problems.ts";
+import { SetClock } from "./set-clock.ts";
 
 const RETRY_MS = 30_000;
 const STILL_FREEING = { code: "full", message: "the copy is short of space until its host has freed that of deleted snapshots" } as const;
@@ -45,6 +46,7 @@ export class VolumeSets {
   readonly #pins = new Set<Pin>();
   /** Cancels the next check of a set, by its name. */
   readonly #checks = new Map<string, () => void>();
+  readonly #clocks = new Map<string, { readonly key: SetKey; readonly clock: SetClock }>();
 
   constructor(options: VolumeSetsOptions) {
     this.#options = options;
@@ -74,7 +76,9 @@ export class VolumeSets {
 
   /** Returns the id of a new snapshot of a writer, which is newer than `others`. `isIdle` states that no task uses the set. */
   async takeSnapshot(key: SetKey, { others, isIdle }: { others?: readonly SnapshotId[]; isIdle: boolean }): Promise<SnapshotId> {
-    const id = nextSnapshotId(this.get(key), this.#options.clock.wall(), others);
+    const clock = this.#clockOf(key);
+    const id = nextSnapshotId(this.get(key), clock.snapshotTime(), others);
+    clock.noteSnapshot(id);
     await this.store.takeSnapshot(key, id, isIdle);
     this.watch(key);
     return id;
@@ -93,7 +97,7 @@ export class VolumeSets {
   }
 
   async prune(key: SetKey): Promise<void> {
-    await this.drop(key, surplusOf(this.get(key), this.#options.clock.wall()));
+    await this.drop(key, surplusOf(this.get(key), this.#clockOf(key).expiryTime()));
   }
 
   /** Deletes those of the snapshots that are not being sent or read. Returns false if it deleted none. */
@@ -152,6 +156,16 @@ export class VolumeSets {
   async requireSupport(): Promise<void> {
     const obstacle = await this.store.obstacle();
     if (obstacle !== undefined) throw new CopyError({ code: "unsupported", message: obstacle });
+  }
+
+  #clockOf(key: SetKey): SetClock {
+    const set = this.get(key);
+    const known = this.#clocks.get(nameOf(set.key))?.clock;
+    if (known?.generation === set.state.generation) return known;
+    for (const [name, other] of this.#clocks) if (this.store.find(other.key) === undefined) this.#clocks.delete(name);
+    const clock = new SetClock(this.#options.clock, set);
+    this.#clocks.set(nameOf(set.key), { key: set.key, clock });
+    return clock;
   }
 
   async #check(key: SetKey): Promise<void> {

@@ -18,6 +18,7 @@ import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { Job, Lookup, State, Time } from "./machine/state.ts";
 import type { JobView } from "./machine/views.ts";
 import type { ReadAccess } from "./services-client.ts";
+import { clockOffsetOf } from "../common/clock-stamps.ts";
 
 export interface CronOptions {
   readonly log: Pick<Log, "warn">;
@@ -182,6 +183,7 @@ export class Cron {
   }
 
   #now(): Time {
-    return { wall: Math.floor(this.#clock.wall()), monotonic: this.#clock.now() };
+    const wall = Math.floor(this.#clock.wall());
+    return { wall, monotonic: this.#clock.now(), clockOffset: clockOffsetOf(this.#term, wall) };
   }
 }

@@ -11,7 +11,7 @@ import { withRecordFormat } from "../common/record-format.ts";
 import { LINEAGE_LENGTH } from "../routing/feed.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
 import { CAPABILITIES } from "./api/capabilities.ts";
-import { confirmTerm, FIRST_GENERATION, lineageOf } from "./lineage.ts";
+import { confirmTerm, lineageOf, startOf } from "./lineage.ts";
 import { apply, type ApplyOptions } from "./machine/commands/apply.ts";
 import * as commands from "./machine/commands/commands.ts";
 import type { Feature } from "./machine/feature.ts";
@@ -27,6 +27,7 @@ import type { AcceptOptions } from "./machine/commands/accept-writer.ts";
 import { accept, beginImport, purge, restore, switchVolumes, wipe } from "./machine/commands/volume-commands.ts";
 import { TaskLookups } from "./task-lookups.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, OneOffView, RemovalView, ServicesEvent } from "./views.ts";
+import { clockOffsetOf } from "../common/clock-stamps.ts";
 
 export type { ApplyOptions } from "./machine/commands/apply.ts";
 export { DeploymentConflictError } from "./machine/changes/proposal.ts";
@@ -100,11 +101,11 @@ export class Services {
       ...options.settings,
     };
     const machine = new ServicesMachine(settings, options.features, now());
+    machine.clockOffset = clockOffsetOf(term, now());
+    machine.isStoreFull = term.store.usage.bytes > term.store.usage.maxBytes * FULL_SHARE_OF_STORE;
     await loadStore(term.store, machine.loadOrder, machine, clock);
     machine.finishLoading();
-    // An earlier release may have been the first to run after a restore, at an unknown time.
-    const lineageSince = lineage.since ?? (term.generation > FIRST_GENERATION ? now() : 0);
-    const services = new Services(term, options, machine, now, lineageSince);
+    const services = new Services(term, options, machine, now, startOf(term, lineage, now()));
     await Promise.race([services.#reconciled.promise, services.done]);
     return services;
   }
@@ -282,6 +283,7 @@ export class Services {
 
   #handle(event: SchedulerEvent): void {
     this.#machine.isStoreFull = this.#runner.isStoreFullerThan(FULL_SHARE_OF_STORE);
+    if (event.type === "subscribed") this.#machine.clockOffset = clockOffsetOf(this.#term, this.#now());
     this.#machine.handle(event, this.#now());
   }
 

@@ -15,6 +15,7 @@ import { ownCredentials } from "../transport/own-credentials.ts";
 import type { Outside, Transport } from "../transport/transport.ts";
 import { RemoteStore } from "./remote-store.ts";
 import type { Term } from "./term.ts";
+import { systemClock } from "../../util/async/clock.ts";
 
 /** The framework's `failoverTimeoutSeconds` defaults to a week here. Its `id` is needed only to take over an existing framework. */
 export interface CampaignOptions extends Omit<SchedulerOptions, "connectTimeoutMs" | "authorization"> {
@@ -76,6 +77,8 @@ export class Campaign implements AsyncIterable<Term>, AsyncDisposable {
   #closed: Promise<void> | undefined;
   /** The latest response of a master in the current round. */
   #status: InstanceStatus | undefined;
+  /** The cluster clock in that response, minus the monotonic clock at its arrival. */
+  #clockOffset: number | undefined;
   /** Proposed in later rounds, so that the running tasks are found again after etcd was lost. */
   #frameworkId: string | undefined;
   #knownMasters: readonly string[] = [];
@@ -171,8 +174,13 @@ export class Campaign implements AsyncIterable<Term>, AsyncDisposable {
   #received(status: InstanceStatus): void {
     const isNews = status.activeAddress !== this.#status?.activeAddress;
     this.#status = status;
+    this.#clockOffset = status.clusterClockMs === undefined ? undefined : status.clusterClockMs - this.#now();
     this.#frameworkId = status.frameworkId;
     if (status.term === undefined && isNews) this.#options.onStandby?.(status.activeAddress);
+  }
+
+  #now(): number {
+    return (this.#options.clock ?? systemClock).now();
   }
 
   /** Returns undefined if the campaign was closed, or the term ended before it could be used. */
@@ -187,7 +195,8 @@ export class Campaign implements AsyncIterable<Term>, AsyncDisposable {
     const { term, usage } = this.#status ?? {};
     if (term === undefined || usage === undefined) return this.#rejectOldMaster(session);
     const store = new RemoteStore((call) => connection.callStore(call), usage);
-    return { number: term.number, generation: term.generation, session, store, signal: connection.signal };
+    const clusterClockMs = (): number | undefined => (this.#clockOffset === undefined ? undefined : this.#clockOffset + this.#now());
+    return { number: term.number, generation: term.generation, session, store, clusterClockMs, signal: connection.signal };
   }
 
   /** An older master ignored the instance and subscribed a plain framework. It is removed if it was created by that. */

@@ -194,6 +194,32 @@ test("a writer whose clock is set back still sends snapshots that count as newer
   t.is(b.valueIn(follower.report!.snapshots.at(-1)), "2");
 });
 
+test("a copy keeps getting hourly snapshots after the writer's clock is set back (11.3)", async (t) => {
+  await using world = new MemoryHosts();
+  const [a, b] = [await world.add("a"), await world.add("b")];
+  await a.run({ action: "write" });
+  const follower = await b.run({ action: "follow", source: a.set, everySeconds: 3_600, keep: { hourly: 24, daily: 0 } });
+  world.clock.setWall(world.clock.wall() - 100 * HOUR);
+  await world.pass(3 * HOUR + MINUTE);
+  t.is(follower.report!.snapshots.length, 4);
+});
+
+test("a recovered writer keeps its inherited snapshots when its clock jumps ahead, until their time has passed (11.3)", async (t) => {
+  await using world = new MemoryHosts();
+  const [a, b] = [await world.add("a"), await world.add("b")];
+  const keep = { hourly: 4, daily: 0 };
+  await a.run({ action: "write" });
+  const follower = await b.run({ action: "follow", source: a.set, everySeconds: 3_600, keep });
+  await world.pass(2 * HOUR + MINUTE);
+  await b.kill(follower);
+  await b.run({ action: "write", generation: 2, from: "latest", keep });
+  world.clock.setWall(world.clock.wall() + 100 * HOUR);
+  await world.pass(5 * MINUTE);
+  t.is(b.stored.length, 3);
+  await world.pass(4 * HOUR);
+  t.is(b.stored.length, 1);
+});
+
 test("a follower learns nothing about the set of another owner (21.1)", async (t) => {
   await using world = new MemoryHosts();
   const { a } = await copiedPair(world);

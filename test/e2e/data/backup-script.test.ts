@@ -103,6 +103,15 @@ for (const helpers of ["busybox", "host"] as const)
     await restore(EXIT.otherVolumes, backups[1].short_id);
   });
 
+test("a backup with a future date does not make the retention delete the new one (11.3)", async (t) => {
+  const { repository, wrap, backUp } = setUp(t);
+  wrap('case "$*" in *--force*) set -- "$@" --time "2100-01-01 00:00:00";; esac');
+  await backUp(0, "good");
+  wrap();
+  await backUp(EXIT.misdated, "good");
+  t.is(readdirSync(join(repository, "snapshots")).length, 2);
+});
+
 test("a deletion that restic only pretends is noticed, and only an old lock is removed", async (t) => {
   const { directory, repository, wrap, backUp } = setUp(t);
   await backUp(0, "good");

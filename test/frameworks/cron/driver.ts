@@ -47,7 +47,7 @@ export class SimulatedCluster extends Harness<string> {
   }
 
   get now() {
-    return { wall: Math.floor(START + this.monotonic + this.skewMs), monotonic: this.monotonic };
+    return { wall: Math.floor(START + this.monotonic + this.skewMs), monotonic: this.monotonic, clockOffset: START + this.skewMs };
   }
 
   get hasOffers(): boolean {

@@ -30,10 +30,13 @@ export class SimulatedCluster extends Harness<Uint8Array> {
   readonly responses = new Map<string, InverseOfferResponse["type"]>();
   /** Called after each output of the machine has taken effect. */
   onStep: () => void = () => {};
+  /** Without it, later terms store their times as release 0.6.0 does. */
+  hasClusterClock = true;
   readonly #settings: Partial<Settings>;
   /** The tasks that change at the next tick. */
   readonly #changing = new Set<SimulatedTask>();
   #terms = 0;
+  #clockErrorMs = 0;
   /** The framework crashes after this many more writes and calls. */
   #crashAfter = Infinity;
 
@@ -45,7 +48,13 @@ export class SimulatedCluster extends Harness<Uint8Array> {
   }
 
   get now(): number {
-    return START + this.monotonic;
+    return START + this.monotonic + this.#clockErrorMs;
+  }
+
+  /** Begins a term whose time of day is wrong by this much. */
+  takeOverWithClock(errorMs: number): void {
+    this.#clockErrorMs = errorMs;
+    this.takeOver();
   }
 
   get roles(): readonly string[] {
@@ -118,6 +127,7 @@ export class SimulatedCluster extends Harness<Uint8Array> {
     const idPrefix = `lineage${this.scenario.state.epoch.generation}-${++this.#terms}-`;
     const isRestored = this.scenario.state.epoch.generation > 1;
     this.machine = new ServicesMachine({ ...defaultSettings, idPrefix, isRestored, principal: "services", ...this.#settings }, features, this.now);
+    if (this.hasClusterClock) this.machine.clockOffset = this.now - this.monotonic;
     const keys = [...this.store.keys()].sort();
     for (const prefix of this.machine.loadOrder) for (const key of keys) if (key.startsWith(prefix)) this.machine.load(key, this.store.get(key)!);
     this.machine.finishLoading();

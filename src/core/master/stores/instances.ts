@@ -15,7 +15,7 @@ import { type Admission, admit, wasRemoved } from "../frameworks/admission.ts";
 import * as frameworks from "../frameworks/subscribe.ts";
 import { formatError, raiseFormat } from "../state/format.ts";
 import * as setBack from "../state/set-back.ts";
-import { type MasterState, wallClock } from "../state/state.ts";
+import { type MasterState, wallClock, whenClockShows } from "../state/state.ts";
 import type { Input } from "../step/input.ts";
 import type { Tx } from "../step/tx.ts";
 import { newStoreError, usageOf } from "./room.ts";
@@ -165,7 +165,8 @@ function hostRecord({ id, host }: Instance): InstanceHost | undefined {
 function activate(state: MasterState, tx: Tx, input: SubscribeInput, admission: Admitted, storeId: string): void {
   const { generation, term, frameworkId, address } = state.tables.stores.get(storeId)!;
   standbys.markAlive(state, storeId, tx.now, false);
-  const status = { term: { generation, number: term }, frameworkId, activeAddress: address, usage: usageOf(state, storeId) };
+  const clusterClockMs = Math.floor(tx.now - whenClockShows(state, 0));
+  const status = { term: { generation, number: term }, frameworkId, activeAddress: address, usage: usageOf(state, storeId), clusterClockMs };
   tx.send({ kind: "instanceStatus", subscription: input.subscription, status });
   frameworks.establish(state, tx, input, admission);
 }

@@ -12,9 +12,9 @@ const MAX_USED_RANGES = 4;
 const RECONCILE_POLL_MS = 100;
 
 /** The job's due times, without those that may have run already. */
-export function unusedTimes({ definition: { spec, scheduledAt, dialect }, state: { used } }: Job): Schedule {
+export function unusedTimes({ definition: { spec, scheduledAt, dialect }, state: { used, checkedAt } }: Job): Schedule {
   if (spec.schedule === undefined) return () => undefined;
-  const schedule = scheduleOf(spec.schedule, spec.scheduleTimeZone, scheduledAt, dialect);
+  const schedule = scheduleOf(spec.schedule, spec.scheduleTimeZone, scheduledAt, dialect, checkedAt < scheduledAt);
   return (after) => {
     let next = schedule(after);
     for (const [from, to] of used) if (next !== undefined && next >= from && next <= to) next = schedule(to);
@@ -30,8 +30,8 @@ export function upcomingTimes(job: Job, count: number): number[] {
 
 /** Continues the schedule with its first due time after `after`. */
 export function continueAfter(state: State, job: Job, after: number): void {
-  job.state.nextDueAt = job.state.isPaused ? undefined : unusedTimes(job)(after);
   job.state.checkedAt = state.now.wall;
+  job.state.nextDueAt = job.state.isPaused ? undefined : unusedTimes(job)(after);
   state.save(job);
   armSchedule(state, job);
 }

@@ -7,6 +7,7 @@ import { recordWithoutRun } from "./history.ts";
 import { type DefinitionRecord, type GenerationRecord, type JobState, keys } from "./records.ts";
 import { endAttempt, registerRun, reviewRun } from "./runs.ts";
 import { activeRunsOf, type Job, type State } from "./state.ts";
+import { readStamp } from "../../common/clock-stamps.ts";
 
 const RESTORED = "the cluster was restored from an earlier backup, so it may have run; it is not repeated";
 const utf8 = new TextDecoder();
@@ -64,14 +65,15 @@ function activate(state: State, job: Job): void {
   if (job.state.generation !== state.term.generation) recoverFromRestore(state, job);
   armSchedule(state, job);
   for (const active of activeRunsOf(state, job)) {
-    const { launch, notBefore, stopReason } = active.run;
+    const { launch, notBefore, notBeforeStamp, stopReason } = active.run;
     if (launch !== undefined) {
       const { offerId, frameworkId } = launch;
       const origin = offerId === undefined ? earliestOrigin(launch) : { offerId, frameworkId };
       state.tracker.adopt(active.key, { ...launch, origin, hasStarted: launch.startedAt !== undefined });
       if (stopReason !== undefined) state.tracker.kill(active.key);
     } else if (notBefore !== undefined) {
-      active.readyAt = state.now.monotonic + Math.min(notBefore - state.now.wall, job.definition.spec.retryDelay * 1_000);
+      const retryAt = readStamp(state.now.clockOffset, notBeforeStamp, notBefore) ?? notBefore;
+      active.readyAt = state.now.monotonic + Math.min(retryAt - state.now.wall, job.definition.spec.retryDelay * 1_000);
     }
     reviewRun(state, active);
   }

@@ -11,6 +11,7 @@
  * it leaves the job's state in the write that adds it to the history.
  */
 import type { Owner } from "../../../sdk/index.ts";
+import type { ClockStamp } from "../../common/clock-stamps.ts";
 import type { JobSpec } from "../jobs/job.ts";
 import type { Dialect } from "../schedules/dialects.ts";
 
@@ -72,6 +73,7 @@ export interface Run {
   drops?: number | undefined;
   /** The end of the pause before a retry. */
   notBefore?: number | undefined;
+  notBeforeStamp?: ClockStamp | undefined;
   launch?: LaunchRecord | undefined;
   /** Why the run is being killed. */
   stopReason?: string | undefined;

@@ -6,6 +6,7 @@ import { record, recordWithoutRun } from "./history.ts";
 import { busyParentOf, childrenOf, hasStartingChild, isYielding, wakeChildren } from "./parents.ts";
 import type { HistoryEntry, Run, Trigger } from "./records.ts";
 import { type ActiveRun, activeRunsOf, type Job, principalOf, runKey, type State } from "./state.ts";
+import { stampOf } from "../../common/clock-stamps.ts";
 
 /** A failover drops a launch once or twice. More drops suggest a broken agent, so they are followed by exponential backoff. */
 const IMMEDIATE_RELAUNCHES = 3;
@@ -137,7 +138,8 @@ export function endAttempt(state: State, active: ActiveRun, result: AttemptResul
   clearLaunch(state, active);
   active.launchFailure = undefined;
   if (willRetry) {
-    Object.assign(run, { attempt: attempt + 1, drops: undefined, notBefore: state.now.wall + retryDelay * 1_000 });
+    const notBefore = state.now.wall + retryDelay * 1_000;
+    Object.assign(run, { attempt: attempt + 1, drops: undefined, notBefore, notBeforeStamp: stampOf(state.now.clockOffset, notBefore) });
     active.readyAt = state.now.monotonic + retryDelay * 1_000;
     return reviewRun(state, active);
   }

@@ -2,6 +2,7 @@
 import { Deadlines, type PipelineChange, TaskTracker } from "../../../sdk/index.ts";
 import { recordBytes } from "../../common/accounts.ts";
 import { ConstraintChecker } from "../../common/constraints.ts";
+import type { ClockOffset } from "../../common/clock-stamps.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import { Roles } from "../../common/roles.ts";
 import type { AccessRequest } from "../../common/service-access.ts";
@@ -18,6 +19,7 @@ const LAUNCH_CREDIT_MS = 1_000;
 export interface Time {
   readonly wall: number;
   readonly monotonic: number;
+  readonly clockOffset?: ClockOffset;
 }
 
 export interface TermInfo {

@@ -52,12 +52,14 @@ export function parseInterval(text: string): Interval {
  *
  * @param named the job's time zone. As in Chronos, it replaces the offset of the start.
  * @param definedAt the start of an interval that has none.
+ * @param isSetBack an endless interval without a start also occurs before `definedAt`, so that it does not wait for the clock.
  */
 export function nextOccurrence(
   { count, start, period }: Interval,
   named: TimeZone | undefined,
   definedAt: number,
   after: number,
+  isSetBack: boolean = false,
 ): number | undefined {
   const zone = named ?? TimeZone.fixed(start?.offsetMs ?? 0);
   const local = start?.local ?? definedAt + zone.offsetAt(definedAt);
@@ -66,8 +68,9 @@ export function nextOccurrence(
     const isElapsedTime = index === 0 || period.months + period.days === 0;
     return (isElapsedTime ? first : zone.instantOf(addMonths(local, index * period.months) + index * period.days * DAY_MS)) + index * period.ms;
   };
+  const lowest = isSetBack && start === undefined && count === Infinity ? -Infinity : 0;
   // The estimate is low by at most a few periods.
-  let index = Math.max(0, Math.floor((after - first) / Math.max(1, meanLengthMs(period))) - 1);
+  let index = Math.max(lowest, Math.floor((after - first) / Math.max(1, meanLengthMs(period))) - 1);
   while (index < count && occurrence(index) <= after) index += 1;
   return index < count && occurrence(index) <= LAST_INSTANT ? occurrence(index) : undefined;
 }

@@ -17,12 +17,13 @@ export function isInterval(text: string): boolean {
  *
  * @param zoneName default UTC, or the offset of the interval's start.
  * @param definedAt the start of an interval that has none.
+ * @param isSetBack the clock was set back to before `definedAt`.
  */
-export function scheduleOf(text: string, zoneName: string | undefined, definedAt: number, dialect?: Dialect): Schedule {
+export function scheduleOf(text: string, zoneName: string | undefined, definedAt: number, dialect?: Dialect, isSetBack: boolean = false): Schedule {
   const zone = zoneName === undefined ? undefined : TimeZone.named(zoneName);
   if (!isInterval(text)) return (after) => nextMatch(text, zone ?? TimeZone.fixed(0), after, dialect);
   const interval = parseInterval(text);
-  return (after) => nextOccurrence(interval, zone, definedAt, after);
+  return (after) => nextOccurrence(interval, zone, definedAt, after, isSetBack);
 }
 
 /** Applies the rules that only a new or changed schedule must meet, and returns the dialect to store with it. Throws "invalid". */

@@ -37,6 +37,7 @@ import { routingProblems } from "../features/routes/problems.ts";
 import { Services, servicesInfo } from "../services.ts";
 import { exportSpans } from "../features/traces/exporter.ts";
 import { UsageStore } from "../features/usage/usage-store.ts";
+import { ClockWatch } from "./clock-watch.ts";
 
 export interface ServicesHostOptions {
   /** The port of the DNS server; 0 switches it off. */
@@ -114,6 +115,7 @@ export function servicesFramework(
   usageStore: UsageStore,
   { port: dnsPort, domains, volumeRetentionMs }: ServicesHostOptions,
 ): Framework {
+  const clockWatch = new ClockWatch(systemClock);
   return {
     ...servicesInfo,
     agentEndpoints: [
@@ -126,6 +128,7 @@ export function servicesFramework(
     acceptsDeployers: true,
     async start(term, { log, count, principal, url, cluster, exportFailure, spans }) {
       const { signal, session } = term;
+      void clockWatch.watch(term, log);
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;
       const dnsDomain = dnsPort === 0 ? undefined : domains[0];
       const findTask = (taskId: string): Promise<TaskView> => operator.task(taskId, { signal });

@@ -38,9 +38,10 @@ import { isDeploying, type Service, type State } from "./state.ts";
 import { loadHistory } from "./history/history.ts";
 import { loadPage, type PastPage } from "./history/past-instances.ts";
 import { loadLoss } from "./volumes/losses.ts";
-import { addRemoval, purgeRemoval, transferVolumes } from "./volumes/removals.ts";
+import { addRemoval, purgeRemoval, resumeRetention, transferVolumes } from "./volumes/removals.ts";
 import { resumeSwitch } from "./volumes/set-aside.ts";
 import { loadVolume } from "./volumes/volumes.ts";
+import { parseTimedRecord } from "./past-times.ts";
 
 const loaders: Readonly<Record<string, Loader>> = {
   "group/": (state, value) => {
@@ -55,7 +56,7 @@ const loaders: Readonly<Record<string, Loader>> = {
   },
   "changed/": (state, value) => loadSecretHistory(state, parseRecord<SecretHistory>(value)),
   "service/": (state, value) => {
-    const record = parseRecord<ServiceRecord>(value);
+    const record = parseTimedRecord<ServiceRecord>(state, value);
     joinDeployment(state, addService(state, record));
     return record.owner.principal;
   },
@@ -73,7 +74,7 @@ const loaders: Readonly<Record<string, Loader>> = {
   },
   "failure/": (state, value, key) => {
     const service = state.services.get(key.slice(key.indexOf("/")));
-    if (service !== undefined) service.lastFailure = parseRecord<Failure>(value);
+    if (service !== undefined) service.lastFailure = parseTimedRecord<Failure>(state, value);
     return service?.record.owner.principal;
   },
   "history/": (state, value, key) => {
@@ -95,11 +96,12 @@ const loaders: Readonly<Record<string, Loader>> = {
     return "";
   },
   "instance/": (state, value) => {
-    const record = parseRecord<InstanceRecord>(value);
+    const record = parseTimedRecord<InstanceRecord>(state, value);
     const service = state.services.get(record.serviceId);
     if (service?.versions.has(record.runVersion) !== true) return undefined;
     const instance = addInstance(state, service, record);
     state.instances.unconfirmed.add(instance);
+    state.lastSecretAt = Math.max(state.lastSecretAt, record.secretsAsOf ?? 0);
     if (predatesRestore(state, parseTaskId(record.taskId).uuid)) noteSurvivor(state, record.serviceId);
     const { taskId, launch, startedAt, stopReason, isDisplaced } = record;
     state.tracker.adopt(taskId, { taskId, agentId: launch!.agentId, origin: originOf(state, record), hasStarted: startedAt !== undefined });
@@ -125,7 +127,7 @@ const loaders: Readonly<Record<string, Loader>> = {
     return addRemoval(state, { ...record, app: withOriginalRoutes(record.app) }).record.owner.principal;
   },
   "volume/": (state, value) => {
-    const record = parseRecord<VolumeRecord>(value);
+    const record = parseTimedRecord<VolumeRecord>(state, value);
     return loadVolume(state, record) ? record.owner : undefined;
   },
   "lost/": (state, value) => {
@@ -154,6 +156,7 @@ export function loadEntry(state: State, loader: Loader, key: string, value: Uint
 
 /** Drops the deployments whose services are all done, and finishes the changes that were stored in part. */
 export function finishLoading(state: State): void {
+  for (const { record } of state.volumes.removals.values()) resumeRetention(state, record);
   for (const feature of state.features) feature.finishLoading?.(state);
   finishLoadingSets(state);
   for (const { id, pending } of state.rollouts.deployments.values()) if (pending === 0) state.rollouts.deployments.delete(id);

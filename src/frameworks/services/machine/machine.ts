@@ -1,5 +1,6 @@
 /** The services framework's decisions: inputs and the time in; writes, calls and events out. It does no I/O and reads no clock. */
 import type { PipelineChange, SchedulerEvent, TrackerCall } from "../../../sdk/index.ts";
+import type { ClockOffset } from "../../common/clock-stamps.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import { drainTracker } from "../../common/tracking.ts";
 import type { ServicesEvent } from "../views.ts";
@@ -119,6 +120,11 @@ export class ServicesMachine {
   get isReconciled(): boolean {
     const state = this.#state;
     return state.instances.unconfirmed.size + state.orphans.unconfirmed.size === 0 && !isSettling(state);
+  }
+
+  /** Set it before the first `load`, and after each subscription. */
+  set clockOffset(offset: ClockOffset) {
+    this.#state.clockOffset = offset;
   }
 
   set isStoreFull(isFull: boolean) {

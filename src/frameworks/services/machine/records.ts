@@ -23,6 +23,7 @@
  */
 import type { HealthState } from "../../../core/model/workload-health.ts";
 import type { DiskFailure, LaunchOrigin, Owner, Project, Silence } from "../../../sdk/index.ts";
+import type { ClockStamp } from "../../common/clock-stamps.ts";
 import type { App, Group, Network } from "../definitions/app.ts";
 import type { InstanceImage } from "../launch/image.ts";
 import type { Action, HistoryEvent, InstancePort, RolloutFailure, StepView, StopReason } from "../views.ts";
@@ -170,6 +171,7 @@ export interface RemovalRecord {
   readonly indexes: readonly number[] | undefined;
   /** Undefined until a purge, or until the host of `setAside` returns. Release 0.3.0 then sets no deadline either. */
   readonly keptUntil: number | undefined;
+  readonly keptUntilStamp?: ClockStamp | undefined;
   readonly setAside?: SetAside | undefined;
 }
 
@@ -210,6 +212,11 @@ export interface InstanceRecord {
   /** Kept until the task runs, to ask whether the launch arrived. Release 0.2.0 does not store it. */
   readonly origin?: LaunchOrigin | undefined;
   readonly startedAt?: number | undefined;
+  readonly startStamp?: ClockStamp | undefined;
+  /** For the time that the masters last reported with TASK_UNREACHABLE, if its service waits for unreachable instances. */
+  readonly unreachableStamp?: ClockStamp | undefined;
+  /** If it has secrets: the latest time in any history of a secret at its launch. Releases up to 0.6.0 do not store it. */
+  readonly secretsAsOf?: number | undefined;
   readonly stopReason?: StopReason | undefined;
   /** Set while its primary check passes; see instances/primary.ts. */
   readonly primaryRank?: number | undefined;

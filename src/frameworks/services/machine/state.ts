@@ -1,6 +1,7 @@
 /** The state of the services machine, and the output that its handlers collect. Each folder defines its own part. */
 import type { HealthState } from "../../../core/model/workload-health.ts";
 import { Deadlines, type PipelineChange, TaskTracker } from "../../../sdk/index.ts";
+import type { ClockOffset } from "../../common/clock-stamps.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import type { Failure, HistoryEvent, ServicesEvent } from "../views.ts";
 import { OwnerIndex } from "./changes/owner-index.ts";
@@ -107,8 +108,9 @@ export class State {
   readonly settings: Settings;
   readonly features: readonly Feature[];
   readonly termStartedAt: number;
-  /** Milliseconds since 1970. It never goes back. */
+  /** Milliseconds since 1970. It does not jump within a term, but may between terms (11.3). */
   now: number;
+  clockOffset: ClockOffset;
   /** New instances wait while this is set. */
   isStoreFull: boolean = false;
   /** Undefined while the framework is disconnected. */
@@ -148,6 +150,8 @@ export class State {
   readonly dirty = new Set<Service>();
   /** The time in the newest version. */
   lastVersionAt: number = 0;
+  /** The latest time in a history of a secret. */
+  lastSecretAt: number = 0;
   #serial: number = 0;
 
   writes: PipelineChange[] = [];

@@ -8,12 +8,13 @@
 import { RESTIC_VERSION } from "../../../../core/model/images/restic.ts";
 
 export const EXIT = {
-  /** Those up to 29 follow a complete backup, and the first three also a check that has passed, if one was due. */
+  /** Those up to 29 follow a complete backup, and all but 23 and 24 also a check that has passed, if one was due. */
   otherData: 20,
   retention: 21,
   retentionLocked: 22,
   unchecked: 23,
   damaged: 24,
+  misdated: 25,
   password: 30,
   bucket: 31,
   keys: 32,
@@ -38,6 +39,9 @@ const LOCKED = "another program has locked the repository. A lock that it has le
 const PROBLEMS: Readonly<Record<Exclude<keyof typeof EXIT, "otherData">, string>> = {
   retention: "the data was saved, but old backups could not be deleted. Let the S3 key delete objects, or set durability.backup.keep to all",
   retentionLocked: `the data was saved, but old backups could not be deleted: ${LOCKED}`,
+  misdated:
+    "the data was saved, but an earlier backup has a later date, because a clock is or was wrong. Until that date, no backup is deleted, and " +
+    "latest means that one. Correct the host's clock, or remove the misdated backups with restic forget",
   unchecked: "the data was saved, but the check of the repository did not finish. Check the S3 server, or raise durability.backup.timeoutSeconds",
   damaged:
     "the repository is damaged, so even its newest backups may not restore. Set durability.backup.repository to a new path, and apply the " +
@@ -190,6 +194,7 @@ check() {
  * Without `--force`, restic skips a file whose times, size and inode are unchanged. But a snapshot can have the time of a write without
  * its data, and a write through `mmap` need not change any time.
  * `unlock` also removes the lock of a live process in another container on this host, so it runs only when a lock is 30 minutes old.
+ * `forget` goes by dates, so it runs only if the new backup has the latest one. Otherwise it could delete just that backup.
  * `forget` exits with 0 although a deletion was refused, so a second pass checks its result.
  */
 const BACK_UP = String.raw`
@@ -209,12 +214,16 @@ own="lineage=$BACKUP_LINEAGE" unchecked=
 locking backup --force --host "$BACKUP_HOST" --tag "$BACKUP_TAGS" "$BACKUP_ROOT"
 status=$?
 cat "$out"
+saved=$(sed -n 's/^snapshot \([0-9a-f]*\) saved$/\1/p' "$out")
 if [ $status = 3 ]; then
   cat "$log" >&2
-  run forget "$(sed -n 's/^snapshot \([0-9a-f]*\) saved$/\1/p' "$out")"
+  run forget "$saved"
 fi
 [ $status = 0 ] || fail $status
 [ -z "$BACKUP_CHECK_PARTS" ] || check || unchecked=${EXIT.unchecked}
+run --no-lock snapshots --json --host "$BACKUP_HOST" || { [ -n "$BACKUP_KEEP" ] || leave 0; leave ${EXIT.retention}; }
+listed=$(rows)
+echo "$listed" | awk -v own="$BACKUP_LINEAGE" -v id="$saved" '$3 == own { last = $2 } END { exit (id != "" && index(last, id) != 1) }' || leave ${EXIT.misdated}
 if [ -n "$BACKUP_KEEP" ]; then
   set -- forget --host "$BACKUP_HOST" --tag "$own" --group-by '' $BACKUP_KEEP
   locking "$@" --prune
@@ -224,8 +233,7 @@ if [ -n "$BACKUP_KEEP" ]; then
   [ $status = 0 ] && ! grep -qi 'unable to remove' "$out" "$log" || leave ${EXIT.retention}
   run --no-lock "$@" --dry-run --json && ! grep -q '"remove":\[{' "$out" || leave ${EXIT.retention}
 fi
-run --no-lock snapshots --json --host "$BACKUP_HOST" || leave 0
-rows | awk -v own="$BACKUP_LINEAGE" '$3 != own { found = 1 } END { exit !found }' && leave ${EXIT.otherData}
+echo "$listed" | awk -v own="$BACKUP_LINEAGE" 'NF && $3 != own { found = 1 } END { exit !found }' && leave ${EXIT.otherData}
 leave 0
 `;
 

@@ -1,6 +1,6 @@
 /** Connects the backups of volumes to the core. */
 import type { Feature } from "../../machine/feature.ts";
-import { parseRecord } from "../../machine/records.ts";
+import { parseTimedRecord } from "../../machine/past-times.ts";
 import { type BackupRecord, BackupState } from "./machine/backup-state.ts";
 import { applyBackupChange, dropBackups, loadBackups } from "./machine/backup-tasks.ts";
 import { backupViews, restoreWaits } from "./machine/backup-views.ts";
@@ -8,7 +8,7 @@ import { awaitsRestore } from "./machine/restores.ts";
 import { reviewBackups } from "./machine/review.ts";
 
 export const backups: Feature = {
-  loaders: { "backup/": (state, value) => loadBackups(state, parseRecord<BackupRecord>(value)) },
+  loaders: { "backup/": (state, value) => loadBackups(state, parseTimedRecord<BackupRecord>(state, value)) },
   taskChanged: applyBackupChange,
   needsCopiesFormat: (state) => state.of(BackupState).restoring.size > 0,
   review: reviewBackups,

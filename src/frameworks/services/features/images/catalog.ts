@@ -59,9 +59,14 @@ export class Catalog {
   claims: number = 0;
   readonly #holders: Map<string, Holder> = new Map();
   readonly #lineageSince: number;
+  readonly #wallLeadMs: number;
 
-  /** `lineageSince` is the time at which the framework's store in etcd was created or restored. */
-  constructor(lineageSince: number) {
+  /**
+   * @param lineageSince the time of day at which the framework's store in etcd was created or restored.
+   * @param wallLeadMs how far the time of day is ahead of the `now` that the methods receive.
+   */
+  constructor(lineageSince: number, wallLeadMs: number = 0) {
+    this.#wallLeadMs = wallLeadMs;
     this.#lineageSince = lineageSince;
   }
 
@@ -119,7 +124,7 @@ export class Catalog {
     for (const [key, entry] of this.entries) {
       entry.uses = uses.get(key) ?? [];
       // The definitions of orphans are unknown.
-      const mayHaveOrphans = this.#predatesLineage(entry) && (ownersWithOrphans.has(entry.owner) || ownersWithOrphans.has(undefined));
+      const mayHaveOrphans = this.#predatesLineage(entry, now) && (ownersWithOrphans.has(entry.owner) || ownersWithOrphans.has(undefined));
       if (entry.uses.length > 0 || mayHaveOrphans) entry.neededAt = now;
       if (mayHaveOrphans) entry.pendingUntil = now + PENDING_MS;
       // A removal is remembered for a while, because an instance may still be copying the image.
@@ -137,7 +142,8 @@ export class Catalog {
   dispensable(owner: string, now: number): Entry[] {
     const rank = (entry: Entry): number => (entry.uses.length > 0 ? 1 : this.#awaitsOwner(entry, now) ? 2 : 0);
     // It was uploaded to the previous active instance, and its apply may still come.
-    const isInherited = ({ uses, lastClaim, storedAt }: Entry): boolean => uses.length === 0 && lastClaim === 0 && now < storedAt + PENDING_MS;
+    const isInherited = ({ uses, lastClaim, storedAt }: Entry): boolean =>
+      uses.length === 0 && lastClaim === 0 && Math.abs(now + this.#wallLeadMs - storedAt) < PENDING_MS;
     const lastUse = ({ uses, storedAt }: Entry): number => uses.reduce((latest, { version = "" }) => Math.max(latest, Date.parse(version)), storedAt);
     return [...this.entries.values()]
       .filter((entry) => entry.owner === owner && !entry.isRemoved && entry.pendingUntil <= now && !isInherited(entry))
@@ -154,11 +160,12 @@ export class Catalog {
 
   /** A restore may have lost the definition that uses it. */
   #awaitsOwner(entry: Entry, now: number): boolean {
-    return this.#predatesLineage(entry) && now < this.#lineageSince + RESTORE_GRACE_MS;
+    return this.#predatesLineage(entry, now) && now + this.#wallLeadMs < this.#lineageSince + RESTORE_GRACE_MS;
   }
 
-  #predatesLineage({ storedAt }: Entry): boolean {
-    return storedAt < this.#lineageSince;
+  /** An image with a future date was stored before a clock was set back, so it may have any age. */
+  #predatesLineage({ storedAt }: Entry, now: number): boolean {
+    return storedAt < this.#lineageSince || storedAt > now + this.#wallLeadMs + PENDING_MS;
   }
 
   #holdersOf(image: ImageId, now: number): Holder[] {

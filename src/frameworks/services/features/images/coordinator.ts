@@ -54,7 +54,7 @@ export class Coordinator {
     this.#options = options;
     this.replica = replica;
     this.jobImages = options.jobImages;
-    this.catalog = new Catalog(definitions.lineageSince);
+    this.catalog = new Catalog(definitions.lineageSince, replica.clock.wall() - replica.now());
     this.#startedAt = replica.now();
     this.#reviews = new Wakeup(replica.clock);
     const stopListening = replica.onChange(() => this.#reportOwn());

@@ -123,7 +123,7 @@ export class Uploads {
       if (target !== store) for (const blob of sent) await store.take(blob, target);
       // The claim comes first, because it ends an earlier removal of this image.
       coordinator.claim({ owner, digest });
-      await store.addImage(manifest, coordinator.replica.now(), [project ?? serviceId]);
+      await store.addImage(manifest, Math.floor(coordinator.replica.clock.wall()), [project ?? serviceId]);
       return coordinator.stored({ owner, digest });
     });
   }

@@ -13,6 +13,7 @@ import { wasScaledDuring } from "../changes/rollout-attempts.ts";
 import { clearFailure, failRollout } from "../rollout/rollout-failures.ts";
 import { scoreOf } from "../rollout/rollout-progress.ts";
 import { attemptOf, failureOf, isStopped, liveStep, needsStep, rollsBack, stepView } from "../rules/rollout-view.ts";
+import { pastTime } from "../past-times.ts";
 
 const DEFAULT_DEADLINE_SECONDS = 600;
 const CRASH_LOOP_FAILURES = 5;
@@ -85,7 +86,9 @@ function causeOf(state: State, service: Service): string {
   const { lastFailure, record } = service;
   const { attemptId, version } = record.deployment!;
   const isCurrent =
-    lastFailure !== undefined && (attemptId !== undefined || lastFailure.at >= Date.parse(version)) && lastFailure.version >= runVersion;
+    lastFailure !== undefined &&
+    (attemptId !== undefined || lastFailure.at >= pastTime(state, Date.parse(version))) &&
+    lastFailure.version >= runVersion;
   const wait = holderWait(state, currentVersion(service).app, record.owner.principal);
   if (wait !== undefined) return wait;
   if (needsStep(service)) {

@@ -32,6 +32,7 @@ import { emitInstance, forgetInstance, reviewInstance } from "../instances/insta
 import { applyOneOffChange } from "../tasks/one-offs.ts";
 import { addOrphan, forgetOrphan, updateOrphan } from "../instances/orphans.ts";
 import { countFailure } from "../instances/stability.ts";
+import { readStamp, stampOf } from "../../../common/clock-stamps.ts";
 
 const MAX_MESSAGE_LENGTH = 1_000;
 /** A failover drops the launches that are in flight, so a few drops in a row are retried without a delay. */
@@ -86,16 +87,16 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   const isReconciled = state.instances.unconfirmed.delete(instance);
   const isUnreachable = status.state === TaskState.TASK_UNREACHABLE;
   const hasStarted = status.state === TaskState.TASK_RUNNING && instance.record.startedAt === undefined;
-  if (hasStarted)
-    updateInstance(state, instance, { startedAt: isReconciled ? recoveredStart(state, instance, status) : state.now, origin: undefined });
+  if (hasStarted) {
+    const startedAt = isReconciled ? recoveredStart(state, instance, status) : state.now;
+    updateInstance(state, instance, { startedAt, startStamp: stampOf(state.clockOffset, startedAt), origin: undefined });
+  }
   // A host that has rebooted reports its tasks as running just before it reports them as gone, so surplus.ts decides which instance stays.
   if (instance.phase === "unreachable" && instance.isLost && !isUnreachable && !runsOnEveryHost(instance.service))
     updateInstance(state, instance, { isReplaced: true });
   instance.phase = isUnreachable ? "unreachable" : instance.record.startedAt === undefined ? "staging" : "running";
   instance.status = { state: status.state, message: status.message?.slice(0, MAX_MESSAGE_LENGTH) };
-  instance.unreachableSince = isUnreachable
-    ? (instance.unreachableSince ?? Math.min(state.now, millisecondsOf(status.unreachableTime) ?? state.now))
-    : undefined;
+  instance.unreachableSince = isUnreachable ? (instance.unreachableSince ?? beginUnreachable(state, instance, status)) : undefined;
   const addresses = status.containerStatus?.networkInfos.flatMap(({ ipAddresses }) => ipAddresses.flatMap(({ ipAddress }) => ipAddress ?? [])) ?? [];
   const isBackend = instance.published.isListed || instance === instance.service.primary;
   if (isBackend && addresses.length > 0 && addresses[0] !== instance.addresses[0]) backendsChanged(state, instance.service.record.id);
@@ -129,6 +130,18 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   if (wasHealthy !== healthOf(instance)) emitInstance(state, instance, "health");
   if (hasStarted) replaceIfOtherImage(state, instance);
   reviewInstance(state, instance);
+}
+
+/** Returns since when the instance has been unreachable. The leader's time of day may be wrong, so a wait does not count from that (11.3). */
+function beginUnreachable(state: State, instance: Instance, status: TaskStatus): number {
+  const reportedAt = millisecondsOf(status.unreachableTime) ?? state.now;
+  const strategy = currentVersion(instance.service).app.unreachableStrategy;
+  const hasWait = runsOnEveryHost(instance.service) || (strategy !== "disabled" && strategy.expungeAfterSeconds > 0);
+  if (!hasWait || state.clockOffset === undefined) return Math.min(state.now, reportedAt);
+  const since = readStamp(state.clockOffset, instance.record.unreachableStamp, reportedAt);
+  if (since !== undefined) return Math.min(state.now, since);
+  if (!state.isStoreFull) updateInstance(state, instance, { unreachableStamp: stampOf(state.clockOffset, state.now, reportedAt) });
+  return state.now;
 }
 
 /**

@@ -17,6 +17,7 @@ import type { Coverage, Slot } from "./roster.ts";
 import { reviewCoverage } from "./selection.ts";
 import { removeSlot, setSlotVersion } from "./slots.ts";
 import { isPaused, versionFor } from "./versions.ts";
+import { pastTime } from "../past-times.ts";
 
 /** Keeps one step short. The rest follows in the next steps. */
 const CHANGES_PER_STEP = 100;
@@ -131,7 +132,7 @@ function progressOf(state: State, service: Service, slot: Slot, instance: Instan
   const ended = service.ended.get(slot.agentId);
   if (instance === undefined && ended !== undefined && (ended.runVersion === runVersion || isPaused(service))) return "done";
   if (instance === undefined) return hasTakenTurn ? "in_batch" : "starting";
-  if (isOutOfContact(instance)) return isSuspect(instance) ? "in_batch" : "skipped";
+  if (isOutOfContact(instance)) return isSuspect(state, instance) ? "in_batch" : "skipped";
   if (instance.phase === "waiting") {
     if (hasTakenTurn && isUpdating(service)) return "in_batch";
     const fullAt = instance.readinessSince + FULL_AFTER_MS;
@@ -147,10 +148,13 @@ function progressOf(state: State, service: Service, slot: Slot, instance: Instan
 }
 
 /** Whether this rollout launched it, and then lost its host. A version that takes hosts down must not be passed on to all of them. */
-export function isSuspect(instance: Instance): boolean {
+export function isSuspect(state: State, instance: Instance): boolean {
   const { service, record } = instance;
   return (
-    isOutOfContact(instance) && isWanted(instance) && isUpdating(service) && record.launch!.stagedAt >= Date.parse(service.record.deployment!.version)
+    isOutOfContact(instance) &&
+    isWanted(instance) &&
+    isUpdating(service) &&
+    record.launch!.stagedAt >= pastTime(state, Date.parse(service.record.deployment!.version))
   );
 }
 

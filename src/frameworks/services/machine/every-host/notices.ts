@@ -7,7 +7,8 @@ import { isSuspect } from "./converge.ts";
 /** The status of a service names at most this many hosts without room. */
 const MAX_NAMED_HOSTS = 10;
 
-export function hostNotices({ roster }: State, service: Service): Notice[] {
+export function hostNotices(state: State, service: Service): Notice[] {
+  const { roster } = state;
   const coverage = roster.coverages.get(service);
   if (coverage === undefined) return [];
   const notices: Notice[] = [];
@@ -15,7 +16,7 @@ export function hostNotices({ roster }: State, service: Service): Notice[] {
   if (!roster.isListed) add("waiting for the list of agents. If this lasts, upgrade the masters");
   else if (coverage.limit !== undefined) add(`some hosts get no instance, because ${coverage.limit.message}`);
   else if (coverage.unseen === 0 && service.record.indexes.length === 0) add("no active agent meets its constraints and has its networks");
-  const suspects = [...service.instances.values()].filter(isSuspect).map(({ record }) => record.index);
+  const suspects = [...service.instances.values()].filter((instance) => isSuspect(state, instance)).map(({ record }) => record.index);
   if (suspects.length > 0) {
     add("the host was lost after it got the new version, so the rollout waits for it. If it is off for good, mark its agent as gone", suspects);
   }

@@ -8,6 +8,7 @@ import type { Hold } from "./hold-state.ts";
 import { parseTaskId, serviceIdOfTask } from "./task-ids.ts";
 import type { State } from "../state.ts";
 import { DRAIN_CHECK_MS } from "./drains.ts";
+import { pastTime } from "../past-times.ts";
 
 /** For one agent, which has 253 addresses, and by default 1,001 ports. Without them, a sender that fails to apply every table would use up both. */
 const MAX_HOLDS = 200;
@@ -26,7 +27,7 @@ export function beginHold(state: State, status: TaskStatus): void {
   if (held === undefined) return;
   const instance = state.instances.byTaskId.get(taskId);
   const facts = launchFactsIn(status);
-  const stagedAt = facts?.stagedAt ?? stagedAtOf(state, taskId);
+  const stagedAt = pastTime(state, facts?.stagedAt ?? stagedAtOf(state, taskId));
   const isRouted = facts?.isRouted === true || mayHaveHadRoutes(state, taskId, stagedAt);
   const agentId = status.agentId?.value ?? "";
   const hold: Hold = { ...held, taskId, agentId, status, isRouted, stagedAt, endedAt: state.now };

@@ -23,6 +23,7 @@ import { finishRefill, isHeld } from "../volumes/losses.ts";
 import { confirmVolume, retireVolume } from "../volumes/volumes.ts";
 import type { Instance } from "./instance-state.ts";
 import { appearsUnreachable, awaitsPort, hasRetriesLeft, isListed, survivesDisk } from "./listing.ts";
+import { readStamp } from "../../../common/clock-stamps.ts";
 
 /** With `everyHost`, an instance continues if its unreachable host returns within this time. */
 const HOST_RETURN_MS = 86_400_000;
@@ -146,7 +147,8 @@ export function reviewInstance(state: State, instance: Instance): void {
   instancesChanged(state, instance.record.serviceId);
   updateSilence(state, instance);
   const isSilent = instance.silence !== undefined;
-  instance.needsRestart = stopReason === undefined && !isSilent && (hasFailedPrimaryCheck(instance) || isDue(secondaryCheckDeadline(instance)));
+  instance.needsRestart =
+    stopReason === undefined && !isSilent && (hasFailedPrimaryCheck(instance) || isDue(secondaryCheckDeadline(state, instance)));
   if (instance.needsRestart) state.dirty.add(instance.service);
   const passesChecks = stopReason === undefined && isDue(readyAt(state, instance));
   setHold(state, instance, isHeld(instance.service, instance.record.index) ? (passesChecks ? "ready" : "starting") : undefined);
@@ -283,9 +285,16 @@ function setAvailable(state: State, instance: Instance, isAvailable: boolean): v
 function readyAt(state: State, instance: Instance): number | undefined {
   const { healthChecks, readinessChecks } = instance.app;
   if (instance.phase !== "running" || instance.status?.state !== TaskState.TASK_RUNNING) return undefined;
-  if (healthChecks.length + readinessChecks.length === 0) return instance.record.startedAt! + state.settings.startupMs;
+  // The cluster clock stands still without a leader, which must not make a ready instance wait again.
+  const startedAt = Math.min(instance.record.startedAt!, startOf(state, instance.record));
+  if (healthChecks.length + readinessChecks.length === 0) return startedAt + state.settings.startupMs;
   const isPassing = (healthChecks.length === 0 || healthOf(instance) === true) && (readinessChecks.length === 0 || instance.isCheckPassed === true);
   return isPassing ? state.now : undefined;
+}
+
+/** The start of a running instance by the cluster clock, if that is known. */
+function startOf({ clockOffset }: State, { startedAt, startStamp }: InstanceRecord): number {
+  return readStamp(clockOffset, startStamp, startedAt) ?? startedAt!;
 }
 
 function hasFailedPrimaryCheck({ app, phase, healthFailures }: Instance): boolean {
@@ -293,11 +302,11 @@ function hasFailedPrimaryCheck({ app, phase, healthFailures }: Instance): boolea
 }
 
 /** The agent reports only changes of a `check`, so consecutive failures are counted by their intervals. */
-function secondaryCheckDeadline({ app, phase, record, isCheckPassed, checkFailingSince, returnedAt }: Instance): number | undefined {
+function secondaryCheckDeadline(state: State, { app, phase, record, isCheckPassed, checkFailingSince, returnedAt }: Instance): number | undefined {
   const { secondary } = healthChecksOf(app);
   if (secondary === undefined || secondary.maxConsecutiveFailures === 0 || phase !== "running" || isCheckPassed === true) return undefined;
   const { intervalSeconds, maxConsecutiveFailures, delaySeconds, gracePeriodSeconds } = secondary;
-  const since = checkFailingSince ?? record.startedAt! + Math.max(delaySeconds, gracePeriodSeconds) * 1_000;
+  const since = checkFailingSince ?? startOf(state, record) + Math.max(delaySeconds, gracePeriodSeconds) * 1_000;
   return Math.max(since, returnedAt) + maxConsecutiveFailures * intervalSeconds * 1_000;
 }
 

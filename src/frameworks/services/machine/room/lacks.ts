@@ -20,6 +20,7 @@ import { waitingOn } from "../volumes/volume-agents.ts";
 import { offeredFor, offeredVolumes } from "../volumes/volume-resources.ts";
 import { claimRoom, openNeed, withdrawClaim } from "./needs.ts";
 import type { Claimant, Need, NeedTerms } from "./room-state.ts";
+import { pastTime } from "../past-times.ts";
 
 /** For this long after a transfer, the guests have the rights that their holder had for it. */
 const GUESTS_FOLLOW_MS = 600_000;
@@ -142,7 +143,7 @@ function noteGuest(state: State, service: Service, offer: Offer): void {
   const volume = holder.service.volumes.get(holder.record.index);
   const transfer = isWriter(volume) && state.now < (volume.set.transfer?.since ?? 0) + GUESTS_FOLLOW_MS ? volume.set.transfer : undefined;
   // A guest that was created, enlarged or scaled since then acts on its owner's request.
-  const isFollowing = transfer !== undefined && Date.parse(service.record.version) <= transfer.startedAt;
+  const isFollowing = transfer !== undefined && pastTime(state, Date.parse(service.record.version)) <= transfer.startedAt;
   const cause = isFollowing && transfer.toAgentId === offer.agentId?.value ? causeOf(state, transfer) : "request";
   const lack = without(amountsOf(instance.app, wantedHostPorts(instance.app)), unclaimedIn(offer));
   noteLack(state, offer, lack, { service, cause, lostAt: cause === "loss" ? transfer!.startedAt : undefined, ...whileWaiting(instance) });

@@ -25,7 +25,9 @@ const MAX_VALUES = 3;
 export function recordSecretChange(state: State, principal: string, name: string, value: Uint8Array): void {
   const key = keys.secretHistory(principal, name);
   const earlier = state.secretHistories.get(key)?.values ?? [];
-  const history = { principal, name, values: [...earlier, { digest: digestOf(value), since: state.now }].slice(-MAX_VALUES) };
+  // Launches are ordered by these times, so they rise even after a clock was set back.
+  state.lastSecretAt = Math.max(state.now, state.lastSecretAt + 1);
+  const history = { principal, name, values: [...earlier, { digest: digestOf(value), since: state.lastSecretAt }].slice(-MAX_VALUES) };
   state.secretHistories.set(key, history);
   // A weak password could be guessed from its digest.
   state.put(principal, key, history, { secret: true });
@@ -42,6 +44,7 @@ export function loadSecretHistory(state: State, history: SecretHistory): string 
   const value = state.secrets.get(principal)?.get(name);
   if (value === undefined || digestOf(value) !== values.at(-1)?.digest) return undefined;
   state.secretHistories.set(keys.secretHistory(principal, name), history);
+  state.lastSecretAt = Math.max(state.lastSecretAt, values.at(-1)!.since);
   return principal;
 }
 
@@ -57,9 +60,10 @@ export function* findOutdatedServices(state: State, principal: string, names: re
     const values = state.secretHistories.get(keys.secretHistory(principal, name))?.values ?? [];
     const ids = new Set<string>();
     for (const { record } of state.instances.bySecret.get(keys.secret(principal, name))) {
-      const { launch, stopReason, serviceId } = record;
+      const { launch, stopReason, serviceId, secretsAsOf } = record;
       if (launch === undefined || stopReason !== undefined) continue;
-      if (values.findLast(({ since }) => since < launch.stagedAt)?.digest !== values.at(-1)?.digest) ids.add(serviceId);
+      const atLaunch = values.findLast(({ since }) => since <= (secretsAsOf ?? launch.stagedAt - 1));
+      if (atLaunch?.digest !== values.at(-1)?.digest) ids.add(serviceId);
       yield;
     }
     outdated.set(name, ids);

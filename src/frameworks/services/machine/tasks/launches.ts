@@ -214,7 +214,8 @@ function place(state: State, instance: Instance, { offer, ports }: LaunchContext
   if (writer !== undefined) saveVolume(state, service, writer.volume);
   instance.phase = "staging";
   const launch = { ...location, hostPorts, stagedAt: state.now };
-  updateInstance(state, instance, { launch, origin: originOf(offer), ...(reservesOnly && { stopReason: "reserving" }) });
+  const secretsAsOf = Object.keys(app.secrets).length > 0 ? state.lastSecretAt : undefined;
+  updateInstance(state, instance, { launch, secretsAsOf, origin: originOf(offer), ...(reservesOnly && { stopReason: "reserving" }) });
   state.instances.byAgent.add(location.agentId, instance);
   emitInstance(state, instance, "status");
   return forOwner(task, owner);

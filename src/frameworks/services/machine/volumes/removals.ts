@@ -11,6 +11,7 @@ import { forgetLoss, moveLosses } from "./losses.ts";
 import { volumesOf } from "./storage-changes.ts";
 import type { Removal } from "./volume-state.ts";
 import { beginRelease, detachVolume, retire, saveVolume } from "./volumes.ts";
+import { readStamp, stampOf } from "../../../common/clock-stamps.ts";
 
 /**
  * Moves the volumes of a service that is being removed or restored. Each takes one write, and the service's record is stored before
@@ -62,7 +63,22 @@ function storeRemoval(state: State, service: Service): Removal {
   return saveRemoval(state, record);
 }
 
-export function saveRemoval(state: State, record: RemovalRecord): Removal {
+/** Continues a stored retention on this term's clock. If the cluster clock cannot show how much of it has passed, it begins again (11.3). */
+export function resumeRetention(state: State, record: RemovalRecord): void {
+  const stored = expiryOf(state, record);
+  if (stored === undefined) return;
+  // The earlier term may have had a longer retention.
+  const begunAt = record.setAside === undefined ? Date.parse(record.version) : state.now;
+  const lengthMs = Math.max(state.settings.volumeRetentionMs, stored - begunAt);
+  const known = readStamp(state.clockOffset, record.keptUntilStamp, stored);
+  if (known === stored) return;
+  const resumed = { ...record, keptUntil: known ?? state.now + lengthMs };
+  if (state.clockOffset === undefined || state.isStoreFull) addRemoval(state, resumed);
+  else saveRemoval(state, resumed);
+}
+
+export function saveRemoval(state: State, given: RemovalRecord): Removal {
+  const record = { ...given, keptUntilStamp: given.keptUntil === undefined ? undefined : stampOf(state.clockOffset, given.keptUntil) };
   state.put(record.owner.principal, keys.removal(record.app.id, record.version), { ...record, app: withStoredRoutes(record.app) }, { secret: true });
   return addRemoval(state, record);
 }

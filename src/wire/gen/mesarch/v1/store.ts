@@ -57,7 +57,11 @@ export interface InstanceStatus {
   term?: TermId | undefined;
   frameworkId: string;
   activeAddress: string;
-  usage?: StoreUsage | undefined;
+  usage?:
+    | StoreUsage
+    | undefined;
+  /** For the active instance: the cluster clock (11.1). Masters up to release 0.6.0 do not send it. */
+  clusterClockMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -279,7 +283,13 @@ export const TermId: MessageFns<TermId> = {
 };
 
 function createBaseInstanceStatus(): InstanceStatus {
-  return { term: undefined, frameworkId: "", activeAddress: "", usage: undefined };
+  return {
+    term: undefined,
+    frameworkId: "",
+    activeAddress: "",
+    usage: undefined,
+    clusterClockMs: undefined,
+  };
 }
 
 export const InstanceStatus: MessageFns<InstanceStatus> = {
@@ -295,6 +305,9 @@ export const InstanceStatus: MessageFns<InstanceStatus> = {
     }
     if (message.usage !== undefined) {
       StoreUsage.encode(message.usage, writer.uint32(34).fork()).join();
+    }
+    if (message.clusterClockMs !== undefined) {
+      writer.uint32(40).uint64(message.clusterClockMs);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -328,6 +341,11 @@ export const InstanceStatus: MessageFns<InstanceStatus> = {
             message.usage = StoreUsage.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 40) break;
+            message.clusterClockMs = reader.uint64Number();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -349,6 +367,7 @@ export const InstanceStatus: MessageFns<InstanceStatus> = {
     message.usage = (object.usage !== undefined && object.usage !== null)
       ? StoreUsage.fromPartial(object.usage)
       : undefined;
+    message.clusterClockMs = object.clusterClockMs ?? undefined;
     return message;
   },
 };

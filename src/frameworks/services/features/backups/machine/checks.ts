@@ -9,7 +9,7 @@ const DAY_MS = 24 * 3_600_000;
 const CHECK_INTERVAL_MS = 20 * 3_600_000;
 /** Any number of parts is a power of two up to this. So this many rounds read all data, even if the number changes between them. */
 const MAX_PARTS = 32;
-const PASSED: ReadonlySet<number> = new Set([0, EXIT.otherData, EXIT.retention, EXIT.retentionLocked]);
+const PASSED: ReadonlySet<number> = new Set([0, EXIT.otherData, EXIT.retention, EXIT.retentionLocked, EXIT.misdated]);
 
 /** The latest check of the repository that the definition names now. */
 export function checkOf({ service, record: { check } }: IndexBackups): RepositoryCheck | undefined {

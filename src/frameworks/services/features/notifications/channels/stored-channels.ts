@@ -160,8 +160,11 @@ export class StoredChannels implements Channels {
 
   /** Returns the last error again while the pause lasts that the server has asked for with it. */
   #pauseOf({ lastDelivery: last }: ChannelRecord): ChannelWideError | undefined {
-    const retryAfterMs = last?.retryAt === undefined ? 0 : Date.parse(last.retryAt) - this.#options.clock.wall();
-    return retryAfterMs > 0 ? new ChannelWideError("unavailable", last!.error!, { remedy: last!.remedy!, retryAfterMs }) : undefined;
+    if (last?.retryAt === undefined) return undefined;
+    // After the clock was set back, the attempt has a future date. The pause must not last until then.
+    const sinceAttemptMs = Math.abs(this.#options.clock.wall() - Date.parse(last.time));
+    const retryAfterMs = Date.parse(last.retryAt) - Date.parse(last.time) - sinceAttemptMs;
+    return retryAfterMs > 0 ? new ChannelWideError("unavailable", last.error!, { remedy: last.remedy!, retryAfterMs }) : undefined;
   }
 
   /** Resolves with the error if the delivery fails. Rejects if the term has ended. */

@@ -4,12 +4,13 @@ import { currentVersion, type State } from "../../state.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
 import { updateCopy } from "./set-updates.ts";
 import { isDue, isWriterUp, newestOf } from "./sets.ts";
+import { pastTime } from "../../past-times.ts";
 
 /** A copy counts as old after this many intervals without a snapshot. */
 const OLD_AFTER_INTERVALS = 3;
 /** A smaller difference between the clocks is not corrected. */
 const TOLERANCE_MS = 2_000;
-/** After a clock was set back, each id is 1 ms after the last one. Ids that are this close show no time, until the clock has caught up. */
+/** After a clock was set back, an id can be 1 ms after the last one. Ids that are this close show no time, until the clock has caught up. */
 const COUNTED_IDS_MS = 10;
 /** How long a round may take without reporting progress or a problem. */
 const QUIET_ROUND_MS = 120_000;
@@ -27,7 +28,9 @@ export function timeOf(snapshot: SnapshotId, set: SetRecord | undefined, copy?: 
 /** The time from which the copy counts as old. Undefined if it has no snapshot. */
 export function oldAt(state: State, writer: Writer, copy: CopyRecord): number | undefined {
   const snapshot = newestOf(copy);
-  return snapshot === undefined ? undefined : timeOf(snapshot, writer.set, copy) + OLD_AFTER_INTERVALS * intervalOf(state, writer) + 1;
+  return snapshot === undefined
+    ? undefined
+    : pastTime(state, timeOf(snapshot, writer.set, copy)) + OLD_AFTER_INTERVALS * intervalOf(state, writer) + 1;
 }
 
 /**

@@ -5,11 +5,10 @@
  * h2 has fetched again, both have a snapshot of the hours 9 and 11. But only h3 has one of the hour 10, so it stays until that hour expires.
  */
 import { thinned } from "../../../../../core/copies/retention.ts";
-import { generationOf, type Retention, type SnapshotId, takenAtOf } from "../../../../../core/model/volumes/copy-tasks.ts";
+import { compareSnapshots, generationOf, type Retention, type SnapshotId, takenAtOf } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
 import { byHistory, isGood, isSound, newestOf } from "./sets.ts";
-import { timeOf } from "./snapshot-times.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -34,17 +33,17 @@ export function keptFor(state: State, service: Service, writer: Writer, copy: Co
   if (newest === undefined) return undefined;
   if (generationOf(newest) !== writer.set.generation) return "writes";
   const keep = currentVersion(service).app.durability?.keep ?? { hourly: 0, daily: 0 };
-  // The periods are those of the writer's clock, as on the agents.
-  const now = state.now - (timeOf(newest, writer.set, copy) - takenAtOf(newest));
-  const promised = periodsOf(copy.snapshots, keep, now);
+  // As on the agents, a period expires only when newer ones take its place, so a jump of a clock does not expire them all (11.3).
+  const current = periodsOf([...copy.snapshots, ...keeper.snapshots].sort(compareSnapshots), keep);
+  const promised = periodsOf(copy.snapshots, keep).intersection(current);
   // Of two equal copies, the one with the longer history stays.
   if (byHistory(keeper, copy) > 0) return promised.size > 0 || isGood(state, writer, copy) ? "history" : undefined;
-  return promised.isSubsetOf(periodsOf(keeper.snapshots, keep, now)) ? undefined : "history";
+  return promised.isSubsetOf(periodsOf(keeper.snapshots, keep)) ? undefined : "history";
 }
 
-/** The hours and days that have not expired, and of which there is a snapshot. */
-function periodsOf(snapshots: readonly SnapshotId[], { hourly, daily }: Retention, now: number): Set<string> {
-  const hours = Array.from(thinned(snapshots, { hourly, daily: 0 }, now), (id) => `hour ${Math.floor(takenAtOf(id) / HOUR_MS)}`);
-  const days = Array.from(thinned(snapshots, { hourly: 0, daily }, now), (id) => `day ${Math.floor(takenAtOf(id) / (24 * HOUR_MS))}`);
+/** The newest hours and days of which there is a snapshot. */
+function periodsOf(snapshots: readonly SnapshotId[], { hourly, daily }: Retention): Set<string> {
+  const hours = Array.from(thinned(snapshots, { hourly, daily: 0 }), (id) => `hour ${Math.floor(takenAtOf(id) / HOUR_MS)}`);
+  const days = Array.from(thinned(snapshots, { hourly: 0, daily }), (id) => `day ${Math.floor(takenAtOf(id) / (24 * HOUR_MS))}`);
   return new Set([...hours, ...days]);
 }
