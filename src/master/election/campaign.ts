@@ -11,7 +11,7 @@
  *   the candidates ahead           this master
  *   none is accused                waits
  *   some are accused               gives the next in line 100 ms, and then deletes the accused keys (2.10)
- *   all are accused, or gone       promotes itself (2.4), unless it passes its turn to a better candidate (2.5, 2.15)
+ *   all are accused, or gone       promotes itself (2.4), unless it passes its turn to a better candidate (2.5, 2.15, 2.23)
  *
  * A wrong accusation costs only a change of leader, because every write of a leader is fenced (3.2).
  */
@@ -74,6 +74,8 @@ interface Wait {
 
 /** The time that the next in line has to take over, before the others depose for it (2.10) or it passes its turn (2.5). */
 const TURN_MS = 100;
+/** After a leader's failure, the time that a candidate with far more agents has to show that it reaches the store (2.23). */
+const DEFERRAL_MS = 3 * TURN_MS;
 /** How long an outdated copy may make no progress before its watch is reopened (3.15): in this master's turn, and before that. */
 const STALL_IN_TURN_MS = 200;
 const STALL_IN_QUEUE_MS = 2_000;
@@ -177,6 +179,9 @@ export class Campaign {
   /** One transaction deletes the accused keys and makes this master the leader, if its key exists and its copy is current (2.4). */
   async #promote(accused: readonly KnownCandidate[], signal: AbortSignal): Promise<CampaignResult | Wait> {
     const { store, follower, log, onCandidates } = this.#deps;
+    const deferralMs = this.#remainingDeferralMs();
+    if (deferralMs > 0 && this.#awaitsBetterConnected()) return { kind: "wait", ms: Math.min(deferralMs, CATCH_UP_POLL_MS) };
+
     const reasonToPass = this.#reasonToPass();
     if (reasonToPass !== undefined) {
       log.info(`${reasonToPass}: letting it lead`);
@@ -203,16 +208,33 @@ export class Campaign {
     }
   }
 
-  /** A handover is not urgent, so the named successor goes first, or else a candidate with more than twice as many agents (2.15). */
+  /** The named successor goes first, or else a candidate with more than twice as many agents (2.15, 2.23). */
   #reasonToPass(): string | undefined {
     const { watchtower, report } = this.#deps;
     if (this.#successorKey === this.#fence.candidateKey) return undefined;
     const named = watchtower.candidates.find((one) => one.key === this.#successorKey && one.createRevision > this.#fence.createRevision);
     if (named !== undefined && watchtower.verdictOn(named) === "alive") return `the leader hands over to ${named.record.master}`;
 
-    if (this.#failover.detection?.cause !== "handover") return undefined;
-    const better = report.outreachedBy(this.#headSamples.older, this.#failover.leader?.record.master);
+    const hasTime = this.#failover.detection?.cause === "handover" || this.#remainingDeferralMs() > 0;
+    const better = hasTime ? this.#betterConnected() : undefined;
     return better && `${better.record.master} reaches ${report.agentsOf(better)} agents, and this master ${report.reach().agents}`;
+  }
+
+  #betterConnected(): KnownCandidate | undefined {
+    return this.#deps.report.outreachedBy(this.#headSamples.older, this.#failover.leader?.record.master);
+  }
+
+  /** This master keeps its key until the better candidate has read from the store that the failed leader's key is gone (2.23). */
+  #awaitsBetterConnected(): boolean {
+    const better = this.#betterConnected();
+    return better !== undefined && this.#deps.report.listsCandidate(better, this.#failover.leader!.key);
+  }
+
+  /** Positive only shortly after a leader's failure. */
+  #remainingDeferralMs(): number {
+    const { detection } = this.#failover;
+    if (detection === undefined || detection.cause === "handover") return 0;
+    return detection.detectedAt + DEFERRAL_MS - this.#deps.clock.now();
   }
 
   /** Waits until this master's copy has the revision. If that is slow and another candidate has it, this master passes its turn (2.5). */

@@ -132,11 +132,12 @@ export class Handover {
     await this.#waitUntil(() => firstKey() !== successorKey, YIELD_MS, POLL_MS.yield);
   }
 
-  /** Waits for a candidate that could lead immediately. This master still serves meanwhile. */
+  /** Waits for a candidate that could lead immediately, and for its agents if they are still connecting. This master still serves meanwhile. */
   #waitForSuccessor(): Promise<void> {
     const { report, options, recentHead } = this.#deps;
     const revision = recentHead();
-    return this.#waitUntil(() => report.mayHaveSuccessor(revision), options.stopGraceMs, POLL_MS.successor);
+    const isReady = (): boolean => report.mayHaveSuccessor(revision) && !report.areSuccessorsConnecting(revision);
+    return this.#waitUntil(isReady, options.stopGraceMs, POLL_MS.successor);
   }
 
   /** Lets all admitted calls become durable and get their responses. Rejects after the grace period, or if the store stops responding. */

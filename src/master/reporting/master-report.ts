@@ -40,6 +40,8 @@ const OUTAGE_SECONDS = 2;
 /** A restart or a defragmentation of a member takes less. The masters' roll uses the same time. */
 const MEMBER_DOWN_MS = 10_000;
 const HANDOVER_PAUSE_MS = 60_000;
+/** Longer than the pause between two attempts of an agent to connect. */
+const CONNECTING_MS = 1_500;
 /** A standby searches a list for this long, and then lets other work run. */
 const TURN_MS = 5;
 
@@ -67,6 +69,8 @@ export class MasterReport {
   readonly #lag = new StandbyLag();
   readonly #roll = new MasterRoll();
   #handedOverAt = -Infinity;
+  /** When a peer last reported more agents than in its previous heartbeat. */
+  #peerGainedAgentsAt = -Infinity;
   /** The standby that has last connected to a host for the leader (5.8). */
   #lastProberKey: string | undefined;
   /** Epoch and key of the leader heard last, and the revisions that it named first and last. */
@@ -79,6 +83,7 @@ export class MasterReport {
 
   /** Of a queued master. */
   peer(beat: PeerHeartbeat): void {
+    if (beat.agentsConnected > (this.#peers.get(beat.master)?.agentsConnected ?? 0)) this.#peerGainedAgentsAt = this.#options.clock.now();
     this.#peers.set(beat.master, beat);
     if (beat.hostProbes?.accepted[0] !== undefined) this.#lastProberKey = beat.candidateKey;
     this.#roll.noteHeartbeat(beat.master, beat.address, this.#options.clock.now());
@@ -156,6 +161,17 @@ export class MasterReport {
     const hasProof = (one: KnownCandidate): number => Number(one.key === this.#lastProberKey);
     const better = this.#ready(revision).filter((one) => agents(one) > this.reach().agents);
     return better.toSorted((a, b) => agents(b) - agents(a) || hasProof(b) - hasProof(a))[0];
+  }
+
+  /** Whether the key was in a peer's view of the queue at its last heartbeat, which has a verdict on each other candidate. */
+  listsCandidate(peer: KnownCandidate, key: string): boolean {
+    return this.#peers.get(peer.record.master)?.verdicts.some(({ candidateKey }) => candidateKey === key) === true;
+  }
+
+  /** Whether no candidate has half as many agents as this master yet, but agents are still connecting to one (2.23). */
+  areSuccessorsConnecting(revision: number): boolean {
+    const isConnecting = this.#options.clock.now() - this.#peerGainedAgentsAt < CONNECTING_MS;
+    return isConnecting && this.#ready(revision).every((one) => 2 * (this.agentsOf(one) ?? 0) < this.reach().agents);
   }
 
   #ready(revision: number): KnownCandidate[] {

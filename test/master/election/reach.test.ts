@@ -132,6 +132,53 @@ test("2.15 where all reach alike, or none is reached, the next in line leads", a
   }
 });
 
+const successors = (masters: Masters): string[] => masters.leaders().filter((name) => name !== "m1");
+
+async function trioWithAgents(...counts: number[]): Promise<Masters> {
+  const masters = await trio();
+  for (const [index, count] of counts.entries()) agentsOf(masters.node(`m${index + 1}`), count);
+  await masters.run(2_000);
+  return masters;
+}
+
+for (const [fault, ms] of [["kill", 200], ["freeze", 700]] as const) {
+  test(`2.23 after a ${fault} of the leader, a master whose agents have not connected passes its turn`, async (t) => {
+    await using masters = await trioWithAgents(10, 1, 10);
+    masters[fault]("m1");
+    await masters.run(ms);
+    t.deepEqual(successors(masters), ["m3"]);
+    t.deepEqual(masters.server.candidates().map(({ value }) => CandidateRecord.decode(value).deposals), [0, 0]);
+  });
+}
+
+test("2.23 a master with few agents leads if the one with all agents cannot reach the store", async (t) => {
+  for (const link of ["cut", "hung", "deaf"]) {
+    await using masters = await trioWithAgents(10, 1, 10);
+    masters.node("m3").store.link = link;
+    masters.kill("m1");
+    await masters.run(400);
+    t.deepEqual(successors(masters), ["m2"], link);
+  }
+});
+
+test("2.23 a master with few agents leads immediately if no other has far more", async (t) => {
+  await using masters = await trioWithAgents(10, 1, 2);
+  masters.kill("m1");
+  await masters.run(60);
+  t.deepEqual(successors(masters), ["m2"]);
+});
+
+test("2.23 a leader that stops waits while agents are connecting to its successors", async (t) => {
+  await using masters = await trioWithAgents(10, 0, 0);
+  for (let connected = 1; connected <= 5; connected += 1) {
+    t.deepEqual(masters.leaders(), ["m1"]);
+    agentsOf(masters.node("m2"), 1);
+    await masters.run(500);
+    if (connected === 1) void masters.node("m1").master.stop();
+  }
+  t.deepEqual(masters.leaders(), ["m2"]);
+});
+
 /** Masters that all reach the store and hear nothing of each other. m1 is first in line. */
 async function strangers(): Promise<Masters> {
   const masters = new Masters();
