@@ -23,7 +23,9 @@ import type { AgentSettings } from "../core/agent/settings.ts";
 import { type AgentState, executorKey, hasProcess, isExecutor, livingIn, latestUpdate, type Run, runIdOf } from "../core/agent/state.ts";
 import { containerInGroup, sharesGroupIpc } from "../core/model/containers/group-container.ts";
 import { NAMES_OF_LABEL, STABLE_ADDRESSES_LABEL } from "../core/model/network/group-table.ts";
-import { IMAGE_LABEL, labelOf } from "../core/model/labels.ts";
+import { imageFactsIn } from "../core/model/images/image-facts.ts";
+import { labelOf } from "../core/model/labels.ts";
+import { dataMountsOf } from "./runs/image-facts.ts";
 import { instanceOf, isServiceInstance } from "../core/model/task-name.ts";
 import { limits } from "../core/model/bounds/limits.ts";
 import type { Checkpoint, Storage } from "../core/interfaces/checkpoint.ts";
@@ -377,13 +379,15 @@ export class Agent implements Component {
     );
   }
 
-  /** Reports the images of the instances that an earlier process started without reporting them. Never rejects. */
+  /** Reports the images and host paths of the instances that an earlier process started without reporting them. Never rejects. */
   async #findImages(): Promise<void> {
     for (const task of [...this.state.tasks.values()]) {
       const [info, runId] = [task.accepted.task, task.run.id];
-      if (task.ended || !isServiceInstance(info) || labelOf(latestUpdate(task)?.status, IMAGE_LABEL) !== undefined) continue;
+      if (task.ended || !isServiceInstance(info)) continue;
+      const reported = imageFactsIn(latestUpdate(task)?.status);
+      if (reported !== undefined && (reported.hostPaths !== undefined || dataMountsOf(info!).length === 0)) continue;
       try {
-        const facts = await this.#provisioner.imageFactsOf(runId, info!);
+        const facts = await this.#provisioner.imageFactsOf(runId, info!, this.#ports.containers, this.#scope.signal);
         if (facts !== undefined) this.#mailbox.deliver({ kind: "imageRead", runId, facts });
       } catch (error) {
         if (this.#scope.signal.aborted) return;

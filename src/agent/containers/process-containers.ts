@@ -54,6 +54,7 @@ import { SPARE_PREFIX, SpareDirectories } from "./monitor/spare-directories.ts";
 import { Spawner } from "./monitor/spawner.ts";
 import { processesBySession, usageOfAll } from "./statistics/usage.ts";
 import { planCommand } from "./plan-command.ts";
+import { hostPathKinds } from "../util/host-path-kinds.ts";
 
 /** A task that exceeds its `disk` is killed when it has added this much to a nearly full disk. */
 const MAX_GROWTH_IN_SHORTAGE_BYTES = 64 * 1024 ** 2;
@@ -182,6 +183,10 @@ export class ProcessContainers implements Containers, InnerCommands {
   checkHostPaths({ runId, container }: RunSpec, signal: AbortSignal): Promise<void> | undefined {
     const paths = container === undefined ? [] : hostPathsOf(container);
     return paths.length === 0 ? undefined : translateErrors(`start run ${runId}`, () => checkHostPaths(paths, signal));
+  }
+
+  hostPathKinds(paths: readonly string[], signal: AbortSignal): ReturnType<typeof hostPathKinds> {
+    return translateErrors("examine host paths", () => hostPathKinds(paths, signal));
   }
 
   async start(spec: RunSpec, signal?: AbortSignal): Promise<void> {

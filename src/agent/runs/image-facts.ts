@@ -3,12 +3,17 @@ import { posix } from "node:path";
 import type { ImageConfig } from "../../core/interfaces/images.ts";
 import { checkTimingOf } from "../../core/model/containers/docker-health.ts";
 import { guestInstructionOf } from "../../core/model/volumes/guest-label.ts";
-import { FACT_LIMITS, type ImageFacts, jsonLabelOf } from "../../core/model/images/image-facts.ts";
+import { FACT_LIMITS, type ImageFacts, jsonLabelOf, type LocalPath } from "../../core/model/images/image-facts.ts";
 import { IMAGE_HEALTH_CHECK_LABEL } from "../../core/model/labels.ts";
 import { enclosingMount, hasMountAnnotations, isNestedVolume } from "../../core/model/containers/local-mounts.ts";
 import { parseDockerParameters } from "../../core/validation/docker/parameters.ts";
 import { appliedDockerInfo } from "../../core/validation/ignored-fields.ts";
-import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import { type TaskInfo, Volume_Mode as VolumeMode } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { Containers } from "../../core/interfaces/containers.ts";
+import { volumeSource } from "../../core/model/containers/container-requests.ts";
+import { type HostMount, hostMountsIn, mayHoldData } from "../../core/model/containers/host-mounts.ts";
+
+export type PathExaminer = Pick<Containers, "hostPathKinds">;
 
 /** A container with more anonymous volumes is refused anyway. */
 const MAX_DECLARED_VOLUMES = 256;
@@ -20,6 +25,28 @@ export function imageFactsOf(task: TaskInfo, config: ImageConfig): ImageFacts {
     healthCheck: healthCheckOf(task, config),
     ...(hasMountAnnotations(task.container?.docker?.parameters) && { leftOutEdits: [] }),
   };
+}
+
+/** The mounts of the task whose sources may hold its data. */
+export function dataMountsOf({ container }: TaskInfo): HostMount[] {
+  if (container === undefined) return [];
+  const volumes = container.volumes.map((volume) => ({ source: volumeSource(volume), target: volume.containerPath ?? "", isReadOnly: volume.mode === VolumeMode.RO }));
+  return hostMountsIn(volumes, appliedDockerInfo(container)?.parameters).filter(mayHoldData);
+}
+
+/** Those at a `VOLUME` come first, because the list is cut off. Rejects like `hostPathKinds`. */
+export async function localPathsOf(task: TaskInfo, config: ImageConfig, host: PathExaminer, signal: AbortSignal): Promise<LocalPath[] | undefined> {
+  const mounts = dataMountsOf(task);
+  const kinds = mounts.length === 0 ? undefined : await host.hostPathKinds?.(mounts.map(({ source }) => source), signal);
+  if (kinds === undefined) return undefined;
+  const declared = (config.volumes ?? []).slice(0, MAX_DECLARED_VOLUMES).map((path) => `${absolute(path)}/`);
+  const isAtVolume = (target: string): boolean => declared.some((path) => path.startsWith(target) || target.startsWith(path));
+  const atVolumes = new Set(mounts.filter(({ target }) => target.startsWith("/") && isAtVolume(`${absolute(target)}/`)).map(({ source }) => source));
+  return [...kinds]
+    .filter(([, kind]) => kind === "directory" || kind === "file")
+    .map(([path, kind]) => ({ path: path.slice(0, FACT_LIMITS.pathLength), isVolume: kind === "directory" && atVolumes.has(path) }))
+    .sort((a, b) => Number(b.isVolume) - Number(a.isVolume))
+    .slice(0, FACT_LIMITS.directories);
 }
 
 function healthCheckOf(task: TaskInfo, { healthCheck }: ImageConfig): ImageFacts["healthCheck"] {

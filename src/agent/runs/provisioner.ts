@@ -14,7 +14,7 @@ import type { NameFiles, Networks, NetworkRequest } from "../../core/interfaces/
 import type { Fills, RunVolumes } from "../../core/interfaces/task-volumes.ts";
 import type { CommandInfo, ContainerInfo, NetworkInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type ImageFacts, NO_IMAGE_SUPPORT } from "../../core/model/images/image-facts.ts";
-import { imageFactsOf } from "./image-facts.ts";
+import { imageFactsOf, localPathsOf, type PathExaminer } from "./image-facts.ts";
 import type { LoopbackRelay } from "../../core/interfaces/run-container.ts";
 import { withLoopbackRelay } from "./loopback-ports.ts";
 import { nameRequestOf, withNames } from "./container-names.ts";
@@ -201,11 +201,15 @@ export class Provisioner {
   }
 
   /** For a run that got its image before an agent restart. Propagates the errors of `Images`. */
-  async imageFactsOf(runId: string, task: TaskInfo): Promise<ImageFacts | undefined> {
+  async imageFactsOf(runId: string, task: TaskInfo, host: PathExaminer, signal: AbortSignal): Promise<ImageFacts | undefined> {
     const { images } = this.#options;
     const image = task.container && imageOf(task.container);
     const config = image && (await images?.configOf(runId));
-    return config && this.factsOf(task, { config, digest: await images!.digestOf(runId, image.reference) });
+    if (image === undefined || config === undefined) return undefined;
+    const facts = this.factsOf(task, { config, digest: await images!.digestOf(runId, image.reference) });
+    // A share that hangs must not withhold the image's health check.
+    const hostPaths = await localPathsOf(task, config, host, signal).catch(() => undefined);
+    return { ...facts, ...(hostPaths && { hostPaths }) };
   }
 
   factsOf(task: TaskInfo, { config, digest }: Pick<RootFileSystem, "config" | "digest">): ImageFacts {

@@ -4,6 +4,7 @@ import { defineBackup, defineBackups, defineRestoreBackup } from "../data/backup
 import { defineCopies, defineMove, defineRestoreCopy } from "../data/copies.ts";
 import { defineAccept, defineRestoreDirectory, defineRestoreKept } from "../data/volume-recovery.ts";
 import { defineKept, definePurge, defineWipe } from "../data/volumes.ts";
+import { defineRelease } from "../data/release.ts";
 
 // former-names.ts attaches these to `mesarch service` too.
 export { defineAccept, defineBackup, defineBackups, defineCopies, defineKept, defineMove, definePurge, defineWipe };
@@ -76,6 +77,7 @@ export const define: Define = (command, io) => {
   command.commandsGroup("Give data up:");
   defineWipe(command.command("wipe"), io);
   defineAccept(command.command("accept"), io);
+  defineRelease(command.command("release"), io);
   definePurge(command.command("purge"), io);
   command.addHelpText("after", DATA_HELP);
 };

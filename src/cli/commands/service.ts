@@ -41,6 +41,7 @@ import { confirmRemoval, removalNotes } from "../data/volumes.ts";
 import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../task/exec-command.ts";
 import { type LogFlags, selectionOf, selectionOptions, withTimestampsOption } from "../task/print-logs.ts";
 import { noteReasons } from "../workload-health.ts";
+import { printable } from "../../util/base/printable.ts";
 
 const YES_HELP = "do not ask before removing a service that has volumes";
 const RELATED_HELP = `
@@ -276,6 +277,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           if (source !== undefined) noteUncopied(client, report.uncopied ?? [], isCompose === true);
           if (flags.dryRun !== true && flags.detach === true) await noteWaits(client, report);
           if (flags.dryRun === true || flags.detach === true) {
+            for (const line of report.hostPaths ?? []) client.note(printable(line));
             await noteRoutes(client, report, httpPorts);
             return noteLocalEdits?.(false);
           }

@@ -9,6 +9,7 @@ import type { Port } from "../../frameworks/services/definitions/app.ts";
 import type { Draft } from "./draft.ts";
 import { type ComposePort, describePort, publishes, readPort } from "./ports.ts";
 import { idPartOf } from "./values.ts";
+import { plainValueOf } from "../../frameworks/common/documents/document.ts";
 
 /** A Compose file does not state which ports carry HTTP. These get an http URL, and on a local cluster a name below `localhost`. */
 const USUAL_HTTP_PORTS: readonly number[] = [80, 3000, 4000, 5000, 8000, 8080];
@@ -39,6 +40,7 @@ export function readPorts(draft: Draft): Partial<Port>[] {
   const direct = all.filter(({ isPublic }) => isPublic === true);
   const exposed = keys.list("expose", (entry) => readPort(entry, project.report));
   const explicit = fieldAt(keys.self, "x-mesarch.routes");
+  if (explicit === undefined) noteTraefikLabels(draft);
   // Even an empty list keeps labels from publishing anything.
   draft.fields["routes"] = [];
   if (draft.network !== "project" || draft.kind === "step") {
@@ -70,6 +72,16 @@ export function readPorts(draft: Draft): Partial<Port>[] {
     return own.length > 0 ? own : [{ containerPort }];
   });
   return [...tcpMappings, ...mappings.filter(({ protocol }) => protocol === "udp")];
+}
+
+/** The labels are not translated, because their middlewares may be all that protects a site. */
+function noteTraefikLabels({ fields, keys, notes }: Draft): void {
+  const ofSwarm = fieldAt(keys.self, "deploy.labels");
+  const labels = { ...(fields["labels"] as object), ...(ofSwarm?.node.kind === "object" && (plainValueOf(ofSwarm.node) as object)) } as Record<string, unknown>;
+  if (String(labels["traefik.enable"]) === "false" || !Object.keys(labels).some((name) => /^traefik\./i.test(name))) return;
+  notes.push(
+    "its labels for Traefik give it no route, and their middlewares do not apply. To publish it, add x-mesarch: { routes: [{ host: NAME, port: PORT }] }",
+  );
 }
 
 function publicMapping({ notes }: Draft, { target, published = 0, protocol }: ComposePort): Partial<Port> {

@@ -51,7 +51,7 @@ function addHostPath(draft: Draft, { field, source, target, options, isReadOnly 
   const remedy = isWithin(directory, source)
     ? `To send it from this machine, write ./${relative(directory, source)} instead.`
     : "Use a named volume for data, a relative path for a local file, or choose the host in deploy.placement.";
-  draft.project.report.warn(field, `${source} is a path on whichever host runs the instance`, remedy);
+  draft.project.report.warn(field, `${source} is a path on whichever host first runs the instance`, remedy);
 }
 
 function addStoredVolume(draft: Draft, use: VolumeUse, { path, isShared, fill }: Placement): void {

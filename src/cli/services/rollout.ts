@@ -142,7 +142,7 @@ class Watch {
     for (const line of lines) if (!this.#shown.includes(line)) this.#note(printable(`${this.#id}: ${line}`));
     this.#shown = lines;
     if (view === undefined) return;
-    this.reason = view.health?.state === "deploying" ? view.notices?.[0]?.message : view.health?.reason;
+    this.reason = view.health?.state === "deploying" ? view.notices?.find(({ code }) => !code.startsWith("host_path"))?.message : view.health?.reason;
     await this.#showFailure(view);
     this.#showWaits(view);
   }

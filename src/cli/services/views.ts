@@ -122,7 +122,7 @@ export function waitLine(wait: Waiting): string {
 }
 
 export function noticeLine({ code, indexes, message }: Notice): string {
-  return code === "min_ready" || code === "image_volume_kept" ? message : `warning${which(indexes)}: ${message}`;
+  return code === "min_ready" || code === "image_volume_kept" || code === "host_path" ? message : `warning${which(indexes)}: ${message}`;
 }
 
 export function failureLine(failure: Failure): string {

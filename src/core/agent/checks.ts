@@ -5,7 +5,7 @@
 import { sameContent } from "../../util/base/same-content.ts";
 import type { ListeningSocket, ProbeResult } from "../interfaces/checks.ts";
 import { COPY_LABEL } from "../model/volumes/copy-tasks.ts";
-import type { ImageFacts } from "../model/images/image-facts.ts";
+import { type ImageFacts, imageFactsIn } from "../model/images/image-facts.ts";
 import { HELD_LABEL, IMAGE_LABEL, labelOf, LOOPBACK_ONLY_LABEL, START_INTERVAL_LABEL } from "../model/labels.ts";
 import type { ExecutorMessage } from "../../wire/gen/mesarch/v1/agents.ts";
 import { type CheckStatusInfo, type Label, TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -52,9 +52,11 @@ export function handleImageFacts(state: AgentState, step: Step, runId: string, f
   if (run === undefined) return;
   run.image = facts;
   for (const task of run.tasks.values()) {
-    if (!isChecked(task) || labelOf(latestUpdate(task)?.status, IMAGE_LABEL) !== undefined) continue;
+    const reported = imageFactsIn(latestUpdate(task)?.status);
+    const isNew = reported === undefined || (reported.hostPaths === undefined && facts.hostPaths !== undefined);
+    if (!isChecked(task) || !isNew) continue;
     const wasUnchecked = healthCheckOf(task) === undefined;
-    reportLabels(state, step, task, [{ key: IMAGE_LABEL, value: JSON.stringify(facts) }]);
+    reportLabels(state, step, task, [{ key: IMAGE_LABEL, value: JSON.stringify({ ...facts, ...reported }) }]);
     if (wasUnchecked && facts.healthCheck !== undefined) {
       task.checking = { ...task.checking!, graceUntil: step.now + milliseconds(facts.healthCheck.gracePeriodSeconds) };
       state.deadlines.set(`health/${idOf(task)}`, step.now);

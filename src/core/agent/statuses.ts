@@ -70,7 +70,11 @@ export function statusOf(state: AgentState, task: AgentTask, verdict: Verdict, w
   if (verdict.isPortHeld === true) labels.push({ key: PORT_HELD_LABEL, value: "true" });
   if (verdict.isMemoryShort === true) labels.push({ key: MEMORY_SHORTAGE_LABEL, value: "true" });
   if (verdict.isHung === true) labels.push({ key: LAUNCH_HUNG_LABEL, value: "true" });
-  if (isUnannounced(task) && task.run.image !== undefined) labels.push({ key: IMAGE_LABEL, value: JSON.stringify(task.run.image) });
+  if (isUnannounced(task) && task.run.image !== undefined) {
+    // Only a start shows that the task may access its host paths.
+    const facts = verdict.state === TaskState.TASK_RUNNING ? task.run.image : { ...task.run.image, hostPaths: undefined };
+    labels.push({ key: IMAGE_LABEL, value: JSON.stringify(facts) });
+  }
   if (verdict.state === TaskState.TASK_RUNNING && labelOf(accepted.task, HELD_LABEL) !== undefined) {
     labels.push({ key: HELD_LABEL, value: labelOf(last, HELD_LABEL) ?? "true" });
   }

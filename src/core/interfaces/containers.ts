@@ -223,6 +223,9 @@ export interface Containers extends AsyncDisposable {
    */
   checkHostPaths?(spec: RunSpec, signal: AbortSignal): Promise<void> | undefined;
 
+  /** Examines absolute paths of the host. Rejects like `checkHostPaths`. */
+  hostPathKinds?(paths: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<string, HostPathKind>>;
+
   /** Takes the start mark so that the command never runs. True if this, or an earlier, call got it; false if a monitor did. */
   cancel(runId: string): Promise<boolean>;
 
@@ -280,3 +283,6 @@ export interface Containers extends AsyncDisposable {
   /** Stops watching. Touches no task. */
   [Symbol.asyncDispose](): Promise<void>;
 }
+
+/** The first two are on a local file system. `special` is a socket, a device or a pipe. */
+export type HostPathKind = "directory" | "file" | "special" | "network";

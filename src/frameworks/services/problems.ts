@@ -39,6 +39,7 @@ export function serviceProblems(view: ServiceView, now: number): Problem[] {
     ...routeProblems(view),
     ...certificateProblems(view, now),
     ...volumeProblems(view, now),
+    ...leftBehindProblems(view, now),
     ...capacityProblem(view),
   ];
   const specific = [...Map.groupBy(found, ({ kind }) => kind).values()].flatMap((ofKind) => ofKind.slice(0, MAX_OF_A_KIND));
@@ -269,6 +270,15 @@ function capacityProblem(view: ServiceView): Problem[] {
   const remedy =
     "Add a host, or lower the resources of this service or of others. If a copy's host is full, move another instance with volumes off it.";
   return [problemOf(view, { kind: "capacity", title, cause, remedy, commands: [command("agent list")] })];
+}
+
+function leftBehindProblems(view: ServiceView, now: number): Problem[] {
+  return (view.hostPaths ?? []).flatMap(({ index, leftBehind }) => {
+    if (leftBehind === undefined || leftBehind.isIntended || now - leftBehind.at >= RECOVERY_LISTED_MS) return [];
+    const [title, cause] = [`Service ${view.id} has left files behind on ${leftBehind.host}`, `instance ${index}: ${leftBehind.message}`];
+    const remedy = "If it needs those files, see docs/data/host-paths.md. If it does not, set hostPathPolicy: replace.";
+    return problemOf(view, { kind: "recovery", title, cause, remedy, index, occurrence: String(leftBehind.at) });
+  });
 }
 
 function recoveryNotice(view: ServiceView, { index, host, transfer }: IndexCopiesView, now: number): Problem[] {

@@ -28,6 +28,7 @@ import { accept, beginImport, purge, restore, switchVolumes, wipe } from "./mach
 import { TaskLookups } from "./task-lookups.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, OneOffView, RemovalView, ServicesEvent } from "./views.ts";
 import { clockOffsetOf } from "../common/clock-stamps.ts";
+import { type HomeRelease, releaseHome } from "./machine/commands/release-home.ts";
 
 export type { ApplyOptions } from "./machine/commands/apply.ts";
 export { DeploymentConflictError } from "./machine/changes/proposal.ts";
@@ -218,6 +219,11 @@ export class Services {
   /** Stops the instance of the index that has this volume, until `accept`. */
   beginImport(id: string, volumeId: string): Promise<void> {
     return this.#command((state) => beginImport(state, id, volumeId));
+  }
+
+  /** Lets an index start on any host, without the files in its host paths. */
+  releaseHome(id: string, release: HomeRelease): Promise<void> {
+    return this.#command((state) => releaseHome(state, id, release));
   }
 
   /** Lets an index, or all, serve clients after a loss or an import. Returns the indexes that were waiting for this. */

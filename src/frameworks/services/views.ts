@@ -48,6 +48,8 @@ export interface ServiceView {
   readonly leftOutEdits?: readonly LeftOutEdits[] | undefined;
   /** Up to three hosts whose loss would leave it without room. Absent if there are none, and in the responses of releases up to 0.5.0. */
   readonly shortages?: readonly { readonly host: string; readonly message: string }[];
+  /** For each index that stays on a host for its host paths. Absent if there is none, and in the responses of releases up to 0.6.0. */
+  readonly hostPaths?: readonly HostPathView[];
   /** Only for a guest, and for a holder that has some. */
   readonly sharing?: SharingView | undefined;
   /** Undefined if it has none. */
@@ -72,6 +74,26 @@ export interface AutoscaleView {
   readonly needed?: number | undefined;
   /** When instances are removed, if the load stays as it is. */
   readonly scalesDownAt?: number | undefined;
+}
+
+export interface HostPathView {
+  readonly index: number;
+  readonly agentId: string;
+  readonly host: string;
+  readonly paths: readonly string[];
+  /** What the instance does if that host is lost or drained. */
+  readonly policy: "wait" | "replace";
+  /** Set for a week after the index has changed its host. */
+  readonly leftBehind?: LeftBehind | undefined;
+}
+
+export interface LeftBehind {
+  readonly host: string;
+  readonly paths: readonly string[];
+  /** The owner has released the instance, or has chosen `replace`. */
+  readonly isIntended: boolean;
+  readonly at: number;
+  readonly message: string;
 }
 
 export interface SharingView {
@@ -206,7 +228,7 @@ export interface AcmeView {
   readonly email?: string | undefined;
 }
 
-/** A condition of running instances that their counts do not show. All but `min_ready` and `image_volume_kept` are warnings. */
+/** A condition of running instances that their counts do not show. All but `min_ready`, `host_path` and `image_volume_kept` are warnings. */
 export interface Notice {
   readonly code:
     | "min_ready"
@@ -226,6 +248,8 @@ export interface Notice {
     | "volume_unusable"
     | "constraint_unmet"
     | "every_host"
+    | "host_path"
+    | "host_path_left"
     | "host_silent"
     | "listed_while_silent"
     | "listed_while_failing"

@@ -1,6 +1,6 @@
 import test from "ava";
 import { readConfigFile } from "../../../src/agent/images/manifest.ts";
-import { imageFactsOf } from "../../../src/agent/runs/image-facts.ts";
+import { imageFactsOf, localPathsOf } from "../../../src/agent/runs/image-facts.ts";
 import { ContainerInfo_Type, TaskInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
 function factsOf(config: object, { overrides, volumes = [], parameters = [] } = {}) {
@@ -36,4 +36,16 @@ test("an image's health check is used on request, and each override replaces one
   t.deepEqual(factsOf({ Healthcheck, Shell: ["bash", "-c"] }, { overrides: "{}" }).healthCheck.command.arguments, ["bash", "-c", "ok"]);
   for (const other of [{ Test: ["NONE"] }, { Test: 5 }, "text", null])
     t.is(factsOf({ Healthcheck: other }, { overrides: "{}" }).healthCheck, undefined);
+});
+
+test("only writable local paths are reported, and those at, above or below a volume come first", async (t) => {
+  const { image } = readConfigFile(Buffer.from(JSON.stringify({ config: { Volumes: { "/var/db/": {} } }, rootfs: {} })));
+  const atVolume = ["/at/", "/file", "/nfs", "/socket", "/etc/localtime"].map((source) => `${source}:/var/db`);
+  const values = ["/logs:/var/dblog", ...atVolume, "/above:/var", "/below:/var/db/rows", "/read:/var/db:ro"];
+  const docker = { image: "a", parameters: values.map((value) => ({ key: "volume", value })) };
+  const kinds = { "/file": "file", "/nfs": "network", "/socket": "special" };
+  const host = { hostPathKinds: async (paths) => new Map(paths.map((path) => [path, kinds[path] ?? "directory"])) };
+  const task = TaskInfo.fromPartial({ container: { type: ContainerInfo_Type.DOCKER, docker } });
+  const paths = await localPathsOf(task, image, host, new AbortController().signal);
+  t.deepEqual(paths?.map(({ path, isVolume }) => `${path} ${isVolume}`), ["/at true", "/above true", "/below true", "/logs false", "/file false"]);
 });

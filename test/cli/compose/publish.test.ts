@@ -84,3 +84,15 @@ test("a privileged loopback port is optional, so that agents of release 0.5.0 st
   const { apps } = published('"81:80"', "  proxy: { image: a, network_mode: host }\n", { publishes: false });
   t.like(apps.proxy.loopbackPorts, [{ port: 81, optional: true }]);
 });
+
+test("labels for Traefik give no route, and a note says so", (t) => {
+  const labels = 'labels: ["traefik.http.routers.a.rule=Host(`a.example`)"]';
+  for (const keys of [labels, `deploy: { ${labels} }`, "labels: { traefik.enable: true }"]) {
+    const { apps, notes } = translate(project(keys), { publishes: true });
+    t.deepEqual(apps.web.routes, []);
+    t.regex(notes.join(), /labels for Traefik give it no route.*x-mesarch/, keys);
+  }
+  for (const keys of ["labels: { traefik.enable: false }", `${labels}, x-mesarch: { routes: [{ host: a.example, port: 80 }] }`]) {
+    t.notRegex(translate(project(keys)).notes.join(), /Traefik/, keys);
+  }
+});

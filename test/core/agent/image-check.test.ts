@@ -53,6 +53,13 @@ test("7.7 facts that arrive after the start are reported once, and begin the che
   t.deepEqual(checksAfter(world, 1), [["from image", 3_000]]);
 });
 
+test("an upgraded agent adds the host paths to the facts of a running task", (t) => {
+  const { world } = running([imageRead]);
+  const hostPaths = [{ path: "/srv/db", isVolume: true }];
+  world.step({ ...imageRead, facts: { ...facts, hostPaths } });
+  t.deepEqual(JSON.parse(labelOf(world.update().status, "mesarch.image")), { ...facts, hostPaths });
+});
+
 test("7.7 an instance without checks in its own network reports each port that it opens beyond loopback", (t) => {
   const { world, link } = running([{ kind: "networksJoined", runId: launchId(1), networks: [{ ipAddresses: [], groups: [], portMappings: [] }] }]);
   world.pass(2_000);

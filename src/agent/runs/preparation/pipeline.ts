@@ -7,6 +7,7 @@ import type { ImageRequest } from "../../../core/interfaces/images.ts";
 import type { NetworkInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { ContainerRequest } from "../provisioner.ts";
 import type { ProvisionedResources } from "../run-container.ts";
+import type { LeftOutEdits } from "../../../core/model/containers/local-mounts.ts";
 
 /** What is known about a run between two steps. */
 export interface Preparation {
@@ -18,6 +19,8 @@ export interface Preparation {
   readonly imageAccess?: Partial<ImageRequest>;
   /** For the task's status. Absent if the run uses the host's network. */
   readonly networks?: readonly NetworkInfo[];
+  /** The local edits that its volumes did not get, if there are any. */
+  readonly leftOutEdits?: readonly LeftOutEdits[];
   /** Set if the run has stable addresses. */
   readonly groupNames?: GroupNames;
 }

@@ -11,9 +11,10 @@ import { printable } from "../../../util/base/printable.ts";
 import type { Provisioner } from "../provisioner.ts";
 import { imageOf } from "../run-container.ts";
 import type { Preparation, PreparationStep } from "./pipeline.ts";
+import { localPathsOf } from "../image-facts.ts";
 
 export interface StepDependencies {
-  readonly containers?: Pick<Containers, "checkHostPaths">;
+  readonly containers?: Pick<Containers, "checkHostPaths" | "hostPathKinds">;
   readonly fetcher: Fetcher;
   readonly provisioner: Provisioner;
   readonly deliver: (input: Input) => void;
@@ -53,6 +54,7 @@ export function preparationSteps(dependencies: StepDependencies): readonly Prepa
     identifyUser(isolateUser, ({ networks }) => networks === undefined),
     ...(prepareCopies === undefined ? [] : [prepareSet(prepareCopies)]),
     ...(volumes === undefined ? [] : [provideVolumes(volumes, provisioner, deliver)]),
+    reportHostPaths(dependencies),
     tryHostPaths(containers),
   ];
 }
@@ -61,6 +63,23 @@ export function preparationSteps(dependencies: StepDependencies): readonly Prepa
 function tryHostPaths(containers: StepDependencies["containers"]): PreparationStep {
   return {
     run: (preparation, signal) => containers?.checkHostPaths?.(preparation.spec, signal)?.then(() => preparation) ?? preparation,
+    failure: (runId, reason, code) => ({ kind: "provisionFailed", runId, reason, isHung: code === "refused" }),
+  };
+}
+
+function reportHostPaths({ containers = {}, provisioner, deliver }: StepDependencies): PreparationStep {
+  return {
+    run: (preparation, signal) => {
+      const { spec, containerRequest, provided, leftOutEdits } = preparation;
+      const [instance, root] = [containerRequest.instance, provided?.root];
+      if (instance === undefined || root === undefined) return preparation;
+      return localPathsOf(instance, root.config, containers, signal).then((hostPaths) => {
+        if (hostPaths === undefined) return preparation;
+        const facts = { ...provisioner.factsOf(instance, root), ...(leftOutEdits && { leftOutEdits }), hostPaths };
+        deliver({ kind: "imageRead", runId: spec.runId, facts });
+        return preparation;
+      });
+    },
     failure: (runId, reason, code) => ({ kind: "provisionFailed", runId, reason, isHung: code === "refused" }),
   };
 }
@@ -104,7 +123,7 @@ function provideVolumes(host: Pick<TaskVolumes, "prepare">, provisioner: Provisi
       };
       return host
         .prepare(preparation.spec, volumes, { ...provisioner.fillsOf(preparation, signal), onLeftOut })
-        .then((spec) => ({ ...preparation, spec }));
+        .then((spec) => ({ ...preparation, spec, ...(leftOutEdits.length > 0 && { leftOutEdits: leftOutEdits.slice(0, FACT_LIMITS.directories) }) }));
     },
     failure: (runId, reason, code) =>
       code === "invalid" || code === "refused"

@@ -22,6 +22,14 @@ export interface ImageFacts {
   readonly address?: string | undefined;
   /** Set if the task has annotations of local-mounts.ts, and its agent knows them. It is complete once the task runs. */
   readonly leftOutEdits?: readonly LeftOutEdits[] | undefined;
+  /** The writable host paths that hold local data. Set once the task runs, if it mounts any that might. Agents up to 0.6.0 do not report them. */
+  readonly hostPaths?: readonly LocalPath[] | undefined;
+}
+
+export interface LocalPath {
+  readonly path: string;
+  /** It is a directory that is mounted at, above or below a `VOLUME` of the image. Undefined if that is unknown. */
+  readonly isVolume?: boolean | undefined;
 }
 
 /** An image chooses these sizes, and every status of its task repeats the facts. */
@@ -29,10 +37,11 @@ export const FACT_LIMITS = { entries: 16, pathLength: 200, commandLength: 4_096,
 
 /** Only for the status of a command task, which its agent has written. Returns undefined if it has no facts. */
 export function imageFactsIn(status: Labelled | undefined): ImageFacts | undefined {
-  const { volumes, ports, healthCheck, digest, address, leftOutEdits } = jsonLabelOf(status, IMAGE_LABEL) ?? {};
+  const { volumes, ports, healthCheck, digest, address, leftOutEdits, hostPaths } = jsonLabelOf(status, IMAGE_LABEL) ?? {};
   const identity = typeof digest === "string" && isDigest(digest) && { digest, ...(typeof address === "string" && { address }) };
   const edits = Array.isArray(leftOutEdits) && { leftOutEdits };
-  return Array.isArray(volumes) && Array.isArray(ports) ? ({ volumes, ports, healthCheck, ...identity, ...edits } as ImageFacts) : undefined;
+  const paths = Array.isArray(hostPaths) && { hostPaths };
+  return Array.isArray(volumes) && Array.isArray(ports) ? ({ volumes, ports, healthCheck, ...identity, ...edits, ...paths } as ImageFacts) : undefined;
 }
 
 /** Returns undefined unless the label holds a JSON object. */

@@ -118,6 +118,12 @@ export class SnapshotCache {
     return this.#latest;
   }
 
+  /** Reads no agents. Resolves with no roles if the masters do not answer. */
+  async rolesWithQuota(): Promise<string[]> {
+    const quotas = this.#isConnected() ? await this.#source.quotas({ timeoutMs: scaled(TIMEOUT_MS) }).catch(() => []) : [];
+    return quotas.map(({ role }) => role);
+  }
+
   async #renew(): Promise<ClusterSnapshot | undefined> {
     this.#expiresAt = Infinity;
     const snapshot = await readSnapshot(this.#source).catch(() => undefined);

@@ -77,6 +77,7 @@ export function lateReplacementWarnings(changes: readonly ServiceChange[]): stri
   return changes.flatMap(({ id, action, after: app }) => {
     if (app === undefined || action === "none" || app.instances === 0 || app.everyHost === true || app.volumesFrom !== undefined) return [];
     if (app.unreachableStrategy === "disabled" || app.unreachableStrategy.replaceWhenSilent === false) return [];
+    if (app.hostPathPolicy === "wait") return [];
     const hold = silenceHoldOf(app);
     if (hold === undefined) return [];
     const [cause, remedy] =
@@ -127,13 +128,14 @@ async function explainWaits({ services: { queries } }: ApiContext, user: User, t
 }
 
 async function explainWait(user: User, app: App, wait: Waiting, finding: Finding | undefined): Promise<Waiting> {
-  const { outcome = "fits", volumeHost, overlaps = false } = finding ?? {};
-  if (typeof outcome === "string") return outcome === "fits" && volumeHost === undefined ? { ...wait, message: LAUNCH_PENDING } : wait;
-  return { ...wait, ...(await explainFinding(user, app, { outcome, volumeHost, overlaps })), indexes: wait.indexes.slice(outcome.placed) };
+  const { outcome = "fits", volumeHost, home, overlaps = false } = finding ?? {};
+  if (typeof outcome === "string") return outcome === "fits" && (volumeHost ?? home) === undefined ? { ...wait, message: LAUNCH_PENDING } : wait;
+  return { ...wait, ...(await explainFinding(user, app, { outcome, volumeHost, home, overlaps })), indexes: wait.indexes.slice(outcome.placed) };
 }
 
-async function explainFinding(user: User, app: App | undefined, { outcome, volumeHost, overlaps }: Finding<Shortfall>): Promise<Explanation> {
+async function explainFinding(user: User, app: App | undefined, { outcome, volumeHost, home, overlaps }: Finding<Shortfall>): Promise<Explanation> {
   const { message, remedy, causes } = await describeFor(user, outcome, settingsOf(app));
+  if (home !== undefined) return { message: `${home.message}: ${message}`, remedy: `${remedy} ${home.remedy}`, causes };
   return {
     message: volumeHost === undefined ? message : `waiting for its volume on ${volumeHost}: ${message}`,
     remedy: overlaps && causes.some(({ code }) => CAUSES_OF_OVERLAP.has(code)) ? `${remedy} ${STOP_FIRST}` : remedy,

@@ -48,6 +48,8 @@ export interface ChangeReport {
   readonly uncopied?: readonly CopyRecommendation[];
   /** Describes the chosen sizes that the files of volumes nearly fill, or exceed. Absent if there are none. */
   readonly fullVolumes?: readonly string[];
+  /** For each service with writable host paths: what the loss of its host does. Absent if there are none. */
+  readonly hostPaths?: readonly string[];
   readonly unresolved?: ChangeResult["unresolved"];
 }
 
@@ -161,6 +163,10 @@ export async function report(context: ApiContext, request: ApiRequest, result: C
   const backups = changes.filter(changesBackup).map(({ id }) => id);
   const { volumeRetentionMs } = services.queries;
   const routes = deploymentId === undefined ? [] : changes.flatMap(({ id }) => services.queries.routes(id));
+  const hostPaths = changes.flatMap((change) => {
+    const policy = services.queries.forecastPolicy(change);
+    return policy === undefined ? [] : [`${change.id}: ${policy}`];
+  });
   return json({
     deploymentId,
     version,
@@ -172,6 +178,7 @@ export async function report(context: ApiContext, request: ApiRequest, result: C
     warnings: [...earlier, ...warnings, ...unopenedPortWarnings(changes), ...copyWarnings, ...waits],
     uncopied: recommendedCopies(changes),
     ...(fullVolumes.length > 0 && { fullVolumes }),
+    ...(hostPaths.length > 0 && { hostPaths }),
     ...(routes.length > 0 && { routes }),
   } satisfies ChangeReport);
 }

@@ -34,6 +34,13 @@ export const volumeRoutes: Routes<ApiContext> = {
     await context.services.beginImport(await changeable(context, user, name), query.get("volume") ?? "");
     return { status: 204 };
   },
+  "POST /mesarch/v1/release-host/*": async (context, { user, query }, name) => {
+    const id = await changeable(context, user, name);
+    const [index, agentId] = [query.get("index") ?? "", query.get("agent")];
+    if (!/^\d{1,9}$/.test(index) || !agentId) throw new MesarchError("invalid", "the request needs the index and the agent of an entry in hostPaths");
+    await context.services.releaseHome(id, { index: Number(index), agentId, author: user.principal || undefined });
+    return { status: 204 };
+  },
   "POST /mesarch/v1/accept/*": async (context, request, name) => {
     const { user, query } = request;
     const index = query.get("index");

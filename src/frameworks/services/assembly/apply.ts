@@ -15,6 +15,7 @@ import type { BackupChoice } from "../definitions/backup.ts";
 import { resolveId } from "../definitions/ids.ts";
 import { applyFromBackup } from "../features/backups/machine/backup-commands.ts";
 import { apply } from "../machine/commands/apply.ts";
+import { quotaWarnings } from "../api/quota-advice.ts";
 
 export type ApplyContext = TagsContext & IsolationContext;
 
@@ -37,6 +38,7 @@ async function applyBody(context: ApplyContext, request: ApiRequest, fromBackup?
     ...definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
     ...lateReplacementWarnings(result.changes),
     ...droppedCopyWarnings(definitions.apps, result.changes),
+    ...(await quotaWarnings(context, request.user, result.changes)),
     ...(await isolationWarnings(context, result.changes, { principal: request.user.project?.owner ?? request.user.principal })),
   ]);
 }

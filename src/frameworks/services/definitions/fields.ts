@@ -49,6 +49,7 @@ const FIELDS: Readonly<Record<keyof App, FieldTraits>> = {
   minReadySeconds: { restarts: false, inMarathon: false },
   spread: { restarts: false, inMarathon: false },
   rebalance: { restarts: false, inMarathon: false },
+  hostPathPolicy: { restarts: false, inMarathon: false },
   priority: { restarts: true, inMarathon: false },
   everyHost: { restarts: true, inMarathon: false },
   autoscale: { restarts: false, inMarathon: false },

@@ -104,6 +104,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     priority: readPriority(fields.nonEmpty("priority")),
     spread: fields.get("spread")?.boolean() === false ? false : undefined,
     rebalance: fields.get("rebalance")?.boolean() === false ? false : undefined,
+    hostPathPolicy: fields.nonEmpty("hostPathPolicy")?.oneOf(["wait", "replace"]),
     everyHost,
     autoscale: readAutoscale(fields.get("autoscale")),
     volumesFrom: readVolumesFrom(fields.nonEmpty("volumesFrom"), id),

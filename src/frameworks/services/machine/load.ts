@@ -19,6 +19,7 @@ import {
   type EndedRecord,
   type GroupRecord,
   type HistoryRecord,
+  type HomeRecord,
   type HostRecord,
   type InstanceRecord,
   type OrphanRecord,
@@ -42,6 +43,7 @@ import { addRemoval, purgeRemoval, resumeRetention, transferVolumes } from "./vo
 import { resumeSwitch } from "./volumes/set-aside.ts";
 import { loadVolume } from "./volumes/volumes.ts";
 import { parseTimedRecord } from "./past-times.ts";
+import { adoptHomes, loadHome } from "./instances/home-records.ts";
 
 const loaders: Readonly<Record<string, Loader>> = {
   "group/": (state, value) => {
@@ -82,6 +84,7 @@ const loaders: Readonly<Record<string, Loader>> = {
     return service !== undefined && loadHistory(service, parseRecord<HistoryRecord>(value)) ? service.record.owner.principal : undefined;
   },
   "past/": (state, value) => loadPage(state, parseRecord<PastPage>(value)),
+  "home/": (state, value) => loadHome(state, parseRecord<HomeRecord>(value)),
   "host/": (state, value) => {
     const { serviceId, ...slot } = parseRecord<HostRecord>(value);
     const service = state.services.get(serviceId);
@@ -164,6 +167,7 @@ export function finishLoading(state: State): void {
     if (isDeploying(service)) completeRules(service);
     awaitDependencies(state, service);
     adoptStep(state, service);
+    adoptHomes(state, service);
     resumeMove(state, service);
     transferVolumes(state, service);
   }

@@ -45,6 +45,7 @@ import { beginRetentions, expireRemoval } from "./volumes/set-aside.ts";
 import { isProbeAnswer, probeAgent, probeWhileWaiting, receiveProbeAnswer } from "./volumes/volume-agents.ts";
 import { prepareVolumes } from "./volumes/volume-waits.ts";
 import { endRelease, releaseOffered } from "./volumes/volumes.ts";
+import { openNeedsAtHomes } from "./room/home-room.ts";
 
 /** Store the writes in order. Only then make the calls, publish the events, and answer the commands. */
 export interface Output {
@@ -196,6 +197,7 @@ export class ServicesMachine {
       markDisplaced(state, service);
       converge(state, service);
       keepRoomForRecoveries(state, service);
+      openNeedsAtHomes(state, service);
       scheduleSearch(state, service);
       budget -= 1 + service.instances.size;
     }

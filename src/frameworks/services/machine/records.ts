@@ -9,6 +9,7 @@
  *     removed/<id>@<version>     RemovalRecord, encrypted; written before its volumes name it, and deleted when none does
  *     volume/<token>             VolumeRecord, written before the resources are reserved; it includes the copies of the volume
  *     lost/<token>               VolumeRecord, written before that of the volume is deleted; releases up to 0.3.0 ignore it
+ *     home/<owner>/<id>@<index>  HomeRecord, which outlasts its service; releases up to 0.6.0 ignore it
  *     instance/<task id>         InstanceRecord, written before the task is launched
  *     ended/<id>@<place>         EndedRecord, written before that of its instance is deleted; releases up to 0.3.0 ignore it
  *     orphan/<task id>           OrphanRecord; releases up to 0.3.0 ignore this key and the next
@@ -26,9 +27,10 @@ import type { DiskFailure, LaunchOrigin, Owner, Project, Silence } from "../../.
 import type { ClockStamp } from "../../common/clock-stamps.ts";
 import type { App, Group, Network } from "../definitions/app.ts";
 import type { InstanceImage } from "../launch/image.ts";
-import type { Action, HistoryEvent, InstancePort, RolloutFailure, StepView, StopReason } from "../views.ts";
+import type { Action, HistoryEvent, InstancePort, LeftBehind, RolloutFailure, StepView, StopReason } from "../views.ts";
 import type { SeedRecord, SetRecord } from "./volumes/copies/set-records.ts";
 import type { PastInstances } from "./history/past-instances.ts";
+import type { LocalPath } from "../../../core/model/images/image-facts.ts";
 
 const utf8 = new TextDecoder();
 
@@ -245,6 +247,20 @@ export interface EndedRecord extends Pick<InstanceRecord, "taskId" | "serviceId"
   readonly volumeToken?: string | undefined;
 }
 
+/** The agent on which an index has written to host paths; see rules/homes.ts. */
+export interface HomeRecord extends Pick<Location, "agentId" | "host"> {
+  readonly serviceId: string;
+  readonly owner: string;
+  readonly index: number;
+  /** Empty if none of its paths holds local data. */
+  readonly paths: readonly LocalPath[];
+  readonly since: number;
+  /** Its owner lets the next instance start on any host. */
+  readonly isReleased?: true | undefined;
+  /** The home before this one. */
+  readonly left?: Omit<LeftBehind, "at" | "message"> | undefined;
+}
+
 /** An instance whose record was lost with a restore of etcd; see orphans.ts. */
 export interface OrphanRecord {
   readonly taskId: string;
@@ -374,6 +390,7 @@ export const keys = {
   lostVolume: (token: string): string => `lost/${token}`,
   instance: (taskId: string): string => `instance/${taskId}`,
   ended: (id: string, place: string): string => `ended${id}@${place}`,
+  home: ({ owner, serviceId, index }: HomeRecord): string => `home/${encodeURIComponent(owner)}${serviceId}@${index}`,
   orphan: (taskId: string): string => `orphan/${taskId}`,
   restore: "restore/state",
   host: (id: string, agentId: string): string => `host${id}@${agentId}`,

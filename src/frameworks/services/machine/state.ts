@@ -18,7 +18,7 @@ import { OrphanState } from "./instances/orphan-state.ts";
 import type { PlacementTerms } from "./placement/placement.ts";
 import { PlacementState } from "./placement/placement-state.ts";
 import type { Move, MoveBackoff } from "./placement/rebalance-state.ts";
-import { type EndedRecord, type GroupRecord, type InstanceRecord, keys, type ServiceRecord, type VersionRecord } from "./records.ts";
+import { type EndedRecord, type GroupRecord, type HomeRecord, type InstanceRecord, keys, type ServiceRecord, type VersionRecord } from "./records.ts";
 import { type Progress, RolloutState } from "./rollout/rollout-state.ts";
 import { RoomState } from "./room/room-state.ts";
 import type { Settings } from "./settings.ts";
@@ -34,6 +34,10 @@ export interface Service extends VolumeHolder {
   readonly instances: Map<string, Instance>;
   /** By their places. */
   readonly ended: Map<string, EndedRecord>;
+  /** By index; see rules/homes.ts. */
+  readonly homes: Map<number, HomeRecord>;
+  /** The run version whose instances do not fit on their homes beside the old ones. */
+  inPlaceVersion?: string;
   /** By `backoffKey`. A takeover resets them. */
   readonly backoffs: Map<string, Backoff>;
   /** By run version. The tracker compares an offer once with all tasks that share a placement function. */

@@ -23,6 +23,7 @@ import { drainTargetOf } from "../../machine/volumes/copies/drains.ts";
 import type { CopyRecord } from "../../machine/volumes/copies/set-records.ts";
 import { volumeOf } from "../../machine/volumes/copies/sets.ts";
 import { guestsOf } from "../../machine/volumes/guests/holders.ts";
+import { waitsForHome } from "../../machine/rules/homes.ts";
 
 interface Recovery {
   readonly service: Service;
@@ -72,7 +73,7 @@ class HostLoss {
     const replaced = instances.filter(({ app, service }) => !isStateful(app) && app.everyHost !== true && !app.volumesFrom && !isRemoving(service));
     // A single instance gets no warning, so it takes its room first.
     const byService = [...Map.groupBy(replaced, ({ service }) => service)].sort(([a], [b]) => a.record.indexes.length - b.record.indexes.length);
-    for (const [service, { length }] of byService) yield* this.#replace(service, length);
+    for (const [service, { length }] of byService) if (!waitsForHome(service)) yield* this.#replace(service, length);
     for (const recovery of recoveries) if (!isAutomatic(recovery)) yield* this.#recover(recovery);
     return this.#shortages;
   }

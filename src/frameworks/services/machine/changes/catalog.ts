@@ -8,6 +8,7 @@ import { changesIsolation } from "../instances/task-isolation.ts";
 import { type GroupRecord, keys, type ServiceRecord, type VersionRecord } from "../records.ts";
 import { neighborhoodOf } from "../instances/primary.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
+import { inheritHomes, rememberHomes } from "../instances/home-records.ts";
 
 /** The caller adds its versions, and then calls `countCurrent`. */
 export function addService(state: State, record: ServiceRecord): Service {
@@ -16,6 +17,7 @@ export function addService(state: State, record: ServiceRecord): Service {
     versions: new Map(),
     instances: new Map(),
     ended: new Map(),
+    homes: new Map(),
     volumes: new Map(),
     lostVolumes: new Map(),
     backoffs: new Map(),
@@ -28,6 +30,7 @@ export function addService(state: State, record: ServiceRecord): Service {
     history: { events: [], restarts: 0, restartsByIndex: new Map(), health: "healthy", past: { instances: [] }, pages: [], isChanged: false },
   };
   state.services.set(record.id, service);
+  inheritHomes(state, service);
   state.tree.add(record.id);
   state.usage.add(record.owner.principal, { objects: 1 });
   state.owners.add(record.owner, record.id);
@@ -50,6 +53,7 @@ export function deleteService(state: State, service: Service): void {
   state.reviews.clear(id);
   state.dirty.delete(service);
   state.delete(keys.service(id));
+  rememberHomes(state, service);
   state.delete(keys.failure(id));
   state.delete(keys.history(id));
   for (const { number } of service.history.pages) state.delete(keys.pastPage(id, number));

@@ -6,6 +6,7 @@ import type { Instance } from "../instances/instance-state.ts";
 import { groupingOf, zoneAt } from "../placement/spread.ts";
 import type { Location } from "../records.ts";
 import type { Service } from "../state.ts";
+import { needsSoleUse } from "../rules/homes.ts";
 
 export function onlyScales({ action, differences }: ServiceChange): boolean {
   return action === "scale" && differences.every(({ field }) => field === "instances");
@@ -27,7 +28,7 @@ export function indexesFor(service: Service | undefined, app: App, dropped: read
   if (service === undefined || indexes.size === app.instances) return ascending.slice(0, app.instances);
   // The other instances may lack the primary's latest data.
   const isPrimary = (index: number): number => Number(index === service.primary?.record.index);
-  return (isStateful(app) ? ascending : byWorth(service, app, ascending))
+  return (isStateful(app) || needsSoleUse(service) ? ascending : byWorth(service, app, ascending))
     .sort((a, b) => isPrimary(b) - isPrimary(a))
     .slice(0, app.instances)
     .sort((a, b) => a - b);

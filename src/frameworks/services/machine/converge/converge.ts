@@ -39,6 +39,7 @@ import { followDependencies } from "../rollout/rollout-failures.ts";
 import { fallbackIndexesOf, isHalted, modeOf } from "../rules/rollout-rules.ts";
 import { isStopped, needsStep } from "../rules/rollout-view.ts";
 import { type Member, type Mode, type Plan, planRollout } from "../rules/rollout.ts";
+import { awaitsWriters, isUpdateHeld, replacesInPlace, reviewHomes } from "./home-waits.ts";
 
 type InstanceMember = Member & ({ readonly instance: Instance } | { readonly ended: EndedRecord });
 
@@ -81,6 +82,7 @@ function reviewExistingInstances(state: State, service: Service): void {
 /** Copies, features and health checks can stop instances or delay launches, so they act before the plan is made. */
 function reviewDataAndHealth(state: State, service: Service): void {
   reviewSets(state, service);
+  reviewHomes(state, service);
   for (const feature of state.features) feature.review?.(state, service);
   reviewOneOffs(state, service);
   wakeGuests(state, service);
@@ -109,15 +111,16 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   const { stops, launches } = planOf(state, service, mode);
   for (const [member, reason] of stops) {
     if (reason === "updated" && isUndecided(state, service, member.index)) continue;
+    if (reason === "updated" && member.isLaunched && isUpdateHeld(state, service, member.index)) continue;
     if ("ended" in member) dropEnded(state, service, member.ended);
     else stopInstance(state, member.instance, reason);
   }
   let [wakeAt, launched] = [Infinity, 0];
   const lastNewIndex = app.startOrder === "SEQUENTIAL" ? firstUnreadyIndex(service) : Infinity;
   const unplaced = launches.length === 0 ? new Set<number>() : unplacedPeers(service, app);
-  const mayCreateVolumes = launches.length > 0 && !awaitsLookup(state, service);
+  const mayChooseHost = launches.length > 0 && !awaitsLookup(state, service) && !awaitsWriters(state, service);
   for (const launch of launches) {
-    if (!mayCreateVolumes && !service.volumes.has(launch.index)) continue;
+    if (!mayChooseHost && !service.volumes.has(launch.index)) continue;
     const step = nextStep(state, service, launch.index, launch.runVersion === runVersion ? unplaced : new Set(), lastNewIndex);
     if (step === "wait" || isLaunchHeld(state, service, launch.index)) continue;
     if (awaitsHolder(state, service, launch.runVersion) || awaitsOrphan(state, service, launch.index, isSettling(state))) continue;
@@ -204,7 +207,7 @@ function planOf(state: State, service: Service, mode: Mode): Plan<InstanceMember
     target: runVersion,
     fallback: proven[0] === runVersion || hasLostHolder(state, service, proven[0]) ? undefined : proven[0],
     strategy: app.upgradeStrategy,
-    isStateful: isStateful(app) || service.volumes.size > 0 || stopsFirst(app),
+    isStateful: isStateful(app) || service.volumes.size > 0 || stopsFirst(app) || replacesInPlace(service),
     mayFallBack: (index) => fallbackIndexes.has(index),
   });
 }

@@ -33,6 +33,8 @@ import { applyOneOffChange } from "../tasks/one-offs.ts";
 import { addOrphan, forgetOrphan, updateOrphan } from "../instances/orphans.ts";
 import { countFailure } from "../instances/stability.ts";
 import { readStamp, stampOf } from "../../../common/clock-stamps.ts";
+import { recordHome } from "../instances/home-records.ts";
+import { keepRoomForSuccessor } from "../room/home-room.ts";
 
 const MAX_MESSAGE_LENGTH = 1_000;
 /** A failover drops the launches that are in flight, so a few drops in a row are retried without a delay. */
@@ -69,6 +71,7 @@ export function applyTaskChange(state: State, change: TaskChange): void {
   if (change.status !== undefined) applyWriterStatus(state, instance, change.status);
   if (change.type === "updated") update(state, instance, change.status);
   else if (!addImageVolumes(state, instance, change.status)) end(state, instance, change.status, change.error);
+  if (change.type === "ended") keepRoomForSuccessor(state, instance);
   if (change.type === "ended") reviewRefusal(state, instance, change.status);
 }
 
@@ -103,6 +106,7 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   if (addresses.length > 0) instance.addresses = addresses;
   followHostAddress(state, instance, labelOf(status, HOST_ADDRESS_LABEL));
   recordImage(state, instance, status);
+  recordHome(state, instance);
   const heldLabel = labelOf(status, HELD_LABEL);
   if (heldLabel !== undefined) instance.holdMessageAt = heldLabel === "true" ? (instance.holdMessageAt ?? state.now) : undefined;
   const loopbackOnly = isLoopbackOnly(status) ?? instance.record.isLoopbackOnly;

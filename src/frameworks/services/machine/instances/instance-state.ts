@@ -6,13 +6,14 @@ import type { Launch } from "../../launch/launch.ts";
 import type { InstanceView, OneOffView } from "../../views.ts";
 import { Counter, MultiMap } from "../indexes.ts";
 import type { MoveBackoff } from "../placement/rebalance-state.ts";
-import type { InstanceRecord, VersionRecord } from "../records.ts";
+import type { HomeRecord, InstanceRecord, VersionRecord } from "../records.ts";
 import type { Drain } from "./drains.ts";
 import type { Service } from "../state.ts";
 import type { AccessRequest, VolumeAccess } from "../tasks/volume-access.ts";
 import type { VolumeWait } from "../volumes/volume-state.ts";
 import { ImageHosts } from "./image-hosts.ts";
 import { ReplacementQueue } from "./replacement-queue.ts";
+import type { Amounts } from "../placement/amounts.ts";
 
 export interface Instance {
   record: InstanceRecord;
@@ -73,6 +74,8 @@ export interface Instance {
   backlogUntil?: number;
   drain?: Drain;
   volumeWait?: VolumeWait;
+  /** Set if this term has created it for a home. `lack` is by that agent's latest offer. */
+  homeWait?: { readonly home: HomeRecord; lack?: Amounts; notBefore?: number };
   /** Its agent has reported to a guest that it is ending. */
   guestsPausedUntil?: number;
   /** With `everyHost`: the agent for which this term created it. */
@@ -110,6 +113,8 @@ export class InstanceState {
 
   /** The number of services with a primary check, by `neighborhoodOf`. */
   readonly primaryChecks = new Counter<string>();
+  /** Those of removed services, by owner. */
+  readonly rememberedHomes = new MultiMap<string, HomeRecord>();
   readonly imageHosts: ImageHosts = new ImageHosts();
 
   readonly silentHosts: SilentHosts = new SilentHosts();

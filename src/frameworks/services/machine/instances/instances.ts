@@ -24,6 +24,7 @@ import { confirmVolume, retireVolume } from "../volumes/volumes.ts";
 import type { Instance } from "./instance-state.ts";
 import { appearsUnreachable, awaitsPort, hasRetriesLeft, isListed, survivesDisk } from "./listing.ts";
 import { readStamp } from "../../../common/clock-stamps.ts";
+import { homeOf, waitsForHome } from "../rules/homes.ts";
 
 /** With `everyHost`, an instance continues if its unreachable host returns within this time. */
 const HOST_RETURN_MS = 86_400_000;
@@ -318,6 +319,9 @@ function unreachableDeadlines(state: State, instance: Instance): { lostAt?: numb
   }
   // A guest can be replaced only beside its holder, so it stays for as long as that does.
   if (record.holderTaskId !== undefined && record.stopReason !== "removed") return {};
+  // Its successor would use the same directory as soon as the host returns.
+  const isAtHome = waitsForHome(service) && (homeOf(service, record.index) ?? record.launch)?.agentId === record.launch?.agentId;
+  if (isAtHome && !isStateful(app) && record.stopReason !== "removed") return {};
   // No other instance takes its place, or the user has asked for that.
   const holdsVolume = isStateful(app) && (service.volumes.get(record.index)?.agentId === record.launch?.agentId || isReplacedWriter(state, instance));
   const isUnwanted = record.stopReason === "removed" || (!holdsVolume && (record.stopReason === "scaled" || record.stopReason === "requested"));

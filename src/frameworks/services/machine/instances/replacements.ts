@@ -8,9 +8,10 @@ import { Counter } from "../indexes.ts";
 import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
 import type { Instance } from "./instance-state.ts";
 import { reviewInstance } from "./instances.ts";
+import { waitsForHome } from "../rules/homes.ts";
 
 /** The part of a definition that forbids a second instance of an index while the first may be running. */
-export type Exclusivity = "everyHost" | "volumes" | SilenceHold;
+export type Exclusivity = "everyHost" | "volumes" | "hostPath" | SilenceHold;
 
 const BATCH_INTERVAL_MS = 1_000;
 /** In a large cluster a batch is this share of all instances, so that half of them are replaced within 100 s. */
@@ -22,6 +23,7 @@ export function exclusivityOf(service: Service): Exclusivity | undefined {
   const { app } = currentVersion(service);
   if (app.everyHost === true) return "everyHost";
   if (isStateful(app) || service.volumes.size > 0) return "volumes";
+  if (waitsForHome(service)) return "hostPath";
   return silenceHoldOf(app);
 }
 

@@ -6,10 +6,12 @@ import type { Instance } from "../instances/instance-state.ts";
 import type { Location } from "../records.ts";
 import { capacityOf } from "../rules/rollout.ts";
 import { currentVersion, type Service } from "../state.ts";
+import { waitsForHome } from "../rules/homes.ts";
 
 /** A snapshot of one service. Creating it takes time in proportion to the service's instances. */
 export class DrainCapacity {
   readonly isStateful: boolean;
+  readonly waitsForHome: boolean;
   readonly minReady: number;
   /** The number of indexes that have a ready instance. */
   readonly ready: number;
@@ -21,6 +23,7 @@ export class DrainCapacity {
     const { app } = currentVersion(service);
     const { indexes } = service.record;
     this.isStateful = isStateful(app) || service.volumes.size > 0;
+    this.waitsForHome = waitsForHome(service);
     this.minReady = capacityOf(indexes.length, app.upgradeStrategy, this.isStateful).minReady;
     this.ready = countReady(service, () => true);
     this.#count = indexes.length;
@@ -31,8 +34,9 @@ export class DrainCapacity {
     }
   }
 
-  /** Whether no amount of waiting lets the service do without this agent: too many of its volumes are there, or a constraint names it. */
+  /** Whether no amount of waiting lets the service do without this agent: too much of its data is there, or a constraint names it. */
   isImmovable({ agentId, host }: Location): boolean {
+    if (this.waitsForHome && !this.isStateful) return true;
     if (!this.isStateful) return this.#constraints.some((constraint) => isPinnedTo(constraint, host));
     const here = this.#volumesByAgent.get(agentId) ?? 0;
     return here > 0 && this.#count - here < Math.max(1, this.minReady);

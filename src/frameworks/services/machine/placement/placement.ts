@@ -2,25 +2,26 @@
 import { type DesiredTask, type Offer, zoneOf } from "../../../../sdk/index.ts";
 import { fieldOf, isHostField } from "../../../common/constraints.ts";
 import type { Siblings } from "../../../common/placement/constraint-rule.ts";
-import { forClaim, forOffers } from "../../../common/placement/rule.ts";
+import { forClaim, forOffers, type PlacementRule } from "../../../common/placement/rule.ts";
 import { type App, isStateful } from "../../definitions/app.ts";
 import { Counter } from "../indexes.ts";
 import type { Location } from "../records.ts";
 import type { Service, State } from "../state.ts";
 import { rulesOf, type Task } from "./rules.ts";
+import { siblingHomeRules } from "./home-rules.ts";
 
 export type PlacementTerms = Pick<DesiredTask, "placement" | "claim">;
 
-export function placementOf(state: State, service: Service, task: Omit<Task, "principal">): PlacementTerms {
+export function placementOf(state: State, service: Service, task: Omit<Task, "principal">, further: readonly PlacementRule[] = []): PlacementTerms {
   const { principal } = service.record.owner;
-  const rules = rulesOf(state, { ...task, principal });
+  const rules = [...rulesOf(state, { ...task, principal }), ...further];
   return { placement: forOffers(rules), claim: () => forClaim(rules, principal) };
 }
 
 /** For the instances that could run on any agent. The tracker plans all tasks together that share these terms. */
 export function sharedPlacementOf(state: State, service: Service, runVersion: string): PlacementTerms {
   const { app } = service.versions.get(runVersion)!;
-  const terms = service.placements.get(runVersion) ?? placementOf(state, service, { app, siblings: siblingsOf(service, runVersion) });
+  const terms = service.placements.get(runVersion) ?? placementOf(state, service, { app, siblings: siblingsOf(service, runVersion) }, siblingHomeRules(service, app));
   service.placements.set(runVersion, terms);
   return terms;
 }

@@ -6,6 +6,7 @@ import { hasUnreplacedOrphans } from "../instances/orphan-traffic.ts";
 import { exclusivityOf } from "../instances/replacements.ts";
 import { isHalted } from "../rules/rollout-rules.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
+import { hasHome } from "../rules/homes.ts";
 
 /** The property of a definition that keeps all of its instances where they are. */
 export type ServiceTie = "placement" | "volumes" | "field" | "primary" | "hostPath" | "ends" | "capacity" | "exclusive";
@@ -18,7 +19,7 @@ export function tieOfService(service: Service): ServiceTie | undefined {
   if (isStateful(app) || service.volumes.size > 0) return "volumes";
   if (app.rebalance === false) return "field";
   if (app.primaryCheck !== undefined) return "primary";
-  if (writesToHost(app)) return "hostPath";
+  if (writesToHost(service)) return "hostPath";
   if (doesOnePieceOfWork(app)) return "ends";
   if ((maxSurge ?? maximumOverCapacity) === 0) return "capacity";
   return exclusivityOf(service) === undefined ? undefined : "exclusive";
@@ -38,7 +39,9 @@ export function doesOnePieceOfWork(app: App): boolean {
   return app.restartPolicy !== undefined && app.ports.length + app.healthChecks.length + (app.routes?.length ?? 0) === 0;
 }
 
-export function writesToHost({ container }: App): boolean {
+export function writesToHost(service: Service): boolean {
+  if (hasHome(service)) return true;
+  const { container } = currentVersion(service).app;
   return container?.volumes.some((volume) => "hostPath" in volume && volume.mode === "RW" && volume.hostPath.startsWith("/")) === true;
 }
 

@@ -32,8 +32,8 @@ export function roomRule(state: State, app: App, principal: string): PlacementRu
 }
 
 /** An owner's own changes never affect another owner, and nothing gives way to a lower priority. */
-export function goesFirst(state: State, { service, cause }: Claimant, app: App, principal: string): boolean {
-  const isEntitled = service.record.owner.principal === principal || cause === "loss" || cause === "drain";
+export function goesFirst(state: State, { service, cause, isOwnRoom }: Claimant, app: App, principal: string): boolean {
+  const isEntitled = service.record.owner.principal === principal || isOwnRoom === true || cause === "loss" || cause === "drain";
   return isEntitled && comparePriorities(priorityOf(state, currentVersion(service).app), priorityOf(state, app)) >= 0;
 }
 

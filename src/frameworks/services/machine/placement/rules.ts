@@ -19,7 +19,7 @@ export interface Task {
   readonly principal: string;
   /** Without them, the task meets the constraints as if the service had no instances. */
   readonly siblings?: Siblings | undefined;
-  /** An instance of a service with `everyHost` stops last, so it also starts during maintenance. */
+  /** An instance of a service with `everyHost` stops last, so it also starts during maintenance. So does one on its home. */
   readonly isPinned?: boolean;
   /** A trial does not need the holder of a guest to run, and a copy does not need room for its guests. */
   readonly purpose?: "trial" | "copy";

@@ -7,6 +7,7 @@ import type { Location } from "../records.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
 import { addLocation, countSpreads } from "./placement.ts";
 import { type InstanceTie, isArriving, type ServiceTie, tieOfInstance, tieOfService } from "./rebalance-rules.ts";
+import { hasHome } from "../rules/homes.ts";
 
 /** A view must be cheap, so it compares only this many agents with the constraints. It stops earlier after these estimated microseconds. */
 const MAX_AGENTS = 100;
@@ -35,10 +36,12 @@ export function spreadNotices(state: State, service: Service): Notice[] {
   return [{ code: "one_host", message, indexes: service.record.indexes }];
 }
 
-function outlookOf({ record, move, moveBackoff }: Service, instances: readonly Instance[], ofService: keyof typeof TIES | undefined): string {
+function outlookOf(service: Service, instances: readonly Instance[], ofService: keyof typeof TIES | undefined): string {
+  const { record, move, moveBackoff } = service;
   const ofInstances = instances.map(tieOfInstance);
   const tie = ofService ?? (ofInstances.includes(undefined) ? undefined : ofInstances[0]);
   if (tie === "volumes") return `They do not move, because ${TIES[tie]}`;
+  if (hasHome(service)) return `They do not move, because ${TIES.hostPath}. To let one go, run mesarch data release ${record.id} ${record.indexes.at(-1)}`;
   if (tie !== undefined) return `They do not move, because ${TIES[tie]}. To replace and spread them, run mesarch service restart ${record.id}`;
   if (move !== undefined) return "One is moving to another host";
   if (moveBackoff !== undefined) return `A move will be tried again. The last one was given up, because ${moveBackoff.cause}`;

@@ -74,7 +74,7 @@ export function chooseLeaving(state: State, need: Need): Instance[] {
 function isSubjectTo(state: State, claimant: Claimant, service: Service): boolean {
   const { app, runVersion } = currentVersion(service);
   const { owner, proven } = service.record;
-  const hasPlace = isStateful(app) || service.volumes.size > 0 || app.everyHost === true || app.volumesFrom !== undefined || writesToHost(app);
+  const hasPlace = isStateful(app) || service.volumes.size > 0 || app.everyHost === true || app.volumesFrom !== undefined || writesToHost(service);
   const isKnownToWork = proven[0] === runVersion && modeOf(service) === "rolling" && !isRemoving(service);
   return !hasPlace && isKnownToWork && goesFirst(state, claimant, app, owner.principal);
 }

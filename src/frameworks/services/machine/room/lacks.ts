@@ -21,6 +21,7 @@ import { offeredFor, offeredVolumes } from "../volumes/volume-resources.ts";
 import { claimRoom, openNeed, withdrawClaim } from "./needs.ts";
 import type { Claimant, Need, NeedTerms } from "./room-state.ts";
 import { pastTime } from "../past-times.ts";
+import { noteLacksAtHome } from "./home-room.ts";
 
 /** For this long after a transfer, the guests have the rights that their holder had for it. */
 const GUESTS_FOLLOW_MS = 600_000;
@@ -35,6 +36,7 @@ export function noteLacks(state: State, offer: Offer): void {
     if (target !== undefined) noteTarget(state, state.copies.writers.get(token)!, target, offer);
   }
   for (const instance of waitingOn(state, agentId)) noteRestart(state, instance, offer);
+  noteLacksAtHome(state, offer);
   if (state.guests.services.isEmpty) return;
   for (const { serviceId, owner } of state.volumes.byAgent.get(agentId))
     for (const guest of guestsOf(state, serviceId, owner)) noteGuest(state, guest, offer);

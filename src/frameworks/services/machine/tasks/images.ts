@@ -26,16 +26,18 @@ const MAX_NAME_LENGTH = 255;
 /** The facts are stored, because masters of release 0.3.0 do not repeat them in a reconciliation. */
 export function recordImage(state: State, instance: Instance, status: TaskStatus): void {
   const { record } = instance;
-  const image = record.image === undefined ? learnImage(state, instance.service, record.runVersion, status) : withLeftOutEdits(record.image, status);
+  const image = record.image === undefined ? learnImage(state, instance.service, record.runVersion, status) : withLateFacts(record.image, status);
   const openPorts = openPortsOf(status) ?? record.openPorts;
   if (image === record.image && sameContent(openPorts, record.openPorts)) return;
   updateInstance(state, instance, { image, openPorts });
   instance.app = withImageCheck(instance.app, image);
 }
 
-/** A status that is sent before the volumes are filled lacks these. */
-function withLeftOutEdits(image: InstanceImage, status: TaskStatus): InstanceImage {
-  const leftOutEdits = image.leftOutEdits && instanceImageOf(status)?.leftOutEdits;
+/** A status that is sent before the volumes are filled lacks the edits and the host paths. An upgraded agent adds the latter. */
+function withLateFacts(known: InstanceImage, status: TaskStatus): InstanceImage {
+  const reported = instanceImageOf(status);
+  const image = known.hostPaths === undefined && reported?.hostPaths !== undefined ? { ...known, hostPaths: reported.hostPaths } : known;
+  const leftOutEdits = image.leftOutEdits && reported?.leftOutEdits;
   return (leftOutEdits?.length ?? 0) > (image.leftOutEdits?.length ?? 0) ? { ...image, leftOutEdits } : image;
 }
 

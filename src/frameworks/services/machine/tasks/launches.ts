@@ -16,7 +16,7 @@ import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
 import { inventoryAllows, isLaunchHeld } from "../volumes/inventory/stage.ts";
 import { isRecovered, writerLaunch } from "../volumes/copies/writers.ts";
 import { runningHolder } from "../volumes/guests/holders.ts";
-import { countLocation, locationOf, placementOf, sharedPlacementOf } from "../placement/placement.ts";
+import { countLocation, locationOf, placementOf, sharedPlacementOf, siblingsOf } from "../placement/placement.ts";
 import { volumeRules } from "../placement/rules.ts";
 import { spreadOf } from "../placement/spread.ts";
 import type { InstanceRecord, VolumeRecord } from "../records.ts";
@@ -34,6 +34,8 @@ import { addInstance, emitInstance } from "../instances/instances.ts";
 import { newTaskId } from "../instances/task-ids.ts";
 import { isolationOf } from "../instances/task-isolation.ts";
 import { launchContextOf, originOf, requestTask, type Requirements } from "./task-requests.ts";
+import { soleUseRule, withoutGrouping } from "../placement/home-rules.ts";
+import { requiredHome } from "./required-homes.ts";
 
 /** With `reservesOnly`, the task creates the volumes of a new index, and exits without running the service. */
 export function launchInstance(
@@ -89,7 +91,19 @@ export function requestOffer(state: State, instance: Instance, reservesOnly: boo
     : volume
       ? onVolume(state, instance, volume)
       : withNewVolume(state, instance, reservesOnly);
-  requestTask(state, service, record.taskId, app, requirements);
+  requestTask(state, service, record.taskId, app, { ...requirements, ...onHome(state, instance) });
+}
+
+/** Returns undefined if the instance need not start on a home. */
+function onHome(state: State, instance: Instance): Omit<Requirements, "build"> | undefined {
+  const { app, service, record } = instance;
+  const home = requiredHome(state, service, record.index, record.runVersion);
+  // `reviewHomes` follows the wait, also that of an instance whose home may yet return.
+  if (home !== undefined || service.homes.has(record.index)) state.dirty.add(service);
+  if (home === undefined) return undefined;
+  instance.homeWait = { home };
+  const task = { app: withoutGrouping(app), siblings: siblingsOf(service, record.runVersion), isPinned: true };
+  return { ...placementOf(state, service, task, [soleUseRule(state, instance, home)]), agentId: home.agentId, spread: undefined };
 }
 
 function stateless(state: State, instance: Instance): Requirements {

@@ -12,6 +12,7 @@ import type { DescribedOrphan, Orphan } from "../instances/orphan-state.ts";
 import { mayServe, ownedOrphans } from "../instances/orphan-traffic.ts";
 import { isAbandoned, stopOrphan } from "../instances/orphans.ts";
 import { currentLineage, predatesRestore } from "../instances/task-ids.ts";
+import { needsSoleUse } from "../rules/homes.ts";
 
 /** A replacement that has waited for this long is taken to need the ports or resources of an orphan. */
 const REPLACEMENT_MS = 60_000;
@@ -101,7 +102,7 @@ function makeRoom(state: State, service: Service, orphans: readonly DescribedOrp
   const lineage = currentLineage(state);
   const last = service.record.lastOrphanStop;
   if (last?.lineage === lineage && last.runVersion === runVersion && service.readyCount <= last.ready) return;
-  const pinned = waiting.filter(({ pinnedTo, record }) => pinnedTo !== undefined || service.volumes.has(record.index));
+  const pinned = waiting.filter(({ pinnedTo, homeWait, record }) => pinnedTo !== undefined || service.volumes.has(record.index) || (homeWait !== undefined && needsSoleUse(service)));
   const candidates = orphans.filter(({ record }) => record.isStopping !== true).sort((a, b) => Number(mayServe(a)) - Number(mayServe(b)));
   const isBlocker = blockerTest(state, service, [...pinned, ...overdue]);
   const blocker = candidates.find((orphan) => isBlocker(orphan) || holdsUpGuest(state, service, orphan));
@@ -114,7 +115,8 @@ function makeRoom(state: State, service: Service, orphans: readonly DescribedOrp
 function blockerTest(state: State, service: Service, waiting: readonly Instance[]): (orphan: DescribedOrphan) => boolean {
   const tokens = new Set(waiting.map(({ record }) => service.volumes.get(record.index)?.token));
   const agentIds = new Set(waiting.map(({ pinnedTo }) => pinnedTo));
-  const free = waiting.find(({ pinnedTo, record }) => pinnedTo === undefined && !service.volumes.has(record.index));
+  const homes = new Map(waiting.map(({ record, homeWait }) => [record.index, homeWait?.home.agentId]));
+  const free = waiting.find(({ pinnedTo, homeWait, record }) => (pinnedTo ?? homeWait) === undefined && !service.volumes.has(record.index));
   const { principal } = service.record.owner;
   const task = free && { app: free.app, principal, siblings: siblingsOf(service, free.record.runVersion) };
   return ({ record: { launch } }) => {
@@ -122,6 +124,7 @@ function blockerTest(state: State, service: Service, waiting: readonly Instance[
     if (agent?.state !== "active" || state.isStoreFull) return false;
     // Its resources stay reserved with its volumes, so only the instance of those volumes can use them.
     if (launch.volumeToken !== undefined) return tokens.has(launch.volumeToken);
+    if (homes.get(launch.index) === launch.agentId) return true;
     return agentIds.has(launch.agentId) || (task !== undefined && acceptsAgent(state, task, agent));
   };
 }

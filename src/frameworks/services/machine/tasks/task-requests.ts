@@ -20,6 +20,9 @@ import type { Location } from "../records.ts";
 import { mayUsePrimary } from "../instances/primary.ts";
 import type { Service, State } from "../state.ts";
 import { readPeer } from "../volumes/peers.ts";
+import { hostPathsOf } from "../../definitions/host-paths.ts";
+import { onlyHomeRule } from "../placement/home-rules.ts";
+import { homeOfCommands } from "./required-homes.ts";
 
 /** Estimated microseconds to render one character of a template. */
 const TEMPLATE_COST = 0.1;
@@ -56,8 +59,9 @@ export function requestTask(state: State, service: Service, taskId: string, app:
 }
 
 export function requestSingleTask(state: State, service: Service, { taskId, app, version, terms, build }: SingleTask): void {
+  const further = hostPathsOf(app).mounted.length === 0 ? [] : [onlyHomeRule(() => homeOfCommands(state, service))];
   requestTask(state, service, taskId, app, {
-    ...(terms ?? placementOf(state, service, { app })),
+    ...(terms ?? placementOf(state, service, { app }, further)),
     build: (context) => {
       const location = locationOf(app, context.offer);
       const launch: Launch = {

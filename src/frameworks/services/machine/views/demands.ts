@@ -1,5 +1,5 @@
 /** Describes instances to a trial placement, which explains why they wait or would wait. */
-import { scalarResource } from "../../../../sdk/index.ts";
+import { sameContent, scalarResource } from "../../../../sdk/index.ts";
 import { forTrial } from "../../../common/placement/rule.ts";
 import type { Steps } from "../../../common/steps.ts";
 import { scalarsOf } from "../../../common/task-parts.ts";
@@ -11,17 +11,22 @@ import { stepAppOf } from "../../launch/release-step.ts";
 import type { ServiceChange } from "../../views.ts";
 import { holderOf, sharedVolumeOf, stopsFirst } from "../volumes/guests/holders.ts";
 import type { Instance } from "../instances/instance-state.ts";
-import type { VolumeRecord } from "../records.ts";
+import type { HomeRecord, VolumeRecord } from "../records.ts";
 import { capacityOf } from "../rules/rollout.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { headroomOf } from "../volumes/volume-resources.ts";
 import { addLocation, countSpreads, locationOf } from "../placement/placement.ts";
 import { rulesOf, volumeRules } from "../placement/rules.ts";
+import { hasHome, homeOf, wouldWait } from "../rules/homes.ts";
+import { requiredHome } from "../tasks/required-homes.ts";
+import { describeHomeWait, releaseAdvice } from "./home-views.ts";
 
 export interface Finding<Result extends Outcome = Outcome> {
   readonly outcome: Result;
   /** Set if the instance must run where its volume is. */
   readonly volumeHost?: string | undefined;
+  /** Set if it must run where its host paths are. */
+  readonly home?: { readonly message: string; readonly remedy: string } | undefined;
   /** The instance needs room beside the one that it replaces. */
   readonly overlaps: boolean;
 }
@@ -46,14 +51,21 @@ export function* tryWaiting(state: State, trial: Trial, id: string, indexes: rea
   const instances = [...(service?.instances.values() ?? [])].filter(({ record }) => wanted.has(record.index));
   const waiting = instances.filter(({ phase }) => phase === "waiting");
   if (service === undefined || waiting.length === 0) return undefined;
-  const { app, record, pinnedTo } = waiting[0]!;
+  const { app, record, pinnedTo, homeWait } = waiting[0]!;
   // The reason of a pinned instance already names its host.
   if (pinnedTo !== undefined) return { outcome: "unknown", overlaps: false };
+  if (homeWait !== undefined) return yield* tryHome(state, trial, app, homeWait.home, 0);
   const volume = service.volumes.get(record.index);
   const demand = demandOf(state, subjectOf(service, app, record.runVersion), volume);
   const volumeHost = (volume ?? holderVolume(state, app, service.record.owner.principal))?.host;
   const overlaps = instances.some((each) => each.isReady && each.record.runVersion !== record.runVersion);
   return { outcome: yield* trial.place(demand, waiting.length), volumeHost, overlaps };
+}
+
+function* tryHome(state: State, trial: Trial, app: App, home: HomeRecord, count: number): Steps<Finding> {
+  const rules = rulesOf(state, { app, principal: home.owner, isPinned: true, purpose: "trial" });
+  const outcome = yield* trial.place({ ...needsOf(app, undefined), ...forTrial(rules), agentId: home.agentId, onlyFrom: onlyRoleOf(app) }, count);
+  return { outcome, home: { message: describeHomeWait(state, home), remedy: releaseAdvice(home) }, overlaps: false };
 }
 
 export function tryStep(state: State, trial: Trial, app: App, principal: string): Steps<Outcome> {
@@ -71,7 +83,7 @@ export function* tryChange(state: State, trial: Trial, change: ServiceChange, ca
   const step = change.runsStep === true ? yield* tryStep(state, trial, app, subject.principal) : "fits";
   if (typeof step !== "string") return { outcome: step, overlaps: false };
   const old = launched.filter(({ record }) => record.runVersion !== runVersion);
-  const overlap = mustOverlap(app, old) ? yield* trial.place(demandOf(state, subject), 0) : "fits";
+  const overlap = mustOverlap(app, old) && !hasHome(service!) ? yield* trial.place(demandOf(state, subject), 0) : "fits";
   yield* release(trial, old);
 
   const kept = new Set(launched.filter(({ record }) => record.runVersion === runVersion).map(({ record }) => record.index));
@@ -81,10 +93,22 @@ export function* tryChange(state: State, trial: Trial, change: ServiceChange, ca
     const outcome = yield* trial.place(demandOf(state, subject, volume), 1);
     if (typeof outcome !== "string") return { outcome: { ...outcome, placed: app.instances - 1 }, volumeHost: volume.host, overlaps: false };
   }
-  const count = missing - volumes.length;
+  const homes = service === undefined ? [] : homesAfter(state, service, app).filter(({ index }) => !kept.has(index)).slice(0, missing - volumes.length);
+  for (const home of homes) {
+    const { outcome, ...finding } = yield* tryHome(state, trial, app, home, 1);
+    if (typeof outcome !== "string") return { ...finding, outcome: { ...outcome, placed: 0 } };
+  }
+  const count = missing - volumes.length - homes.length;
   const outcome = count === 0 ? "fits" : yield* trial.place(demandOf(state, subject), count);
   if (typeof outcome !== "string") return { outcome: { ...outcome, placed: app.instances - count + outcome.placed }, overlaps: false };
   return typeof overlap === "string" ? undefined : { outcome: overlap, overlaps: true };
+}
+
+/** Other constraints may send an instance elsewhere, unless it waits for its home. */
+function homesAfter(state: State, service: Service, app: App): HomeRecord[] {
+  const current = currentVersion(service);
+  const homes = [...service.homes.keys()].flatMap((index) => (homeOf(service, index, app) && requiredHome(state, service, index, current.runVersion)) ?? []);
+  return wouldWait(app, homes[0]) || sameContent(app.constraints, current.app.constraints) ? homes : [];
 }
 
 /** Places `needed` replacements for the instances on the drained agents. Those that are already starting have their room. */

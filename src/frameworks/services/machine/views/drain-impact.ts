@@ -41,6 +41,10 @@ export function drainImpact(state: State, id: string, agentIds: ReadonlySet<stri
     if (capacity.ready <= capacity.minReady && capacity.minReady > 0) return withMessage({ ...counts, cause: "replicas" });
     return counts.minimum > 0 ? undefined : withMessage({ ...counts, minimum: 1, cause: "copies" });
   }
+  if (capacity.waitsForHome && !capacity.isStateful) {
+    const reason = `its data is in a directory of that host. To start elsewhere without it, deactivate the agent, and run mesarch data release ${id} ${leaving[0]!.record.index}`;
+    return withMessage({ ...counts, minimum: Math.max(1, counts.minimum), cause: "volumes" }, reason);
+  }
   if (affected.some((location) => capacity.isImmovable(location))) {
     return withMessage({ ...counts, minimum: Math.max(1, counts.minimum), cause: capacity.isStateful ? "volumes" : "constraint" });
   }
@@ -62,7 +66,7 @@ export function orphanImpacts(state: State, agentIds: ReadonlySet<string>): Drai
   });
 }
 
-function withMessage(impact: Omit<DrainImpact, "message">): DrainImpact {
-  const { id, cause, instances, minimum, remaining } = impact;
-  return { ...impact, message: `${id} would have ${remaining} of ${instances} ready, and needs ${minimum}: ${CAUSES[cause]}` };
+function withMessage(impact: Omit<DrainImpact, "message">, reason: string = CAUSES[impact.cause]): DrainImpact {
+  const { id, instances, minimum, remaining } = impact;
+  return { ...impact, message: `${id} would have ${remaining} of ${instances} ready, and needs ${minimum}: ${reason}` };
 }

@@ -55,6 +55,7 @@ import { silenceNotices } from "./silence-notices.ts";
 import type { AgentSnapshot } from "../../../common/waiting/snapshot.ts";
 import { type TagRequest, tagRequestOf } from "./image-requests.ts";
 import { type PastInstances, pastInstancesOf } from "../history/past-instances.ts";
+import { describeHomeWait, forecastPolicy, homeWaits, hostPathNotices, hostPathViews } from "./home-views.ts";
 
 /** Bounds the search for unhealthy dependencies. */
 const MAX_GROUP_MEMBERS = 500;
@@ -85,6 +86,7 @@ export class Queries {
     const { features } = this.#state;
     const sharing = sharingView(this.#state, service);
     const volumeUsage = volumeUsageViews(this.#state, service);
+    const hostPaths = hostPathViews(this.#state, service);
     const tenant = tenantOf(id, record.owner, (group) => this.groupOwner(group));
     return withHealth({
       id,
@@ -113,9 +115,11 @@ export class Queries {
         ...uploadNotices(this.#state, service),
         ...features.flatMap((feature) => feature.notices?.(this.#state, service) ?? []),
         ...spreadNotices(this.#state, service),
+        ...hostPathNotices(service, hostPaths),
       ],
       ...((service.volumes.size > 0 || record.seed !== undefined) && { copies: indexViews(this.#state, service, false) }),
       ...(volumeUsage.length > 0 && { volumeUsage }),
+      ...(hostPaths.length > 0 && { hostPaths }),
       ...(sharing && { sharing }),
       ...(hasMountAnnotations(app.container?.docker?.parameters) && { leftOutEdits: leftOutEditsOf(service) }),
       ...featureViews(this.#state, service),
@@ -331,6 +335,11 @@ export class Queries {
     return tagRequestOf(this.#state, app, principal, agents);
   }
 
+  /** Describes what the loss of a host would do after the change, if the service has writable host paths. */
+  forecastPolicy(change: ServiceChange): string | undefined {
+    return forecastPolicy(this.#state, change);
+  }
+
   secretNames(principal: string): string[] {
     return [...(this.#state.secrets.get(principal)?.keys() ?? [])].sort();
   }
@@ -405,9 +414,11 @@ function waitingOf(state: State, service: Service): Waiting[] {
     const message = `backing off after repeated failures: ${service.lastFailure?.message ?? "the launches were dropped"}`;
     waiting.push({ code: "backoff", message, indexes: delayed, until: Math.min(...delayed.map(untilOf)) });
   }
+  const forHomes = homeWaits(state, service);
+  waiting.push(...forHomes);
   const byMessage = new Map<string, Waiting & { indexes: number[] }>();
   for (const instance of service.instances.values()) {
-    if (isArriving(instance)) continue;
+    if (isArriving(instance) || forHomes.some((wait) => wait.indexes[0] === instance.record.index)) continue;
     const { phase, record } = instance;
     const problem = volumeProblem(state, instance);
     if (problem !== undefined) waiting.push({ code: "volume", message: problem, indexes: [record.index] });
@@ -416,7 +427,8 @@ function waitingOf(state: State, service: Service): Waiting[] {
     const host = service.volumes.get(record.index)?.host ?? state.instances.byTaskId.get(record.holderTaskId ?? "")?.record.launch?.host;
     const hint = reason.code === "no_offers" ? "; is that agent drained or deactivated?" : "";
     const withoutVolume = instance.pinnedTo === undefined ? reason.message : describeHostWait(state, instance.pinnedTo, reason, byMessage.size);
-    const message = host === undefined ? withoutVolume : `waiting for its volume on ${host}: ${reason.message}${hint}`;
+    const onHome = instance.homeWait && `${describeHomeWait(state, instance.homeWait.home)}: ${reason.message}`;
+    const message = host === undefined ? (onHome ?? withoutVolume) : `waiting for its volume on ${host}: ${reason.message}${hint}`;
     const entry = byMessage.get(message) ?? { code: "offers", message, indexes: [], rejected: reason.rejected };
     entry.indexes.push(record.index);
     byMessage.set(message, entry);

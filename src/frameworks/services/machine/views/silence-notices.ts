@@ -12,6 +12,7 @@ import type { Service, State } from "../state.ts";
 const NOT_REPLACED: Readonly<Record<Exclusivity, string>> = {
   everyHost: "no replacement starts, because each host has its own instance",
   volumes: "no replacement starts, because the persistent volumes are there",
+  hostPath: "no replacement starts, because its data is in a directory of that host",
   disabled: "no replacement starts, because unreachableStrategy is disabled. If the host is off for good, mark its agent as gone",
   delay: "no replacement starts until the agent has been unreachable for the inactiveAfterSeconds of unreachableStrategy",
   declined: "no replacement starts until the masters declare the agent unreachable, because replaceWhenSilent is false",

@@ -1,11 +1,12 @@
-/** Known mistakes that the tests of this folder must find: `npm run sim:room-bugs`. */
+/** Known mistakes that the tests of this folder and of ../homes must find: `npm run sim:room-bugs [PART OF A NAME]`. */
 import { spawnSync } from "node:child_process";
 import { type SourceBug, withPlanted } from "../../../../../chaos/plant-bug.ts";
+import { HOME_BUGS, type HomeBug } from "../homes/planted-bugs.ts";
 
 const MACHINE = "src/frameworks/services/machine";
 const PARTS = ["src", "chaos", "scripts", "test/frameworks", "test/core", "test/support", "package.json"];
 
-export const PLANTED_BUGS: readonly SourceBug[] = [
+export const PLANTED_BUGS: readonly (SourceBug | HomeBug)[] = [
   {
     name: "an instance without a successor stops below its service's minimum",
     file: `${MACHINE}/room/needs.ts`,
@@ -27,13 +28,15 @@ export const PLANTED_BUGS: readonly SourceBug[] = [
     replace: "",
     breaks: ["I86"],
   },
+  ...HOME_BUGS,
 ];
 
 if (import.meta.main) {
-  for (const bug of PLANTED_BUGS) {
-    const args = ["node_modules/ava/entrypoints/cli.js", "--tap", "--match", "*I86*", "test/frameworks/services/machine/room/*.test.ts"];
+  for (const bug of PLANTED_BUGS.filter(({ name, breaks }) => `${breaks[0]} ${name}`.includes(process.argv[2] ?? ""))) {
+    const [folder, title] = "title" in bug ? ["homes", bug.title] : ["room", "I86"];
+    const args = ["node_modules/ava/entrypoints/cli.js", "--tap", "--match", `*${title}*`, `test/frameworks/services/machine/${folder}/*.test.ts`];
     const { stdout, stderr } = await withPlanted(bug, PARTS, async (cwd) => spawnSync(process.execPath, args, { cwd, encoding: "utf8" }));
-    const found = /^not ok .*I86.*/m.exec(stdout)?.[0];
+    const found = new RegExp(`^not ok .*${bug.breaks[0]}.*`, "m").exec(stdout)?.[0];
     console.log(found === undefined ? `MISSED  ${bug.name}\n${stderr}` : `found   ${bug.name}: ${found}`);
     if (found === undefined) process.exitCode = 1;
   }

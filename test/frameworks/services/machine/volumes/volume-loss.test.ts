@@ -266,7 +266,7 @@ for (const [constraint, indexes] of [
 test("only those who may change a service can accept, import, set aside or switch its volumes", async (t) => {
   const { call, succeed } = await startApi(t);
   await succeed("PUT /mesarch/v1/services", idle("db", VOLUME), "ann");
-  for (const endpoint of ["accept", "import", "set-aside", "switch-back"]) {
+  for (const endpoint of ["accept", "import", "set-aside", "switch-back", "release-host"]) {
     const codes = await Promise.all(["bob", "operator"].map(async (user) => (await call(`POST /mesarch/v1/${endpoint}/db`, undefined, user)).code));
     t.deepEqual(codes, ["not_found", "refused"], endpoint);
   }

@@ -7,6 +7,8 @@ import { isWriter } from "./copy-state.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
 import { byNewest, isCopyAvailable, isDue, isTransferring, isVerified, isWriterAway } from "./sets.ts";
 import { beginTransfer } from "./transfer-log.ts";
+import { waitsForHome } from "../../rules/homes.ts";
+import { guestsOf } from "../guests/holders.ts";
 
 const RETRY_MS = 60_000;
 /** A new subscription has the inverse offers again by then. */
@@ -16,6 +18,8 @@ const RENEWAL_MS = 5_000;
 export function drainTargetOf(state: State, service: Service, index: number, drained?: ReadonlySet<string>): CopyRecord | undefined {
   const writer = service.volumes.get(index);
   if (!isWriter(writer) || !wantsCopy(currentVersion(service).app) || !isVerified(state, writer) || isWriterAway(state, writer)) return undefined;
+  // The copy lacks the data in host paths.
+  if ([service, ...guestsOf(state, writer.serviceId, writer.owner)].some(waitsForHome)) return undefined;
   const usable = writer.set.copies.filter(
     (copy) => copy.address !== undefined && isCopyAvailable(state, copy) && drained?.has(copy.agentId) !== true,
   );

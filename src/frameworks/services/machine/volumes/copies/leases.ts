@@ -9,6 +9,7 @@ import type { Writer } from "./set-records.ts";
 import { byNewest, isCopyAvailable, isDue, isWriterAway, launchedAt } from "./sets.ts";
 import { wasLeftBehind } from "./snapshot-times.ts";
 import { beginTransfer } from "./transfer-log.ts";
+import { waitsForHome } from "../../rules/homes.ts";
 
 /** The shares of a lease: for which a host may be out of contact without any effect, and for differences between clocks and the kill. */
 const PATIENCE_SHARE = 1 / 2;
@@ -34,6 +35,7 @@ export function whyNotAutomatic(service: Service, writer: Writer): string | unde
   const { launch, fetchedSerial = 0, abandonedSerial = 0 } = writer.set;
   if (leaseSecondsOf(currentVersion(service).app) === undefined) return "onHostLoss is wait";
   if (!service.record.indexes.includes(writer.index) || writer.isImporting === true) return "the instance is stopped";
+  if (waitsForHome(service)) return "the copy lacks the data in its host paths";
   if (staysEnded(service, writer.index)) return "the instance has ended";
   // An earlier release launches instances without a lease, and leaves the record as it is.
   const isLeased = launch?.leaseSeconds !== undefined && launchedAt(service, writer.index).every(({ record }) => record.taskId === launch.taskId);

@@ -1,0 +1,141 @@
+/** Stores the home of each index. The records outlast scaling and the removal of their service, as the data does. */
+import { FACT_LIMITS } from "../../../../core/model/images/image-facts.ts";
+import { sameContent } from "../../../../sdk/index.ts";
+import type { App } from "../../definitions/app.ts";
+import { hostPathsOf } from "../../definitions/host-paths.ts";
+import { recordEvent } from "../history/history.ts";
+import { pastInstancesOf } from "../history/past-instances.ts";
+import { type HomeRecord, keys, type Location } from "../records.ts";
+import { firstIndexOf, tyingPaths } from "../rules/homes.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+import type { Instance } from "./instance-state.ts";
+import { isOutOfContact, isStaying } from "./lifecycle.ts";
+import { ownedOrphans } from "./orphan-traffic.ts";
+
+/** For the removed services of one owner. */
+export const MAX_REMEMBERED_HOMES = 500;
+
+/** A task that has had the host paths of `app`. */
+interface Writer extends Pick<Location, "agentId" | "host"> {
+  readonly index: number;
+  readonly app: App;
+  readonly reported?: HomeRecord["paths"] | undefined;
+}
+
+/** The first start makes a host the home. A replacement must be ready, so that a host on which it cannot work does not keep it. */
+export function recordHome(state: State, instance: Instance): void {
+  const { service, app, record } = instance;
+  const { index, launch, startedAt, image } = record;
+  if (launch === undefined || hostPathsOf(app).writable.length === 0 || record.stopReason === "reserving") return;
+  const mayHaveStarted = isOutOfContact(instance) && currentVersion(service).app.hostPathPolicy === "wait";
+  if (startedAt === undefined && !mayHaveStarted) return;
+  const home = service.homes.get(index);
+  if (home === undefined || determinesHome(state, instance, home)) setHome(state, service, { ...launch, index, app, reported: image?.hostPaths });
+}
+
+function determinesHome(state: State, instance: Instance, home: HomeRecord): boolean {
+  if (!isStaying(instance)) return false;
+  if (home.isReleased === true) return true;
+  const { agentId, stagedAt } = instance.record.launch!;
+  const others = instancesAt(state, home).filter((other) => other !== instance && isStaying(other));
+  if (agentId === home.agentId) return others.every(({ record }) => record.launch!.stagedAt < stagedAt);
+  return instance.isReady && others.length === 0;
+}
+
+/** The launched instances of the home's index on its agent. */
+export function instancesAt(state: State, { serviceId, index, agentId }: HomeRecord): Instance[] {
+  return [...state.instances.byAgent.get(agentId)].filter(({ record }) => record.index === index && record.serviceId === serviceId);
+}
+
+/** Besides instances, the first release step writes to the paths, and so does an instance that a restored store lacks. */
+export function recordHomes(state: State, service: Service): void {
+  for (const instance of service.instances.values()) recordHome(state, instance);
+  const { id, owner, step } = service.record;
+  const { app, runVersion } = currentVersion(service);
+  if (hostPathsOf(app).writable.length === 0) return;
+  const launches = ownedOrphans(state, id, owner.principal).flatMap(({ record }) => (record.isStopping === true ? [] : [record.launch]));
+  for (const { index, agentId, host } of new Map(launches.map((launch) => [launch.index, launch])).values()) {
+    const isTaken = service.instances.values().some(({ record }) => record.index === index && record.launch !== undefined);
+    if (isTaken || service.homes.get(index)?.agentId === agentId) continue;
+    setHome(state, service, { index, agentId, host: state.roster.get(agentId)?.hostname ?? host, app });
+  }
+  if (service.homes.size === 0 && step?.state === "succeeded" && step.runVersion === runVersion) {
+    setHome(state, service, { index: firstIndexOf(service), agentId: step.agentId!, host: step.host!, app });
+  }
+}
+
+/** Call it after loading. Releases up to 0.6.0 store no homes, but the history shows where an index without an instance last ran. */
+export function adoptHomes(state: State, service: Service): void {
+  if (service.homes.size > 0) return;
+  for (const instance of service.instances.values()) recordHome(state, instance);
+  const app = service.versions.get(service.record.proven[0] ?? "")?.app;
+  if (app === undefined || hostPathsOf(app).writable.length === 0) return;
+  for (const past of pastInstancesOf(service).instances.toReversed()) if (!service.homes.has(past.index)) setHome(state, service, { ...past, app });
+}
+
+function setHome(state: State, service: Service, { index, agentId, host, app, reported }: Writer): void {
+  const { id: serviceId, owner } = service.record;
+  const old = service.homes.get(index);
+  const paths = reported ?? assumedPaths(app, old);
+  const home: HomeRecord =
+    old?.agentId === agentId
+      ? { ...old, host, paths, isReleased: undefined }
+      : { serviceId, owner: owner.principal, index, agentId, host, paths, since: state.now, left: old && leave(state, service, old, host) };
+  if (!sameContent(home, old)) saveHome(state, service, home);
+}
+
+/** Without a report, each path is taken to be local. A container without an image has no `VOLUME`. */
+function assumedPaths(app: App, old: HomeRecord | undefined): HomeRecord["paths"] {
+  const isVolume = app.container?.docker === undefined ? false : undefined;
+  const paths = hostPathsOf(app).data.slice(0, FACT_LIMITS.directories);
+  return paths.map((path) => old?.paths.find((known) => known.path === path) ?? { path, isVolume });
+}
+
+function leave(state: State, service: Service, old: HomeRecord, newHost: string): HomeRecord["left"] {
+  const { app } = currentVersion(service);
+  const all = old.paths.length > 0 ? old.paths.map(({ path }) => path) : tyingPaths(old, app, app.hostPathPolicy);
+  if (all.length === 0) return undefined;
+  const left = { host: old.host, paths: all.slice(0, FACT_LIMITS.directories), isIntended: old.isReleased === true || app.hostPathPolicy === "replace" };
+  recordEvent(state, service, { kind: "move", message: describeLeft(left, newHost), indexes: [old.index] });
+  return left;
+}
+
+export function describeLeft({ host, paths }: NonNullable<HomeRecord["left"]>, newHost: string): string {
+  return `${paths.join(", ")} stayed behind on ${host}, and the instance continues on ${newHost} without those files`;
+}
+
+export function saveHome(state: State, service: Service, home: HomeRecord): void {
+  service.homes.set(home.index, home);
+  state.put(home.owner, keys.home(home), home);
+  state.dirty.add(service);
+}
+
+/** Returns the record's owner. */
+export function loadHome(state: State, home: HomeRecord): string {
+  const service = state.services.get(home.serviceId);
+  if (service?.record.owner.principal === home.owner) service.homes.set(home.index, home);
+  else state.instances.rememberedHomes.add(home.owner, home);
+  return home.owner;
+}
+
+/** Call it for a new service. It continues with the homes that its id had under the same owner. */
+export function inheritHomes({ instances: { rememberedHomes } }: State, { record, homes }: Service): void {
+  for (const home of rememberedHomes.get(record.owner.principal)) {
+    if (home.serviceId !== record.id) continue;
+    rememberedHomes.delete(home.owner, home);
+    homes.set(home.index, home);
+  }
+}
+
+/** Call it when a service is deleted. Beyond the limit, the oldest records are dropped, those with a directory at a `VOLUME` last. */
+export function rememberHomes(state: State, { record, homes }: Service): void {
+  if (homes.size === 0) return;
+  const { rememberedHomes } = state.instances;
+  for (const home of homes.values()) rememberedHomes.add(home.owner, home);
+  const rank = ({ paths }: HomeRecord): number => Number(paths.some(({ isVolume }) => isVolume));
+  const ordered = [...rememberedHomes.get(record.owner.principal)].sort((a, b) => rank(b) - rank(a) || b.since - a.since);
+  for (const home of ordered.slice(MAX_REMEMBERED_HOMES)) {
+    rememberedHomes.delete(home.owner, home);
+    state.delete(keys.home(home));
+  }
+}

@@ -1,0 +1,107 @@
+/** Explains where a service's host paths are, what the loss of that host does, and which paths have stayed behind. */
+import { FACT_LIMITS } from "../../../../core/model/images/image-facts.ts";
+import { type App, isStateful, isStep } from "../../definitions/app.ts";
+import { hostPathsOf } from "../../definitions/host-paths.ts";
+import type { HostPathView, Notice, ServiceChange, Waiting } from "../../views.ts";
+import { describeLeft } from "../instances/home-records.ts";
+import type { HomeRecord } from "../records.ts";
+import { firstIndexOf, homeOf, isSingle, tyingPaths, waitsForHome, wouldWait } from "../rules/homes.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+import { type HomeObstacle, obstacleAt, requiredHome } from "../tasks/required-homes.ts";
+
+const LEFT_SHOWN_MS = 7 * 86_400_000;
+/** Of each kind, for one service. */
+const MAX_MESSAGES = 10;
+
+const OBSTACLES: Readonly<Record<HomeObstacle, string>> = {
+  lost: "which is lost. It continues with its data when that host returns",
+  drained: "which is drained or deactivated. It continues with its data when that agent is activated",
+  constraint: "which does not meet the service's constraints",
+  holder: "but the volumes that it shares are on another host",
+};
+
+export function hostPathViews(state: State, service: Service): HostPathView[] {
+  const policy = waitsForHome(service) ? "wait" : "replace";
+  const homes = [...service.homes.keys()].sort((a, b) => a - b).flatMap((index) => homeOf(service, index) ?? []);
+  return homes.map((home) => {
+    const { index, agentId, host, since, left } = home;
+    const leftBehind = left !== undefined && state.now < since + LEFT_SHOWN_MS ? { ...left, at: since, message: describeLeft(left, host) } : undefined;
+    return { index, agentId, host, paths: pathsOf(state, home), policy, leftBehind };
+  });
+}
+
+export function hostPathNotices(service: Service, views: readonly HostPathView[]): Notice[] {
+  const { app } = currentVersion(service);
+  const { indexes } = service.record;
+  const home = service.homes.get(firstIndexOf(service));
+  const left = views.flatMap(({ index, leftBehind }): Notice[] =>
+    leftBehind === undefined ? [] : [{ code: "host_path_left", message: leftBehind.message, indexes: [index] }],
+  );
+  const message = home === undefined || home.isReleased === true ? undefined : describePolicy(app, home);
+  return [...left.slice(0, MAX_MESSAGES), ...(message === undefined ? [] : [{ code: "host_path", message, indexes } as const])];
+}
+
+/** For a change whose instances have not started. */
+export function forecastPolicy(state: State, { id, after }: ServiceChange): string | undefined {
+  const service = state.services.get(id);
+  const home = service?.homes.get(firstIndexOf(service));
+  const isCurrent = home?.isReleased !== true && after !== undefined && home?.paths.some(({ path }) => hostPathsOf(after).mounted.includes(path));
+  return after && describePolicy(after, isCurrent === true ? home : undefined);
+}
+
+function describePolicy(app: App, home: HomeRecord | undefined): string | undefined {
+  const { writable, data } = hostPathsOf(app);
+  const paths = home === undefined ? (app.hostPathPolicy === "wait" ? writable : data) : tyingPaths(home, app, app.hostPathPolicy);
+  if (isStep(app) || paths.length + data.length === 0) return undefined;
+  if (paths.length === 0) return `${listOf(data)} holds no data on a local disk, so an instance may be replaced on any host`;
+  const subject = isSingle(app) ? `stays on ${home?.host ?? "its host"}` : "each instance stays on its host";
+  return `${subject}, where it writes to ${listOf(paths)}. If that host is lost or drained, ${outcomeOf(app, home)}`;
+}
+
+function outcomeOf(app: App, home: HomeRecord | undefined): string {
+  const isChosen = app.hostPathPolicy !== undefined;
+  if (wouldWait(app, home)) return `it waits for that host${isChosen ? "" : ". To change that, set hostPathPolicy: replace"}`;
+  if (isStateful(app) || app.volumesFrom !== undefined) return "it follows its volumes, whose copies and backups lack those files";
+  const replaced = "is replaced on another host, and those files stay behind";
+  if (isChosen) return `it ${replaced}`;
+  if (home === undefined && isSingle(app) && app.container?.docker !== undefined) {
+    return `it waits if that is a local directory at a VOLUME of its image. Otherwise it ${replaced}. To choose, set hostPathPolicy`;
+  }
+  return `it ${replaced}. To change that, set hostPathPolicy: wait`;
+}
+
+/** The indexes that wait until their home can take them, or until their owner releases them. */
+export function homeWaits(state: State, service: Service): Waiting[] {
+  const { runVersion } = currentVersion(service);
+  const waits = new Map<number, Waiting>();
+  const isPatient = waitsForHome(service);
+  for (const { record, phase, homeWait } of service.instances.values()) {
+    if (waits.size >= MAX_MESSAGES) break;
+    if (!isPatient && (phase !== "waiting" || homeWait === undefined)) continue;
+    const home = requiredHome(state, service, record.index, runVersion);
+    const obstacle = home && obstacleAt(state, service, home, runVersion);
+    if (obstacle === undefined || (obstacle !== "lost" && phase !== "waiting" && record.runVersion === runVersion)) continue;
+    const message = `${describeHomeWait(state, home!)}, ${OBSTACLES[obstacle]}`;
+    waits.set(record.index, { code: "volume", message, remedy: releaseAdvice(home!), indexes: [record.index] });
+  }
+  return [...waits.values()];
+}
+
+export function describeHomeWait(state: State, home: HomeRecord): string {
+  return `waiting for ${listOf(pathsOf(state, home))} on ${home.host}`;
+}
+
+export function releaseAdvice({ serviceId, index }: HomeRecord): string {
+  return `To start elsewhere without those files, run mesarch data release ${serviceId} ${index}.`;
+}
+
+function pathsOf(state: State, home: HomeRecord): readonly string[] {
+  const service = state.services.get(home.serviceId);
+  const app = service && currentVersion(service).app;
+  const tying = app === undefined ? [] : tyingPaths(home, app, app.hostPathPolicy);
+  return tying.length > 0 ? tying.slice(0, FACT_LIMITS.directories) : home.paths.map(({ path }) => path);
+}
+
+function listOf(paths: readonly string[]): string {
+  return paths.slice(0, FACT_LIMITS.directories).join(", ");
+}

@@ -1,0 +1,34 @@
+/** A known mistake for each rule about host paths. `npm run sim:room-bugs` plants them. */
+import type { SourceBug } from "../../../../../chaos/plant-bug.ts";
+
+export interface HomeBug extends SourceBug {
+  /** A part of the title of the test that must find it. */
+  readonly title: string;
+}
+
+function bug(name: string, title: string, file: string, find: string, replace: string): HomeBug {
+  return { name, title, file: `src/frameworks/services/machine/${file}`, find, replace, breaks: ["I9X"] };
+}
+
+export const HOME_BUGS: readonly HomeBug[] = [
+  bug("a writer starts on any host", "logs stays", "tasks/launches.ts", ", ...onHome(state, instance)", ""),
+  bug("a removal forgets the host", "database stays", "changes/catalog.ts", "inheritHomes(state, service);", ""),
+  bug("two databases use one directory", "several instances", "rules/homes.ts", "isVolume !== false", "false"),
+  bug("a database starts empty elsewhere", "waits for a host that is gone", "tasks/required-homes.ts", "(waitsForHome(service) || ", "("),
+  bug("a writer of logs waits", "leaves a host that is gone", "rules/homes.ts", "isVolume === true && ", ""),
+  bug("several instances wait by default", "leaves a host that is gone", "rules/homes.ts", "return isSingle(app) && ", "return "),
+  bug("the policy is ignored", "leaves a host that is gone", "rules/homes.ts", 'app.hostPathPolicy === "wait" && ', ""),
+  bug("a release has no effect", "waits for a host that is gone", "commands/release-home.ts", ", isReleased: true", ""),
+  bug("a directory stays behind in silence", "leaves a host that is gone", "instances/home-records.ts", "all.length === 0", "true"),
+  bug("a safe drain stops a database", "keeps its task", "placement/drain-capacity.ts", "this.waitsForHome && ", "false && "),
+  bug("an update stops a database that cannot restart", "keeps its task", "converge/converge.ts", "member.isLaunched && ", "false && "),
+  bug("a database starts beside one that was given up", "changed or removed", "placement/home-rules.ts", "instance.homeWait?.notBefore ?? 0", "0"),
+  bug("a network share counts as local", "network shares", "instances/home-records.ts", "reported ?? ", ""),
+  bug("a writer moves for a better spread", "better spread", "placement/rebalance-rules.ts", "if (hasHome(service)) return true;", ""),
+  bug("an update waits for its own port", "fixed port", "converge/home-waits.ts", "service.inPlaceVersion = runVersion;", ""),
+  bug("nothing gives way to a database", "has grown", "room/lacks.ts", "noteLacksAtHome(state, offer);", ""),
+  bug("another owner takes a database's room", "take the room", "placement/room-rule.ts", "isOwnRoom === true || ", ""),
+  bug("a release step runs on another host", "release steps", "tasks/task-requests.ts", "homeOfCommands(state, service)", "undefined"),
+  bug("a suspended service of 0.6.0 loses its host", "from 0.6.0", "load.ts", "adoptHomes(state, service);", ""),
+  bug("a database is recovered without its directory", "its copy", "volumes/copies/leases.ts", "if (waitsForHome(service))", "if (false)"),
+];
