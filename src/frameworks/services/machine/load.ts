@@ -84,7 +84,7 @@ const loaders: Readonly<Record<string, Loader>> = {
     return service !== undefined && loadHistory(service, parseRecord<HistoryRecord>(value)) ? service.record.owner.principal : undefined;
   },
   "past/": (state, value) => loadPage(state, parseRecord<PastPage>(value)),
-  "home/": (state, value) => loadHome(state, parseRecord<HomeRecord>(value)),
+  "home/": (state, value) => loadHome(state, parseTimedRecord<HomeRecord>(state, value)),
   "host/": (state, value) => {
     const { serviceId, ...slot } = parseRecord<HostRecord>(value);
     const service = state.services.get(serviceId);

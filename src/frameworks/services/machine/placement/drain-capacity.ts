@@ -56,6 +56,6 @@ export function isNeededOn(service: Service, volume: Location): boolean {
   return capacity.isImmovable(volume) || capacity.ready < capacity.minReady;
 }
 
-function isPinnedTo({ field, operator, value }: Constraint, host: string): boolean {
+export function isPinnedTo({ field, operator, value }: Constraint, host: string): boolean {
   return isHostField(field) && value === host && ["IS", "EQUALS", "CLUSTER", "LIKE"].includes(operator);
 }

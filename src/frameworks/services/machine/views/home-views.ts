@@ -8,6 +8,8 @@ import type { HomeRecord } from "../records.ts";
 import { firstIndexOf, homeOf, isSingle, tyingPaths, waitsForHome, wouldWait } from "../rules/homes.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { type HomeObstacle, obstacleAt, requiredHome } from "../tasks/required-homes.ts";
+import { sameContent } from "../../../../sdk/index.ts";
+import { isPinnedTo } from "../placement/drain-capacity.ts";
 
 const LEFT_SHOWN_MS = 7 * 86_400_000;
 /** Of each kind, for one service. */
@@ -45,8 +47,9 @@ export function hostPathNotices(service: Service, views: readonly HostPathView[]
 export function forecastPolicy(state: State, { id, after }: ServiceChange): string | undefined {
   const service = state.services.get(id);
   const home = service?.homes.get(firstIndexOf(service));
-  const isCurrent = home?.isReleased !== true && after !== undefined && home?.paths.some(({ path }) => hostPathsOf(after).mounted.includes(path));
-  return after && describePolicy(after, isCurrent === true ? home : undefined);
+  if (after === undefined) return undefined;
+  const isKnown = home !== undefined && home.isReleased !== true && sameContent(hostPathsOf(after), hostPathsOf(currentVersion(service!).app));
+  return describePolicy(after, isKnown ? home : undefined);
 }
 
 function describePolicy(app: App, home: HomeRecord | undefined): string | undefined {
@@ -62,7 +65,10 @@ function outcomeOf(app: App, home: HomeRecord | undefined): string {
   const isChosen = app.hostPathPolicy !== undefined;
   if (wouldWait(app, home)) return `it waits for that host${isChosen ? "" : ". To change that, set hostPathPolicy: replace"}`;
   if (isStateful(app) || app.volumesFrom !== undefined) return "it follows its volumes, whose copies and backups lack those files";
-  const replaced = "is replaced on another host, and those files stay behind";
+  const delay = app.unreachableStrategy === "disabled" ? " (after a loss, only once the agent is marked as gone)" : "";
+  const replaced = `is replaced on another host${delay}, and those files stay behind`;
+  const isPinned = home !== undefined && app.constraints.some((constraint) => isPinnedTo(constraint, home.host));
+  if (isPinned) return "it waits, because a constraint names that host";
   if (isChosen) return `it ${replaced}`;
   if (home === undefined && isSingle(app) && app.container?.docker !== undefined) {
     return `it waits if that is a local directory at a VOLUME of its image. Otherwise it ${replaced}. To choose, set hostPathPolicy`;

@@ -5,6 +5,7 @@ import type { State } from "../../../../../src/frameworks/services/machine/state
 import { serviceProblems } from "../../../../../src/frameworks/services/problems.ts";
 import { TaskState } from "../../../../../src/sdk/index.ts";
 import { DATABASE, HomeCluster, LOGGER, MINUTE, mounting } from "./home-cluster.ts";
+import { AUTOMATIC, TightCluster } from "../room/tight-cluster.ts";
 
 const V2 = { env: { V: "2" } };
 const SMALL = Array(3).fill({ resources: "cpus:2;mem:1024;disk:1000;ports:[31000-31100]" });
@@ -36,7 +37,7 @@ const LOSSES: Readonly<Record<string, (cluster: HomeCluster) => void>> = {
 };
 
 for (const [name, fields] of Object.entries({ database: DATABASE, "writer of logs": LOGGER })) {
-  test(`I9X: a ${name} stays on its host through updates, crashes, commands and takeovers`, (t) => {
+  test(`I90: a ${name} stays on its host through updates, crashes, commands and takeovers`, (t) => {
     const cluster = HomeCluster.running(fields);
     const steps: Record<string, () => unknown> = {
       update: () => cluster.apply({ ...fields, ...V2 }),
@@ -65,7 +66,7 @@ for (const [name, fields] of Object.entries({ database: DATABASE, "writer of log
   });
 }
 
-test("I9X: a takeover after any write or call of an update neither moves a database, nor runs it twice", (t) => {
+test("I90: a takeover after any write or call of an update neither moves a database, nor runs it twice", (t) => {
   for (let effects = 0; effects < 20; effects++) {
     const cluster = HomeCluster.running(DATABASE);
     cluster.apply({ ...DATABASE, ...V2 });
@@ -76,7 +77,7 @@ test("I9X: a takeover after any write or call of an update neither moves a datab
 });
 
 for (const [loss, cause] of Object.entries(LOSSES)) {
-  test(`I9X: a database waits for a host that is ${loss}, until it is released`, (t) => {
+  test(`I90: a database waits for a host that is ${loss}, until it is released`, (t) => {
     for (const fields of [DATABASE, { ...LOGGER, hostPathPolicy: "wait" }, { ...mounting("/nfs/db:/data"), hostPathPolicy: "wait" }]) {
       const cluster = HomeCluster.running(fields);
       t.regex(cluster.notice("host_path"), /^stays on \S+, where it writes to \/.* it waits for that host/);
@@ -93,7 +94,7 @@ for (const [loss, cause] of Object.entries(LOSSES)) {
     }
   });
 
-  test(`I9X: any other writer leaves a host that is ${loss}, and its owner is told`, (t) => {
+  test(`I90: any other writer leaves a host that is ${loss}, and its owner is told`, (t) => {
     for (const fields of [LOGGER, { ...DATABASE, instances: 2 }, { ...DATABASE, hostPathPolicy: "replace" }]) {
       const cluster = HomeCluster.running(fields);
       t.regex(cluster.notice("host_path"), /it is replaced on another host/);
@@ -110,7 +111,7 @@ for (const [loss, cause] of Object.entries(LOSSES)) {
   });
 }
 
-test("I9X: a database that was changed or removed while its host was lost continues there, and never runs twice", (t) => {
+test("I90: a database that was changed or removed while its host was lost continues there, and never runs twice", (t) => {
   const commands: ((state: State) => unknown)[] = [() => {}, (state) => scale(state, "/web", 0, {}), (state) => remove(state, "/web", {})];
   for (const command of commands) {
     const cluster = HomeCluster.running(DATABASE);
@@ -123,7 +124,7 @@ test("I9X: a database that was changed or removed while its host was lost contin
   }
 });
 
-test("I9X: a database keeps its task through the loss of contact, a safe drain, and an update that could not start", (t) => {
+test("I90: a database keeps its task through the loss of contact, a safe drain, and an update that could not start", (t) => {
   const cluster = HomeCluster.running(DATABASE);
   cluster.setReachable(cluster.home, false);
   cluster.run(11 * MINUTE);
@@ -153,7 +154,7 @@ test("a constraint that excludes the host moves a writer of logs, and a database
   }
 });
 
-test("I9X: sockets, devices, system files, read-only mounts and network shares keep no instance on its host", (t) => {
+test("I90: sockets, devices, system files, read-only mounts and network shares keep no instance on its host", (t) => {
   for (const mount of ["/var/run/docker.sock:/data", "/dev/dri:/data", "/etc/localtime:/data", "/srv/db:/data:ro", "/nfs/db:/data"]) {
     const cluster = HomeCluster.running(mounting(mount));
     t.is(cluster.service().hostPaths, undefined, mount);
@@ -163,7 +164,7 @@ test("I9X: sockets, devices, system files, read-only mounts and network shares k
   }
 });
 
-test("I9X: several instances keep their own hosts, and are updated one at a time", (t) => {
+test("I90: several instances keep their own hosts, and are updated one at a time", (t) => {
   for (const constraint of [["hostname", "UNIQUE"], ["hostname", "GROUP_BY"]]) {
     const cluster = new HomeCluster(4);
     const fields = { ...DATABASE, instances: 3, constraints: [constraint] };
@@ -178,7 +179,7 @@ test("I9X: several instances keep their own hosts, and are updated one at a time
   }
 });
 
-test("I9X: writers move neither for a better spread, nor to make room", (t) => {
+test("I90: writers move neither for a better spread, nor to make room", (t) => {
   const cluster = HomeCluster.running({ ...LOGGER, instances: 2, cpus: 0.5 }, SMALL);
   const db = { id: "db", container: { type: "MESOS", volumes: [VOLUME] }, constraints: [["hostname", "IS", cluster.home.hostname]] };
   cluster.deploy(db);
@@ -193,7 +194,7 @@ for (const [lack, needs] of Object.entries({
   "most of the host": { cpus: 1.5 },
   "the whole host": { cpus: 2, mem: 1024 },
 })) {
-  test(`I9X: an update that needs ${lack} stops the old instance first`, (t) => {
+  test(`I90: an update that needs ${lack} stops the old instance first`, (t) => {
     const cluster = HomeCluster.running({ ...LOGGER, ...needs }, SMALL);
     cluster.deploy({ ...LOGGER, ...needs, ...V2 });
     t.deepEqual([cluster.service().status, versions(cluster), cluster.hasStrayed()], ["running", ["2"], false]);
@@ -210,13 +211,13 @@ test("an update that would not fit in the old instance's place stops neither tha
   t.regex(cluster.service().health.reason, /^waiting for \/srv\/logs on \S+: not enough cpus/);
 });
 
-test("I9X: an instance that can run elsewhere gives way to a database that has grown", (t) => {
+test("I90: an instance that can run elsewhere gives way to a database that has grown", (t) => {
   const cluster = HomeCluster.running({ apps: [{ id: "web", cmd: "serve", cpus: 0.5, ...DATABASE }, { id: "other", cmd: "serve", cpus: 1 }] }, SMALL);
   cluster.deploy({ ...DATABASE, cpus: 1.5 });
   t.deepEqual([cluster.places(), cluster.places("/other"), cluster.service().status], [["home"], ["away"], "running"]);
 });
 
-test("I9X: a waiting service does not take the room of a database that restarts", (t) => {
+test("I90: a waiting service does not take the room of a database that restarts", (t) => {
   for (const principal of ["", "bob"]) {
     const cluster = HomeCluster.running({ ...DATABASE, cpus: 1.5 }, SMALL);
     cluster.apply({ id: "other", cpus: 1.5, instances: 3 }, { owner: { principal } });
@@ -227,7 +228,7 @@ test("I9X: a waiting service does not take the room of a database that restarts"
   }
 });
 
-test("I9X: release steps and new volumes are placed beside the host paths", (t) => {
+test("I90: release steps and new volumes are placed beside the host paths", (t) => {
   const cluster = HomeCluster.running(DATABASE);
   cluster.deploy({ ...DATABASE, releaseStep: { cmd: "exit 0" } });
   t.like(cluster.service().releaseStep, { state: "succeeded", host: cluster.home.hostname });
@@ -242,7 +243,18 @@ test("I9X: release steps and new volumes are placed beside the host paths", (t) 
   t.deepEqual([cluster.places(), cluster.places("/holder")], [["home"], ["home"]]);
 });
 
-test("I9X: a service from 0.6.0 stays on its host, whether it was running or suspended", (t) => {
+test("I90: neither a drain nor an automatic recovery moves a database to its copy, which lacks the host paths", (t) => {
+  const volumes = [{ containerPath: "data", persistent: { size: 100 } }, { containerPath: "/db", hostPath: "/srv/db", mode: "RW" }];
+  for (const [hostPathPolicy, drained, lost] of [["wait", "0", ""], ["replace", "1", "1"]]) {
+    const [first, second] = [0, 1].map(() => TightCluster.start({ ...AUTOMATIC, container: { volumes }, hostPathPolicy })) as [TightCluster, TightCluster];
+    first.drain(first.writerHost, "safe");
+    second.loseWriter();
+    for (const cluster of [first, second]) cluster.run(80_000);
+    t.deepEqual([first.hostsOf("/web"), second.hostsOf("/web")], [drained, lost], hostPathPolicy);
+  }
+});
+
+test("I90: a service from 0.6.0 stays on its host, whether it was running or suspended", (t) => {
   for (const instances of [1, 0]) {
     const cluster = HomeCluster.running(DATABASE, 3, false);
     perform(cluster, (state) => scale(state, "/web", instances, {}));
@@ -259,7 +271,7 @@ test("I9X: a service from 0.6.0 stays on its host, whether it was running or sus
   }
 });
 
-test("I9X: after a restore of etcd that lacks the database, it is replaced on its host, and never runs twice", (t) => {
+test("I90: after a restore of etcd that lacks the database, it is replaced on its host, and never runs twice", (t) => {
   const cluster = new HomeCluster();
   const restore = cluster.backUp();
   cluster.deploy({ ...DATABASE, constraints: [["hostname", "IS", cluster.home.hostname]] });

@@ -7,7 +7,7 @@ export interface HomeBug extends SourceBug {
 }
 
 function bug(name: string, title: string, file: string, find: string, replace: string): HomeBug {
-  return { name, title, file: `src/frameworks/services/machine/${file}`, find, replace, breaks: ["I9X"] };
+  return { name, title, file: `src/frameworks/services/machine/${file}`, find, replace, breaks: ["I90"] };
 }
 
 export const HOME_BUGS: readonly HomeBug[] = [
