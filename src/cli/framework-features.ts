@@ -88,7 +88,11 @@ const CAPABILITIES: Readonly<Record<Capability, Row>> = {
     message: `${OLD}, in which a service without ulimits may open only 1,024 files. ${REAPPLY}`,
   },
   runVolumes: { since: "0.6.0", message: `${OLD}, in which the command does not get the volumes of %s, so what it writes there is lost` },
-  hostPaths: { since: "0.7.0", ignored: /\]\.hostPathPolicy: /, message: `${OLD}, in which an instance does not stay with its host paths. ${REAPPLY}` },
+  hostPaths: {
+    since: "0.7.0",
+    ignored: /\]\.hostPathPolicy: /,
+    message: `${OLD}, in which an instance does not stay with its host paths. ${REAPPLY}`,
+  },
   duplicateWrites: {
     since: "0.6.0",
     refused: /\]\.(allowDuplicateWrites): /,

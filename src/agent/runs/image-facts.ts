@@ -30,14 +30,24 @@ export function imageFactsOf(task: TaskInfo, config: ImageConfig): ImageFacts {
 /** The mounts of the task whose sources may hold its data. */
 export function dataMountsOf({ container }: TaskInfo): HostMount[] {
   if (container === undefined) return [];
-  const volumes = container.volumes.map((volume) => ({ source: volumeSource(volume), target: volume.containerPath ?? "", isReadOnly: volume.mode === VolumeMode.RO }));
+  const volumes = container.volumes.map((volume) => ({
+    source: volumeSource(volume),
+    target: volume.containerPath ?? "",
+    isReadOnly: volume.mode === VolumeMode.RO,
+  }));
   return hostMountsIn(volumes, appliedDockerInfo(container)?.parameters).filter(mayHoldData);
 }
 
 /** Those at a `VOLUME` come first, because the list is cut off. Rejects like `hostPathKinds`. */
 export async function localPathsOf(task: TaskInfo, config: ImageConfig, host: PathExaminer, signal: AbortSignal): Promise<LocalPath[] | undefined> {
   const mounts = dataMountsOf(task);
-  const kinds = mounts.length === 0 ? undefined : await host.hostPathKinds?.(mounts.map(({ source }) => source), signal);
+  const kinds =
+    mounts.length === 0
+      ? undefined
+      : await host.hostPathKinds?.(
+          mounts.map(({ source }) => source),
+          signal,
+        );
   if (kinds === undefined) return undefined;
   const declared = (config.volumes ?? []).slice(0, MAX_DECLARED_VOLUMES).map((path) => `${absolute(path)}/`);
   const isAtVolume = (target: string): boolean => declared.some((path) => path.startsWith(target) || target.startsWith(path));

@@ -77,7 +77,10 @@ export function readPorts(draft: Draft): Partial<Port>[] {
 /** The labels are not translated, because their middlewares may be all that protects a site. */
 function noteTraefikLabels({ fields, keys, notes }: Draft): void {
   const ofSwarm = fieldAt(keys.self, "deploy.labels");
-  const labels = { ...(fields["labels"] as object), ...(ofSwarm?.node.kind === "object" && (plainValueOf(ofSwarm.node) as object)) } as Record<string, unknown>;
+  const labels = { ...(fields["labels"] as object), ...(ofSwarm?.node.kind === "object" && (plainValueOf(ofSwarm.node) as object)) } as Record<
+    string,
+    unknown
+  >;
   if (String(labels["traefik.enable"]) === "false" || !Object.keys(labels).some((name) => /^traefik\./i.test(name))) return;
   notes.push(
     "its labels for Traefik give it no route, and their middlewares do not apply. To publish it, add x-mesarch: { routes: [{ host: NAME, port: PORT }] }",

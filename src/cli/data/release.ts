@@ -31,7 +31,10 @@ export function defineRelease(command: Command, io: Io): void {
         const { index, agentId, host, paths } = found;
         const files = printable(`${paths.join(", ")} on ${host}`);
         if (yes !== true) await confirm(io, `Start instance ${index} of ${id} on any host, without the files in ${files}?`);
-        await call(client, { method: "POST", path: `${pathOf("release-host", id)}?${new URLSearchParams({ index: String(index), agent: agentId })}` });
+        await call(client, {
+          method: "POST",
+          path: `${pathOf("release-host", id)}?${new URLSearchParams({ index: String(index), agent: agentId })}`,
+        });
         await client.done("release", id, `instance ${index} of ${id} may start on any host; the files in ${files} stay there`);
       }),
     );

@@ -47,5 +47,8 @@ test("only writable local paths are reported, and those at, above or below a vol
   const host = { hostPathKinds: async (paths) => new Map(paths.map((path) => [path, kinds[path] ?? "directory"])) };
   const task = TaskInfo.fromPartial({ container: { type: ContainerInfo_Type.DOCKER, docker } });
   const paths = await localPathsOf(task, image, host, new AbortController().signal);
-  t.deepEqual(paths?.map(({ path, isVolume }) => `${path} ${isVolume}`), ["/at true", "/above true", "/below true", "/logs false", "/file false"]);
+  t.deepEqual(
+    paths?.map(({ path, isVolume }) => `${path} ${isVolume}`),
+    ["/at true", "/above true", "/below true", "/logs false", "/file false"],
+  );
 });

@@ -20,5 +20,6 @@ test("a path has the kind of its innermost file system, also through a link and 
     ["bound", "fuse", "/srv"],
   ].map(([name = "", type = "", source = ""]) => ({ point: join(root, name), type, source }));
   const expected = { network: ["nas", "link/new/db", "bucket"], directory: ["nas/disk", "nasty", "new", "bound"], file: ["file"], special: ["pipe"] };
-  for (const [kind, names] of Object.entries(expected)) for (const name of names) t.is<string, string>(await kindOf(join(root, name), mounts), kind, name);
+  for (const [kind, names] of Object.entries(expected))
+    for (const name of names) t.is<string, string>(await kindOf(join(root, name), mounts), kind, name);
 });

@@ -210,7 +210,10 @@ onHost("apply names a service that escapes its owner's quota, and the quota limi
   const escaping = await apply("team", { ...SLEEPER, id: "team", instances: 0 });
   t.is(escaping.code, 0);
   t.regex(escaping.err, /warning: \/team runs in the role \*, outside the quota of the role eng\. Set role: eng/);
-  for (const result of [await apply("eve", { ...SLEEPER, id: "no-team", instances: 0 }), await apply("team", { ...SLEEPER, id: "team", role: "eng" })]) {
+  for (const result of [
+    await apply("eve", { ...SLEEPER, id: "no-team", instances: 0 }),
+    await apply("team", { ...SLEEPER, id: "team", role: "eng" }),
+  ]) {
     t.is(result.code, 0);
     t.notRegex(result.err, /outside the quota/);
   }

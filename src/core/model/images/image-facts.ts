@@ -41,7 +41,9 @@ export function imageFactsIn(status: Labelled | undefined): ImageFacts | undefin
   const identity = typeof digest === "string" && isDigest(digest) && { digest, ...(typeof address === "string" && { address }) };
   const edits = Array.isArray(leftOutEdits) && { leftOutEdits };
   const paths = Array.isArray(hostPaths) && { hostPaths };
-  return Array.isArray(volumes) && Array.isArray(ports) ? ({ volumes, ports, healthCheck, ...identity, ...edits, ...paths } as ImageFacts) : undefined;
+  return Array.isArray(volumes) && Array.isArray(ports)
+    ? ({ volumes, ports, healthCheck, ...identity, ...edits, ...paths } as ImageFacts)
+    : undefined;
 }
 
 /** Returns undefined unless the label holds a JSON object. */

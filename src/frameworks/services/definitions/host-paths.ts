@@ -26,5 +26,9 @@ function readPaths({ volumes, docker }: Container): HostPaths {
   );
   const mounts = hostMountsIn(own, docker?.parameters);
   const sourcesOf = (some: readonly HostMount[]): string[] => [...new Set(some.map(({ source }) => source.slice(0, FACT_LIMITS.pathLength)))];
-  return { mounted: sourcesOf(mounts), writable: sourcesOf(mounts.filter(({ isReadOnly }) => !isReadOnly)), data: sourcesOf(mounts.filter(mayHoldData)) };
+  return {
+    mounted: sourcesOf(mounts),
+    writable: sourcesOf(mounts.filter(({ isReadOnly }) => !isReadOnly)),
+    data: sourcesOf(mounts.filter(mayHoldData)),
+  };
 }

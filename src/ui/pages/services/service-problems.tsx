@@ -42,7 +42,11 @@ export function Problems({ service }: Props): JSX.Element {
       {notices.map(({ code, message, indexes }) => (
         <Notice
           key={message}
-          tone={code === "min_ready" || code === "image_volume_kept" || code === "host_path" ? "info" : "warn"}
+          tone={
+            code === "min_ready" || code === "image_volume_kept" || code === "host_path"
+              ? "info"
+              : "warn"
+          }
           title={subjectOf(id, indexes)}
         >
           <p class="sentence">{message}</p>

@@ -95,7 +95,11 @@ function leave(state: State, service: Service, old: HomeRecord, newHost: string)
   const { app } = currentVersion(service);
   const all = old.paths.length > 0 ? old.paths.map(({ path }) => path) : tyingPaths(old, app, app.hostPathPolicy);
   if (all.length === 0) return undefined;
-  const left = { host: old.host, paths: all.slice(0, FACT_LIMITS.directories), isIntended: old.isReleased === true || app.hostPathPolicy === "replace" };
+  const left = {
+    host: old.host,
+    paths: all.slice(0, FACT_LIMITS.directories),
+    isIntended: old.isReleased === true || app.hostPathPolicy === "replace",
+  };
   recordEvent(state, service, { kind: "move", message: describeLeft(left, newHost), indexes: [old.index] });
   return left;
 }

@@ -21,7 +21,9 @@ export function placementOf(state: State, service: Service, task: Omit<Task, "pr
 /** For the instances that could run on any agent. The tracker plans all tasks together that share these terms. */
 export function sharedPlacementOf(state: State, service: Service, runVersion: string): PlacementTerms {
   const { app } = service.versions.get(runVersion)!;
-  const terms = service.placements.get(runVersion) ?? placementOf(state, service, { app, siblings: siblingsOf(service, runVersion) }, siblingHomeRules(service, app));
+  const terms =
+    service.placements.get(runVersion) ??
+    placementOf(state, service, { app, siblings: siblingsOf(service, runVersion) }, siblingHomeRules(service, app));
   service.placements.set(runVersion, terms);
   return terms;
 }

@@ -41,7 +41,8 @@ function outlookOf(service: Service, instances: readonly Instance[], ofService: 
   const ofInstances = instances.map(tieOfInstance);
   const tie = ofService ?? (ofInstances.includes(undefined) ? undefined : ofInstances[0]);
   if (tie === "volumes") return `They do not move, because ${TIES[tie]}`;
-  if (hasHome(service)) return `They do not move, because ${TIES.hostPath}. To let one go, run mesarch data release ${record.id} ${record.indexes.at(-1)}`;
+  if (hasHome(service))
+    return `They do not move, because ${TIES.hostPath}. To let one go, run mesarch data release ${record.id} ${record.indexes.at(-1)}`;
   if (tie !== undefined) return `They do not move, because ${TIES[tie]}. To replace and spread them, run mesarch service restart ${record.id}`;
   if (move !== undefined) return "One is moving to another host";
   if (moveBackoff !== undefined) return `A move will be tried again. The last one was given up, because ${moveBackoff.cause}`;

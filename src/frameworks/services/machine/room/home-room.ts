@@ -25,7 +25,8 @@ export function keepRoomForSuccessor(state: State, { service, record, app, wasRe
   const until = state.now + KEPT_MS;
   const isWanted = (): boolean => state.now < until && service.record.indexes.includes(index) && instancesAt(state, home).length === 0;
   const kept = (): Amounts => (isWanted() ? wantedBy({ app }) : {});
-  if (isWanted()) openNeed(state, { service, cause: "restart", key: `left ${taskId}`, agentId: home.agentId, host: home.host, isWanted, kept, isOwnRoom: true });
+  if (isWanted())
+    openNeed(state, { service, cause: "restart", key: `left ${taskId}`, agentId: home.agentId, host: home.host, isWanted, kept, isOwnRoom: true });
 }
 
 /** Call it after the service has converged. */

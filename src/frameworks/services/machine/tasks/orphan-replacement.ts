@@ -102,7 +102,10 @@ function makeRoom(state: State, service: Service, orphans: readonly DescribedOrp
   const lineage = currentLineage(state);
   const last = service.record.lastOrphanStop;
   if (last?.lineage === lineage && last.runVersion === runVersion && service.readyCount <= last.ready) return;
-  const pinned = waiting.filter(({ pinnedTo, homeWait, record }) => pinnedTo !== undefined || service.volumes.has(record.index) || (homeWait !== undefined && needsSoleUse(service)));
+  const pinned = waiting.filter(
+    ({ pinnedTo, homeWait, record }) =>
+      pinnedTo !== undefined || service.volumes.has(record.index) || (homeWait !== undefined && needsSoleUse(service)),
+  );
   const candidates = orphans.filter(({ record }) => record.isStopping !== true).sort((a, b) => Number(mayServe(a)) - Number(mayServe(b)));
   const isBlocker = blockerTest(state, service, [...pinned, ...overdue]);
   const blocker = candidates.find((orphan) => isBlocker(orphan) || holdsUpGuest(state, service, orphan));

@@ -93,7 +93,12 @@ export function* tryChange(state: State, trial: Trial, change: ServiceChange, ca
     const outcome = yield* trial.place(demandOf(state, subject, volume), 1);
     if (typeof outcome !== "string") return { outcome: { ...outcome, placed: app.instances - 1 }, volumeHost: volume.host, overlaps: false };
   }
-  const homes = service === undefined ? [] : homesAfter(state, service, app).filter(({ index }) => !kept.has(index)).slice(0, missing - volumes.length);
+  const homes =
+    service === undefined
+      ? []
+      : homesAfter(state, service, app)
+          .filter(({ index }) => !kept.has(index))
+          .slice(0, missing - volumes.length);
   for (const home of homes) {
     const { outcome, ...finding } = yield* tryHome(state, trial, app, home, 1);
     if (typeof outcome !== "string") return { ...finding, outcome: { ...outcome, placed: 0 } };
@@ -107,7 +112,9 @@ export function* tryChange(state: State, trial: Trial, change: ServiceChange, ca
 /** Other constraints may send an instance elsewhere, unless it waits for its home. */
 function homesAfter(state: State, service: Service, app: App): HomeRecord[] {
   const current = currentVersion(service);
-  const homes = [...service.homes.keys()].flatMap((index) => (homeOf(service, index, app) && requiredHome(state, service, index, current.runVersion)) ?? []);
+  const homes = [...service.homes.keys()].flatMap(
+    (index) => (homeOf(service, index, app) && requiredHome(state, service, index, current.runVersion)) ?? [],
+  );
   return wouldWait(app, homes[0]) || sameContent(app.constraints, current.app.constraints) ? homes : [];
 }
 

@@ -27,7 +27,8 @@ export function hostPathViews(state: State, service: Service): HostPathView[] {
   const homes = [...service.homes.keys()].sort((a, b) => a - b).flatMap((index) => homeOf(service, index) ?? []);
   return homes.map((home) => {
     const { index, agentId, host, since, left } = home;
-    const leftBehind = left !== undefined && state.now < since + LEFT_SHOWN_MS ? { ...left, at: since, message: describeLeft(left, host) } : undefined;
+    const leftBehind =
+      left !== undefined && state.now < since + LEFT_SHOWN_MS ? { ...left, at: since, message: describeLeft(left, host) } : undefined;
     return { index, agentId, host, paths: pathsOf(state, home), policy, leftBehind };
   });
 }

@@ -165,7 +165,10 @@ test("I90: sockets, devices, system files, read-only mounts and network shares k
 });
 
 test("I90: several instances keep their own hosts, and are updated one at a time", (t) => {
-  for (const constraint of [["hostname", "UNIQUE"], ["hostname", "GROUP_BY"]]) {
+  for (const constraint of [
+    ["hostname", "UNIQUE"],
+    ["hostname", "GROUP_BY"],
+  ]) {
     const cluster = new HomeCluster(4);
     const fields = { ...DATABASE, instances: 3, constraints: [constraint] };
     cluster.deploy(fields);
@@ -212,7 +215,15 @@ test("an update that would not fit in the old instance's place stops neither tha
 });
 
 test("I90: an instance that can run elsewhere gives way to a database that has grown", (t) => {
-  const cluster = HomeCluster.running({ apps: [{ id: "web", cmd: "serve", cpus: 0.5, ...DATABASE }, { id: "other", cmd: "serve", cpus: 1 }] }, SMALL);
+  const cluster = HomeCluster.running(
+    {
+      apps: [
+        { id: "web", cmd: "serve", cpus: 0.5, ...DATABASE },
+        { id: "other", cmd: "serve", cpus: 1 },
+      ],
+    },
+    SMALL,
+  );
   cluster.deploy({ ...DATABASE, cpus: 1.5 });
   t.deepEqual([cluster.places(), cluster.places("/other"), cluster.service().status], [["home"], ["away"], "running"]);
 });
@@ -244,9 +255,18 @@ test("I90: release steps and new volumes are placed beside the host paths", (t) 
 });
 
 test("I90: neither a drain nor an automatic recovery moves a database to its copy, which lacks the host paths", (t) => {
-  const volumes = [{ containerPath: "data", persistent: { size: 100 } }, { containerPath: "/db", hostPath: "/srv/db", mode: "RW" }];
-  for (const [hostPathPolicy, drained, lost] of [["wait", "0", ""], ["replace", "1", "1"]]) {
-    const [first, second] = [0, 1].map(() => TightCluster.start({ ...AUTOMATIC, container: { volumes }, hostPathPolicy })) as [TightCluster, TightCluster];
+  const volumes = [
+    { containerPath: "data", persistent: { size: 100 } },
+    { containerPath: "/db", hostPath: "/srv/db", mode: "RW" },
+  ];
+  for (const [hostPathPolicy, drained, lost] of [
+    ["wait", "0", ""],
+    ["replace", "1", "1"],
+  ]) {
+    const [first, second] = [0, 1].map(() => TightCluster.start({ ...AUTOMATIC, container: { volumes }, hostPathPolicy })) as [
+      TightCluster,
+      TightCluster,
+    ];
     first.drain(first.writerHost, "safe");
     second.loseWriter();
     for (const cluster of [first, second]) cluster.run(80_000);
