@@ -108,6 +108,8 @@ export interface AgentPorts {
   readonly disks?: { readonly disks: readonly DiskSpace[]; measureNow(): readonly DiskSpace[] } | undefined;
   /** Default: the agent does not check its disks. */
   readonly diskProbe?: DiskProbe | undefined;
+  /** Returns how many disk checks of this process are durable (8.22). */
+  readonly diskChecks?: (() => number) | undefined;
   /** Returns why the host cannot start tasks now. It counts only with `diskProbe`. */
   readonly launchObstacle?: (() => string | undefined) | undefined;
   /** The agent accepts JWTs without checking their issuer, which the leader reports in its status. */
@@ -125,6 +127,10 @@ export interface AgentPorts {
 export interface AgentLeft {
   readonly reason: "gone" | "duplicate";
   readonly message: string;
+  /** For a duplicate: no agent may start in this work directory again (8.22). */
+  readonly isFinal?: boolean | undefined;
+  /** For a duplicate: the agent may start again, with a counter above this one. */
+  readonly recordedStarts?: number | undefined;
 }
 
 /** Inputs handled between two looks at the rest of the world. */
@@ -499,9 +505,10 @@ export class Agent implements Component {
     const [certificateDoubt, { acceptsAnyIssuer }] = [this.#ports.certificateDoubt?.(), this.#ports];
     const telemetryFailure = this.#ports.telemetry.exportFailure();
     const fault = this.#health?.fault;
+    const diskChecks = this.#ports.diskChecks?.();
     const warnings = { ...(fault && { fault, agentId: this.state.identity.agentId }), ...(certificateDoubt && { certificateDoubt }), ...(telemetryFailure && { telemetryFailure }) };
     const report = this.#health && diskReportOf(this.state, this.#health, this.#checkResults);
-    const value = { ...body.value, ...warnings, ...(report && { disks: report }), ...(acceptsAnyIssuer === true && { acceptsAnyIssuer }) };
+    const value = { ...body.value, ...warnings, ...(diskChecks !== undefined && { diskChecks }), ...(report && { disks: report }), ...(acceptsAnyIssuer === true && { acceptsAnyIssuer }) };
     const disks = fillingDisks(this.#ports.disks?.disks ?? []);
     return { ...message, body: { $case: "pong", value: disks.length === 0 ? value : { ...value, fillingDisks: { disks } } } };
   }
@@ -666,9 +673,9 @@ export class Agent implements Component {
     this.#ports.telemetry.log.error(message, { alarm: cause, ...(traceparent && { traceparent }) });
   }
 
-  #leave({ reason, message }: AgentLeft): void {
+  #leave({ reason, message, isFinal, recordedStarts }: AgentLeft): void {
     if (this.#left !== undefined) return;
-    this.#left = { reason, message };
+    this.#left = { reason, message, isFinal, recordedStarts };
     this.#ports.telemetry.log.error(`the leader told this agent to stop (${reason}): ${message}`);
     if (reason === "duplicate") this.#scope.fail(new MesarchError("conflict", `another agent has this identity: ${message}`));
     else void this.#scope.stop();

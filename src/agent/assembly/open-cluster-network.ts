@@ -40,7 +40,9 @@ export async function openClusterNetwork(assembly: Assembly, { runtime }: TaskHo
   const isolation = await openIsolation(assembly, firewall, isOwner ? host.stored : undefined);
   const member = new NetworkMember(host, clock, log);
   scope.defer(async () => {
-    if (agent.agent?.left?.reason !== "gone") return;
+    const left = agent.agent?.left;
+    // A duplicate has the subnet and the key of another machine (8.22).
+    if (left?.reason !== "gone" && left?.isFinal !== true) return;
     await host.apply(undefined).catch((error: unknown) => log.warn("cannot remove the cluster network from this host", { error }));
   });
   const configuration = async (): Promise<NetworkConfiguration> => {

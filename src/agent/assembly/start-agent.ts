@@ -11,6 +11,7 @@ import type { Random } from "../../util/base/random.ts";
 import { DirectoryCheckpoint } from "../checkpoint/checkpoint.ts";
 import { MastersFile } from "../checkpoint/known-masters.ts";
 import { workPaths } from "../checkpoint/paths.ts";
+import { readHistory } from "../checkpoint/process-history.ts";
 import { bootId } from "../containers/host/process-identity.ts";
 import type { AgentState } from "../../core/agent/state.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
@@ -40,6 +41,7 @@ import { openFetchers, openLogTimes, openSandboxes } from "./open-sandboxes.ts";
 import { executorAuthorities, openDialer, openGrpcServer, openHttpServers } from "./open-servers.ts";
 import { openLeftovers, openNestedContainers, openTaskHost } from "./open-task-host.ts";
 import { openVolumes } from "./open-volumes.ts";
+import { ownMachine } from "./own-machine.ts";
 import { startSpaceGuard } from "./start-space-guard.ts";
 import { startUsageReports } from "./start-usage-reports.ts";
 import { taskOperations } from "./task-operations.ts";
@@ -48,6 +50,9 @@ import { openClusterNetwork } from "./open-cluster-network.ts";
 
 export interface AgentDeps {
   readonly telemetry: Telemetry;
+  /** The start counter continues above this one, if the work directory has a lower one (8.22). */
+  readonly recordedStarts?: number | undefined;
+  readonly isReclaiming?: boolean | undefined;
   /** Tests can inject the following dependencies, and must dispose of them. */
   readonly clock?: Clock;
   readonly random?: Random;
@@ -104,7 +109,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const services = new ServicesClient(() => security?.material?.());
   const assembly: Assembly = { options, paths, scope, clock, random, log, agent: reference, services };
 
-  const checkpoint = deps.checkpoint ?? (await scope.start(() => DirectoryCheckpoint.open(paths.root, random)));
+  const checkpoint = deps.checkpoint ?? (await scope.start(() => DirectoryCheckpoint.open(paths.root, random, deps.recordedStarts)));
   if (checkpoint.starts === 1) await killDaemonsOfDeleted(paths.root);
   const host = await openTaskHost(assembly, deps.containers);
   const firewall = openFirewall(assembly);
@@ -118,10 +123,8 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const network = await openClusterNetwork(assembly, host, firewall);
   const access = new AgentAccess({ policy: options.policy, facts: reference.report, runOf: reference.runOf });
   const logTimes = await openLogTimes(assembly, host);
-  const address = hostPort(
-    options.advertiseHost,
-    await openGrpcServer(assembly, access, taskOperations(assembly, host.processes?.streams), logTimes),
-  );
+  const port = await openGrpcServer(assembly, access, taskOperations(assembly, host.processes?.streams), logTimes);
+  const address = hostPort(options.advertiseHost, port);
   reference.address = address;
   const { collector, owners, mesosPaths, files } = await openSandboxes(assembly, host, logTimes);
   const executorTokens = await ExecutorTokens.open(paths.executorKey, security !== undefined);
@@ -136,6 +139,9 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const { provisioner, images, checks, startFirewallWatch } = await openProvisioning(assembly, host, activity, forwarder, network, firewall);
   const authorities = executorAuthorities(assembly, httpPort);
 
+  const incarnation = { starts: checkpoint.starts, nonce: random.hex(8) };
+  const processes = await readHistory(paths.diskCheck);
+  const diskProbe = new FileDiskProbe(paths.root, (diskChecks) => [...processes, { ...incarnation, diskChecks }]);
   const settings = {
     ...options.timings,
     info: httpPort === undefined ? options.info : { ...options.info, port: httpPort },
@@ -146,7 +152,10 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     executorSocket: options.executorSocket,
     version: options.version,
     bootId: bootId(),
-    incarnation: { starts: checkpoint.starts, nonce: random.hex(8) },
+    incarnation,
+    machine: await ownMachine(options.advertiseHost, port, paths.root),
+    history: { processes },
+    isReclaiming: deps.isReclaiming,
     givesTokens: executorTokens !== undefined,
     executorVariables: options.executorVariables,
     capsCpus: options.capsCpus && host.controlGroups !== undefined,
@@ -187,7 +196,8 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     isolateUser: network.isolation.isolateUser,
     evicted: portGuard?.evicted,
     disks: watchDisks(assembly),
-    diskProbe: deps.checkpoint === undefined ? new FileDiskProbe(paths.root) : undefined,
+    diskProbe: deps.checkpoint === undefined ? diskProbe : undefined,
+    diskChecks: () => diskProbe.diskChecks,
     launchObstacle: () => host.launchHealth.cause,
     acceptsAnyIssuer: options.acceptsAnyIssuer,
     introduceTo: (sandbox) => authorities.install(sandbox),

@@ -40,14 +40,14 @@ export class DirectoryCheckpoint implements Checkpoint {
    * Locks `directory`, made if missing, reads it and counts this start. Rejects with `WorkDirectoryLocked`,
    * `CheckpointDamaged`, `DiskFull` or a system error; nothing that matters has changed then.
    */
-  static async open(directory: string, random: Random): Promise<DirectoryCheckpoint> {
+  static async open(directory: string, random: Random, recordedStarts?: number): Promise<DirectoryCheckpoint> {
     await makeDirectory(directory, 0o755);
     const paths = workPaths(directory);
     const lock = await lockDirectory(directory);
     try {
       const records = await Journal.read(paths.journal);
       const reserve = new Reserve(paths.reserve);
-      return new DirectoryCheckpoint(paths, random, lock, await EpochSlots.open(paths.epoch, reserve), reserve, records);
+      return new DirectoryCheckpoint(paths, random, lock, await EpochSlots.open(paths.epoch, reserve, recordedStarts), reserve, records);
     } catch (error) {
       await lock[Symbol.asyncDispose]();
       throw isFull(error) ? new DiskFull(directory, { cause: error }) : error;

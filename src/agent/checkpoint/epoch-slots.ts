@@ -29,7 +29,7 @@ export class EpochSlots implements AsyncDisposable {
   }
 
   /** Opens or makes the file, and counts this start. Rejects with `CheckpointDamaged` or a system error. */
-  static async open(path: string, reserve: Reserve): Promise<EpochSlots> {
+  static async open(path: string, reserve: Reserve, recordedStarts: number = 0): Promise<EpochSlots> {
     const { O_RDWR, O_DSYNC } = constants;
     const file = await open(path, O_RDWR | O_DSYNC).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "ENOENT") throw error;
@@ -37,11 +37,11 @@ export class EpochSlots implements AsyncDisposable {
     });
     if (file === undefined) {
       await replaceFile(path, Buffer.concat([encodeSlot(EpochSlot.fromPartial({})), Buffer.alloc(SLOT_BYTES)]), { mode: 0o600, isDurable: true });
-      return EpochSlots.open(path, reserve);
+      return EpochSlots.open(path, reserve, recordedStarts);
     }
     try {
       const slots = new EpochSlots(file, reserve, await newest(path, file));
-      await slots.#write({ starts: slots.#slot.starts + 1 });
+      await slots.#write({ starts: Math.max(slots.#slot.starts, recordedStarts) + 1 });
       return slots;
     } catch (error) {
       await file.close();

@@ -3,6 +3,9 @@ import { constants, readFileSync } from "node:fs";
 import { open, realpath, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { DiskProbe } from "../../core/interfaces/disk-probe.ts";
+import type { PastProcess } from "../../wire/gen/mesarch/v1/agents.ts";
+import { workPaths } from "./paths.ts";
+import { encodeHistory } from "./process-history.ts";
 
 const BLOCK = Buffer.alloc(4096);
 const { O_CREAT, O_DIRECTORY, O_DSYNC, O_WRONLY } = constants;
@@ -16,9 +19,17 @@ export class FileDiskProbe implements DiskProbe {
   /** By directory: the file with its device's statistics. It is looked up while the disk works. */
   readonly #statistics = new Map<string, string | undefined>();
   #workDevice: number | undefined;
+  readonly #historyAt: (diskChecks: number) => readonly PastProcess[];
+  #diskChecks: number = 0;
 
-  constructor(workDirectory: string) {
+  constructor(workDirectory: string, historyAt: (diskChecks: number) => readonly PastProcess[] = () => []) {
     this.workDirectory = workDirectory;
+    this.#historyAt = historyAt;
+  }
+
+  /** The completed checks of the work directory. */
+  get diskChecks(): number {
+    return this.#diskChecks;
   }
 
   async write(directory: string): Promise<void> {
@@ -28,9 +39,11 @@ export class FileDiskProbe implements DiskProbe {
     if (isWorkDirectory) this.#workDevice = device;
     else if (device === this.#workDevice) return;
     // Overwriting needs no free space. The root of a MOUNT disk belongs to a task, so the file there has no name.
-    const [name, flags] = isWorkDirectory ? [join(directory, "disk-check"), O_CREAT] : [directory, O_TMPFILE];
+    const [name, flags] = isWorkDirectory ? [workPaths(directory).diskCheck, O_CREAT] : [directory, O_TMPFILE];
     await using file = await open(name, flags | O_WRONLY | O_DSYNC, 0o600);
-    await file.write(BLOCK, 0, BLOCK.length, 0);
+    const diskChecks = this.#diskChecks + 1;
+    await file.write(isWorkDirectory ? encodeHistory(this.#historyAt(diskChecks), BLOCK.length) : BLOCK, 0, BLOCK.length, 0);
+    if (isWorkDirectory) this.#diskChecks = diskChecks;
   }
 
   completedWrites(directory: string): number | undefined {

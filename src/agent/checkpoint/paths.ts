@@ -7,7 +7,8 @@
  *     ├── journal.new         being written
  *     ├── reserve             room that is given up when the disk is full
  *     ├── space-reserve       the space that is promised to plain volumes and etcd: see agent/space
- *     ├── disk-check          written every few seconds, to prove that the disk works
+ *     ├── disk-check          written every few seconds, to prove that the disk works: see process-history.ts
+ *     ├── duplicate, reclaim  a final refusal, and an operator's request to overrule it: see refusal-file.ts
  *     ├── lock                held by the agent that uses the directory
  *     ├── masters             those that masters named, for the next start
  *     ├── identity.pem        its certificate and key, if it got them by a token
@@ -47,6 +48,9 @@ export interface WorkPaths {
   readonly journal: string;
   readonly newJournal: string;
   readonly reserve: string;
+  readonly diskCheck: string;
+  readonly duplicate: string;
+  readonly reclaim: string;
   readonly masters: string;
   readonly httpPort: string;
   readonly identity: string;
@@ -83,6 +87,9 @@ export function workPaths(root: string): WorkPaths {
     journal: join(root, "journal"),
     newJournal: join(root, "journal.new"),
     reserve: join(root, "reserve"),
+    diskCheck: join(root, "disk-check"),
+    duplicate: join(root, "duplicate"),
+    reclaim: join(root, "reclaim"),
     masters: join(root, "masters"),
     httpPort: join(root, "http-port"),
     identity: join(root, "identity.pem"),

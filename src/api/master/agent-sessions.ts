@@ -401,6 +401,7 @@ function toInput({ session, parts }: Stream, body: NonNullable<AgentMessage["bod
         sequence: body.value.sequence,
         certificateDoubt: body.value.certificateDoubt?.slice(0, LONGEST_DOUBT),
         acceptsAnyIssuer: body.value.acceptsAnyIssuer,
+        ...(body.value.diskChecks !== undefined && { diskChecks: body.value.diskChecks }),
         ...(body.value.telemetryFailure && { telemetryFailure: body.value.telemetryFailure.slice(0, MAX_FAILURE_LENGTH) }),
         ...(body.value.fault && { fault: { ...body.value.fault, cause: body.value.fault.cause.slice(0, MAX_FAILURE_LENGTH) } }),
         ...(body.value.disks && { disks: boundedDisks(body.value.disks) }),

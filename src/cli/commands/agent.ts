@@ -1,6 +1,9 @@
 /** `mesarch agent`: runs an agent. Its subcommands: what the cluster knows of agents. */
 import { existsSync } from "node:fs";
 import { workPaths } from "../../agent/checkpoint/paths.ts";
+import { DuplicateAgentError } from "../../agent/checkpoint/refusal-file.ts";
+import { explain } from "../exit-codes.ts";
+import { isInstalled } from "../host/layout.ts";
 import { leaveFirstPlace } from "../../agent/containers/host/first-process.ts";
 import { agentOptions, checkAgent, type AgentConfig } from "../config/agent-options.ts";
 import { ConfigError } from "../config/compile.ts";
@@ -35,7 +38,12 @@ export const define: Define = (command, io) => {
       const { workDir, logFile, auditLog } = compiled.values;
       await refuseUnwritable({ directories: { "work-dir": workDir }, files: { "log-file": logFile, "audit-log": auditLog } });
       using signals = daemonSignals(io);
-      await (await daemon()).runAgent(compiled.values, signals, command.opts<{ config?: string }>().config);
+      const { config } = command.opts<{ config?: string }>();
+      await (await daemon()).runAgent(compiled.values, signals, config).catch((error: unknown) => {
+        if (!(error instanceof DuplicateAgentError) || !isInstalled("agent", config)) throw error;
+        // The host's supervisor restarts the agent after any exit code but 0.
+        io.stderr.write(`${explain(error, [error.message])}\n`);
+      });
     });
 
   const list = command.command("list").alias("ls").description("list agents with their total and used resources");
@@ -70,6 +78,14 @@ export const define: Define = (command, io) => {
   }
 
   defineDrain(command, io);
+
+  const forget = command.command("forget-duplicates <id>").description("remove the deleted clones of a host from the list of problems");
+  clientCommand(forget).action((id: string) =>
+    withClient(forget, io, async (client) => {
+      const { id: agentId } = await resolveAgent(client.operator, id);
+      await client.done("forget-duplicates", agentId, await client.operator.forgetDuplicates(agentId));
+    }),
+  );
 
   const gone = command.command("gone <id>").description("permanently remove an agent; its tasks are reported as TASK_GONE_BY_OPERATOR");
   clientCommand(gone)

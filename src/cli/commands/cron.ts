@@ -19,6 +19,7 @@ import { UsageError } from "../config/usage-error.ts";
 import type { JobFlags } from "../cron/job-files.ts";
 import { causeLines, launchFailureLines, waitText } from "../cron/causes.ts";
 import { jobs, rowsOf, type RunRow, runs, timeText } from "../cron/views.ts";
+import { waitWhileClone } from "../daemons/clone-guard.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { Exit } from "../exit-codes.ts";
 import { frameworkApi } from "../framework-api.ts";
@@ -209,6 +210,7 @@ function defineServe(command: Command, io: Io): void {
       const { logFile, auditLog, launchRate, maxJobsPerPrincipal, unreachableTimeout: unreachableTimeoutMs } = compiled.values;
       await refuseUnwritable({ files: { "log-file": logFile, "audit-log": auditLog } });
       using signals = daemonSignals(io);
+      if (!(await waitWhileClone("cron", command.opts<{ config?: string }>().config, io, signals.signal))) return;
       // The client commands start without these modules.
       const [{ runFramework }, { hostCron }] = await Promise.all([import("../daemons/run-framework.ts"), import("../../frameworks/cron/host.ts")]);
       await runFramework("cron", compiled.values, signals, (options) => hostCron(options, { launchRate, maxJobsPerPrincipal, unreachableTimeoutMs }));

@@ -57,6 +57,7 @@ export const define: Define = (command, io) => {
   defineAddIngress(command.command("add-ingress").description("run an ingress on this host from now on"), io);
   defineRemoveIngress(command.command("remove-ingress").description("stop this host's ingress and its HAProxy, and delete their keys"), io);
   defineRenew(command.command("renew").description("replace the expired certificates of a master's host; this also runs when the master starts"), io);
+  defineReclaim(command.command("reclaim").description("declare that this machine is the real host, after it was refused as a duplicate"), io);
   defineMembers(command.command("members").description("list the members of etcd; run it on a master's host"), io);
   defineCompact(
     command.command("compact-etcd").description("free etcd's unused space, and make a full etcd writable; run it on one master's host"),
@@ -89,7 +90,8 @@ function defineControl(command: Command, io: Io, act: (host: Host, daemons: read
 
 /** All daemons start before any is waited for, so that one that fails does not keep the others down after a boot. */
 async function start(host: Host, daemons: readonly HostDaemon[]): Promise<void> {
-  const errors: unknown[] = [];
+  const cloneError = await (await import("../host/cloned-host.ts")).clonedMasterError(host);
+  const errors: unknown[] = cloneError === undefined ? [] : [cloneError];
   const { refuseLostData } = await import("../host/etcd-member.ts");
   if (daemons.includes("etcd")) await refuseLostData(host).catch((error: unknown) => errors.push(error));
   for (const daemon of daemons) await host.supervisor.start(daemon).catch((error: unknown) => errors.push(error));
@@ -158,11 +160,28 @@ function defineStatus(command: Command, io: Io): void {
     };
     const rows = await Promise.all(host.record.daemons.map(rowOf));
     io.stdout.write(await renderList(daemonRows, rows, values.output));
+    const cloneError = await (await import("../host/cloned-host.ts")).cloneErrorOf(host);
+    if (cloneError !== undefined) {
+      host.note(`${cloneError.message}\n${cloneError.remedy}`);
+      throw new Exit(1);
+    }
     if (rows.every(({ state }) => state === "running")) return;
     const note = (await import("../host/address.ts")).outdatedAddressNote(host.record);
     if (note !== undefined) host.note(note);
     throw new Exit(1);
   });
+}
+
+function defineReclaim(command: Command, io: Io): void {
+  addOptions(command, rootOptions, sources)
+    .option("-y, --yes", "confirm")
+    .action(async ({ yes = false }: { yes?: boolean }) => {
+      const { values } = await compileOptions(command, rootOptions, io, () => [], sources);
+      const { lockHost, openHost } = await import("../host/preflight.ts");
+      const host = await openHost(values.root, io, START_TIMEOUT_MS);
+      await using _lock = await lockHost(host.paths);
+      await (await import("../host/reclaim.ts")).reclaim(host, yes);
+    });
 }
 
 function defineMembers(command: Command, io: Io): void {

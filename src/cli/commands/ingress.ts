@@ -1,6 +1,7 @@
 /** `mesarch ingress`: runs an ingress. `mesarch ingress stop`: stops its HAProxy. */
 import type { Define } from "../commands.ts";
 import { checkIngress, ingressOptions, ingressStopOptions } from "../config/ingress-options.ts";
+import { waitWhileClone } from "../daemons/clone-guard.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { daemonSignals } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
@@ -16,6 +17,7 @@ export const define: Define = (command, io) => {
       const { stateDir, logFile } = compiled.values;
       await refuseUnwritable({ directories: { "state-dir": stateDir }, files: { "log-file": logFile } });
       using signals = daemonSignals(io);
+      if (!(await waitWhileClone("ingress", command.opts<{ config?: string }>().config, io, signals.signal))) return;
       await (await import("../daemons/run-ingress.ts")).runIngress(compiled.values, signals);
     });
   const stop = command.command("stop").description("stop the HAProxy that an ingress daemon has left running");

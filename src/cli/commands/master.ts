@@ -4,6 +4,7 @@ import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { daemonSignals } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
+import { waitWhileClone } from "../daemons/clone-guard.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { masters } from "../output/views.ts";
 
@@ -20,6 +21,7 @@ export const define: Define = (command, io) => {
       if (showConfig(command, masterOptions, compiled, io)) return;
       await refuseUnwritable({ files: { "log-file": compiled.values.logFile, "audit-log": compiled.values.auditLog } });
       using signals = daemonSignals(io);
+      if (!(await waitWhileClone("master", command.opts<{ config?: string }>().config, io, signals.signal))) return;
       await (await daemon()).runMaster(compiled.values, signals, command.opts<{ config?: string }>().config);
     });
   const list = command.command("list").alias("ls").description("list masters with their roles and how up to date they are");

@@ -13,6 +13,7 @@ import { checkFramework } from "../config/framework-options.ts";
 import { defaultStatePath, servicesOptions } from "../config/services-options.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { isInteractive } from "../confirm.ts";
+import { waitWhileClone } from "../daemons/clone-guard.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { frameworkApi } from "../framework-api.ts";
 import { explainMissing, explainWarnings, missingFeature, requireFields } from "../framework-features.ts";
@@ -306,6 +307,7 @@ function defineServe(command: Command, io: Io): void {
       const { logFile, auditLog, dnsPort: port, dnsDomains: domains, volumeRetention: volumeRetentionMs } = compiled.values;
       await refuseUnwritable({ files: { "log-file": logFile, "audit-log": auditLog } });
       using signals = daemonSignals(io);
+      if (!(await waitWhileClone("services", command.opts<{ config?: string }>().config, io, signals.signal))) return;
       // The client commands start without these modules.
       const [{ runFramework }, { hostServices }] = await Promise.all([
         import("../daemons/run-framework.ts"),

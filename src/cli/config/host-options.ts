@@ -69,6 +69,7 @@ export const joinOptions = {
     rewrite: fromHome,
     show: () => "…",
   }),
+  newHost: onOff({ doc: "On a clone of a host: set the copied identity, keys and volumes aside, and join as a new host", default: false }),
   master: onOff({ doc: "Also run a master, an etcd member, services, cron and an ingress; needs a token for a master", default: false }),
   ...setupOptions,
 };

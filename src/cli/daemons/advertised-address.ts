@@ -1,4 +1,5 @@
 /** The address that an agent or an ingress advertises. It follows the host's address, unless the operator has given one. */
+import { ownIp } from "../../agent/assembly/own-machine.ts";
 import { isAnyAddress } from "../../core/model/network/host-port.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { delay } from "../../util/async/abort.ts";
@@ -54,4 +55,15 @@ export async function advertisedAddress(
       }
     },
   };
+}
+
+/** For a given address: resolves with true when the host has exchanged the address behind it for another, and with false when the signal fires. */
+export async function ownAddressChange(advertised: string, masters: readonly string[], signal: AbortSignal): Promise<boolean> {
+  const initial = await ownIp(advertised);
+  const hasChanged = async (): Promise<boolean> => ![undefined, initial].includes(await currentAddress(initial, masters));
+  for (;;) {
+    await delay(CHECK_INTERVAL_MS, signal).catch(() => {});
+    if (signal.aborted) return false;
+    if (await hasChanged().catch(() => false)) return true;
+  }
 }

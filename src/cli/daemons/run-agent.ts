@@ -1,6 +1,8 @@
 /** Runs an agent process from its configuration until it is stopped, is removed from the cluster, or fails. */
 import type { AgentOptions } from "../../agent/assembly/agent-start-options.ts";
 import { type RunningAgent, startAgent } from "../../agent/assembly/start-agent.ts";
+import { type WorkPaths, workPaths } from "../../agent/checkpoint/paths.ts";
+import { DuplicateAgentError, readRefusal, storeRefusal, takeReclaimRequest } from "../../agent/checkpoint/refusal-file.ts";
 import type { AgentConfig } from "../config/agent-options.ts";
 import { providerOf, watchPreemption, withInstanceMetadata } from "../cloud/cloud.ts";
 import { mesosAgentFlags } from "../config/mesos-flags.ts";
@@ -9,7 +11,7 @@ import { loadPolicy } from "../security/load-policy.ts";
 import { anySignal } from "../../util/async/abort.ts";
 import { Scope } from "../../util/async/scope.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import { createLogger } from "../../telemetry/logs/logger.ts";
+import { createLogger, type Logger } from "../../telemetry/logs/logger.ts";
 import { startTelemetry } from "../../telemetry/start.ts";
 import { variablesOf } from "../config/executor-variables.ts";
 import { domainOf } from "../../core/model/domains.ts";
@@ -18,7 +20,7 @@ import { openAuditLog, logDenials } from "../../security/audit-log.ts";
 import { jwtWarning } from "../security/jwt-verifier.ts";
 import { reportExposure } from "../security/exposure.ts";
 import { givenDockerConfig } from "./given-docker-config.ts";
-import { advertisedAddress } from "./advertised-address.ts";
+import { advertisedAddress, ownAddressChange } from "./advertised-address.ts";
 import { advertisedIp } from "../../util/net/own-address.ts";
 import { readinessNotifier } from "./systemd-notify.ts";
 import { watchFiles } from "./watch-files.ts";
@@ -33,6 +35,9 @@ export async function runAgent(
   { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>,
   configFile?: string,
 ): Promise<void> {
+  const paths = workPaths(given.workDir);
+  const refusal = await readRefusal(paths);
+  if (refusal !== undefined) throw refusal;
   using _heap = tuneHeap("quiet");
   const log = createLogger({
     service: "mesarch-agent",
@@ -116,18 +121,24 @@ export async function runAgent(
     },
   };
   const address = await advertisedAddress(config, log);
+  let isReclaiming = await takeReclaimRequest(paths);
+  let recordedStarts: number | undefined;
   // Masters expect one address for each incarnation, so the agent restarts within this process. Its tasks keep running.
   for (let hasMoved = false; ; hasMoved = true) {
     const advertiseHost = address.current;
     if (hasMoved || config.detectedAddress !== undefined) security?.renewFor?.(advertiseHost);
-    await using agent = await startAgent({ ...options, advertiseHost, ip: advertisedIp({ ip: config.ip, advertiseHost }) }, { telemetry });
+    await using agent = await startAgent({ ...options, advertiseHost, ip: advertisedIp({ ip: config.ip, advertiseHost }) }, { telemetry, isReclaiming, recordedStarts });
     const cloud = config.drainOnPreemption ? providerOf(config) : undefined;
     await using background = new Scope("host");
     if (cloud !== undefined) background.run((ended) => watchPreemption(cloud, agent.setPreemption, { log, signal: ended }));
     if (!hasMoved) notifyReady();
     using stopped = anySignal([signal, background.signal]);
-    const isRestarting = await Promise.race([address.nextChange(stopped.signal), untilDone(agent)]);
-    if (isRestarting !== true) return;
+    // A clone with memory must not continue as the same process, even if it advertises the same address (8.22).
+    const moved = config.advertiseHost === undefined ? address.nextChange(stopped.signal) : ownAddressChange(advertiseHost, config.masters, stopped.signal);
+    const isRestarting = await Promise.race([moved, untilDone(agent, paths, log)]);
+    if (!isRestarting) return;
+    recordedStarts = agent.left?.recordedStarts;
+    isReclaiming &&= !agent.state.confirmedOnce;
   }
 }
 
@@ -137,12 +148,23 @@ function diskReservation({ reserveDisk }: AgentConfig, isHostsAgent: boolean): A
   return isOn ? { etcdDirectory: isHostsAgent ? hostPaths("/").state("etcd") : undefined } : undefined;
 }
 
-async function untilDone(agent: RunningAgent): Promise<void> {
-  await agent.done.catch((error: unknown) => {
-    if (agent.left?.reason !== "duplicate") throw error;
-    throw new MesarchError("conflict", agent.left.message, {
-      remedy: "Each agent needs its own work directory. Do not start an agent on a copy of another agent's.",
-      cause: error,
-    });
-  });
+/** Resolves with true if the agent is to start again. */
+async function untilDone(agent: RunningAgent, paths: WorkPaths, log: Logger): Promise<boolean> {
+  try {
+    await agent.done;
+    return false;
+  } catch (cause) {
+    if (agent.left?.reason !== "duplicate") throw cause;
+    const { message, isFinal, recordedStarts } = agent.left;
+    if (recordedStarts !== undefined) {
+      log.info("this host has returned to an earlier state, so the agent starts again");
+      return true;
+    }
+    if (isFinal !== true) {
+      throw new MesarchError("conflict", message, { remedy: "Each agent needs its own work directory. Do not start an agent on a copy of another agent's.", cause });
+    }
+    // If this fails, the next start is refused again.
+    await storeRefusal(paths, message).catch(() => {});
+    throw new DuplicateAgentError(message);
+  }
 }

@@ -2,7 +2,6 @@
 import { dirname } from "node:path";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
-import { workPaths } from "../../agent/checkpoint/paths.ts";
 import type { Grant } from "../../core/model/access/caller.ts";
 import { OperatorClient } from "../../sdk/operator/operator.ts";
 import { enrolByToken, isForOtherCa, renew } from "../../security/enrolment.ts";
@@ -63,7 +62,7 @@ export async function hostToken(host: Host, grant: Grant): Promise<string> {
 }
 
 export async function agentIdentityPath(host: Host): Promise<string> {
-  return workPaths((await host.setting("agent", "work-dir")) ?? host.paths.state("agent")).identity;
+  return (await host.workPaths()).identity;
 }
 
 /** The token is needed only if the agent has no certificate that the masters still accept. An agent keeps its key, and so its name. */

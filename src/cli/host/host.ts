@@ -1,6 +1,8 @@
 /** One host with its files and daemons, as the steps of setup and join use it. */
 import { existsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
+import { type WorkPaths, workPaths } from "../../agent/checkpoint/paths.ts";
+import { readRefusal } from "../../agent/checkpoint/refusal-file.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { formatDuration } from "../../util/base/units.ts";
 import { acceptsConnections } from "../../util/net/ports.ts";
@@ -84,6 +86,10 @@ export class Host {
     return typeof value === "string" ? value : undefined;
   }
 
+  async workPaths(): Promise<WorkPaths> {
+    return workPaths((await this.setting("agent", "work-dir")) ?? this.paths.state("agent"));
+  }
+
   async ports(daemon: HostDaemon): Promise<{ readonly option: string; readonly port: number }[]> {
     const entries = Object.entries(PORT_OPTIONS[daemon]);
     return Promise.all(entries.map(async ([option, port]) => ({ option, port: Number((await this.setting(daemon, option)) ?? port) })));
@@ -121,6 +127,8 @@ export class Host {
         cause = error;
       });
       if (result !== undefined && result !== false) return result;
+      const refusal = daemon === "agent" ? await readRefusal(await this.workPaths()) : undefined;
+      if (refusal !== undefined) throw refusal;
       const now = performance.now();
       if (now - started >= this.timeoutMs)
         throw new MesarchError("timed_out", `waited ${formatDuration(this.timeoutMs)} for ${what}`, { cause, remedy });

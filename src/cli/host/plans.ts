@@ -131,11 +131,7 @@ export async function planMasterJoin(found: Host, admin: Admin, masters: readonl
 }
 
 export async function planAgentJoin(host: Host, masters: readonly string[], token: string, isDryRun: boolean): Promise<Step[]> {
-  if (readGrant(claimsOf(token)?.grant ?? "")?.kind !== "agent") {
-    throw new MesarchError("invalid", "this is not a token for an agent", {
-      remedy: "Create one with mesarch token create agent. With a token for a master, add --master.",
-    });
-  }
+  requireAgentToken(token);
   await refuseForeignAgent(host, token);
   const identity = isDryRun ? undefined : await enrolAgent(host, masters, token);
   return [
@@ -144,6 +140,14 @@ export async function planAgentJoin(host: Host, masters: readonly string[], toke
     ...(host.record.daemons.includes("ingress") ? [{ title: startTitle(host, "ingress"), run: () => reconfigureIngress(host, masters) }] : []),
     { title: "Wait until the cluster uses this host", run: () => waitForAgent(host, identity!) },
   ];
+}
+
+export function requireAgentToken(token: string): void {
+  if (readGrant(claimsOf(token)?.grant ?? "")?.kind !== "agent") {
+    throw new MesarchError("invalid", "this is not a token for an agent", {
+      remedy: "Create one with mesarch token create agent. With a token for a master, add --master.",
+    });
+  }
 }
 
 /** For an etcd that has lost its quorum permanently. The new CA keeps the members and masters of the old etcd out. */

@@ -14,13 +14,15 @@ import { readSnapshot } from "../snapshot/snapshot-file.ts";
 import { cloudSteps } from "./cloud.ts";
 import { adminClient } from "./daemons.ts";
 import { ownEtcd } from "./etcd-member.ts";
-import { type Host, runSteps, type Step } from "./host.ts";
+import { Host, runSteps, type Step } from "./host.ts";
 import { hostPaths } from "./layout.ts";
 import { limitations } from "./limitations.ts";
 import { faultTolerance } from "./membership.ts";
+import { planNewHost } from "./new-host.ts";
 import { type Admin, planAgentJoin, planMasterJoin, planSetup } from "./plans.ts";
 import { lockHost, prepareHost } from "./preflight.ts";
 import { publicIngressNote } from "./private-address.ts";
+import { readRecord } from "./record.ts";
 import { waitForMasters } from "./wait-for-masters.ts";
 
 const AGENT_TOKEN_LIFE_MS = 86_400_000;
@@ -44,6 +46,7 @@ export async function runJoin(masters: readonly string[], config: JoinConfig, io
   await using _lock = config.dryRun ? undefined : await lockHost(hostPaths(config.root));
   const role = config.master ? "master" : "agent";
   const token = await readToken(config.token!, "token", role);
+  if (config.newHost && !(await leaveOriginal(masters, token, config, io))) return;
   const host = await prepareHost(role, config, io, masters);
   const steps = await waitForMasters(host, () =>
     config.master ? planMasterJoin(host, adminOf(config, io), masters, token) : planAgentJoin(host, masters, token, config.dryRun),
@@ -51,6 +54,18 @@ export async function runJoin(masters: readonly string[], config: JoinConfig, io
   if (!(await execute(host, steps, config, io))) return;
   host.note(`\n${await summary(host)}`);
   await noteLimitations(host);
+}
+
+/** Returns false after a dry run on a clone, whose further steps depend on these. */
+async function leaveOriginal(masters: readonly string[], token: string, config: JoinConfig, io: Io): Promise<boolean> {
+  const paths = hostPaths(config.root);
+  const record = await readRecord(paths);
+  if (record === undefined) return true;
+  const clone = new Host(record, paths, { timeoutMs: config.timeout, note: (line) => void io.stderr.write(`${line}\n`) });
+  const steps = await planNewHost(clone, masters, token, config);
+  if (config.dryRun) printPlan([...steps, { title: "Join as a new host" }], io);
+  else await runSteps(steps, clone.note);
+  return !config.dryRun;
 }
 
 async function noteLimitations(host: Host): Promise<void> {
@@ -66,9 +81,13 @@ function adminOf({ admin, identity, dryRun }: SetupConfig, io: Io): Admin {
 async function execute(host: Host, plan: readonly Step[], config: SetupConfig, io: Io): Promise<boolean> {
   const { dryRun } = config;
   const steps = [...cloudSteps(host, config), ...plan];
-  if (dryRun) io.stdout.write(`Without --dry-run, the command would:\n${steps.map(({ title }, index) => `${index + 1}. ${title}\n`).join("")}`);
+  if (dryRun) printPlan(steps, io);
   else await runSteps(steps, host.note);
   return !dryRun;
+}
+
+function printPlan(steps: readonly Pick<Step, "title">[], io: Io): void {
+  io.stdout.write(`Without --dry-run, the command would:\n${steps.map(({ title }, index) => `${index + 1}. ${title}\n`).join("")}`);
 }
 
 async function summary(host: Host): Promise<string> {

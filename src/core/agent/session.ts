@@ -184,13 +184,13 @@ function confirm(state: AgentState, step: Step, { agentId, term }: Confirm, lead
   for (const run of state.connections.values()) deliverTasks(state, step, run);
 }
 
-function refusal(state: AgentState, step: Step, { kind, reason, retryMs }: Refusal, leader: Leader): void {
+function refusal(state: AgentState, step: Step, { kind, reason, retryMs, isFinal, recordedStarts }: Refusal, leader: Leader): void {
   switch (kind) {
     case Kind.KIND_GONE:
       state.leaving = reason;
       return killAll(state, step);
     case Kind.KIND_DUPLICATE:
-      return step.output({ kind: "leave", reason: "duplicate", message: reason });
+      return step.output({ kind: "leave", reason: "duplicate", message: reason, isFinal, recordedStarts });
     case Kind.KIND_LATER:
       return state.deadlines.set("report", step.now + Math.max(retryMs, LEAST_RETRY_MS));
     default:

@@ -3,6 +3,7 @@ import type { DiskUse, Faults, ImpairedHost, LeftoverHost, LostHost, Warning } f
 import { fullnessOf } from "../model/volumes/disk-space.ts";
 import { hostName, hostStateOf } from "../model/problems/hosts.ts";
 import { drainStateOf } from "../registry/agent-maintenance.ts";
+import { describeMachine, machineOf } from "../model/agent-machine.ts";
 import type { Tables } from "../registry/tables.ts";
 import type { LiveFacts } from "./live-facts.ts";
 
@@ -19,7 +20,7 @@ export function faultsOf(tables: Tables, live: LiveFacts | undefined, warnings: 
   const unlistedDisks = Math.max(0, reports.size - MAX_EXAMINED);
   const leftovers = live === undefined ? [] : leftoverHosts(tables, live);
   const hosts = { ...lostHosts(tables, live), impairedHosts: impairedHosts(tables, live), ...(live && volumeDisks(tables, live)) };
-  return withDisks({ warnings, ...hosts, leftovers, disks: [], unlistedDisks, stoppedMembers: [] }, [...disks]);
+  return withDisks({ warnings, ...hosts, ...duplicateHosts(tables), leftovers, disks: [], unlistedDisks, stoppedMembers: [] }, [...disks]);
 }
 
 /** Keeps the fullest ones. The master and the agent of a host may report the same disk. */
@@ -63,6 +64,18 @@ function volumeDisks(tables: Tables, { hosts, agents }: LiveFacts): Pick<Faults,
     .take(MAX_LISTED)
     .toArray();
   return disks.length === 0 ? {} : { volumeDisks: { disks } };
+}
+
+function duplicateHosts(tables: Tables): Pick<Faults, "duplicates"> {
+  const examined = tables.agents.duplicated.values().take(MAX_EXAMINED);
+  const all = examined.flatMap((agentId) => {
+    const row = tables.agents.get(agentId)!;
+    const original = { host: nameOf(tables, agentId), agentId, recorded: describeMachine(machineOf(row)) };
+    const listed = row.duplicates!.machines.filter(({ isListed }) => isListed);
+    return listed.map(({ machine, hasTasks }) => ({ ...original, refused: describeMachine(machine!), hasTasks }));
+  });
+  const hosts = all.take(MAX_LISTED).toArray();
+  return hosts.length === 0 ? {} : { duplicates: { hosts } };
 }
 
 /** An agent that is still connected looks after its tasks itself. Several agents of one host can report the same tasks. */

@@ -310,6 +310,11 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     return this.connection.command({ $case: "setRolePriority", value }, options);
   }
 
+  /** Removes an agent's duplicates from the list of problems. A machine that has stored its refusal stays refused. */
+  async forgetDuplicates(agentId: string, options: CallOptions = {}): Promise<string> {
+    return this.connection.command({ $case: "forgetDuplicates", value: { agentId: idOf("agent", agentId) } }, options);
+  }
+
   /** An agent that is not active gets no more tasks; those it has go on. */
   async setAgentActive(agentId: string, active: boolean, options: CallOptions = {}): Promise<string> {
     if (active === undefined) throw invalidArgument("active", "a boolean", active);

@@ -13,6 +13,7 @@
 import { Refusal_Kind as Kind, type Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { denial } from "../../authorization/policy.ts";
+import { describeMachine, machineOf } from "../../model/agent-machine.ts";
 import { totalOf } from "../../registry/agent-total.ts";
 import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import * as adoption from "../operations/adoption.ts";
@@ -26,6 +27,7 @@ import type { Tx } from "../step/tx.ts";
 import { confirm } from "./confirmation.ts";
 import { refuse } from "./disconnection.ts";
 import { isKeptOut, MACHINE_DOWN } from "./down-machines.ts";
+import * as duplicates from "./duplicates.ts";
 import * as identity from "./identity.ts";
 import { hasDiskSources, isUpToDate, joinedRow, newAgentId, newcomerError, reportError } from "./registration.ts";
 import { whyImpossible } from "./settlement/impossible-list.ts";
@@ -35,6 +37,9 @@ import { settle } from "./settlement/settle.ts";
 export const GONE = "marked gone by an operator";
 /** An agent that cannot be admitted yet reports again after this time. */
 const RETRY_MS = 5_000;
+/** The recorded process has this much listening time to connect before another machine succeeds it. Agents redial within 3 s. */
+const SUCCESSION_WAIT_MS = 10_000;
+const SUCCESSION_RETRY_MS = 1_000;
 
 /** One report, and the step of the leader that handles it. */
 interface Admission {
@@ -49,6 +54,10 @@ interface Refusal {
   readonly code: Kind;
   readonly reason: string;
   readonly retryMs?: number;
+  /** The process is a duplicate, and its machine is recorded (8.22). */
+  readonly isFinal?: true;
+  /** The process may start again, with a counter above this one. */
+  readonly recordedStarts?: number;
 }
 
 /** The report gets no response now: another process is being probed, the session was replaced, or the leadership ends. */
@@ -156,10 +165,34 @@ function checkDisk({ state, stream: { fault } }: Admission, { storedRow }: Ident
 }
 
 /** Only one process at a time acts as an agent (8.6). */
-function checkProcess({ state, tx, stream, report }: Admission, { id, storedRow }: IdentifiedAgent): Refusal | Wait | undefined {
-  const verdict = identity.judge(state, tx, stream, report, storedRow?.incarnation);
-  if (verdict === "refused") return refused(Kind.KIND_DUPLICATE, `a newer process of agent ${id} has registered`);
-  return verdict === "accepted" ? undefined : { kind: "wait" };
+function checkProcess(admission: Admission, agent: IdentifiedAgent): Refusal | Wait | undefined {
+  const { state, tx, stream, report } = admission;
+  if (identity.judge(state, tx, stream, report, agent.storedRow?.incarnation) !== "unopposed") return { kind: "wait" };
+
+  const refusal = checkSuccession(admission, agent);
+  if (refusal === undefined) identity.endOlderSessions(state, tx, stream, report.incarnation!);
+  return refusal;
+}
+
+/** A clone does not replace the recorded process, even while that is silent (8.22). */
+function checkSuccession({ state, tx, stream, report }: Admission, { id, storedRow }: IdentifiedAgent): Refusal | undefined {
+  if (storedRow?.incarnation === undefined || identity.isSame(storedRow.incarnation, report.incarnation!)) return undefined;
+  const recorded = `agent ${id} has registered from ${describeMachine(machineOf(storedRow))}`;
+  switch (duplicates.successionOf(state, id, storedRow, storedRow.incarnation, report)) {
+    case "succeeds":
+      return undefined;
+    case "restart":
+      return { ...refused(Kind.KIND_DUPLICATE, `a newer process of agent ${id} has registered`), recordedStarts: storedRow.incarnation.starts };
+    case "refusedBefore":
+      return duplicate(`${recorded}, and this machine is recorded as its duplicate`);
+    case "outdatedCopy":
+      return duplicate(`${recorded}, and this machine has an outdated copy of its work directory`);
+    case "succeedsAfterWait": {
+      const now = state.listening.at(tx.now);
+      stream.succeedsAt ??= now + SUCCESSION_WAIT_MS;
+      return now < stream.succeedsAt ? retryLater(`${recorded}, and may still be running there`, SUCCESSION_RETRY_MS) : undefined;
+    }
+  }
 }
 
 /** Step 2: whether the agent and the registry have the same tasks (9.2, 9.3). */
@@ -221,6 +254,7 @@ function admit(admission: Admission, agent: IdentifiedAgent, tasks: Comparison, 
   const { state, tx, stream, report } = admission;
   // A new id is claimed only now, because a refused agent reports without an id again.
   if (stream.agentId === "") state.agents.claim(stream, agent.id);
+  if (agent.isNew) duplicates.forgetMachine(state, tx, report);
   if (row !== agent.storedRow && hasDiskSources(row)) raiseFormat(state, tx, RESOURCES_FORMAT);
   if (tasks.kind === "equal") return confirm(state, tx, stream, agent.storedRow, row, undefined);
 
@@ -248,8 +282,13 @@ function requestList({ state, tx, stream }: Admission, withInfos: boolean): void
   tell(tx, stream, { $case: "listWanted", value: { withInfos } });
 }
 
-function sendRefusal({ state, tx, stream }: Admission, { code, reason, retryMs }: Refusal): void {
-  refuse(state, tx, stream, code, reason, retryMs);
+function sendRefusal({ state, tx, stream, report }: Admission, { code, reason, retryMs, isFinal, recordedStarts }: Refusal): void {
+  if (isFinal) duplicates.refuseDuplicate(state, tx, stream, report, reason);
+  else refuse(state, tx, stream, code, reason, retryMs, recordedStarts === undefined ? {} : { recordedStarts });
+}
+
+function duplicate(reason: string): Refusal {
+  return { ...refused(Kind.KIND_DUPLICATE, reason), isFinal: true };
 }
 
 function refused(code: Kind, reason: string): Refusal {

@@ -1,5 +1,5 @@
 /** An agent's stream ends, or does not count any more. That withdraws its offers and nothing else (5.5). */
-import type { Refusal_Kind } from "../../../wire/gen/mesarch/v1/agents.ts";
+import type { Refusal, Refusal_Kind } from "../../../wire/gen/mesarch/v1/agents.ts";
 import * as allocation from "../offers/allocation.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as offers from "../offers/offers.ts";
@@ -27,11 +27,11 @@ function withdraw(state: MasterState, tx: Tx, agentId: string): void {
  * Tells an agent that it is not taken, and why. The stream stays: the agent leaves by itself, or reports again, after
  * `retryMs` if that is given.
  */
-export function refuse(state: MasterState, tx: Tx, stream: AgentStream, kind: Refusal_Kind, reason: string, retryMs = 0): void {
+export function refuse(state: MasterState, tx: Tx, stream: AgentStream, kind: Refusal_Kind, reason: string, retryMs = 0, details: Pick<Refusal, "isFinal" | "recordedStarts"> = {}): void {
   state.deadlines.clear(`probe/${stream.session}`);
   const wasConfirmed = state.agents.refuse(stream);
   pacing.leave(state, tx, stream);
-  tell(tx, stream, { $case: "refusal", value: { kind, reason, retryMs } });
+  tell(tx, stream, { $case: "refusal", value: { kind, reason, retryMs, ...details } });
   if (wasConfirmed) withdraw(state, tx, stream.agentId);
 }
 

@@ -11,18 +11,18 @@ import type { Contest } from "../state/agent-streams.ts";
 import { type AgentStream, type MasterState, wasLed } from "../state/state.ts";
 import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
+import { refuseDuplicate } from "./duplicates.ts";
 
 /** The known process has this long to answer a probe, in listening time: the answer may be there and not be read yet. */
 const PROBE_PATIENCE_MS = 5_000;
 const REPLACED = "replaced by a newer session";
 
 /** `outdated`: the process speaks in a newer session by now, and this one was ended. */
-export type Identity = "accepted" | "refused" | "contested" | "outdated";
+export type Identity = "unopposed" | "contested" | "outdated";
 
 /** Judges a report under an id the registry knows; `recorded`: the incarnation it knows. */
 export function judge(state: MasterState, tx: Tx, stream: AgentStream, report: Report, recorded: Incarnation | undefined): Identity {
-  const mine = report.incarnation;
-  if (mine === undefined) return "refused";
+  const mine = report.incarnation!;
   const others = sessionsOf(state, stream, mine);
   // What comes late of an older session tells of a time before what the newer one tells.
   if (others.some((other) => other.session > stream.session && wasLed(other))) {
@@ -36,9 +36,12 @@ export function judge(state: MasterState, tx: Tx, stream: AgentStream, report: R
     probe(state, tx, stream, rival, report);
     return "contested";
   }
-  if (recorded !== undefined && !isSame(mine, recorded) && mine.starts <= recorded.starts) return "refused";
-  for (const other of others) if (other.phase !== "spare") drop(state, tx, other, REPLACED);
-  return "accepted";
+  return "unopposed";
+}
+
+/** A process has one session with a master, its newest (8.5). */
+export function endOlderSessions(state: MasterState, tx: Tx, stream: AgentStream, incarnation: Incarnation): void {
+  for (const other of sessionsOf(state, stream, incarnation)) if (other.phase !== "spare") drop(state, tx, other, REPLACED);
 }
 
 /**
@@ -54,7 +57,11 @@ export function answered(state: MasterState, tx: Tx, stream: AgentStream, sequen
       if (stream.phase === "led" || stream.phase === "listing") tell(tx, stream, { $case: "listWanted", value: { withInfos: false } });
       continue;
     }
-    refuse(state, tx, contestant, Refusal_Kind.KIND_DUPLICATE, `agent ${stream.agentId} is running at ${stream.greeting.address}`);
+    const { report } = contestant.contest;
+    const reason = `agent ${stream.agentId} is running at ${stream.greeting.address}`;
+    // One process can have two streams, so only another process is certainly a duplicate.
+    if (isSame(report.incarnation!, stream.greeting.incarnation!)) refuse(state, tx, contestant, Refusal_Kind.KIND_DUPLICATE, reason);
+    else refuseDuplicate(state, tx, contestant, report, reason);
   }
 }
 

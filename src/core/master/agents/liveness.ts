@@ -48,12 +48,13 @@ export function outreached(state: MasterState, _tx: Tx, { on }: Extract<Input, {
 export function pong(
   state: MasterState,
   tx: Tx,
-  { session, sequence, certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure, fault, disks }: Extract<Input, { kind: "agentPong" }>,
+  { session, sequence, diskChecks, certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure, fault, disks }: Extract<Input, { kind: "agentPong" }>,
 ): void {
   const stream = state.agents.open.get(session);
   if (stream === undefined) return;
   stream.heardAt = state.listening.at(tx.now);
   state.agents.setWarnings(stream, { certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure });
+  if (diskChecks !== undefined) state.agents.setDiskChecks(stream, diskChecks);
   stream.fault = fault;
   stream.disks = disks;
   applyFault(state, tx, stream);

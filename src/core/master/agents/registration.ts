@@ -8,6 +8,8 @@ import { Resources } from "../../model/resources/resources.ts";
 import type { Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { versionOf } from "../../registry/tables/agents.ts";
+import { machineOf } from "../../model/agent-machine.ts";
+import { duplicatesAfter } from "./duplicates.ts";
 import { isSame } from "./identity.ts";
 import { type MasterState, wallClock } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
@@ -78,6 +80,8 @@ export function joinedRow(
     limits: report.limits,
     revocable: report.revocable,
     version: reportedVersion(report),
+    machine: report.machine && machineOf(report),
+    duplicates: before && duplicatesAfter(before, report),
     ...(principal !== "" && { principal }),
   };
   return joined;

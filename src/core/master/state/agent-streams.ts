@@ -3,6 +3,7 @@ import type { Caller } from "../../model/access/caller.ts";
 import type { DiskSpace } from "../../model/volumes/disk-space.ts";
 import type { RecentFrameworks } from "../../model/recent-frameworks.ts";
 import type { DiskReport, Greeting, HostFault, LeftoverTasks, Report } from "../../../wire/gen/mesarch/v1/agents.ts";
+import type { Incarnation } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { SessionId } from "../step/input.ts";
 import type { NetworkSession } from "./network.ts";
 
@@ -58,6 +59,8 @@ export interface AgentStream {
   /** Its latest report of the tasks of earlier agents (8.20). */
   leftovers?: readonly LeftoverTasks[];
   network?: NetworkSession | undefined;
+  /** The listening time from which its process may succeed a silent one on another machine (8.22). */
+  succeedsAt?: number;
   /** While another stream is asked whether it lives. */
   readonly contest: Contest | undefined;
 }
@@ -83,6 +86,8 @@ export class AgentStreams {
   readonly #settling = new Set<string>();
   /** Listening time at which an agent without a stream was last heard; absent: not by this leader. */
   readonly #lastHeard = new Map<string, number>();
+  /** By agent id: the disk checks that its confirmed process has last reported. They outlast its stream (8.22). */
+  readonly #diskChecks = new Map<string, { readonly nonce: string | undefined; readonly count: number }>();
   readonly #certificateWarnings = new Map<string, string>();
   readonly #acceptingAnyIssuer = new Set<string>();
   readonly #fillingDisks = new Map<string, readonly DiskSpace[]>();
@@ -206,6 +211,15 @@ export class AgentStreams {
     if (this.#confirmed.get(stream.agentId) === stream) this.#indexWarnings(stream.agentId, own.warnings);
   }
 
+  setDiskChecks({ agentId, phase, greeting }: AgentStream, count: number): void {
+    if (phase === "confirmed") this.#diskChecks.set(agentId, { nonce: greeting.incarnation?.nonce, count });
+  }
+
+  diskChecksOf(agentId: string, { nonce }: Incarnation): number {
+    const reported = this.#diskChecks.get(agentId);
+    return reported?.nonce === nonce ? reported.count : 0;
+  }
+
   /** It stays open. True if it was the confirmed one of its agent. */
   refuse(stream: AgentStream): boolean {
     move(stream, "refused", undefined);
@@ -239,6 +253,7 @@ export class AgentStreams {
 
   /** The agent left the registry. */
   forget(agentId: string): void {
+    this.#diskChecks.delete(agentId);
     this.#lastHeard.delete(agentId);
   }
 

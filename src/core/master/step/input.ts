@@ -96,6 +96,7 @@ export type Input =
       readonly sequence: number;
       readonly certificateDoubt?: string | undefined;
       readonly acceptsAnyIssuer?: boolean | undefined;
+      readonly diskChecks?: number | undefined;
       readonly telemetryFailure?: string | undefined;
       readonly fillingDisks?: readonly DiskSpace[] | undefined;
       readonly fault?: HostFault | undefined;

@@ -4,6 +4,7 @@ import type { MissingMaster, Status } from "../../../wire/gen/mesarch/v1/operato
 import type { DiskUse, EtcdMember, FailedDisk, Shrinkage, Warning } from "../../../wire/gen/mesarch/v1/overview.ts";
 import { describeDisk, isFull } from "../volumes/disk-space.ts";
 import { hostOf } from "../network/host-port.ts";
+import { duplicateProblem } from "./duplicates.ts";
 import { failedDiskProblem, hostProblem, impairedHostProblem, otherHostsProblem, volumeDiskProblem } from "./hosts.ts";
 import { leftoverProblem } from "./leftovers.ts";
 import { byImportance, command, type Problem } from "./problem.ts";
@@ -75,6 +76,7 @@ export function measuredProblems(status: StatusFacts): Problem[] {
     ...members.map((member) => memberProblem(member, missing?.isComplete === true)),
     ...(faults.warnings.some(({ kind }) => kind === "storeFull") ? [] : quotaProblem(status)),
     ...(faults.masterDisks?.disks ?? []).map(masterDiskProblem),
+    ...(faults.duplicates?.hosts ?? []).map(duplicateProblem),
     ...(faults.volumeDisks?.disks ?? []).map(volumeDiskProblem),
     ...(faults.leftovers ?? []).map(leftoverProblem),
     ...faults.disks.map(diskProblem),

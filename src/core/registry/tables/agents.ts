@@ -33,6 +33,8 @@ export class AgentTable extends OrderedRows<AgentRecord> {
   readonly accessList = new AccessList();
   /** The ids of the agents whose row has a hold (20.5). */
   readonly held = new Set<string>();
+  /** The ids of the agents that have duplicates, and are not gone (8.22). */
+  readonly duplicated = new Set<string>();
   /** The ids of the unreachable agents, and the number of members of the cluster by host name. */
   readonly unreachable = new Set<string>();
   readonly hostnames = new Map<string, number>();
@@ -58,6 +60,8 @@ export class AgentTable extends OrderedRows<AgentRecord> {
     this.#countTotal(before, record);
     if (record?.hold === undefined) this.held.delete(id);
     else this.held.add(id);
+    if (record?.duplicates === undefined || standingOf(record) === "goneAt") this.duplicated.delete(id);
+    else this.duplicated.add(id);
     this.subnets.apply(id, networkOf(before), networkOf(record));
     this.accessList.apply(before, record);
     const [was, is] = [drainPhaseOf(before), drainPhaseOf(record)];

@@ -27,8 +27,8 @@ export function whyImpossible(state: MasterState, agentId: string, row: AgentRec
   if (running < MANY) return undefined;
   return (
     `agent ${agentId} (${row.info?.hostname}) reports none of its ${running} running tasks, although its host was not restarted. ` +
-    `It is not accepted, and the tasks count as running. If its work directory is an old copy, run \`mesarch agent gone ${agentId}\` ` +
-    "and start the agent with an empty one"
+    "It is not accepted, and the tasks count as running. If the machine has returned to a snapshot, restart the machine. " +
+    "If it is a clone, see docs/recover/machine-snapshots.md"
   );
 }
 

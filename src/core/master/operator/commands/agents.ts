@@ -18,6 +18,18 @@ export const markAgentGone: CommandEntry<"markAgentGone"> = {
   },
 };
 
+export const forgetDuplicates: CommandEntry<"forgetDuplicates"> = {
+  fromGrpc: ({ agentId }, tables) => ({ agentId: findKey(tables.agents, agentId) ?? agentId }),
+  permissions: () => [["markAgentGone"]],
+  run(state, tx, { agentId }) {
+    const row = state.tables.agents.get(agentId);
+    if (row === undefined) return unknownId("agent", agentId);
+    if (row.duplicates === undefined) return done(`agent ${agentId} has no duplicates`);
+    tx.put({ table: "agents", id: agentId, record: { ...row, duplicates: undefined } });
+    return done(`the duplicates of agent ${agentId} are no longer listed`);
+  },
+};
+
 export const setAgentActive: CommandEntry<"setAgentActive"> = {
   fromGrpc: ({ agentId, active }, tables) => ({ agentId: findKey(tables.agents, agentId) ?? agentId, active }),
   fromMesos: {

@@ -26,7 +26,16 @@ import { LinkPlan, LinkReport } from "./links.ts";
 import { HostAccess, NetworkClaim, NetworkUpdate } from "./network.ts";
 import { OperationFinished, OperationJournal, OperationRecord } from "./operations.ts";
 import { FillingDisks } from "./overview.ts";
-import { BatchMark, EpochId, Incarnation, RevocableResources, RunGrant, TaskGroup, TraceBaggage } from "./registry.ts";
+import {
+  BatchMark,
+  EpochId,
+  Incarnation,
+  MachineIdentity,
+  RevocableResources,
+  RunGrant,
+  TaskGroup,
+  TraceBaggage,
+} from "./registry.ts";
 import { ServiceDns, ServicesInstances } from "./service_dns.ts";
 
 export const protobufPackage = "mesarch.v1";
@@ -138,8 +147,35 @@ export interface Report {
   version?:
     | string
     | undefined;
+  /** Absent: an older agent (8.22). */
+  machine?:
+    | MachineIdentity
+    | undefined;
+  /** Only until this process is confirmed. */
+  history?:
+    | ProcessHistory
+    | undefined;
+  /** An operator has declared that this machine is the agent, although it was refused as a duplicate. */
+  isReclaiming?:
+    | boolean
+    | undefined;
   /** The digest of its last HostAccess, or empty. Absent: an older agent, which needs all sources in each message (19.6). */
   hostAccessDigest?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The latest agent processes of a work directory, oldest first. */
+export interface ProcessHistory {
+  processes: PastProcess[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface PastProcess {
+  /** Its incarnation. */
+  starts: number;
+  nonce: string;
+  /** How many of its disk checks this copy of the directory has (8.17). */
+  diskChecks: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -230,6 +266,10 @@ export interface Pong {
   /** Only with `fault`. The greeting lacks the id if the stream is older than the agent's registration. */
   agentId?:
     | string
+    | undefined;
+  /** How many disk checks this process has made durable in its work directory (8.22). */
+  diskChecks?:
+    | number
     | undefined;
   /** Absent while all disks work. A change is sent like one of `fault`. */
   disks?: DiskReport | undefined;
@@ -394,6 +434,12 @@ export interface Refusal {
   kind: Refusal_Kind;
   reason: string;
   retryMs: number;
+  /** Only with KIND_DUPLICATE: the agent stores the refusal, and does not start again (8.22). */
+  isFinal?:
+    | boolean
+    | undefined;
+  /** Only with KIND_DUPLICATE: the agent may start again, with a start counter above this one. */
+  recordedStarts?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1003,6 +1049,9 @@ function createBaseReport(): Report {
     operations: undefined,
     revocable: undefined,
     version: undefined,
+    machine: undefined,
+    history: undefined,
+    isReclaiming: undefined,
     hostAccessDigest: undefined,
   };
 }
@@ -1059,6 +1108,15 @@ export const Report: MessageFns<Report> = {
     }
     if (message.version !== undefined) {
       writer.uint32(962).string(message.version);
+    }
+    if (message.machine !== undefined) {
+      MachineIdentity.encode(message.machine, writer.uint32(1602).fork()).join();
+    }
+    if (message.history !== undefined) {
+      ProcessHistory.encode(message.history, writer.uint32(1610).fork()).join();
+    }
+    if (message.isReclaiming !== undefined) {
+      writer.uint32(1616).bool(message.isReclaiming);
     }
     if (message.hostAccessDigest !== undefined) {
       writer.uint32(1130).string(message.hostAccessDigest);
@@ -1160,6 +1218,21 @@ export const Report: MessageFns<Report> = {
             message.version = reader.string();
             continue;
           }
+          case 200: {
+            if (tag !== 1602) break;
+            message.machine = MachineIdentity.decode(reader, reader.uint32());
+            continue;
+          }
+          case 201: {
+            if (tag !== 1610) break;
+            message.history = ProcessHistory.decode(reader, reader.uint32());
+            continue;
+          }
+          case 202: {
+            if (tag !== 1616) break;
+            message.isReclaiming = reader.bool();
+            continue;
+          }
           case 141: {
             if (tag !== 1130) break;
             message.hostAccessDigest = reader.string();
@@ -1209,7 +1282,124 @@ export const Report: MessageFns<Report> = {
       ? RevocableResources.fromPartial(object.revocable)
       : undefined;
     message.version = object.version ?? undefined;
+    message.machine = (object.machine !== undefined && object.machine !== null)
+      ? MachineIdentity.fromPartial(object.machine)
+      : undefined;
+    message.history = (object.history !== undefined && object.history !== null)
+      ? ProcessHistory.fromPartial(object.history)
+      : undefined;
+    message.isReclaiming = object.isReclaiming ?? undefined;
     message.hostAccessDigest = object.hostAccessDigest ?? undefined;
+    return message;
+  },
+};
+
+function createBaseProcessHistory(): ProcessHistory {
+  return { processes: [] };
+}
+
+export const ProcessHistory: MessageFns<ProcessHistory> = {
+  encode(message: ProcessHistory, writer: Writer = new Writer()): Writer {
+    for (const v of message.processes) {
+      PastProcess.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ProcessHistory {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseProcessHistory();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.processes = appended(message.processes, PastProcess.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ProcessHistory>): ProcessHistory {
+    return ProcessHistory.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ProcessHistory>): ProcessHistory {
+    const message = createBaseProcessHistory();
+    message.processes = object.processes?.map((e) => PastProcess.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBasePastProcess(): PastProcess {
+  return { starts: 0, nonce: "", diskChecks: 0 };
+}
+
+export const PastProcess: MessageFns<PastProcess> = {
+  encode(message: PastProcess, writer: Writer = new Writer()): Writer {
+    if (message.starts !== 0) {
+      writer.uint32(8).uint64(message.starts);
+    }
+    if (message.nonce !== "") {
+      writer.uint32(18).string(message.nonce);
+    }
+    if (message.diskChecks !== 0) {
+      writer.uint32(24).uint64(message.diskChecks);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): PastProcess {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBasePastProcess();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.starts = reader.uint64Number();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.nonce = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.diskChecks = reader.uint64Number();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<PastProcess>): PastProcess {
+    return PastProcess.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PastProcess>): PastProcess {
+    const message = createBasePastProcess();
+    message.starts = object.starts ?? 0;
+    message.nonce = object.nonce ?? "";
+    message.diskChecks = object.diskChecks ?? 0;
     return message;
   },
 };
@@ -1651,6 +1841,7 @@ function createBasePong(): Pong {
     telemetryFailure: undefined,
     fault: undefined,
     agentId: undefined,
+    diskChecks: undefined,
     disks: undefined,
   };
 }
@@ -1677,6 +1868,9 @@ export const Pong: MessageFns<Pong> = {
     }
     if (message.agentId !== undefined) {
       writer.uint32(58).string(message.agentId);
+    }
+    if (message.diskChecks !== undefined) {
+      writer.uint32(1600).uint64(message.diskChecks);
     }
     if (message.disks !== undefined) {
       DiskReport.encode(message.disks, writer.uint32(66).fork()).join();
@@ -1728,6 +1922,11 @@ export const Pong: MessageFns<Pong> = {
             message.agentId = reader.string();
             continue;
           }
+          case 200: {
+            if (tag !== 1600) break;
+            message.diskChecks = reader.uint64Number();
+            continue;
+          }
           case 8: {
             if (tag !== 66) break;
             message.disks = DiskReport.decode(reader, reader.uint32());
@@ -1759,6 +1958,7 @@ export const Pong: MessageFns<Pong> = {
       ? HostFault.fromPartial(object.fault)
       : undefined;
     message.agentId = object.agentId ?? undefined;
+    message.diskChecks = object.diskChecks ?? undefined;
     message.disks = (object.disks !== undefined && object.disks !== null)
       ? DiskReport.fromPartial(object.disks)
       : undefined;
@@ -2937,7 +3137,7 @@ export const Confirm: MessageFns<Confirm> = {
 };
 
 function createBaseRefusal(): Refusal {
-  return { kind: 0, reason: "", retryMs: 0 };
+  return { kind: 0, reason: "", retryMs: 0, isFinal: undefined, recordedStarts: undefined };
 }
 
 export const Refusal: MessageFns<Refusal> = {
@@ -2950,6 +3150,12 @@ export const Refusal: MessageFns<Refusal> = {
     }
     if (message.retryMs !== 0) {
       writer.uint32(24).uint32(message.retryMs);
+    }
+    if (message.isFinal !== undefined) {
+      writer.uint32(32).bool(message.isFinal);
+    }
+    if (message.recordedStarts !== undefined) {
+      writer.uint32(40).uint64(message.recordedStarts);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2978,6 +3184,16 @@ export const Refusal: MessageFns<Refusal> = {
             message.retryMs = reader.uint32();
             continue;
           }
+          case 4: {
+            if (tag !== 32) break;
+            message.isFinal = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) break;
+            message.recordedStarts = reader.uint64Number();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2996,6 +3212,8 @@ export const Refusal: MessageFns<Refusal> = {
     message.kind = object.kind ?? 0;
     message.reason = object.reason ?? "";
     message.retryMs = object.retryMs ?? 0;
+    message.isFinal = object.isFinal ?? undefined;
+    message.recordedStarts = object.recordedStarts ?? undefined;
     return message;
   },
 };

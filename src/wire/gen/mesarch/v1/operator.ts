@@ -115,6 +115,7 @@ export interface OperatorRequest {
     | { $case: "setRolePriority"; value: RolePriority }
     | { $case: "storeDrillReport"; value: StoreDrillReport }
     | { $case: "listDrillReports"; value: ListDrillReports }
+    | { $case: "forgetDuplicates"; value: ForgetDuplicates }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -323,6 +324,12 @@ export interface TeardownFramework {
 export interface SetWeight {
   role: string;
   weight: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Removes the machines that were refused as duplicates from an agent's row (8.22). */
+export interface ForgetDuplicates {
+  agentId: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1080,6 +1087,9 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "listDrillReports":
         ListDrillReports.encode(message.call.value, writer.uint32(1450).fork()).join();
         break;
+      case "forgetDuplicates":
+        ForgetDuplicates.encode(message.call.value, writer.uint32(1602).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1335,6 +1345,11 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
           case 181: {
             if (tag !== 1450) break;
             message.call = { $case: "listDrillReports", value: ListDrillReports.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 200: {
+            if (tag !== 1602) break;
+            message.call = { $case: "forgetDuplicates", value: ForgetDuplicates.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -1633,6 +1648,12 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "listDrillReports": {
         if (object.call?.value !== undefined && object.call?.value !== null) {
           message.call = { $case: "listDrillReports", value: ListDrillReports.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "forgetDuplicates": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "forgetDuplicates", value: ForgetDuplicates.fromPartial(object.call.value) };
         }
         break;
       }
@@ -3147,6 +3168,52 @@ export const SetWeight: MessageFns<SetWeight> = {
     const message = createBaseSetWeight();
     message.role = object.role ?? "";
     message.weight = object.weight ?? 0;
+    return message;
+  },
+};
+
+function createBaseForgetDuplicates(): ForgetDuplicates {
+  return { agentId: "" };
+}
+
+export const ForgetDuplicates: MessageFns<ForgetDuplicates> = {
+  encode(message: ForgetDuplicates, writer: Writer = new Writer()): Writer {
+    if (message.agentId !== "") {
+      writer.uint32(10).string(message.agentId);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ForgetDuplicates {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseForgetDuplicates();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.agentId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ForgetDuplicates>): ForgetDuplicates {
+    return ForgetDuplicates.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ForgetDuplicates>): ForgetDuplicates {
+    const message = createBaseForgetDuplicates();
+    message.agentId = object.agentId ?? "";
     return message;
   },
 };

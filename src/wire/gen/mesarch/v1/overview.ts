@@ -100,6 +100,10 @@ export interface Faults {
     | undefined;
   /** The first few hosts with tasks of an earlier agent. */
   leftovers: LeftoverHost[];
+  /** The first few machines that were refused as duplicates. Absent while there are none. */
+  duplicates?:
+    | DuplicateHosts
+    | undefined;
   /** Set if masters or members of etcd have been removed, and none of the others is spare. */
   shrinkage?:
     | Shrinkage
@@ -127,6 +131,22 @@ export interface LeftoverHost {
   /** These two are of the first few tasks. */
   taskIds: string[];
   monitorPids: number[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface DuplicateHosts {
+  hosts: DuplicateHost[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** A machine that has a copy of this host's identity (8.22). */
+export interface DuplicateHost {
+  host: string;
+  agentId: string;
+  /** The two machines, in words for operators. */
+  refused: string;
+  recorded: string;
+  hasTasks: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -625,6 +645,7 @@ function createBaseFaults(): Faults {
     impairedHosts: [],
     volumeDisks: undefined,
     leftovers: [],
+    duplicates: undefined,
     shrinkage: undefined,
     links: undefined,
   };
@@ -661,6 +682,9 @@ export const Faults: MessageFns<Faults> = {
     }
     for (const v of message.leftovers) {
       LeftoverHost.encode(v!, writer.uint32(242).fork()).join();
+    }
+    if (message.duplicates !== undefined) {
+      DuplicateHosts.encode(message.duplicates, writer.uint32(1602).fork()).join();
     }
     if (message.shrinkage !== undefined) {
       Shrinkage.encode(message.shrinkage, writer.uint32(362).fork()).join();
@@ -730,6 +754,11 @@ export const Faults: MessageFns<Faults> = {
             message.leftovers = appended(message.leftovers, LeftoverHost.decode(reader, reader.uint32()));
             continue;
           }
+          case 200: {
+            if (tag !== 1602) break;
+            message.duplicates = DuplicateHosts.decode(reader, reader.uint32());
+            continue;
+          }
           case 45: {
             if (tag !== 362) break;
             message.shrinkage = Shrinkage.decode(reader, reader.uint32());
@@ -769,6 +798,9 @@ export const Faults: MessageFns<Faults> = {
       ? FailedDisks.fromPartial(object.volumeDisks)
       : undefined;
     message.leftovers = object.leftovers?.map((e) => LeftoverHost.fromPartial(e)) || [];
+    message.duplicates = (object.duplicates !== undefined && object.duplicates !== null)
+      ? DuplicateHosts.fromPartial(object.duplicates)
+      : undefined;
     message.shrinkage = (object.shrinkage !== undefined && object.shrinkage !== null)
       ? Shrinkage.fromPartial(object.shrinkage)
       : undefined;
@@ -947,6 +979,134 @@ export const LeftoverHost: MessageFns<LeftoverHost> = {
     message.count = object.count ?? 0;
     message.taskIds = object.taskIds?.map((e) => e) || [];
     message.monitorPids = object.monitorPids?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseDuplicateHosts(): DuplicateHosts {
+  return { hosts: [] };
+}
+
+export const DuplicateHosts: MessageFns<DuplicateHosts> = {
+  encode(message: DuplicateHosts, writer: Writer = new Writer()): Writer {
+    for (const v of message.hosts) {
+      DuplicateHost.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): DuplicateHosts {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseDuplicateHosts();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.hosts = appended(message.hosts, DuplicateHost.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<DuplicateHosts>): DuplicateHosts {
+    return DuplicateHosts.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DuplicateHosts>): DuplicateHosts {
+    const message = createBaseDuplicateHosts();
+    message.hosts = object.hosts?.map((e) => DuplicateHost.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseDuplicateHost(): DuplicateHost {
+  return { host: "", agentId: "", refused: "", recorded: "", hasTasks: false };
+}
+
+export const DuplicateHost: MessageFns<DuplicateHost> = {
+  encode(message: DuplicateHost, writer: Writer = new Writer()): Writer {
+    if (message.host !== "") {
+      writer.uint32(10).string(message.host);
+    }
+    if (message.agentId !== "") {
+      writer.uint32(18).string(message.agentId);
+    }
+    if (message.refused !== "") {
+      writer.uint32(26).string(message.refused);
+    }
+    if (message.recorded !== "") {
+      writer.uint32(34).string(message.recorded);
+    }
+    if (message.hasTasks !== false) {
+      writer.uint32(40).bool(message.hasTasks);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): DuplicateHost {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseDuplicateHost();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.host = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.agentId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.refused = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) break;
+            message.recorded = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) break;
+            message.hasTasks = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<DuplicateHost>): DuplicateHost {
+    return DuplicateHost.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DuplicateHost>): DuplicateHost {
+    const message = createBaseDuplicateHost();
+    message.host = object.host ?? "";
+    message.agentId = object.agentId ?? "";
+    message.refused = object.refused ?? "";
+    message.recorded = object.recorded ?? "";
+    message.hasTasks = object.hasTasks ?? false;
     return message;
   },
 };

@@ -345,7 +345,43 @@ export interface AgentRecord {
     | HoldRecord
     | undefined;
   /** Older masters preserve and ignore it. */
-  deferredKills?: DeferredKills | undefined;
+  deferredKills?:
+    | DeferredKills
+    | undefined;
+  /** Where the recorded process runs. Absent: an older agent, or an older master has registered it. */
+  machine?:
+    | MachineIdentity
+    | undefined;
+  /** Older masters preserve and ignore them. */
+  duplicates?: Duplicates | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** What tells a machine from a clone of its disk (8.22). */
+export interface MachineIdentity {
+  /** The kernel's host name; only shown. */
+  name: string;
+  /** An address of its own interfaces, with the agent's port. */
+  address: string;
+  /** A hash of its ids, its MAC address and the path of the work directory. */
+  fingerprint: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Duplicates {
+  machines: Duplicate[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** A machine that must not act as this agent (8.22). */
+export interface Duplicate {
+  machine?:
+    | MachineIdentity
+    | undefined;
+  /** It had running tasks when it was refused. */
+  hasTasks: boolean;
+  /** False if it has lost the identity to a reclaim, and has not reported since. */
+  isListed: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2229,6 +2265,8 @@ function createBaseAgentRecord(): AgentRecord {
     network: undefined,
     hold: undefined,
     deferredKills: undefined,
+    machine: undefined,
+    duplicates: undefined,
   };
 }
 
@@ -2307,6 +2345,12 @@ export const AgentRecord: MessageFns<AgentRecord> = {
     }
     if (message.deferredKills !== undefined) {
       DeferredKills.encode(message.deferredKills, writer.uint32(1442).fork()).join();
+    }
+    if (message.machine !== undefined) {
+      MachineIdentity.encode(message.machine, writer.uint32(1602).fork()).join();
+    }
+    if (message.duplicates !== undefined) {
+      Duplicates.encode(message.duplicates, writer.uint32(1610).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2440,6 +2484,16 @@ export const AgentRecord: MessageFns<AgentRecord> = {
             message.deferredKills = DeferredKills.decode(reader, reader.uint32());
             continue;
           }
+          case 200: {
+            if (tag !== 1602) break;
+            message.machine = MachineIdentity.decode(reader, reader.uint32());
+            continue;
+          }
+          case 201: {
+            if (tag !== 1610) break;
+            message.duplicates = Duplicates.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2513,6 +2567,188 @@ export const AgentRecord: MessageFns<AgentRecord> = {
     message.deferredKills = (object.deferredKills !== undefined && object.deferredKills !== null)
       ? DeferredKills.fromPartial(object.deferredKills)
       : undefined;
+    message.machine = (object.machine !== undefined && object.machine !== null)
+      ? MachineIdentity.fromPartial(object.machine)
+      : undefined;
+    message.duplicates = (object.duplicates !== undefined && object.duplicates !== null)
+      ? Duplicates.fromPartial(object.duplicates)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseMachineIdentity(): MachineIdentity {
+  return { name: "", address: "", fingerprint: "" };
+}
+
+export const MachineIdentity: MessageFns<MachineIdentity> = {
+  encode(message: MachineIdentity, writer: Writer = new Writer()): Writer {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.address !== "") {
+      writer.uint32(18).string(message.address);
+    }
+    if (message.fingerprint !== "") {
+      writer.uint32(26).string(message.fingerprint);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): MachineIdentity {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseMachineIdentity();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.address = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.fingerprint = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<MachineIdentity>): MachineIdentity {
+    return MachineIdentity.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MachineIdentity>): MachineIdentity {
+    const message = createBaseMachineIdentity();
+    message.name = object.name ?? "";
+    message.address = object.address ?? "";
+    message.fingerprint = object.fingerprint ?? "";
+    return message;
+  },
+};
+
+function createBaseDuplicates(): Duplicates {
+  return { machines: [] };
+}
+
+export const Duplicates: MessageFns<Duplicates> = {
+  encode(message: Duplicates, writer: Writer = new Writer()): Writer {
+    for (const v of message.machines) {
+      Duplicate.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Duplicates {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseDuplicates();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.machines = appended(message.machines, Duplicate.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Duplicates>): Duplicates {
+    return Duplicates.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Duplicates>): Duplicates {
+    const message = createBaseDuplicates();
+    message.machines = object.machines?.map((e) => Duplicate.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseDuplicate(): Duplicate {
+  return { machine: undefined, hasTasks: false, isListed: false };
+}
+
+export const Duplicate: MessageFns<Duplicate> = {
+  encode(message: Duplicate, writer: Writer = new Writer()): Writer {
+    if (message.machine !== undefined) {
+      MachineIdentity.encode(message.machine, writer.uint32(10).fork()).join();
+    }
+    if (message.hasTasks !== false) {
+      writer.uint32(16).bool(message.hasTasks);
+    }
+    if (message.isListed !== false) {
+      writer.uint32(24).bool(message.isListed);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Duplicate {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseDuplicate();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.machine = MachineIdentity.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.hasTasks = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.isListed = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Duplicate>): Duplicate {
+    return Duplicate.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Duplicate>): Duplicate {
+    const message = createBaseDuplicate();
+    message.machine = (object.machine !== undefined && object.machine !== null)
+      ? MachineIdentity.fromPartial(object.machine)
+      : undefined;
+    message.hasTasks = object.hasTasks ?? false;
+    message.isListed = object.isListed ?? false;
     return message;
   },
 };
