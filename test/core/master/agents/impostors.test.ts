@@ -92,7 +92,7 @@ for (const boot of [undefined, "boot-1"]) {
     other.connect();
     other.report({ listed: true });
     t.is(other.received("refusal")[0]?.kind, Kind.KIND_INVALID);
-    t.regex(s.alarms[0]!, new RegExp(`reports none of its 3 running tasks.*mesarch agent gone ${agent.id}`));
+    t.regex(s.alarms[0]!, /reports none of its 3 running tasks.*restart the machine/);
     t.deepEqual(states(), intact);
     other.disconnect();
     agent.connectAndReport();
