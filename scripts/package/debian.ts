@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { DAEMONS, unitFile } from "../../src/cli/daemons/systemd-units.ts";
+import { SYSCTL_TEXT } from "../../src/cli/host/mtu-probing.ts";
 import { licenseNotices, notice, runtimePackages } from "../build/licenses.ts";
 import { exampleConfig } from "./example-config.ts";
 import { run, Tree } from "./tree.ts";
@@ -122,6 +123,7 @@ export function addIntegration(tree: Tree, build: Build): void {
   tree.write("usr/bin/mesarch", template("mesarch"), 0o755);
   tree.write(`${FILES}/VERSION`, `${build.version}\n`);
   tree.write("usr/share/lintian/overrides/mesarch", template("lintian-overrides"));
+  tree.write("usr/lib/sysctl.d/60-mesarch.conf", SYSCTL_TEXT);
   for (const daemon of DAEMONS) {
     tree.write(`usr/lib/systemd/system/mesarch-${daemon}.service`, unitFile(daemon));
     // The package does not own the files that the units read, so an upgrade never asks about changes to them.

@@ -142,6 +142,7 @@ export class Master implements AsyncDisposable {
       watchtower: this.#watchtower,
       leadership: () => this.#roles.leadership?.loop,
       reach: () => ({ agents: this.#agentsReached(), clients: this.views.watching }),
+      storeTrouble: deps.storeTrouble,
       etcdMembers: deps.etcdMembers,
       exportFailure: () => telemetry.exportFailure(),
     });

@@ -20,7 +20,15 @@ export function withoutIpServername(connector: Connector): Connector {
 }
 
 /** Returns the same credentials, usable with an IP address. The address is still verified against the server's certificate. */
-export function acceptingIps(credentials: ChannelCredentials): ChannelCredentials {
-  const create = (...args: ConnectorArguments): object => withoutIpServername(credentials._createSecureConnector(...args));
+export function acceptingIps(credentials: ChannelCredentials, onSocket?: (socket: Socket) => void): ChannelCredentials {
+  const create = (...args: ConnectorArguments): object => {
+    const connector = withoutIpServername(credentials._createSecureConnector(...args));
+    const secure = connector.connect.bind(connector);
+    connector.connect = (socket) => {
+      onSocket?.(socket);
+      return secure(socket);
+    };
+    return connector;
+  };
   return Object.create(credentials, { _createSecureConnector: { value: create } }) as ChannelCredentials;
 }

@@ -26,6 +26,8 @@ if [ "$1" = configure ]; then
   activate_build
   if has_systemd; then
     systemctl daemon-reload || :
+    # On a new host, setup or join applies it. A file of the same name in /etc/sysctl.d takes precedence.
+    [ ! -e /etc/mesarch/host.json ] || /lib/systemd/systemd-sysctl 60-mesarch.conf || :
     for unit in $units; do
       if systemctl --quiet is-active "$unit"; then
         # An unattended upgrade must not restart all masters at the same time.

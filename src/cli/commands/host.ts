@@ -92,6 +92,7 @@ function defineControl(command: Command, io: Io, act: (host: Host, daemons: read
 async function start(host: Host, daemons: readonly HostDaemon[]): Promise<void> {
   const cloneError = await (await import("../host/cloned-host.ts")).clonedMasterError(host);
   const errors: unknown[] = cloneError === undefined ? [] : [cloneError];
+  await (await import("../host/mtu-probing.ts")).enableMtuProbing(host.paths);
   const { refuseLostData } = await import("../host/etcd-member.ts");
   if (daemons.includes("etcd")) await refuseLostData(host).catch((error: unknown) => errors.push(error));
   for (const daemon of daemons) await host.supervisor.start(daemon).catch((error: unknown) => errors.push(error));

@@ -1,4 +1,5 @@
 /** Runs an agent process from its configuration until it is stopped, is removed from the cluster, or fails. */
+import { existsSync } from "node:fs";
 import type { AgentOptions } from "../../agent/assembly/agent-start-options.ts";
 import { type RunningAgent, startAgent } from "../../agent/assembly/start-agent.ts";
 import { type WorkPaths, workPaths } from "../../agent/checkpoint/paths.ts";
@@ -26,6 +27,7 @@ import { readinessNotifier } from "./systemd-notify.ts";
 import { watchFiles } from "./watch-files.ts";
 import { readDaemonPorts } from "../host/daemon-ports.ts";
 import { hostPaths, isInstalled, writtenDirectories } from "../host/layout.ts";
+import { enableMtuProbing } from "../host/mtu-probing.ts";
 import { buildInfo, version } from "../version.ts";
 import { tuneHeap } from "../../util/heap/tune-heap.ts";
 
@@ -53,6 +55,9 @@ export async function runAgent(
   const reloadContext = { log, onHangup };
   using security = await agentSecurity(config, reloadContext);
   reportExposure("agent", config, log, telemetry);
+  const paths = hostPaths("/");
+  // An upgrade does not repeat setup or join, and the agent is the only daemon that runs as root.
+  if (configFile === paths.config("agent") && existsSync(paths.record)) await enableMtuProbing(paths);
   const daemonPorts = { what: "the ports of this host's daemons", read: () => readDaemonPorts(hostPaths("/")) };
   const options: AgentOptions = {
     security,

@@ -11,6 +11,7 @@ import type { MasterConfig } from "../config/master-options.ts";
 import { etcdAccess } from "../daemons/etcd-access.ts";
 import { frameworkApi } from "../framework-api.ts";
 import { hostPaths } from "../host/layout.ts";
+import { readMtuProbing } from "../host/mtu-probing.ts";
 import { protectionIn, readWorkloads, type Workloads } from "../workload-health.ts";
 import { examineAccess } from "./access-checks.ts";
 import { checkCluster } from "./cluster-checks.ts";
@@ -23,6 +24,7 @@ import { checkConnectionTracking, checkFirewall } from "./firewall-checks.ts";
 import { checkHost } from "./host-checks.ts";
 import { readHostFacts } from "./host-facts.ts";
 import { type LocalDaemons, localOptions, readLocalDaemons } from "./local-daemons.ts";
+import { checkMtuProbing } from "./mtu-checks.ts";
 import { checkServiceNames } from "./name-checks.ts";
 import { checkMasterSettings } from "./settings-checks.ts";
 import { checkTenantIsolation } from "./tenant-checks.ts";
@@ -62,10 +64,11 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   const workloads: Workloads = facts === undefined ? {} : await readWorkloads(client);
   const upgrade = await examineUpgrade(frameworkApi(client, "services"), facts, workloads.services);
   const firewall = [...(await checkFirewall(daemons.agent, hostPaths("/"))), ...(await checkConnectionTracking())];
+  const mtuProbing = checkMtuProbing(await readMtuProbing());
   const now = Date.now();
   return {
     sections: {
-      host: [...daemons.findings, ...checkHost(host, now), ...firewall, ...(await checkServiceNames(daemons.agent))],
+      host: [...daemons.findings, ...checkHost(host, now), ...firewall, ...mtuProbing, ...(await checkServiceNames(daemons.agent))],
       etcd,
       cluster: [
         ...(cluster instanceof Error ? [clusterFailure(cluster)] : checkCluster(cluster, now)),

@@ -11,6 +11,7 @@ export type Check =
   | "control-groups"
   | "firewall"
   | "connections"
+  | "mtu-probing"
   | "service-names"
   | "host-resolver"
   | "certificates"
@@ -64,6 +65,7 @@ const OPTIONAL_CHECKS: readonly Check[] = [
   "connections",
   "service-names",
   "host-resolver",
+  "mtu-probing",
   "network",
   "isolation",
   "private-ports",

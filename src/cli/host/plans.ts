@@ -38,6 +38,7 @@ import { reconfigureIngress, startIngress, stopProxy } from "./ingress.ts";
 import { inheritanceSteps } from "./inherit.ts";
 import { type ClusterKeys, installKeys, newKeys, readKeys } from "./keys.ts";
 import { HOST_DAEMONS, USERS } from "./layout.ts";
+import { enableMtuProbing } from "./mtu-probing.ts";
 import { readRecord } from "./record.ts";
 import { timeoutSignal } from "../../util/async/abort.ts";
 import { networkRangeFor, networkStep, protectionFor } from "./network-step.ts";
@@ -208,6 +209,7 @@ function recordStep(host: Host): Step {
         host.note("  To release the ports and addresses that are held for the ingress, run mesarch host remove-ingress.");
       }
       await host.writeRecord();
+      await enableMtuProbing(paths);
     },
   };
 }

@@ -2,6 +2,7 @@
 import type { Clock } from "../../util/async/clock.ts";
 import { describeConnectionError, withoutGrpcText } from "../../util/base/connection-errors.ts";
 import type { StoreUnavailable } from "../../core/interfaces/store-errors.ts";
+import type { CommitStall } from "../etcd/progress.ts";
 
 /** A member in trouble is tried again sooner than this. */
 const LATELY_MS = 15_000;
@@ -29,10 +30,11 @@ export class EtcdTroubles {
   }
 
   /** Why the store does not work, member by member; empty while a majority of them may. */
-  describe(): string {
+  describe(stall?: CommitStall): string {
     const since = this.#clock.now() - LATELY_MS;
     const lately = this.#members.map((address) => ({ address, trouble: this.#last.get(address) })).filter(({ trouble }) => trouble !== undefined && trouble.at >= since);
     if (lately.some(({ trouble }) => trouble!.said.includes(CORRUPT))) return "etcd refuses all writes because of corrupt data: run mesarch doctor on a master's host";
+    if (stall !== undefined && lately.length > 0) return describeStall(stall);
     if (lately.length * 2 <= this.#members.length) return "";
     const what = lately.some(({ trouble }) => trouble!.hasNoLeader) ? "etcd has no quorum (a majority of its members must be running)" : "too few etcd members can be reached";
     return `${what}: ${this.members("answers")}`;
@@ -42,6 +44,12 @@ export class EtcdTroubles {
   members(untroubled: string): string {
     return this.#members.map((address) => `${address} ${this.#last.get(address)?.said ?? untroubled}`).join("; ");
   }
+}
+
+/** A transfer of leadership would need the same log entries to arrive, so only a restart helps. */
+function describeStall({ leader }: CommitStall): string {
+  const host = leader === undefined ? "the host of etcd's leader" : `${new URL(leader).hostname}, the host of etcd's leader`;
+  return `etcd answers but commits nothing: run mesarch host restart etcd on ${host}. That host may be losing large packets, or its disk may hang`;
 }
 
 /** In words that stay the same from one attempt to the next. */

@@ -147,7 +147,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   const uiUrl = http && `${security?.material === undefined ? "http" : "https"}://${httpText(http)}${UI_PATH}`;
   master = new Master(
     { ...options.master, address, http, uiUrl, clientWarnings },
-    { store, peers, hostProber: new TcpHostProber(), clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(), etcdMembers: () => store.members(), mesos, seal: security?.seal },
+    { store, peers, hostProber: new TcpHostProber(), clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(store.commitStall()), etcdMembers: () => store.members(), mesos, seal: security?.seal },
   );
   const running = master;
   security?.useRevocations?.(() => running.revocations.current);

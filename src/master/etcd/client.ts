@@ -9,7 +9,7 @@ import { expiryWarnings, validities } from "./expiry.ts";
 import { storeError } from "./faults.ts";
 import { doubtsOf, isAgreed, isSetAside, refusalOf, storeCluster } from "./membership.ts";
 import type { EtcdConfig, EtcdTls } from "./options.ts";
-import { HungLeaderDetector } from "./progress.ts";
+import { CommitProgress, type CommitStall, HungLeaderDetector } from "./progress.ts";
 import type { MemberSize } from "./size.ts";
 import type { MemberStatus } from "./status.ts";
 import { backoffMs } from "../../util/base/backoff.ts";
@@ -51,6 +51,7 @@ export class EtcdClient {
   #leader: Endpoint | undefined;
   #term = 0;
   readonly #hungLeader = new HungLeaderDetector();
+  readonly #commits = new CommitProgress();
   /** The etcd cluster that is the store, once that is known. */
   #cluster: string | undefined;
   readonly #clusterKnown = Promise.withResolvers<void>();
@@ -207,6 +208,11 @@ export class EtcdClient {
     }));
   }
 
+  /** Set while etcd has a leader, and its log does not grow (3.22). */
+  get commitStall(): CommitStall | undefined {
+    return this.#commits.stall(this.#endpoints.filter(({ status }) => !isSetAside(status, this.#cluster)), performance.now());
+  }
+
   /** To be called where the first request is sent: throws a MesarchError if this store will not do. */
   admit(): void {
     const refusal = this.#cluster === undefined ? undefined : refusalOf(this.#endpoints, this.#cluster);
@@ -267,6 +273,7 @@ export class EtcdClient {
     if (status.clusterId !== this.#cluster) endpoint.healthy = false;
     else if (endpoint.healthy) {
       this.#onLeader(endpoint, status);
+      this.#commits.observe(status, performance.now());
       if (this.#hungLeader.observe(status, performance.now())) this.#replaceLeader(status.memberId);
       this.#served?.abort();
       this.#served = undefined;

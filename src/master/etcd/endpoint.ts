@@ -1,3 +1,5 @@
+import { randomUUID } from "node:crypto";
+import type { Socket } from "node:net";
 import { InterceptingCall, status as grpcStatus, type CallOptions, type ChannelCredentials, type Interceptor } from "@grpc/grpc-js";
 import { noop } from "cockatiel";
 import { Etcd3, type IOptions, type IResponseHeader } from "etcd3";
@@ -16,6 +18,9 @@ export const ANSWER_MAX_MS = 3_000;
 
 /** Missed pulses after which streams to a member are given up: one may be our own stall. */
 const PULSES_MISSED_MAX = 2;
+
+/** After pulses have failed for this long, the connection is replaced. TCP's backoff would keep it stalled for minutes after a repair. */
+const RECONNECT_MS = 10_000;
 
 /** Pulses right after some trouble, in milliseconds: to find the next etcd leader as soon as there is one. */
 const HASTY_PULSE_MS = 50;
@@ -67,6 +72,10 @@ export class Endpoint {
   readonly #owner: EndpointOwner;
   readonly #progress = new MemberProgress();
   #timer: NodeJS.Timeout | undefined;
+  #tls: EtcdTls | undefined;
+  readonly #sockets = new Set<Socket>();
+  /** Since when the pulses on the current connection have failed. */
+  #failingSince: number | undefined;
   #missed = 0;
   #streams = 0;
   #hastyUntil = 0;
@@ -75,7 +84,8 @@ export class Endpoint {
 
   constructor(address: string, config: EtcdConfig, owner: EndpointOwner) {
     this.address = address;
-    this.etcd = openEtcd(address, config.tls);
+    this.#tls = config.tls;
+    this.etcd = this.#open();
     this.#pulseMs = config.pulseMs;
     this.#onTrouble = config.onTrouble;
     this.#owner = owner;
@@ -118,7 +128,8 @@ export class Endpoint {
   renewTls(tls: EtcdTls): void {
     this.#formerEtcd?.close();
     this.#formerEtcd = this.etcd;
-    this.etcd = openEtcd(this.address, tls);
+    this.#tls = tls;
+    this.etcd = this.#open();
   }
 
   close(): void {
@@ -152,11 +163,13 @@ export class Endpoint {
   }
 
   async #pulse(): Promise<void> {
+    const startedAt = performance.now();
     const overdue = setInterval(() => this.#missedOne(), this.#pulseMs).unref();
     try {
       const status = await askStatus(this.etcd, callTimeout(ANSWER_MAX_MS));
       if (this.#closed) return;
       this.#missed = 0;
+      this.#failingSince = undefined;
       this.#checkProgress(status);
       this.healthy = status.serves && !this.isStalled;
       if (this.healthy) this.servedAt = performance.now();
@@ -170,6 +183,8 @@ export class Endpoint {
       this.isStalled = false;
       this.trouble = storeError("status", this.address, cause);
       if (!this.#closed && this.trouble instanceof StoreUnavailable) this.#onTrouble(this.trouble);
+      this.#failingSince ??= startedAt;
+      if (!this.#closed && performance.now() - this.#failingSince >= RECONNECT_MS) this.#reconnect();
     } finally {
       clearInterval(overdue);
     }
@@ -177,6 +192,19 @@ export class Endpoint {
     const isSpare = this.healthy && this.#streams === 0 && this.#owner.isSpare(this);
     const periodMs = isSpare ? SPARE_PULSE_FACTOR * this.#pulseMs : this.#pulseMs;
     this.#schedule(performance.now() < this.#hastyUntil ? Math.min(hastyMs, this.#pulseMs) : untilTick(systemClock, periodMs));
+  }
+
+  #open(): Etcd3 {
+    return openEtcd(this.address, this.#tls, (socket) => this.#sockets.add(socket.once("close", () => this.#sockets.delete(socket))));
+  }
+
+  /** Closing a client leaves a socket open if its handshake hangs. */
+  #reconnect(): void {
+    this.#failingSince = undefined;
+    this.#endStreams();
+    this.etcd.close();
+    for (const socket of this.#sockets) socket.destroy();
+    this.etcd = this.#open();
   }
 
   #checkProgress({ serves, appliedIndex, clusterId }: MemberStatus): void {
@@ -204,9 +232,9 @@ interface PoolOwner {
 }
 
 /** Returns a client of one member. It connects when it is first used. */
-export function openEtcd(address: string, tls: EtcdTls | undefined): Etcd3 {
+export function openEtcd(address: string, tls: EtcdTls | undefined, onSocket?: (socket: Socket) => void): Etcd3 {
   const etcd = new Etcd3(clientOptions(address, tls));
-  for (const host of (etcd as unknown as PoolOwner).pool.hosts) host.channelCredentials = acceptingIps(host.channelCredentials);
+  for (const host of (etcd as unknown as PoolOwner).pool.hosts) host.channelCredentials = acceptingIps(host.channelCredentials, onSocket);
   return etcd;
 }
 
@@ -221,6 +249,7 @@ function clientOptions(address: string, tls: EtcdTls | undefined): IOptions {
         ...(tls.key && tls.certificate && { privateKey: Buffer.from(tls.key), certChain: Buffer.from(tls.certificate) }),
       },
     }),
-    grpcOptions: channelOptions.store,
+    // gRPC shares a connection between clients with equal options, so a new client would inherit a stalled one.
+    grpcOptions: { ...channelOptions.store, "mesarch.client": randomUUID() },
   };
 }

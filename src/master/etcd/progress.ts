@@ -1,6 +1,6 @@
 /**
- * Detects etcd members whose disks hang (3.22). Such a member may still report a leader, or that it leads. Both checks compare it
- * with the other members, so a stall of all members triggers neither. Times are monotonic milliseconds.
+ * Detects etcd members whose disks hang (3.22). Such a member may still report a leader, or that it leads. Two checks compare it
+ * with the other members. The third finds that all members stand still together. Times are monotonic milliseconds.
  */
 import type { MemberStatus } from "./status.ts";
 
@@ -50,5 +50,43 @@ export class HungLeaderDetector {
     if (now - this.#followersOnlySince < STALL_MS) return false;
     this.#followersOnlySince = now;
     return true;
+  }
+}
+
+export interface PolledMember {
+  readonly address: string;
+  /** From its last good poll. */
+  readonly status: Pick<MemberStatus, "term" | "isLeader"> | undefined;
+  /** When a poll last found that it has a leader. */
+  readonly servedAt: number;
+}
+
+export interface CommitStall {
+  /** The endpoint of etcd's leader, if this master can identify it. */
+  readonly leader: string | undefined;
+}
+
+/** If only large packets are lost, heartbeats keep etcd's leader in its term, while its log entries reach no majority. */
+export class CommitProgress {
+  #term: number = 0;
+  #appliedIndex: number = 0;
+  #movedAt: number = 0;
+
+  /** Takes the status of a healthy member. */
+  observe({ term, appliedIndex }: Pick<MemberStatus, "term" | "appliedIndex">, now: number): void {
+    if (term === this.#term && appliedIndex <= this.#appliedIndex) return;
+    this.#term = term;
+    this.#appliedIndex = appliedIndex;
+    this.#movedAt = now;
+  }
+
+  /** A minority of followers proves nothing, because the others may be committing without them. */
+  stall(members: readonly PolledMember[], now: number): CommitStall | undefined {
+    const witnesses = members.filter(({ status, servedAt }) => status !== undefined && servedAt > Math.max(this.#movedAt + STALL_MS, now - STALL_MS));
+    const others = members.filter((member) => !witnesses.includes(member));
+    const leads = ({ status }: PolledMember): boolean => status?.isLeader === true && status.term === this.#term;
+    if (witnesses.length <= others.length && !witnesses.some(leads)) return undefined;
+    const leader = members.find(leads) ?? (others.length === 1 ? others[0] : undefined);
+    return { leader: leader?.address };
   }
 }

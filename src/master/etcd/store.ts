@@ -5,12 +5,14 @@ import { followMembers } from "./discovery.ts";
 import { etcdElection } from "./election.ts";
 import { KeySpace } from "./keys.ts";
 import { compileEtcdOptions, type EtcdOptions, type EtcdTls } from "./options.ts";
+import type { CommitStall } from "./progress.ts";
 import { etcdRegistry } from "./registry.ts";
 
 export interface EtcdStore extends Store {
   /** Renewed certificates, for connections from now on. */
   renewTls(tls: EtcdTls): void;
   members(): EtcdMember[];
+  commitStall(): CommitStall | undefined;
 }
 
 /**
@@ -27,6 +29,7 @@ export function connectStore(options: EtcdOptions): EtcdStore {
     ...etcdElection(client, keys),
     renewTls: (tls) => client.renewTls(tls),
     members: () => client.members,
+    commitStall: () => client.commitStall,
     async [Symbol.asyncDispose]() {
       client.close();
     },

@@ -53,6 +53,7 @@ export interface MasterReportOptions {
   readonly leadership: () => LeaderLoop | undefined;
   /** Who keeps a stream to this master. */
   readonly reach: () => Reach;
+  readonly storeTrouble?: (() => string) | undefined;
   readonly etcdMembers?: (() => EtcdMember[]) | undefined;
   /** Why this master's exports to OpenTelemetry fail. */
   readonly exportFailure?: (() => string | undefined) | undefined;
@@ -364,6 +365,7 @@ export class MasterReport {
     if (loop?.readOnly === true) warnings.push(warning("storeFull", `read-only: etcd is out of space: ${MAKE_ROOM}`));
     const stuck = loop?.committer.stuckMs(now) ?? 0;
     if (stuck > 1_000) warnings.push(warning("stalled", `stalled: etcd has not answered for ${Math.round(stuck)} ms`));
+    if (stuck > 1_000) warnings.push(...warningsOf("stalled", [this.#options.storeTrouble?.() || undefined]));
     const setBack = whySetBack(follower.tables);
     if (setBack !== "") warnings.push(warning("setBack", setBack));
     if (follower.foreignKeys.size > 0)

@@ -144,6 +144,19 @@ step("setup can be killed and repeated, and logs the admin in", async (t) => {
   t.is(await pids(), before, "a repeated setup restarts nothing, and keeps the keys");
 });
 
+step("setup turns MTU probing on, and a host of an earlier release gets it when its agent or etcd restarts", async (t) => {
+  const [kernel, file] = ["/proc/sys/net/ipv4/tcp_mtu_probing", "/etc/sysctl.d/60-mesarch.conf"];
+  const isOn = async (): Promise<boolean> => /^1\n.*\nnet.ipv4.tcp_mtu_probing = 1/.test(await h1.sh(`cat ${kernel} ${file} || true`));
+  t.true(await isOn());
+  const agent = "loop=$(cat /run/mesarch/agent.pid); kill -KILL $(grep -ls \"^PPid:.$loop$\" /proc/[0-9]*/status | cut -d/ -f3)";
+  for (const restart of [agent, "mesarch host start etcd"]) {
+    await h1.sh(`echo 0 > ${kernel}; rm ${file}; ${restart}`);
+    await eventually("the setting", isOn);
+  }
+  await h1.sh(`echo 0 > ${kernel}; sed -i 's/= 1/= 0/' ${file}; mesarch host start`);
+  t.is((await h1.sh(`cat ${kernel}`)).trim(), "0", "an operator can opt out");
+});
+
 step("each secret can be read only by the daemon that needs it", async (t) => {
   const secrets =
     "/etc/mesarch/authority.key /etc/mesarch/etcd/*.key /var/lib/mesarch/*/identity.pem /var/lib/mesarch/etcd /root/.config/mesarch/*.pem";

@@ -12,6 +12,7 @@ test("a store without quorum is told apart from one that is not reached, member 
   t.is(troubles.describe(), "", "two of three are a quorum");
   fails("e2", "no answer within 1000 ms");
   t.is(troubles.describe(), "too few etcd members can be reached: http://e1 refuses connections; http://e2 does not answer; http://e3 answers");
+  t.regex(troubles.describe({ leader: "http://e2" }), /^etcd answers but commits nothing: run mesarch host restart etcd on e2,/);
   fails("e3", "etcdserver: no leader");
   t.is(
     troubles.describe(),

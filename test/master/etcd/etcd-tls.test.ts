@@ -1,6 +1,7 @@
 import test from "ava";
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
-import { connect, type AddressInfo } from "node:net";
+import { connect, createServer as createTcpServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createServer, type TLSSocket } from "node:tls";
@@ -51,4 +52,17 @@ test("etcd is reached over TLS, with a client certificate", async (t) => {
 
   const stranger = stack.use(connectStore({ endpoints, tls: { ca: renewed }, readPatienceMs: 300 }));
   await t.throwsAsync(stranger.candidates(never()), { name: "StoreUnavailable" });
+});
+
+test("3.22 a connection whose handshake hangs is closed and replaced", async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), "mesarch-tls-"));
+  t.teardown(() => rm(directory, { recursive: true }));
+  const [ca] = await selfSigned(directory);
+  await using silent = createTcpServer((socket) => socket.on("error", () => {}).resume());
+  await once(silent.listen(0, "127.0.0.1"), "listening");
+  await using _store = connectStore({ endpoints: [`https://127.0.0.1:${(silent.address() as AddressInfo).port}`], tls: { ca } });
+  const [first] = await once(silent, "connection");
+  const [[second]] = await Promise.all([once(silent, "connection"), once(first, "close")]);
+  t.false(second.destroyed);
+  second.destroy();
 });

@@ -1,5 +1,5 @@
 import test from "ava";
-import { HungLeaderDetector, MemberProgress } from "../../../src/master/etcd/progress.ts";
+import { CommitProgress, HungLeaderDetector, MemberProgress } from "../../../src/master/etcd/progress.ts";
 
 /** Each poll is the time in seconds, the member's index and that of the others. Returns the times at which it is stalled. */
 function stalledAt(...polls) {
@@ -35,4 +35,17 @@ test("3.22 a leader of etcd is asked to hand over every 3 s while only its follo
 
 test("3.22 neither a leader that responds now and then, nor an election, nor a pause of the master causes a transfer", (t) => {
   t.deepEqual(["fffLfffLfff", "fffNffNff", "Lf.....ffL"].map(transfersAt), [[], [], []]);
+});
+
+test("3.22 etcd commits nothing if its leader or a majority answers for 3 s with the same index", (t) => {
+  const progress = new CommitProgress();
+  progress.observe({ term: 2, appliedIndex: 40 }, 0);
+  const members = (...times) => times.map((servedAt, i) => ({ address: `e${i}`, servedAt, status: { term: 2, isLeader: i === 0 } }));
+  t.is(progress.stall(members(2_000, 2_000, 2_000), 4_000), undefined, "the quorum was lost");
+  t.is(progress.stall(members(0, 0, 4_000), 4_000), undefined, "only one follower answers");
+  t.deepEqual(progress.stall(members(0, 4_000, 4_000), 4_000), { leader: "e0" });
+  t.deepEqual(progress.stall(members(4_000, 0, 0), 4_000), { leader: "e0" });
+  t.deepEqual(progress.stall(members(0, 4_000, 4_000).with(0, { address: "never reached", servedAt: 0 }), 4_000), { leader: "never reached" });
+  progress.observe({ term: 2, appliedIndex: 41 }, 3_500);
+  t.is(progress.stall(members(4_000, 4_000, 4_000), 4_000), undefined);
 });
