@@ -37,6 +37,8 @@ export interface ApiReply {
 }
 
 const TAKEOVER_POLL_MS = 250;
+/** A cut link sends no reset. After this much silence the kernel probes once a second, and ends the connection after ten lost probes. */
+const KEEPALIVE_MS = 3_000;
 
 /** Each request has its own connection. Creating a context for it would cost more than the handshake. */
 const secureContexts = new RecentResults<SecureContext>(4);
@@ -65,6 +67,7 @@ export async function sendRequest(outgoing: OutgoingRequest): Promise<IncomingMe
     const onTimeout = (): void => void request.destroy(new Error("it does not accept a connection"));
     limitConnect(socket, base, onTimeout);
     if (isSecure) limitTlsHandshake(socket, base, onTimeout);
+    socket.once("connect", () => socket.setKeepAlive(true, KEEPALIVE_MS));
     socket.once(isSecure ? "secureConnect" : "connect", () => (isConnected = true));
   });
   request.once("response", resolve).on("error", (cause) => {

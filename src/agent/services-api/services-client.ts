@@ -3,7 +3,8 @@ import type { IncomingMessage } from "node:http";
 import type { MasterDialer } from "../../core/interfaces/master-links.ts";
 import type { TlsMaterial } from "../../core/interfaces/server-security.ts";
 import type { ServicesApi, ServicesRequest } from "../../core/interfaces/services-api.ts";
-import { NotConnected, readReply, replyError, sendRequest } from "../../security/api-connection.ts";
+import { NotConnected, readReply, replyError } from "../../security/api-connection.ts";
+import { sendToActive } from "../../security/api-instances.ts";
 import { anySignal } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { MasterBatch } from "../../wire/gen/mesarch/v1/agents.ts";
@@ -42,29 +43,21 @@ export class ServicesClient implements ServicesApi {
     return this.#instances.some((instance) => instance.principal === principal);
   }
 
-  /** If the active instance cannot be reached, a standby forwards the request. */
+  /** An agent that is cut off from the leader misses takeovers, so any instance may turn out to be the active one. */
   async call(request: ServicesRequest): Promise<unknown> {
-    using ended = anySignal([request.signal, this.#takeover.signal]);
-    let failure: MesarchError | undefined;
-    for (const url of this.instances()) {
-      try {
-        const reply = await readReply(await this.#send(url, { ...request, signal: ended.signal }), url, MAX_REPLY_BYTES);
-        return reply.body;
-      } catch (error) {
-        if (!(error instanceof NotConnected)) throw error;
-        failure ??= error;
-      }
-    }
-    throw (
-      failure ??
-      new MesarchError("unavailable", "the leader has listed no instance of the services framework", {
+    const [active, ...standbys] = this.instances();
+    if (active === undefined) {
+      throw new MesarchError("unavailable", "the leader has listed no instance of the services framework", {
         remedy: "Start the framework, and upgrade the masters if they are older than this agent.",
-      })
-    );
+      });
+    }
+    using ended = anySignal([request.signal, this.#takeover.signal]);
+    const reply = await readReply(await this.#send(active, standbys, { ...request, signal: ended.signal }), active, MAX_REPLY_BYTES);
+    return reply.body;
   }
 
   async *read(instance: string, request: ServicesRequest): AsyncGenerator<Uint8Array> {
-    const response = await this.#send(instance, request);
+    const response = await this.#send(instance, [], request);
     try {
       yield* response;
     } catch (cause) {
@@ -74,10 +67,10 @@ export class ServicesClient implements ServicesApi {
   }
 
   /** Resolves only with a successful response. */
-  async #send(base: string, { method, path, body, signal }: ServicesRequest): Promise<IncomingMessage> {
+  async #send(base: string, standbys: readonly string[], { method, path, body, signal }: ServicesRequest): Promise<IncomingMessage> {
     const instance = this.#instances.find(({ url }) => url === base);
     if (instance === undefined) throw new NotConnected("unavailable", `the leader no longer lists ${base} as the services framework`);
-    const response = await sendRequest({
+    const request = {
       base,
       method,
       target: path,
@@ -86,7 +79,8 @@ export class ServicesClient implements ServicesApi {
       material: this.#material(),
       principal: instance.principal,
       signal,
-    });
+    };
+    const response = await sendToActive(request, { standbys: () => standbys, mayBeOutdated: true });
     if (response.statusCode! < 300) return response;
     throw replyError(await readReply(response, base, MAX_ERROR_BYTES).finally(() => response.destroy()));
   }

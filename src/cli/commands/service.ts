@@ -32,6 +32,7 @@ import { defineForward } from "../services/forward/command.ts";
 import { defineImagesCommand } from "../services/images.ts";
 import { chooseStreams, printServiceLogs } from "../services/logs.ts";
 import { API, call, details, outputSource, pathOf } from "../services/requests.ts";
+import { noteLateIngresses } from "../services/late-ingresses.ts";
 import { followRollout } from "../services/rollout.ts";
 import { noteRoutes } from "../services/routes.ts";
 import { defineRun } from "../services/run.ts";
@@ -279,6 +280,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           if (flags.dryRun !== true && flags.detach === true) await noteWaits(client, report);
           if (flags.dryRun === true || flags.detach === true) {
             for (const line of report.hostPaths ?? []) client.note(printable(line));
+            await noteLateIngresses(client, report);
             await noteRoutes(client, report, httpPorts);
             return noteLocalEdits?.(false);
           }
@@ -289,6 +291,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note, operator: outputSource(client), isScaling, onDone });
           if (source !== undefined) noteSharing(client, done);
           if (source !== undefined) await noteCopies(client, report, done, { isCompose: isCompose === true, signal: stop.signal });
+          await noteLateIngresses(client, report);
           await noteRoutes(client, report, httpPorts);
           if (source !== undefined && query?.["from"] === undefined) await checkRepositories(client, report, stop.signal);
           await noteLocalEdits?.(true);

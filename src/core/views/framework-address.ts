@@ -8,10 +8,12 @@ import type { Tables } from "../registry/tables.ts";
 
 /** Bounds the work for a name that very many frameworks have. */
 const MAX_EXAMINED = 10_000;
+/** Only their standbys are known to forward requests. */
+const BUILT_IN: readonly string[] = ["services", "cron"];
 
 /** An authenticated caller is given only the address of the principal that the name is bound to, because it sends its credentials there. */
 export function frameworkAddress(
-  { frameworks }: Tables,
+  { frameworks, stores }: Tables,
   { trustedFrameworks }: Policy,
   caller: Pick<Caller, "kind">,
   name: string,
@@ -24,7 +26,8 @@ export function frameworkAddress(
   for (const frameworkId of Iterator.from(frameworks.named(name)).take(MAX_EXAMINED)) {
     const { info, principal, standing } = frameworks.get(frameworkId)!;
     if (!info?.webuiUrl || (bound ?? principal) !== principal) continue;
-    found = { frameworkId, principal, url: info.webuiUrl, isConnected: standing?.$case === "subscribed" };
+    const standbys = BUILT_IN.includes(name) ? stores.get(stores.idByFramework(frameworkId) ?? "")?.standbys : undefined;
+    found = { frameworkId, principal, url: info.webuiUrl, isConnected: standing?.$case === "subscribed", ...(standbys && { standbys }) };
     if (found.isConnected) break;
   }
   return found === undefined ? refuse(`no framework named '${printable(name)}' has published an address`) : accept(found);
@@ -32,10 +35,8 @@ export function frameworkAddress(
 
 /** The addresses of the frameworks that the web UI has pages for, and of their standbys. With `trustedOnly`, only those that a principal is bound to. */
 export function bundledFrameworkUrls(tables: Tables, policy: Policy, trustedOnly: boolean): string[] {
-  return ["services", "cron"].flatMap((name) => {
+  return BUILT_IN.flatMap((name) => {
     const found = frameworkAddress(tables, policy, { kind: trustedOnly ? "viewer" : undefined }, name);
-    if (!found.ok) return [];
-    const store = tables.stores.get(tables.stores.idByFramework(found.value.frameworkId) ?? "");
-    return [found.value.url, ...(store?.standbys?.urls ?? [])];
+    return found.ok ? [found.value.url, ...(found.value.standbys?.urls ?? [])] : [];
   });
 }

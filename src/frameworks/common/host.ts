@@ -18,6 +18,7 @@ import {
 import type { ActiveFramework, AgentEndpoint, Framework, FrameworkContext, PeerEndpoint, Reporting } from "./framework.ts";
 import { json } from "./routes.ts";
 import { FAILURE_PAUSE_MS, runTerm } from "./run-term.ts";
+import { standbyList } from "./standby-list.ts";
 import { isRead, Turns } from "./turns.ts";
 import { SnapshotCache } from "./waiting/snapshot.ts";
 
@@ -83,6 +84,7 @@ export async function hostFramework(framework: Framework, options: HostOptions):
     throw new MesarchError("refused", "only the framework's own instances may call this endpoint");
   };
   const isLocal = (path: string): boolean => path === "/metrics" || peerEndpoint(path) !== undefined || agentEndpoint(path)?.isOnStandbys === true;
+  const standbys = standbyList(operator, framework.name, signal);
   await using server = await serveApi({
     ...options,
     users,
@@ -90,7 +92,11 @@ export async function hostFramework(framework: Framework, options: HostOptions):
     features: framework.features,
     agents: { users, hasPath: (path) => agentEndpoint(path) !== undefined },
     handlePublic: (path, headers, query) => probeResponse(path, query, readiness) ?? publicResponse(path, headers, active),
-    forwardTo: ({ path }) => (active !== undefined || isLocal(path) || instance?.activeAddress === server.url ? undefined : instance?.activeAddress),
+    forwardTo: ({ path, isDetour }) => {
+      const isStandby = active === undefined && instance?.activeAddress !== server.url;
+      return isStandby && (isDetour === true || !isLocal(path)) ? instance?.activeAddress : undefined;
+    },
+    otherStandbys: () => standbys().filter((each) => each !== server.url),
     handle: (request) =>
       agentEndpoint(request.path)?.handle(request) ??
       handlePeer(request) ??

@@ -171,6 +171,8 @@ export interface RouteView {
   /** For `tls: auto`: the earliest time of the next order. */
   readonly nextOrderAt?: number | undefined;
   readonly problem?: RouteProblem | undefined;
+  /** Only on request: the hosts whose ingresses have not confirmed the service's current routes and instances. */
+  readonly lateIngresses?: readonly string[];
 }
 
 export interface RouteProblem {

@@ -1,4 +1,4 @@
-/** Calls the HTTP API of a framework that it finds by name, through takeovers of that framework and failovers of the masters. */
+/** Calls the HTTP API of a framework that it finds by name, through takeovers, failovers of the masters, and failed links. */
 import { delay, withDeadline, timeoutSignal } from "../../util/async/abort.ts";
 import { systemClock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
@@ -6,7 +6,8 @@ import { loadIdentity } from "../../security/identity-file.ts";
 import type { FrameworkAddress } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { OperatorClient } from "../operator/operator.ts";
 import { headersOf, type TraceHeaders } from "../tracing.ts";
-import { type ApiReply, NotConnected, readReply, replyError, sendRequest } from "../../security/api-connection.ts";
+import { type ApiReply, NotConnected, readReply, replyError } from "../../security/api-connection.ts";
+import { sendToActive } from "../../security/api-instances.ts";
 
 export type { ApiReply };
 
@@ -68,7 +69,7 @@ export class ApiClient {
     let last: MesarchError | undefined;
     try {
       for (; ; await delay(RETRY_MS, signal)) {
-        const outcome = await this.#attempt(call, signal).catch((error: unknown) => {
+        const outcome = await this.#attempt({ ...call, isIdempotent }, signal).catch((error: unknown) => {
           if (signal.aborted || !(error instanceof MesarchError)) throw error;
           // A framework that is starting has not published its address yet.
           const isUnsent = error instanceof NotConnected || error.code === "not_found";
@@ -97,10 +98,11 @@ export class ApiClient {
   /** Streams the reply of one instance, which may be a standby, to a GET. It has no time limit, and does not retry. */
   async *read(url: string, { path, signal }: { readonly path: string; readonly signal: AbortSignal }): AsyncGenerator<Uint8Array, void> {
     const { identity } = this.#options;
-    const { principal } = await this.#currentAddress(signal);
+    const { url: active, principal, standbys } = await this.#currentAddress(signal);
     const own = identity === undefined ? undefined : loadIdentity(identity);
     const material = own && { key: own.key, cert: own.chain, ca: own.authorities };
-    const response = await sendRequest({ base: url, method: "GET", target: path, headers: {}, body: undefined, material, principal, signal });
+    const request = { base: url, method: "GET", target: path, headers: {}, body: undefined, material, principal, signal };
+    const response = await sendToActive(request, { standbys: () => (url === active ? (standbys?.urls ?? []) : []) });
     if (response.statusCode !== 200) throw replyError(await readReply(response, url, MAX_REPLY_BYTES));
     try {
       yield* response;
@@ -110,17 +112,24 @@ export class ApiClient {
     }
   }
 
-  async #attempt({ method = "GET", path, body, headers }: ApiCall, outer: AbortSignal): Promise<ApiReply> {
+  async #attempt({ method = "GET", path, body, headers, isIdempotent }: ApiCall, outer: AbortSignal): Promise<ApiReply> {
     const { identity, bearer, trace = {} } = this.#options;
-    const { url, principal } = await this.#currentAddress(outer);
+    const { url, principal, standbys } = await this.#currentAddress(outer);
     const own = identity === undefined ? undefined : loadIdentity(identity);
     const authorization = bearer !== undefined && url.startsWith("https:") && { authorization: `Bearer ${bearer.token}` };
     const isRaw = body === undefined || typeof body === "string" || body instanceof Uint8Array;
-    const replaced = new AbortController();
-    const signal = AbortSignal.any([outer, replaced.signal]);
-    void this.#abortWhenReplaced(url, replaced, signal);
+    const attempt = new AbortController();
+    const signal = AbortSignal.any([outer, attempt.signal]);
+    let receiver = url;
+    let isReplaced = false;
+    void this.#watchForTakeover(url, signal, () => {
+      isReplaced = true;
+      // A standby notices the takeover too, and only its reply can show that a change was not delivered.
+      if (receiver !== url && isIdempotent !== true) return;
+      attempt.abort(new MesarchError("unavailable", `the API at ${url} was replaced before it replied`));
+    });
     try {
-      const response = await sendRequest({
+      const request = {
         base: url,
         method,
         target: path,
@@ -135,11 +144,12 @@ export class ApiClient {
         material: bearer ? { key: "", cert: "", ca: bearer.ca } : own && { key: own.key, cert: own.chain, ca: own.authorities },
         principal,
         signal,
-        isReplaced: () => replaced.signal.aborted,
-      });
+        isReplaced: () => isReplaced,
+      };
+      const response = await sendToActive(request, { standbys: () => standbys?.urls ?? [], onAttempt: (each) => void (receiver = each) });
       return await readReply(response, url, MAX_REPLY_BYTES);
     } finally {
-      replaced.abort();
+      attempt.abort();
     }
   }
 
@@ -156,13 +166,12 @@ export class ApiClient {
     return this.#address;
   }
 
-  async #abortWhenReplaced(url: string, attempt: AbortController, signal: AbortSignal): Promise<void> {
+  async #watchForTakeover(url: string, signal: AbortSignal, onTakeover: () => void): Promise<void> {
     while (!signal.aborted) {
       const found = await delay(LOOKUP_MS, signal)
         .then(() => this.#find(signal))
         .catch(() => undefined);
-      if (found !== undefined && found.url !== url)
-        attempt.abort(new MesarchError("unavailable", `the API at ${url} was replaced before it replied`));
+      if (found !== undefined && found.url !== url) return onTakeover();
     }
   }
 

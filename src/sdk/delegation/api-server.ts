@@ -12,7 +12,8 @@ import { foreignHostName, isCrossOriginChange } from "../../core/model/browser/c
 import { hostPort, isLoopback } from "../../core/model/network/host-port.ts";
 import { shareKeyOf } from "../../core/model/bounds/share-key.ts";
 import { StoredIdentity } from "../../security/stored-identity.ts";
-import { FEATURES_HEADER, NotConnected, readMessage, sendRequest } from "../../security/api-connection.ts";
+import { FEATURES_HEADER, NotConnected, readMessage } from "../../security/api-connection.ts";
+import { FORWARD_TO_HEADER, sendToActive } from "../../security/api-instances.ts";
 import { credentialsOf, FORWARDED_HEADER, forwardedHeaders } from "./api-credentials.ts";
 import type { User, UserCredentials, Users } from "./users.ts";
 
@@ -25,6 +26,8 @@ export interface ApiRequest {
   readonly body: Uint8Array;
   /** The client's IP address, or that of the standby that forwarded the request. */
   readonly address: string;
+  /** The client could not reach the active instance, and wants this one only to forward the request. `handle` never gets it. */
+  readonly isDetour?: boolean;
   /** In a long response it is replaced every few seconds, so that later checks use the current permissions. */
   readonly user: User;
   /** Fires when the response has ended, the client is gone, or its credentials are no longer valid. */
@@ -61,6 +64,8 @@ export interface ApiServerOptions {
   readonly handlePublic?: (path: string, headers: IncomingHttpHeaders, query: URLSearchParams) => ApiResponse | undefined;
   /** Returns the URL of the instance that must handle this request, or undefined to handle it here. */
   readonly forwardTo?: (request: ApiRequest) => string | undefined;
+  /** Returns the URLs of the other standbys, which are tried if the instance from `forwardTo` cannot be reached. Default: none. */
+  readonly otherStandbys?: () => readonly string[];
   /** Receives unexpected errors, of which the client learns no details. */
   readonly onError?: (error: unknown) => void;
 }
@@ -89,7 +94,7 @@ const SAFE_HEADERS = { "content-type": "application/json; charset=utf-8", "x-con
 /** Browser credentials are not allowed, because a browser would send its user's certificate or password for any page of that origin. */
 const PREFLIGHT_HEADERS = {
   "access-control-allow-methods": "GET, POST, PUT, DELETE",
-  "access-control-allow-headers": "authorization, content-type, idempotency-key",
+  "access-control-allow-headers": `authorization, content-type, idempotency-key, ${FORWARD_TO_HEADER}`,
   "access-control-max-age": "600",
 };
 
@@ -216,13 +221,15 @@ class RequestHandler {
 
     const { signal } = end;
     void this.#recheck(authenticate, isForAgents ? AGENT_RECHECK_MS : RECHECK_MS, end, (current) => void (user = current));
+    const isDetour = FORWARD_TO_HEADER in headers;
     const request: ApiRequest = {
-      ...{ method, path, query: new URLSearchParams(target.slice(path.length)), headers, body, address, signal },
+      ...{ method, path, query: new URLSearchParams(target.slice(path.length)), headers, body, address, isDetour, signal },
       get user(): User {
         return user;
       },
     };
-    const active = FORWARDED_HEADER in headers ? undefined : forwardTo?.(request);
+    const active = FORWARDED_HEADER in headers && !isDetour ? undefined : forwardTo?.(request);
+    if (isDetour && active !== headers[FORWARD_TO_HEADER]) throw new NotConnected("unavailable", "this is not a standby of the requested instance");
     if (active !== undefined) return this.#forward(active, target, request, credentials);
     if (features !== undefined) outgoing.setHeader(FEATURES_HEADER, features.join(","));
     return handle(request);
@@ -248,7 +255,9 @@ class RequestHandler {
     const principal = identity?.identity?.grant?.principal ?? "";
     const isReplaced = (): boolean => !this.#forwardsTo(base, request);
     const options = { base, method, target, body, signal, isReplaced, principal, material: identity?.material() };
-    const response = await sendRequest({ ...options, headers: { ...passed, ...forwardedHeaders(credentials) } });
+    // A request passes at most two standbys.
+    const standbys = (): readonly string[] => (FORWARDED_HEADER in headers ? [] : (this.#options.otherStandbys?.() ?? []));
+    const response = await sendToActive({ ...options, headers: { ...passed, ...forwardedHeaders(credentials) } }, { standbys });
     const { connection: _connection, "transfer-encoding": _encoding, "keep-alive": _keepAlive, ...returned } = response.headers;
     return { status: response.statusCode!, headers: returned, body: response };
   }

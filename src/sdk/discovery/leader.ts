@@ -45,7 +45,8 @@ const LOOK_MS = 500;
 /** Addresses taken from what masters say, beyond those given. */
 const MAX_LEARNED = 16;
 const CHECK_CONNECTION = "Check that the addresses are correct, and that your login is for this cluster: mesarch login --masters HOST sets both.";
-const RUN_DOCTOR = "To check the masters and etcd, run mesarch doctor on a master's host. If etcd's data is lost on all hosts, use mesarch snapshot restore there.";
+const RUN_DOCTOR = "To check the masters and etcd, run mesarch doctor on a master's host.";
+const IF_DATA_IS_LOST = "If etcd's data is lost on all hosts, use mesarch snapshot restore there.";
 
 export class LeaderTracker implements Disposable {
   readonly #transport: Transport;
@@ -93,6 +94,11 @@ export class LeaderTracker implements Disposable {
   /** Every master address known, given ones first. */
   get addresses(): readonly string[] {
     return [...this.#watches.keys()].filter((address) => !this.#unproven.has(address));
+  }
+
+  /** @internal The masters to which this client has a working stream. */
+  get connectedAddresses(): readonly string[] {
+    return this.addresses.filter((address) => this.#watches.get(address)!.isConnected);
   }
 
   /** Calls `listener` for each new leader; returns what ends that. */
@@ -154,7 +160,7 @@ export class LeaderTracker implements Disposable {
     if (this.#refusal !== undefined) return this.#refusal;
     if (this.#obstacle !== "") return new MesarchError("no_leader", `no master leads: ${this.#obstacle}`, { remedy: RUN_DOCTOR });
     return new MesarchError("no_leader", `no leader answered within ${Math.round(waitedMs)} ms: ${this.#views}`, {
-      remedy: `${CHECK_CONNECTION} ${RUN_DOCTOR}`,
+      remedy: `${CHECK_CONNECTION} ${RUN_DOCTOR} ${IF_DATA_IS_LOST}`,
     });
   }
 

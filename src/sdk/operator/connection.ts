@@ -188,10 +188,13 @@ export class OperatorConnection implements Disposable {
     }
   }
 
-  /** Returns the leader while it responds, and otherwise each master in turn. */
+  /** Returns the leader while it responds, and otherwise each master in turn, except those behind a failed link. */
   #anyMaster(): string {
-    const { leader, addresses } = this.tracker;
-    return leader !== undefined && leader !== this.#unresponsive ? leader.address : addresses[this.#turn++ % addresses.length]!;
+    const { leader } = this.tracker;
+    if (leader !== undefined && leader !== this.#unresponsive) return leader.address;
+    const connected = this.tracker.connectedAddresses;
+    const addresses = connected.length > 0 ? connected : this.tracker.addresses;
+    return addresses[this.#turn++ % addresses.length]!;
   }
 
   #call(address: string, request: Request, options: ReadOptions): Promise<OperatorResponse> {

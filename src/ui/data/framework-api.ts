@@ -1,5 +1,6 @@
 /** Calls the API of a bundled framework at the address that the masters have for it, and so follows its failovers. */
 import type { ListPage } from "../../frameworks/common/list-page.ts";
+import type { FrameworkAddress } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { RowPage } from "../components/list.tsx";
 import { formatNumber } from "../format.ts";
 import { authHeaders } from "../login/session.ts";
@@ -31,9 +32,13 @@ const TIMEOUT_MS = 10_000;
 const RETRY_MS = 500;
 /** A takeover usually ends within this many attempts, and the page then never notices it. */
 const READ_ATTEMPTS = 3;
+/** After this time, the page tries the active instance again. */
+const DETOUR_MS = 120_000;
 
 /** The last known addresses, by name. A framework keeps serving while no master responds. */
-const addresses = new Map<FrameworkName, { readonly url: string; readonly isConnected: boolean }>();
+const addresses = new Map<FrameworkName, FrameworkAddress>();
+/** By the URL of the active instance: how many instances requests skip, because they did not respond (18.11). */
+const detours = new Map<string, { readonly skipped: number; readonly until: number }>();
 const blockedOrigins = new Set<string>();
 addEventListener("securitypolicyviolation", ({ blockedURI }) => void (URL.canParse(blockedURI) && blockedOrigins.add(new URL(blockedURI).origin)));
 
@@ -51,25 +56,39 @@ async function locate(name: FrameworkName, signal: AbortSignal | undefined): Pro
   return { origin, isConnected };
 }
 
+/** Returns the standby that should forward the next request, if any, and the function to call if that request gets no response. */
+function chooseInstance({ url, standbys }: FrameworkAddress): { readonly standby: string | undefined; readonly moveOn: () => void } {
+  const others = (standbys?.urls ?? []).filter((each) => each !== url && URL.canParse(each) && new URL(each).protocol === new URL(url).protocol);
+  const detour = detours.get(url);
+  const skipped = detour !== undefined && performance.now() < detour.until ? detour.skipped % (others.length + 1) : 0;
+  const moveOn = (): void => void detours.set(url, { skipped: skipped + 1, until: performance.now() + DETOUR_MS });
+  return { standby: skipped === 0 ? undefined : new URL(others[skipped - 1]!).origin, moveOn };
+}
+
 async function attempt<T>(
   name: FrameworkName,
   path: string,
   { signal, headers, method, body }: Pick<RequestInit, "signal" | "method" | "body"> & { headers?: Record<string, string> },
 ): Promise<T> {
   const { origin, isConnected } = await locate(name, signal ?? undefined);
+  const address = addresses.get(name)!;
+  const { standby, moveOn } = chooseInstance(address);
+  const forwarding = standby !== undefined && { "mesarch-forward-to": address.url };
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
-  const init = { method, body, headers: { ...authHeaders(), ...headers }, signal: signal ? AbortSignal.any([signal, timeout]) : timeout };
+  const init = { method, body, headers: { ...authHeaders(), ...headers, ...forwarding }, signal: signal ? AbortSignal.any([signal, timeout]) : timeout };
   const unknownOutcome = method === undefined ? "" : " Check whether the request took effect before you repeat it.";
   let response: Response;
   try {
-    response = await fetch(`${origin}/mesarch/v1/${path}`, { ...init, credentials: "omit", redirect: "error" });
+    response = await fetch(`${standby ?? origin}/mesarch/v1/${path}`, { ...init, credentials: "omit", redirect: "error" });
     if (response.ok) return (response.status === 204 ? undefined : await response.json()) as T;
   } catch {
     signal?.throwIfAborted();
+    if (!blockedOrigins.has(origin)) moveOn();
     const outage = blockedOrigins.has(origin) ? "blocked" : isConnected ? "unreachable" : "down";
     throw new FrameworkUnavailable(outage, `The ${name} framework does not respond at ${origin}.${unknownOutcome}`, origin);
   }
   const error = await errorOf(response);
+  if (error.kind === "unavailable" && standby !== undefined) moveOn();
   throw error.kind === "unavailable" ? new FrameworkUnavailable("down", error.message, origin) : error;
 }
 

@@ -6,7 +6,7 @@ import { json, jsonList, type Routes } from "../../../common/routes.ts";
 import { FEED_PATH } from "../../../routing/feed.ts";
 import { resolveId } from "../../definitions/ids.ts";
 import { disableAcme, enableAcme, requestRenewal } from "./machine/acme-orders.ts";
-import { forgetIngress } from "./machine/ingresses.ts";
+import { forgetIngress, lateIngressHosts } from "./machine/ingresses.ts";
 import { restoreView } from "./machine/leftovers.ts";
 import { nextAttempt } from "./machine/order-schedule.ts";
 import { acceptRestore } from "../../machine/tasks/restores.ts";
@@ -14,7 +14,7 @@ import { acmeView, grantViews, routeViews } from "./machine/route-views.ts";
 import type { AcmeRecord } from "./machine/routing-records.ts";
 import { RoutingState } from "./machine/routing-state.ts";
 import type { State } from "../../machine/state.ts";
-import type { RenewalView } from "../../views.ts";
+import type { RenewalView, RouteView } from "../../views.ts";
 import { type ApiContext, isAdmin, maySeeAll, visibleServices } from "../../api/access.ts";
 import { giveGrant, withdrawGrant } from "./grant-changes.ts";
 import { bodyOf } from "../../api/requests.ts";
@@ -27,7 +27,8 @@ export const routingRoutes: Routes<ApiContext> = {
   // `id` may be repeated, to list only the routes of those services.
   "GET /mesarch/v1/routes": async (context, { user, query }) => {
     const visible = await visibleServices(context, user, query.has("id") ? query.getAll("id").map((id) => resolveId(id)) : undefined);
-    return jsonList(visible.values().flatMap(({ id }) => context.services.machine.read((state) => routeViews(state, id)) ?? []));
+    const views = query.get("lateIngresses") === "true" ? viewsWithLateIngresses : routeViews;
+    return jsonList(visible.values().flatMap(({ id }) => context.services.machine.read((state) => views(state, id)) ?? []));
   },
   "GET /mesarch/v1/grants": async ({ services }, { user }) => {
     const seesAll = await maySeeAll(user);
@@ -117,4 +118,9 @@ function readRoots(field: Field): string {
   } catch {
     return field.refuse("has no certificate in PEM", "Use the root certificate of the authority's HTTPS server.");
   }
+}
+
+function viewsWithLateIngresses(state: State, serviceId: string): RouteView[] | undefined {
+  const lateIngresses = lateIngressHosts(state, serviceId);
+  return routeViews(state, serviceId)?.map((view) => ({ ...view, lateIngresses }));
 }

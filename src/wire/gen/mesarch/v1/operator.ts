@@ -49,7 +49,7 @@ import {
 import { ApplyOperation, ListOperations, Operations, OperationView } from "./operations.ts";
 import { Faults, Overview } from "./overview.ts";
 import { ListQuotas, ListRoles, QuotaViews, RoleQuota, RoleViews, UpdateQuota } from "./quota.ts";
-import { Authorities, EpochId, OwnerRecord, RolePriority, Stalls } from "./registry.ts";
+import { Authorities, EpochId, OwnerRecord, RolePriority, Stalls, StandbyUrls } from "./registry.ts";
 
 export const protobufPackage = "mesarch.v1";
 
@@ -153,6 +153,8 @@ export interface FrameworkAddress {
   url: string;
   /** False if no instance of the framework is subscribed, as far as the registry knows. */
   isConnected: boolean;
+  /** Instances that may forward a request to `url` (18.11). Only for the built-in frameworks, and absent from 0.6.0 and earlier. */
+  standbys?: StandbyUrls | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1853,7 +1855,7 @@ export const FindFramework: MessageFns<FindFramework> = {
 };
 
 function createBaseFrameworkAddress(): FrameworkAddress {
-  return { frameworkId: "", principal: "", url: "", isConnected: false };
+  return { frameworkId: "", principal: "", url: "", isConnected: false, standbys: undefined };
 }
 
 export const FrameworkAddress: MessageFns<FrameworkAddress> = {
@@ -1869,6 +1871,9 @@ export const FrameworkAddress: MessageFns<FrameworkAddress> = {
     }
     if (message.isConnected !== false) {
       writer.uint32(32).bool(message.isConnected);
+    }
+    if (message.standbys !== undefined) {
+      StandbyUrls.encode(message.standbys, writer.uint32(42).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1902,6 +1907,11 @@ export const FrameworkAddress: MessageFns<FrameworkAddress> = {
             message.isConnected = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) break;
+            message.standbys = StandbyUrls.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1921,6 +1931,9 @@ export const FrameworkAddress: MessageFns<FrameworkAddress> = {
     message.principal = object.principal ?? "";
     message.url = object.url ?? "";
     message.isConnected = object.isConnected ?? false;
+    message.standbys = (object.standbys !== undefined && object.standbys !== null)
+      ? StandbyUrls.fromPartial(object.standbys)
+      : undefined;
     return message;
   },
 };

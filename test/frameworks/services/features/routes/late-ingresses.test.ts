@@ -2,6 +2,7 @@
 import test from "ava";
 import { scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { stopInstance } from "../../../../../src/frameworks/services/machine/instances/instances.ts";
+import { lateIngressHosts } from "../../../../../src/frameworks/services/features/routes/machine/ingresses.ts";
 import { routingKeys } from "../../../../../src/frameworks/services/features/routes/machine/routing-records.ts";
 import { pollRoutingTable } from "../../../../../src/frameworks/services/features/routes/ingress-polls.ts";
 import { ManualClock } from "../../../../support/time/manual-clock.ts";
@@ -192,4 +193,18 @@ test("an ingress whose ports were closed until a takeover is not awaited as a se
   site.follow("a", "a", CLOSED);
   site.run(5 * SECOND);
   t.is(site.takeOverAndStop({ a: 0 }), 3);
+});
+
+test("an ingress is late from a change of the service until it confirms that, also after it was given up", (t) => {
+  const site = new Site();
+  const late = () => site.command((state) => lateIngressHosts(state, "/web"));
+  site.follow("b");
+  t.deepEqual(late(), []);
+  site.stopFirst();
+  t.deepEqual(late(), ["a", "b"]);
+  site.run(60 * SECOND);
+  site.follow("a");
+  t.deepEqual(late(), ["b"]);
+  site.follow("b");
+  t.deepEqual(late(), []);
 });

@@ -6,7 +6,7 @@ import type { IngressStatus } from "../../../../routing/table.ts";
 import type { Hold } from "../../../machine/instances/hold-state.ts";
 import { parseTaskId } from "../../../machine/instances/task-ids.ts";
 import { contactTime, type State } from "../../../machine/state.ts";
-import { awaitedIngresses, ingressKey, MAX_INGRESSES, mayLackIngresses, noteIngress } from "./known-ingresses.ts";
+import { awaitedIngresses, DEPARTED_MS, ingressKey, MAX_INGRESSES, mayLackIngresses, noteIngress } from "./known-ingresses.ts";
 import { type Ingress, RoutingState } from "./routing-state.ts";
 
 /** The report of a process that has not polled for this long is out of date. */
@@ -59,6 +59,15 @@ export function isAppliedEverywhere(state: State, revision: number): boolean {
   if (!areIngressesKnown(state) || live.some(({ appliedRevision }) => appliedRevision < revision)) return false;
   const liveKeys = new Set(live.map(ingressKey));
   return awaitedIngresses(state).every((key) => liveKeys.has(key));
+}
+
+/** Returns the hosts whose ingresses have not confirmed the service's current routes and instances. */
+export function lateIngressHosts(state: State, serviceId: string): string[] {
+  const { ingresses, known, log } = state.of(RoutingState);
+  const revision = Math.min(log.revisionOf("services", serviceId), log.revision);
+  const current = new Set(ingresses.values().flatMap(({ host, appliedRevision }) => (appliedRevision >= revision ? [host] : [])));
+  const expected = known.byKey.entries().filter(([, { leftAt = Infinity, isHolding }]) => isHolding === true || state.now < leftAt + DEPARTED_MS);
+  return [...new Set(expected.map(([key]) => key.split(" ")[0]!)).difference(current)].sort();
 }
 
 /** Whether an ingress may send to the instance, now or after its restart. `revision` is the first one that certainly lacks the instance. */
