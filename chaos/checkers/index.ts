@@ -59,6 +59,7 @@ import { states } from "./states.ts";
 import { updates } from "./updates.ts";
 import { volumes } from "./volumes.ts";
 import { MAX_FINDINGS, type Checker, type CheckOptions, type Verdict } from "./verdict.ts";
+import { clones } from "./clones.ts";
 import { subnets } from "./subnets.ts";
 import { preemption } from "./preemption.ts";
 
@@ -119,6 +120,7 @@ const CHECKERS: readonly Checker[] = [
   replacements,
   spread,
   subnets,
+  clones,
   preemption,
   restores,
   core,
@@ -184,6 +186,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I89",
   "I87",
   "I88",
+  "I90",
   ...Array.from({ length: 9 }, (_, index) => `I${index + 67}`),
 ]);
 

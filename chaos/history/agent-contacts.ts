@@ -9,9 +9,10 @@ type OpenStream = AgentSessions["open"];
  * Wraps `AgentSessions.open`. A contact is a pong, or the first report of a session. An agent repeats its other messages
  * even if it receives nothing, so they do not show that the link works in both directions.
  */
-export function recordingContacts(open: OpenStream, onContact: (agent: string, epoch: string) => void): OpenStream {
+export function recordingContacts(open: OpenStream, onContact: (agent: string, epoch: string, address: string) => void): OpenStream {
   return (sink, caller) => {
     let agent = "";
+    let address = "";
     /** The fence of the current session. */
     let current: BatchFence | undefined;
     let reportedSession: number | undefined;
@@ -30,11 +31,11 @@ export function recordingContacts(open: OpenStream, onContact: (agent: string, e
     };
 
     const inspect = ({ session, body }: AgentMessage): void => {
-      if (body?.$case === "greeting") agent = body.value.agentId;
+      if (body?.$case === "greeting") ({ agentId: agent, address } = body.value);
       if (current?.epoch === undefined || session !== current.session) return;
       const isFirstReport = body?.$case === "report" && reportedSession !== session;
       if (isFirstReport) reportedSession = session;
-      if (agent !== "" && (isFirstReport || body?.$case === "pong")) onContact(agent, epochText(current.epoch));
+      if (agent !== "" && (isFirstReport || body?.$case === "pong")) onContact(agent, epochText(current.epoch), address);
     };
 
     const handle = open(watchedSink, caller);

@@ -102,6 +102,10 @@ interface Observations extends CopyObservations, FrameworkObservations, HostObse
   readonly agentContact: { readonly agent: string };
   /** A leader told it that it is gone, so it ended what it had, and itself. */
   readonly agentSentAway: { readonly agent: string };
+  /** A leader has admitted or refused a clone of this agent. `isListed`: the registry has the clone's machine. */
+  readonly cloneJudged: { readonly agent: string; readonly outcome: "admitted" | "refused"; readonly isListed: boolean };
+  /** A leader has refused the agent itself as a duplicate. */
+  readonly agentTakenForClone: { readonly agent: string };
   /** The host was set up anew, with an empty work directory: what starts there next is another agent. */
   readonly agentSetUp: { readonly agent: string };
   readonly agentOrdered: { readonly agent: string; readonly order: "launch" | "kill" | "cancel"; readonly launch: string };

@@ -37,6 +37,8 @@ const observations: Readonly<Record<ObservationName, true>> = {
   agentObeys: true,
   agentContact: true,
   agentSentAway: true,
+  cloneJudged: true,
+  agentTakenForClone: true,
   agentSetUp: true,
   agentOrdered: true,
   agentUpdate: true,

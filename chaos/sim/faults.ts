@@ -4,6 +4,7 @@ import { type BatchMark, HeadRecord } from "../../src/wire/gen/mesarch/v1/regist
 import type { ServerSnapshot } from "../twins/memory-store-server.ts";
 import { builtInStrikes } from "./built-in/faults.ts";
 import type { SimCluster } from "./cluster.ts";
+import { cloneStrikes } from "./clones/faults.ts";
 import { copyStrikes } from "./copies/faults.ts";
 import { diskStrikes } from "./disks/faults.ts";
 import { LEADER, type Fault, type FaultName } from "./plan.ts";
@@ -27,6 +28,7 @@ const LATE_ALONE_MS = 3_000;
 
 export const strikes: { readonly [K in FaultName]: Strike } = {
   ...builtInStrikes,
+  ...cloneStrikes,
   ...copyStrikes,
   ...diskStrikes,
   killMaster: (cluster, fault) => {

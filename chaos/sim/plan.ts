@@ -5,6 +5,7 @@
 import { agentsNeeded, type Broken, drawBroken, drawLostGuide, drawStranger, isSufficient } from "./broken.ts";
 import type { BuiltInFaultName, BuiltInPlan } from "./built-in/plan.ts";
 import { Chance } from "./world/chance.ts";
+import type { CloneFaultName } from "./clones/plan.ts";
 import type { CopyFaultName } from "./copies/plan.ts";
 import type { DiskFaultName } from "../history/disk-faults.ts";
 import type { FrameworkPlan } from "./actors/frameworks.ts";
@@ -57,7 +58,7 @@ export const faultNames = [
   "lowerStoreLimit",
 ] as const;
 
-export type FaultName = (typeof faultNames)[number] | BuiltInFaultName | CopyFaultName | DiskFaultName | "cutAgentOneWay";
+export type FaultName = (typeof faultNames)[number] | BuiltInFaultName | CloneFaultName | CopyFaultName | DiskFaultName | "cutAgentOneWay";
 
 /** What frameworks do to their executors. */
 const dealingNames = ["shutdown", "message", "killUnheard"] as const;

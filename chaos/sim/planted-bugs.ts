@@ -6,6 +6,7 @@ import * as resourceBugs from "../planted-resource-bugs.ts";
 import { agentBugs } from "./bugs/agents.ts";
 import { builtInBugs } from "./bugs/built-in.ts";
 import { clientBugs } from "./bugs/clients.ts";
+import { cloneBugs } from "./bugs/clones.ts";
 import { copyBugs } from "./bugs/copies.ts";
 import { diskBugs } from "./bugs/disks.ts";
 import { everyHostBugs } from "./bugs/every-host.ts";
@@ -25,6 +26,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...leadershipBugs,
   ...registryBugs,
   ...agentBugs,
+  ...cloneBugs,
   ...taskBugs,
   ...executorBugs,
   ...clientBugs,

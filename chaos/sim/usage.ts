@@ -20,6 +20,7 @@ export const USAGE = `usage:
   --releases runs services with release steps in every seed, instead of in every sixteenth from 256 on
   --copies runs services with standby copies in every seed, instead of in every 32nd from 256 on
   --monitoring runs notifications and autoscaling in every seed, instead of in every sixteenth from 256 on
+  --clones clones agents in every seed, instead of in every thirty-second from 256 on
   --stable runs services with stable addresses and restartPolicy in every seed, instead of in every sixteenth from 256 on
 
 Exit code 0: all is well. 1: a seed is red, or the simulation failed. 2: usage.`;
@@ -76,6 +77,7 @@ export function parseSimulation(args: readonly string[]): Simulation {
       releases: { type: "boolean", default: false },
       copies: { type: "boolean", default: false },
       monitoring: { type: "boolean", default: false },
+      clones: { type: "boolean", default: false },
       stable: { type: "boolean", default: false },
       "tasks-only": { type: "boolean", default: false },
       help: { type: "boolean", short: "h", default: false },
@@ -102,7 +104,9 @@ export function parseSimulation(args: readonly string[]): Simulation {
   if (values.stable && (values.monitoring || values.copies || values.priorities || values.releases || values.hosts || values.frameworks || values["tasks-only"] || values.plan !== undefined)) {
     throw new Error("--stable cannot be combined with --monitoring, --copies, --priorities, --releases, --hosts, --frameworks, --tasks-only or --plan");
   }
-  const planKind = values.stable ? "stable" : values.monitoring ? "monitoring" : values.copies ? "copies" : values.priorities ? "priorities" : values.releases ? "releases" : values.hosts ? "hosts" : values.frameworks ? "builtIn" : values["tasks-only"] ? "tasksOnly" : "mixed";
+  const otherKind = values.stable ? "stable" : values.monitoring ? "monitoring" : values.copies ? "copies" : values.priorities ? "priorities" : values.releases ? "releases" : values.hosts ? "hosts" : values.frameworks ? "builtIn" : values["tasks-only"] ? "tasksOnly" : "mixed";
+  if (values.clones && (otherKind !== "mixed" || values.plan !== undefined)) throw new Error("--clones cannot be combined with --plan, or another kind of seed");
+  const planKind = values.clones ? "clones" : otherKind;
   if (values.seed !== undefined) return { kind: "one", plan: planOfSeed(whole("seed", values.seed, 0), planKind, durationMs), trace: values.trace };
   return {
     kind: "many",

@@ -10,6 +10,7 @@ import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { stateName } from "../../../src/core/model/task-state.ts";
 import type { TaskStateName } from "../../../src/sdk/index.ts";
 import type { JournalRecord, TaskAccepted } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
+import type { MachineIdentity } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { AgentInfo, type DomainInfo, TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Unrecorded } from "../../history/event.ts";
 import { reservedAmountsOf } from "../../history/reservations.ts";
@@ -46,6 +47,7 @@ export interface AgentsWorld {
 
 /** A supervisor starts an agent that was sent away again after this. */
 const RESTART_MS = 2_000;
+const DISK_CHECK_MS = 3_000;
 /** How often somebody has seen by then why it ended, and set the host up anew. */
 const SET_UP_ANEW = 0.7;
 
@@ -54,6 +56,7 @@ export class AgentHost {
   readonly disk: SimDisk;
   readonly disks: SimDisks;
   readonly host: SimHost;
+  machine: MachineIdentity;
   /** Only in plans with stable addresses. It is set before the first start. */
   tables: HostTables | undefined;
   readonly #world: AgentsWorld;
@@ -92,6 +95,7 @@ export class AgentHost {
     const { seed, time, write, syncMs } = world;
     this.#world = world;
     this.name = name;
+    this.machine = { name, address: `${name}:6051`, fingerprint: name };
     this.#domain = zone === undefined ? undefined : { faultDomain: { region: { name: "r1" }, zone: { name: zone } } };
     this.#told = world.masters.slice(0, world.told);
     this.disk = new SimDisk(time, new Chance(seed, `disk/${name}`), syncMs);
@@ -145,6 +149,23 @@ export class AgentHost {
     return this.#agent?.state.identity.agentId ?? "";
   }
 
+  /** These two are about its latest process. */
+  get wasConfirmed(): boolean {
+    return this.#agent?.state.confirmedOnce === true;
+  }
+
+  get isDuplicate(): boolean {
+    return this.#agent?.left?.reason === "duplicate";
+  }
+
+  /** Another machine with a copy of the work directory. What its agent does is not part of the history. */
+  clone(name: string): AgentHost {
+    const clone = new AgentHost({ ...this.#world, write: () => {} }, name, this.#resources.toString());
+    const { journal, epoch, starts, history } = this.disk;
+    Object.assign(clone.disk, { journal: [...journal], epoch, starts, history: structuredClone(history) });
+    return clone;
+  }
+
   /** The agent process starts over what its predecessors left, or on a host that was set up anew after it was sent away. */
   start(): void {
     if (this.process !== undefined) return;
@@ -165,6 +186,10 @@ export class AgentHost {
     const containers = new SimContainers(this.host, process, this.disk, (order, launch) => this.#say("agentOrdered", { agent: this.id || this.name, order, launch }, this.#epoch));
     const telemetry = silentTelemetry(`agent/${this.name}`, this.#world.write);
     const transport = new SimCopyTransport(network, process);
+    const incarnation = { starts: checkpoint.starts, nonce: random.hex(8) };
+    const history = { processes: [...this.disk.history] };
+    const [own, startedAt] = [{ ...incarnation, diskChecks: 0 }, time.now];
+    this.disk.history.push(own);
     void Agent.start(
       {
         ...defaultAgentTimings,
@@ -173,13 +198,17 @@ export class AgentHost {
         address,
         ip: "10.0.0.1",
         bootId: `${this.name}.${this.#boots}`,
-        incarnation: { starts: checkpoint.starts, nonce: random.hex(8) },
+        incarnation,
+        machine: this.machine,
+        history,
       },
       this.#told,
       {
         checkpoint,
         containers,
         diskProbe: this.#world.checksDisks === true ? this.disks.probe(process) : undefined,
+        // The checks are counted when a pong needs them, which saves a timer.
+        diskChecks: () => (own.diskChecks = Math.floor((time.now - startedAt) / DISK_CHECK_MS)),
         ...this.#volumes.open(process),
         provisioner: this.#provisioner(process),
         copies: this.data && { store: this.data.open(process), transport, watchdog: this.#leases.open(process) },
@@ -208,6 +237,7 @@ export class AgentHost {
         agent.done.then(
           () => process.alive && this.#ended(agent),
           (error: unknown) => {
+            if (process.alive && this.isDuplicate) this.#say("agentTakenForClone", { agent: this.id });
             if (process.alive) this.#say("complaint", { of: `agent/${this.name}`, message: `ended: ${String(error)}` });
             this.kill();
           },

@@ -9,6 +9,7 @@ import { AgentMessage, MasterBatch } from "../../../src/wire/gen/mesarch/v1/agen
 import { LeaderView } from "../../../src/wire/gen/mesarch/v1/cluster.ts";
 import { NumberedCall, SchedulerItem } from "../../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { recordingContacts } from "../../history/agent-contacts.ts";
+import { CLONE_PREFIX } from "../clones/plan.ts";
 import type { Unrecorded } from "../../history/event.ts";
 import type { Link } from "../../twins/memory-store.ts";
 import { Chance } from "../world/chance.ts";
@@ -104,8 +105,8 @@ export class MasterNode {
     this.#process = process;
     this.#store = store;
     this.#master = master;
-    const openAgentStream = recordingContacts(master.agents.open.bind(master.agents), (agent, epoch) => {
-      if (!server.mistaken) write({ actor: `master/${this.name}`, kind: "observe", op: "agentContact", value: { agent }, epoch });
+    const openAgentStream = recordingContacts(master.agents.open.bind(master.agents), (agent, epoch, address) => {
+      if (!server.mistaken && !address.startsWith(CLONE_PREFIX)) write({ actor: `master/${this.name}`, kind: "observe", op: "agentContact", value: { agent }, epoch });
     });
     network.listen(doorOf(this.address, "agents"), process, (wire) => serveAgent(openAgentStream, wire));
     network.listen(doorOf(this.address, "schedulers"), process, (wire) => serveScheduler(master, wire));

@@ -7,6 +7,7 @@ import type { Checkpoint } from "../../../src/core/interfaces/checkpoint.ts";
 import type { DiskProbe } from "../../../src/core/interfaces/disk-probe.ts";
 import type { VolumeSpec } from "../../../src/core/model/volumes/volume-spec.ts";
 import { encoded } from "../../../src/wire/encoded.ts";
+import type { PastProcess } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { JournalRecord } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import type { BatchMark } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import type { Chance } from "./chance.ts";
@@ -45,6 +46,7 @@ export class SimDisk {
   journal: Uint8Array[] = [];
   epoch: Epoch = NO_EPOCH;
   starts = 0;
+  history: PastProcess[] = [];
   /** Takes no more of a journal than it has; epochs have their room. */
   full = false;
   /** Extra time of every write, in milliseconds. */
@@ -98,6 +100,7 @@ export class SimDisk {
     this.journal = [];
     this.epoch = NO_EPOCH;
     this.starts = 0;
+    this.history = [];
   }
 
   open(process: SimProcess, onAppended: JournalReader): SimCheckpoint {
