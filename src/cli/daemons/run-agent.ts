@@ -55,9 +55,9 @@ export async function runAgent(
   const reloadContext = { log, onHangup };
   using security = await agentSecurity(config, reloadContext);
   reportExposure("agent", config, log, telemetry);
-  const paths = hostPaths("/");
+  const host = hostPaths("/");
   // An upgrade does not repeat setup or join, and the agent is the only daemon that runs as root.
-  if (configFile === paths.config("agent") && existsSync(paths.record)) await enableMtuProbing(paths);
+  if (configFile === host.config("agent") && existsSync(host.record)) await enableMtuProbing(host);
   const daemonPorts = { what: "the ports of this host's daemons", read: () => readDaemonPorts(hostPaths("/")) };
   const options: AgentOptions = {
     security,

@@ -1,6 +1,5 @@
 /** Calls the API of a bundled framework at the address that the masters have for it, and so follows its failovers. */
 import type { ListPage } from "../../frameworks/common/list-page.ts";
-import type { FrameworkAddress } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { RowPage } from "../components/list.tsx";
 import { formatNumber } from "../format.ts";
 import { authHeaders } from "../login/session.ts";
@@ -25,6 +24,12 @@ export class FrameworkUnavailable extends Error {
     this.outage = outage;
     this.origin = origin;
   }
+}
+
+interface FrameworkAddress {
+  readonly url: string;
+  readonly isConnected: boolean;
+  readonly standbys?: { readonly urls: readonly string[] } | undefined;
 }
 
 /** An instance waits five seconds for a takeover before it responds. */
