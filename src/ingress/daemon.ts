@@ -11,6 +11,7 @@ import { observeIngress } from "./metrics.ts";
 import { servePasswords } from "./passwords/server.ts";
 import { keepsConnections, probe } from "./probe.ts";
 import { NOT_READY, Readiness } from "./readiness.ts";
+import { ServiceReach } from "./service-reach.ts";
 import { reportTraffic } from "./traffic-reporter.ts";
 import { WriteReuse } from "./write-reuse.ts";
 
@@ -20,6 +21,7 @@ const BUSY_CHECK_MS = 2_000;
 const HOST_CHECK_MS = 3_000;
 const READY_CHECK_MS = 3_000;
 const NOT_READY_CHECK_MS = 500;
+const REACH_CHECK_MS = 8_000;
 const WARN_EVERY_MS = 60_000;
 
 /** Resolves after the signal has fired. HAProxy keeps running. */
@@ -44,6 +46,7 @@ export async function serveIngress(
   await using servers = new AsyncDisposableStack();
   let passwords = servers.use((await listen()) ?? undefined);
   const writeReuse = new WriteReuse(ingress, keepsConnections);
+  const reach = new ServiceReach(probe);
   await Promise.all([
     followRoutingTable({
       client,
@@ -51,6 +54,7 @@ export async function serveIngress(
       apply: (table, position) => ingress.apply(table, position),
       status: () => ({
         ...ingress.status(),
+        unreached: reach.unreached,
         saved: ingress.savedPosition,
         telemetryFailure: telemetry.exportFailure()?.slice(0, MAX_FAILURE_LENGTH).toWellFormed(),
       }),
@@ -75,6 +79,10 @@ export async function serveIngress(
     repeat(signal, systemClock, async () => {
       await writeReuse.check(performance.now()).catch(onMaintainError);
       return BUSY_CHECK_MS;
+    }),
+    repeat(signal, systemClock, async () => {
+      if (ingress.table !== undefined) await reach.check(ingress.table);
+      return REACH_CHECK_MS;
     }),
     updateReadiness(ingress, host, signal, onMaintainError),
     reportTraffic({ ingress, client, clock: systemClock, onError: onReportError }, signal),

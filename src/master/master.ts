@@ -45,12 +45,18 @@ import { RevocationFeed } from "../api/master/revocation-feed.ts";
 import type { MasterCondition } from "./reporting/readiness.ts";
 import type { HostProber } from "../core/interfaces/host-prober.ts";
 import { HostProbes } from "./leading/host-probes.ts";
+import { hostOf } from "../core/model/network/host-port.ts";
+import { hostOfEndpoint } from "../core/model/problems/cluster.ts";
+import { leaderFacts, listenersOf } from "./links/link-facts.ts";
+import { type LinkProbes, LinkWatch } from "./links/link-watch.ts";
 
 export interface MasterDeps {
   readonly store: Store;
   readonly peers: PeerLinks;
   /** If absent, hosts are not checked for silence (5.8). */
   readonly hostProber?: HostProber | undefined;
+  /** If absent, links are not tested (29.1). */
+  readonly linkProbes?: LinkProbes | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly telemetry: Telemetry;
@@ -92,6 +98,7 @@ export class Master implements AsyncDisposable {
   readonly #roles: RoleCycle;
   readonly #report: MasterReport;
   readonly #hostProbes: HostProbes | undefined;
+  readonly #links: LinkWatch | undefined;
   readonly #numbers = new Numbers();
   readonly #stopping = new AbortController();
   #authorities: Authorities | undefined;
@@ -114,6 +121,7 @@ export class Master implements AsyncDisposable {
     this.views = new LeaderViews(options.name, clock, policy);
     const addressOf = (agentId: string): string | undefined => this.#follower.tables.agents.get(agentId)?.address;
     this.#hostProbes = deps.hostProber && new HostProbes({ prober: deps.hostProber, clock, incarnation: this.#incarnation, addressOf });
+    this.#links = deps.linkProbes && this.#watchLinks(deps.linkProbes);
     this.#watchtower = new Watchtower({
       self: { master: options.name, incarnation: this.#incarnation, address: options.address },
       links: peers,
@@ -130,6 +138,7 @@ export class Master implements AsyncDisposable {
       onPeer: (beat, record) => {
         this.#report.peer(beat);
         this.#hostProbes?.onHeartbeat(beat);
+        this.#links?.onHeartbeat(beat.links);
         this.#announcer.onHeartbeat(beat, record);
       },
       onUnreadable: (key) =>
@@ -144,6 +153,7 @@ export class Master implements AsyncDisposable {
       reach: () => ({ agents: this.#agentsReached(), clients: this.views.watching }),
       storeTrouble: deps.storeTrouble,
       etcdMembers: deps.etcdMembers,
+      failedLinks: () => this.#links?.failedLinks(),
       exportFailure: () => telemetry.exportFailure(),
     });
     this.operators = new OperatorCalls(
@@ -282,7 +292,33 @@ export class Master implements AsyncDisposable {
     this.#scope.run((inner) => this.#candidacy.watchQueue(inner));
     this.#scope.run((inner) => tellOutages(this.#deps, this.views, this.#lease, inner));
     this.#scope.run((inner) => this.#warmUp(inner));
+    if (this.#links !== undefined) this.#scope.run((inner) => this.#links!.run(inner));
     await this.#roles.run(signal);
+  }
+
+  #watchLinks(probes: LinkProbes): LinkWatch {
+    const { clock, random, etcdMembers = () => [] } = this.#deps;
+    const { address, etcdPeerPort, machine } = this.#options;
+    const watch = new LinkWatch({
+      ...probes,
+      host: hostOf(address),
+      tables: () => this.#follower.tables,
+      listeners: () =>
+        listenersOf({
+          masters: this.#watchtower.candidates.map(({ record }) => record),
+          servicesUrls: bundledFrameworkUrls(this.#follower.tables, machine.policy, true, ["services"]),
+          etcdUrls: etcdMembers().map(({ endpoint }) => endpoint),
+          etcdPeerPort,
+        }),
+      failingMembers: () => etcdMembers().flatMap(({ endpoint, downMs }) => (downMs === undefined ? [] : hostOfEndpoint(endpoint))),
+      unheardMasters: () =>
+        this.#watchtower.candidates.flatMap((each) => (this.#watchtower.verdictOn(each) === "alive" ? [] : hostOf(each.record.address))),
+      leader: () => this.#roles.leadership && leaderFacts(this.#roles.leadership.loop, clock),
+      clock,
+      random,
+    });
+    this.agents.onLinkReport = (report, principal) => watch.onReport(report, principal);
+    return watch;
   }
 
   /** Runs the warm-up once. It is aborted if this master becomes the leader. */
@@ -311,6 +347,7 @@ export class Master implements AsyncDisposable {
       serving: this.#roles.leadership?.stalls.state(now),
       agentsConnected: this.#agentsReached(),
       hostProbes: this.#hostProbes?.list(),
+      links: this.#links?.takeUnsent(),
       backup: this.#options.backup?.(),
       fillingDisks: this.#report.ownDisks(),
       failedDisks: this.#report.ownFailedDisks(),

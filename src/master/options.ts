@@ -63,6 +63,8 @@ export interface MasterOptions {
   readonly failedDisks?: (() => FailedDisk[]) | undefined;
   /** Set in a cluster that `mesarch setup` has created, where the host of each etcd member has one master. */
   readonly hasMasterPerEtcdMember?: boolean | undefined;
+  /** In such a cluster: the port on which the members reach each other. */
+  readonly etcdPeerPort?: number | undefined;
   /** Whether a removal that leaves no spare master or member of etcd is a problem. */
   readonly expectsSpareMaster?: boolean | undefined;
   /** The voting members of etcd now, and the most that this host has known. Undefined unless the master follows etcd's membership. */

@@ -18,6 +18,7 @@ export interface ClusterNetwork {
   /** Waits for the agent's subnet. Rejects as `NetworkMember.ready` does. */
   readonly configuration: () => Promise<NetworkConfiguration>;
   readonly testPaths: () => Promise<PathResult[]>;
+  readonly testPath: VxlanHost["testPath"];
   readonly isPeer: (address: string) => boolean;
 }
 
@@ -51,5 +52,12 @@ export async function openClusterNetwork(assembly: Assembly, { runtime }: TaskHo
     await member.ready(scope.signal);
     return host.configuration();
   };
-  return { member, isolation, configuration, testPaths: () => host.testPaths(), isPeer: (address) => host.isPeer(address) };
+  return {
+    member,
+    isolation,
+    configuration,
+    testPaths: () => host.testPaths(),
+    testPath: (subnet) => host.testPath(subnet),
+    isPeer: (address) => host.isPeer(address),
+  };
 }

@@ -30,6 +30,8 @@ import type { Assembly } from "./assembly.ts";
 import type { TaskOperations } from "../../core/interfaces/task-operations.ts";
 import { networkDiagnostics } from "./network-diagnostics.ts";
 import type { ClusterNetwork } from "./open-cluster-network.ts";
+import type { LinkTester } from "../../api/link-tester.ts";
+import { LINKS_ENDPOINT } from "../../core/model/network/links.ts";
 
 /** Returns the port of the gRPC server. */
 export async function openGrpcServer(assembly: Assembly, access: AgentAccess, tasks: TaskOperations, times: LogTimes): Promise<number> {
@@ -60,6 +62,7 @@ export async function openHttpServers(
   access: AgentAccess,
   executorTokens: ExecutorTokens | undefined,
   network: ClusterNetwork,
+  links: LinkTester,
 ): Promise<number | undefined> {
   const { options, paths, scope, random, log, agent } = assembly;
   const { security } = options;
@@ -82,6 +85,7 @@ export async function openHttpServers(
         authorize: (caller, path) => access.authorizePathTest(caller, path),
         byPath: {
           [PATHS_ENDPOINT]: network.testPaths,
+          [LINKS_ENDPOINT]: () => links.testAll(),
           [SERVICES_PATHS_ENDPOINT]: diagnostics.servicesPaths,
           [CONNECTIONS_ENDPOINT]: diagnostics.connections,
         },

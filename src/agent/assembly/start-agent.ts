@@ -47,6 +47,7 @@ import { startUsageReports } from "./start-usage-reports.ts";
 import { taskOperations } from "./task-operations.ts";
 import { watchDisks } from "./watch-disks.ts";
 import { openClusterNetwork } from "./open-cluster-network.ts";
+import { startLinkTests } from "./link-tests.ts";
 
 export interface AgentDeps {
   readonly telemetry: Telemetry;
@@ -121,6 +122,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const masters = withHostAccess(openDialer(assembly, deps.dialer), privatePorts.receive, reference.clusterId);
   const dialer = withServicesInstances(withForwarder(masters, forwarder, reference.clusterId), services, reference.clusterId);
   const network = await openClusterNetwork(assembly, host, firewall);
+  const links = startLinkTests(assembly, network);
   const access = new AgentAccess({ policy: options.policy, facts: reference.report, runOf: reference.runOf });
   const logTimes = await openLogTimes(assembly, host);
   const port = await openGrpcServer(assembly, access, taskOperations(assembly, host.processes?.streams), logTimes);
@@ -128,7 +130,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   reference.address = address;
   const { collector, owners, mesosPaths, files } = await openSandboxes(assembly, host, logTimes);
   const executorTokens = await ExecutorTokens.open(paths.executorKey, security !== undefined);
-  const httpPort = await openHttpServers(assembly, access, executorTokens, network);
+  const httpPort = await openHttpServers(assembly, access, executorTokens, network, links.tester);
   const knownMasters = await MastersFile.open(paths.masters, (error) =>
     log.warn("cannot save the addresses of masters for the next start", { error }),
   );
@@ -184,7 +186,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     sandboxes: collector,
     ...volumes,
     copies: openCopies(assembly, snapshots, network.isolation.connections),
-    dialer,
+    dialer: links.attachTo(dialer),
     knownMasters,
     network: network.member,
     clock,

@@ -7,6 +7,7 @@ import type { AgentFacts } from "./agent-operator.ts";
 import { requirePermission, throwIfDenied } from "../permission.ts";
 import { PermittedAgent } from "./permitted-agent.ts";
 import { PATHS_ENDPOINT } from "../../core/model/network/cluster-network.ts";
+import { LINKS_ENDPOINT } from "../../core/model/network/links.ts";
 
 export interface AgentAccessOptions {
   readonly policy: Policy;
@@ -51,6 +52,8 @@ export class AgentAccess {
 
   /** Throws if the caller may not examine the cluster network at this endpoint. */
   authorizePathTest(caller: Caller, path: string = PATHS_ENDPOINT): void {
+    // The masters get the same results from the agent's reports.
+    if (path === LINKS_ENDPOINT && caller.kind === "master") return;
     throwIfDenied(denial(this.#options.policy, caller, "viewMetrics", { named: path }));
   }
 

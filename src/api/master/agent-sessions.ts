@@ -22,6 +22,7 @@ import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
 import { admit } from "../permission.ts";
 import type { RevocationFeed } from "./revocation-feed.ts";
 import { boundedDisks } from "../../core/model/volumes/disk-report.ts";
+import type { LinkPlan, LinkReport } from "../../wire/gen/mesarch/v1/links.ts";
 
 /** What every batch to an agent carries. */
 export type BatchFence = Pick<MasterBatch, "clusterId" | "epoch" | "session" | "mark">;
@@ -58,6 +59,7 @@ interface Stream {
   stopRevocations?: (() => void) | undefined;
   /** The opening of sessions for which one of its batches has waited. Later batches wait too, to keep their order. */
   awaited?: Promise<void>;
+  linksReportedAt?: number;
   ended: boolean;
 }
 
@@ -67,7 +69,11 @@ interface Stream {
  */
 export const STREAMS_PER_TURN = 200;
 
+const LINK_REPORT_PAUSE_MS = 1_000;
+
 export class AgentSessions {
+  /** Standbys receive these reports too (29.1). */
+  onLinkReport: ((report: LinkReport, principal: string) => LinkPlan | undefined) | undefined;
   readonly #numbers: Numbers;
   readonly #streams = new Set<Stream>();
   readonly #bySession = new Map<SessionId, Stream>();
@@ -248,6 +254,7 @@ export class AgentSessions {
     const body = message.body;
     if (body === undefined) return;
     if (body.$case === "greeting") return this.#greeted(stream, body.value);
+    if (body.$case === "linkReport") return this.#receiveLinkReport(stream, body.value);
     // Words of another session, or to a master that no longer leads, are nobody's.
     if (this.#leadership === undefined || message.session !== stream.session) return;
     if (body.$case === "heldPart") {
@@ -262,6 +269,16 @@ export class AgentSessions {
     if (input === undefined) return;
     // What is not taken any more, as this leadership is passed on, the agent says again in the next session.
     this.#leadership.submit(input, bytes);
+  }
+
+  #receiveLinkReport(stream: Stream, report: LinkReport): void {
+    const now = this.#clock.now();
+    // The greeting lacks the id if the stream is older than the agent's registration.
+    const isOwn = stream.greeting?.agentId === "" || stream.greeting?.agentId === report.agentId;
+    if (!isOwn || now - (stream.linksReportedAt ?? -Infinity) < LINK_REPORT_PAUSE_MS) return;
+    stream.linksReportedAt = now;
+    const value = this.onLinkReport?.(report, stream.caller.principal);
+    if (value !== undefined) stream.sink.send({ body: { $case: "linkPlan", value } }, nobody);
   }
 
   /** Those whose lists are the longest start over; where few are at it, an agent that tells what it runs is never among them. */

@@ -38,6 +38,7 @@ import { buildInfo, version } from "../version.ts";
 import { isInstalled, writtenDirectories } from "../host/layout.ts";
 import { readinessNotifier } from "./systemd-notify.ts";
 import { zooKeeperAccess } from "./zookeeper-access.ts";
+import { ETCD_PORTS } from "../host/layout.ts";
 
 const ETCD_CHECK_INTERVAL_MS = 1_000;
 
@@ -71,10 +72,11 @@ export async function runMaster(
   using upkeep = anySignal([signal, ended.signal]);
   const backups = masterBackups(config, telemetry, upkeep.signal);
   const hasMasterPerEtcdMember = config.etcdCaKey !== undefined && config.etcdMembersFile !== undefined;
+  const etcdPeerPort = hasMasterPerEtcdMember ? ETCD_PORTS.peer : undefined;
   const files = [config.logFile, config.auditLog, config.etcdMembersFile].map((file) => file && dirname(file));
   using watch = new DiskWatch([...(isInstalled("master", configFile) ? writtenDirectories() : []), config.backupDir, ...files]);
   const failedDisks = await checkMasterDisks(config, log, upkeep.signal);
-  const reports = { open, disks: () => watch.disks, failedDisks, hasMasterPerEtcdMember, doubts: warnings, jwtWarning: jwtWarning(config), backup: () => backups.status() };
+  const reports = { open, disks: () => watch.disks, failedDisks, hasMasterPerEtcdMember, etcdPeerPort, doubts: warnings, jwtWarning: jwtWarning(config), backup: () => backups.status() };
   const http = configured.http && { ...configured.http, waitsForPort: isInstalled("master", configFile) };
   const options = { ...configured, ...(http && { http }), audit, master: { ...configured.master, ...reports } };
   const onStoreError = (error: StoreUnavailable): void => log.debug("etcd", { error });

@@ -6,6 +6,7 @@ import { checkBackupStates } from "./backup-checks.ts";
 import type { ClusterFacts, Probe } from "./cluster-facts.ts";
 import { checkCertificates, failure, type Finding, ok, orElse, skipped, someOf, warning } from "./finding.ts";
 import { clusterFinding } from "./problem-findings.ts";
+import { explainsAbsence } from "../../core/model/problems/links.ts";
 
 /** Elections use no wall clock, but tokens, cron schedules and the order of log lines do. */
 const MAX_SKEW_MS = 2_000;
@@ -61,6 +62,10 @@ function checkAgents({ status, agents, probes, isStale }: ClusterFacts): readonl
   const names = (some: readonly AgentView[]): string => someOf(some.map(({ id, record }) => record?.info?.hostname ?? id));
   // These are in the list of problems.
   const lost = new Set(status.faults?.lostHosts.map(({ name }) => name));
+  for (const { connected, record } of present) {
+    const name = record?.info?.hostname ?? "";
+    if (!connected && explainsAbsence(status.faults?.links, "agent", name)) lost.add(name);
+  }
   const expected = probes.filter(({ name }) => !lost.has(name));
   const problems = unreachable("agents", expected, "agent");
   const away = present.filter(({ connected, record }) => !connected && !lost.has(record?.info?.hostname ?? ""));

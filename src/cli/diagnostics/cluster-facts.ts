@@ -44,6 +44,12 @@ export function readPage(operator: OperatorClient, { kind, address }: Daemon, pa
   return operator.readPage(kind, address, path).catch((error: Error) => error);
 }
 
+/** Returns the agents that should answer. Only a leader knows which are connected, so without one all registered agents count. */
+export function presentAgents({ agents, isStale }: ClusterFacts): AgentView[] {
+  if (!isStale) return agents.filter(({ connected, silence }) => connected && silence === undefined);
+  return agents.flatMap((agent) => (agent.record?.standing?.$case === "in" ? { ...agent, connected: true } : []));
+}
+
 /** Returns the daemons that serve HTTP. */
 export function daemonsOf(masters: readonly MasterView[], agents: readonly AgentView[]): Daemon[] {
   const ofMasters = masters.flatMap(({ name, httpAddress: address }): Daemon[] => (address === undefined ? [] : [{ kind: "master", name, address }]));

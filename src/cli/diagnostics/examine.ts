@@ -32,6 +32,7 @@ import { examineNetwork } from "./network-checks.ts";
 import { workloadFindings } from "./problem-findings.ts";
 import { examineUpgrade } from "./upgrade-checks.ts";
 import { checkVolumes } from "./volume-checks.ts";
+import { examineLinks } from "./link-checks.ts";
 
 export const examineOptions = {
   ...localOptions,
@@ -60,6 +61,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   const facts = cluster instanceof Error ? undefined : cluster;
   const flags = await readDaemonFlags(client.operator, facts, daemons);
   const network = await examineNetwork(client.operator, facts);
+  const links = await examineLinks(client.operator, facts, daemons.agent);
   const access = await examineAccess(client.operator, facts);
   const workloads: Workloads = facts === undefined ? {} : await readWorkloads(client);
   const upgrade = await examineUpgrade(frameworkApi(client, "services"), facts, workloads.services);
@@ -72,6 +74,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
       etcd,
       cluster: [
         ...(cluster instanceof Error ? [clusterFailure(cluster)] : checkCluster(cluster, now)),
+        ...links,
         ...network,
         ...access,
         ...checkTenantIsolation(flags),

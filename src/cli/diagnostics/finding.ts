@@ -32,6 +32,7 @@ export type Check =
   | "master-settings"
   | "agents"
   | "network"
+  | "links"
   | "isolation"
   | "private-ports"
   | "tenant-users"

@@ -4,7 +4,7 @@ import type { AgentView } from "../../sdk/index.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { NetworkSettings } from "../../wire/gen/mesarch/v1/network.ts";
 import { counted } from "../output/render.ts";
-import { type ClusterFacts, daemonsOf, readPage } from "./cluster-facts.ts";
+import { type ClusterFacts, daemonsOf, presentAgents, readPage } from "./cluster-facts.ts";
 import { checkContainerPaths, type ContainerPaths, testContainerPaths } from "./container-path-checks.ts";
 import { failure, type Finding, ok, orElse, skipped, someOf, warning } from "./finding.ts";
 import { checkProtection, checkServicesPaths, testServicesPaths } from "./isolation-checks.ts";
@@ -16,8 +16,8 @@ const MAX_PROBLEMS = 10;
 /** Returns no findings unless the network is enabled. */
 export async function examineNetwork(operator: OperatorClient, facts: ClusterFacts | undefined): Promise<Finding[]> {
   const settings = facts?.status.network?.settings;
-  if (facts === undefined || settings === undefined || facts.isStale) return [];
-  const agents = facts.agents.filter(({ connected, silence }) => connected && silence === undefined);
+  if (facts === undefined || settings === undefined) return [];
+  const agents = facts.isStale ? await answering(operator, presentAgents(facts)) : presentAgents(facts);
   // A host that cannot encrypt has a finding of its own. No firewall rule would repair its paths.
   const isCutOff = ({ network }: AgentView): boolean => settings.isEncrypted === true && network?.lacksProtection === true;
   const members = agents.filter((agent) => agent.network?.subnet !== undefined && !isCutOff(agent));
@@ -29,13 +29,21 @@ export async function examineNetwork(operator: OperatorClient, facts: ClusterFac
   const paths = await Promise.all(tests.map((test) => test.catch(() => [])));
   const usable = members.filter(({ network }) => network?.problem === undefined);
   const ofContainers = await testContainerPaths(operator, daemonsOf([], usable));
-  const toServices = await testServicesPaths(operator, daemonsOf([], usable));
+  // Without a leader, the services framework is down anyway.
+  const toServices = facts.isStale ? [] : await testServicesPaths(operator, daemonsOf([], usable));
   return [
-    ...checkAgents(agents),
+    ...checkAgents(agents.filter(({ network }) => network?.isCutOff !== true)),
     ...checkPaths(settings, members, paths.flat(), ofContainers),
     ...checkServicesPaths(toServices),
     ...checkProtection(settings, facts.agents, facts.status.open === undefined),
   ];
+}
+
+/** The path to a lost host is no fault of the network. */
+async function answering(operator: OperatorClient, agents: readonly AgentView[]): Promise<AgentView[]> {
+  const tests = daemonsOf([], agents).map(async (daemon) => ((await readPage(operator, daemon, "/version")) instanceof Error ? [] : daemon.name));
+  const names = new Set((await Promise.all(tests)).flat());
+  return agents.filter((agent) => names.has(nameOf(agent)));
 }
 
 function nameOf({ id, record }: AgentView): string {

@@ -78,6 +78,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   agentLeftovers: leftoversReported,
   agentPreemption: preemptionReported,
   agentNetworkClaim: network.claimed,
+  networkCutOff: network.setCutOff,
   agentEpochRefused: agents.epochRefused,
   agentMessage: messages.fromExecutor,
   agentRead: delivery.read,

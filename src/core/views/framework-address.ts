@@ -34,8 +34,8 @@ export function frameworkAddress(
 }
 
 /** The addresses of the frameworks that the web UI has pages for, and of their standbys. With `trustedOnly`, only those that a principal is bound to. */
-export function bundledFrameworkUrls(tables: Tables, policy: Policy, trustedOnly: boolean): string[] {
-  return BUILT_IN.flatMap((name) => {
+export function bundledFrameworkUrls(tables: Tables, policy: Policy, trustedOnly: boolean, names: readonly string[] = BUILT_IN): string[] {
+  return names.flatMap((name) => {
     const found = frameworkAddress(tables, policy, { kind: trustedOnly ? "viewer" : undefined }, name);
     return found.ok ? [found.value.url, ...(found.value.standbys?.urls ?? [])] : [];
   });

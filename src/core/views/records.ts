@@ -23,6 +23,7 @@ import type { AgentNetwork, SubnetRecord } from "../../wire/gen/mesarch/v1/netwo
 import { addressText, subnetText } from "../model/network/cluster-network.ts";
 import { type Protection, protectionProblem } from "../model/network/network-protection.ts";
 import { networkOf } from "../registry/tables/subnets.ts";
+import { CUT_OFF_PROBLEM } from "../model/network/links.ts";
 
 /** Each agent chooses its version string, so their number needs a bound. */
 const MAX_VERSIONS = 16;
@@ -78,6 +79,7 @@ function networkView(record: SubnetRecord, protection: Protection): AgentNetwork
     ...(subnet !== 0 && protectionProblem(protection, record) !== "" && { lacksProtection: true }),
     ...(subnet !== 0 && { subnet: subnetText(subnet), endpoint: addressText(endpoint) }),
     ...(problem !== "" && { problem }),
+    ...(problem === "" && record.isCutOff === true && { problem: CUT_OFF_PROBLEM, isCutOff: true }),
   };
 }
 

@@ -123,6 +123,8 @@ export interface IngressStatus {
   readonly telemetryFailure?: string | undefined;
   /** The public ports of routes on which it cannot listen. */
   readonly failedPorts?: readonly number[] | undefined;
+  /** The id of one backend of each service of which it reaches no instance. Releases up to 0.6.0 do not send it. */
+  readonly unreached?: readonly string[] | undefined;
   /** The ids of backends that have left the table and still have requests or connections. Their kills wait, for a limited time. */
   readonly draining?: readonly string[] | undefined;
   /** Takes the place of a long `draining` list in a request; see draining.ts. */

@@ -19,6 +19,7 @@ const MAX_OF_A_KIND = 10;
 const CERTIFICATE_CODES: ReadonlySet<RouteProblem["code"]> = new Set(["certificate_failed", "certificate_not_valid", "certificate_expiring"]);
 const CLOSED_ROUTE_CODES: ReadonlySet<RouteProblem["code"]> = new Set([
   "no_ingress",
+  "unreachable",
   "ingress_outdated",
   "port_unavailable",
   "conflict",

@@ -178,6 +178,7 @@ export interface RouteView {
 export interface RouteProblem {
   readonly code:
     | "no_ingress"
+    | "unreachable"
     | "ingress_outdated"
     | "port_unavailable"
     | "reload_waiting"

@@ -33,6 +33,7 @@ import { useAuthority } from "./use-authority.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import { masterReadiness } from "../reporting/readiness.ts";
 import { TcpHostProber } from "../../api/host/tcp-host-prober.ts";
+import { openLinkProbes } from "./link-probes.ts";
 
 export interface MasterProcessOptions {
   readonly master: Omit<MasterOptions, "address"> & {
@@ -145,9 +146,11 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   const mesos = options.mesos && http ? { ...options.mesos, flags: [...options.mesos.flags, { name: "port", value: String(http.port) }] } : options.mesos;
   const drills = options.allowDrills === true ? new OwnProcess(telemetry.log) : undefined;
   const uiUrl = http && `${security?.material === undefined ? "http" : "https"}://${httpText(http)}${UI_PATH}`;
+  let etcdTls = options.etcd.tls;
+  const linkProbes = openLinkProbes(() => etcdTls, security?.material && agentTlsOptions(security.material));
   master = new Master(
     { ...options.master, address, http, uiUrl, clientWarnings },
-    { store, peers, hostProber: new TcpHostProber(), clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(store.commitStall()), etcdMembers: () => store.members(), mesos, seal: security?.seal },
+    { store, peers, hostProber: new TcpHostProber(), linkProbes, clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(store.commitStall()), etcdMembers: () => store.members(), mesos, seal: security?.seal },
   );
   const running = master;
   security?.useRevocations?.(() => running.revocations.current);
@@ -166,11 +169,12 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
     },
     done: master.done,
     etcdErrors,
-    renewTls: (tls) => store.renewTls(tls),
+    renewTls: (tls) => store.renewTls((etcdTls = tls)),
     publishAt: (url) => publication?.moveTo(url),
     async stop() {
       await running.stop();
       tuning[Symbol.dispose]();
+      linkProbes[Symbol.dispose]();
       security?.[Symbol.dispose]();
       await Promise.all([publication?.stop(), close()]);
     },

@@ -7,7 +7,15 @@ import { type KnownLeader, olderLeader, updateKnownLeader } from "../../core/ele
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Caller } from "../../core/model/access/caller.ts";
 import { fillingDisks } from "../../core/model/volumes/disk-space.ts";
-import { clusterProblems, describeFailingBackups, hostOfEndpoint, isUnauthenticated, measuredProblems } from "../../core/model/problems/cluster.ts";
+import { affectsExitCode, linkProblems } from "../../core/model/problems/links.ts";
+import {
+  absentMasters,
+  clusterProblems,
+  describeFailingBackups,
+  hostOfEndpoint,
+  isUnauthenticated,
+  measuredProblems,
+} from "../../core/model/problems/cluster.ts";
 import { nextStep, type Problem } from "../../core/model/problems/problem.ts";
 import { describeExportFailure } from "../../core/model/problems/telemetry.ts";
 import { withDisks } from "../../core/views/faults.ts";
@@ -55,6 +63,7 @@ export interface MasterReportOptions {
   readonly reach: () => Reach;
   readonly storeTrouble?: (() => string) | undefined;
   readonly etcdMembers?: (() => EtcdMember[]) | undefined;
+  readonly failedLinks?: (() => Faults["links"]) | undefined;
   /** Why this master's exports to OpenTelemetry fail. */
   readonly exportFailure?: (() => string | undefined) | undefined;
 }
@@ -297,8 +306,10 @@ export class MasterReport {
     const backups = this.#backups();
     if (backups.length > 0) status.backups = { masters: backups };
     status.missingMasters = this.#missingMasters();
-    status.faults = this.#completeFaults(given.faults!, status.missingMasters);
-    const measured = measuredProblems(status).map((problem) => ({ message: problem.cause, remedy: nextStep(problem), kind: problem.kind }));
+    const links = this.#options.failedLinks?.();
+    status.faults = this.#completeFaults({ ...given.faults!, ...(links && { links }) }, status.missingMasters);
+    const problems = [...(affectsExitCode(links) ? linkProblems(links) : []), ...measuredProblems(status)];
+    const measured = problems.map((problem) => ({ message: problem.cause, remedy: nextStep(problem), kind: problem.kind }));
     const warnings = [...status.faults.warnings, ...measured];
     status.warnings = messagesOf(warnings);
     if (status.overview !== undefined) {
@@ -310,7 +321,8 @@ export class MasterReport {
 
   #completeFaults(faults: Faults, missing: MissingMasters): Faults {
     const { options, etcdMembers } = this.#options;
-    const all = [...faults.warnings, ...this.#warnings(), ...warningsOf("missingMaster", describeMissing(missing))];
+    const absent = { ...missing, masters: absentMasters({ missingMasters: missing, faults }) };
+    const all = [...faults.warnings, ...this.#warnings(), ...warningsOf("missingMaster", describeMissing(absent))];
     // The same may be known in several ways.
     const warnings = all.filter(({ message }, position) => all.findIndex((each) => each.message === message) === position);
     const stoppedMembers = etcdMembers?.().flatMap((member) => ((member.downMs ?? 0) >= MEMBER_DOWN_MS ? [this.#withHost(member)] : [])) ?? [];

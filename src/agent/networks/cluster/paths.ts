@@ -1,7 +1,8 @@
 /** Tests the paths to other agents, and to addresses behind their bridges. The kernels there answer, so no program has to listen. */
 import { createSocket } from "node:dgram";
+import { connect } from "node:net";
 import { addressText, MAX_PATHS, type PathResult, subnetText } from "../../../core/model/network/cluster-network.ts";
-import { delay } from "../../../util/async/abort.ts";
+import { startTimeout } from "../../../util/async/timeout.ts";
 import type { Clock } from "../../../util/async/clock.ts";
 import { runTool } from "../tools.ts";
 
@@ -11,16 +12,23 @@ export const PROBE_PORT = 9;
 const ATTEMPTS = 4;
 const ATTEMPT_MS = 400;
 const IP_AND_UDP_BYTES = 28;
+/** A host's firewall may drop that port, or ICMP. It then still admits the usual port of agents, or DNS. */
+const FALLBACK_TCP_PORTS = [6051, 53];
 
 /** Tests the subnets that follow the host's own, so that all agents together cover every host. */
 export function testPaths(own: number, peers: Iterable<number>, mtu: number, clock: Clock): Promise<PathResult[]> {
   const distance = (subnet: number): number => (subnet - own) >>> 0;
   const next = [...peers].sort((a, b) => distance(a) - distance(b)).slice(0, MAX_PATHS);
-  const outcomeOf = async (subnet: number): Promise<PathResult["outcome"]> => {
-    if (await isAnswered(subnet, mtu - IP_AND_UDP_BYTES, clock)) return "ok";
-    return (await isAnswered(subnet, 1, clock)) ? "largePacketsLost" : "blocked";
-  };
-  return Promise.all(next.map(async (subnet) => ({ subnet: subnetText(subnet), outcome: await outcomeOf(subnet) })));
+  return Promise.all(next.map(async (subnet) => ({ subnet: subnetText(subnet), outcome: await testPath(subnet, mtu, clock) })));
+}
+
+export async function testPath(subnet: number, mtu: number, clock: Clock): Promise<PathResult["outcome"]> {
+  const passesLarge = (): Promise<boolean> => isAnswered(subnet, mtu - IP_AND_UDP_BYTES, clock);
+  if (await passesLarge()) return "ok";
+  const [passesSmall, ...fallbacks] = [isAnswered(subnet, 1, clock), ...FALLBACK_TCP_PORTS.map((port) => answersTcp(subnet, port, clock))];
+  // The link may have returned since the first attempt.
+  if (await passesSmall) return (await passesLarge()) ? "ok" : "largePacketsLost";
+  return (await Promise.all(fallbacks)).includes(true) ? "ok" : "blocked";
 }
 
 /** Prints each target that rejects a datagram. */
@@ -46,16 +54,29 @@ export async function reachedFrom(namespace: string, targets: readonly string[])
 }
 
 async function isAnswered(address: number, bytes: number, clock: Clock): Promise<boolean> {
-  const answered = new AbortController();
+  let reply = Promise.withResolvers<boolean>();
   const onError = (error: NodeJS.ErrnoException | null): void => {
-    if (error?.code === "ECONNREFUSED") answered.abort();
+    if (error?.code === "ECONNREFUSED") reply.resolve(true);
   };
   await using socket = createSocket("udp4").on("error", onError);
   const failure = await new Promise<Error | void>((resolve) => socket.once("error", resolve).connect(PROBE_PORT, addressText(address), resolve));
   if (failure !== undefined) return false;
-  for (let attempt = 0; attempt < ATTEMPTS && !answered.signal.aborted; attempt += 1) {
+  for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
     socket.send(Buffer.alloc(bytes), onError);
-    await delay(ATTEMPT_MS, answered.signal, clock).catch(() => {});
+    const cancel = startTimeout(ATTEMPT_MS, () => reply.resolve(false), clock);
+    if (await reply.promise.finally(cancel)) return true;
+    reply = Promise.withResolvers();
   }
-  return answered.signal.aborted;
+  return false;
+}
+
+async function answersTcp(address: number, port: number, clock: Clock): Promise<boolean> {
+  const { promise, resolve } = Promise.withResolvers<boolean>();
+  const socket = connect(port, addressText(address), () => resolve(true));
+  socket.on("error", ({ code }: NodeJS.ErrnoException) => resolve(code === "ECONNREFUSED"));
+  const cancel = startTimeout(ATTEMPTS * ATTEMPT_MS, () => resolve(false), clock);
+  const hasAnswered = await promise;
+  cancel();
+  socket.destroy();
+  return hasAnswered;
 }

@@ -41,7 +41,7 @@ import {
 import { firewallRules, needsTracking, PREFIX, UNTRACKED_PREFIX, untrackedRules } from "./firewall.ts";
 import { HostKey } from "./host-key.ts";
 import { becomeOwner, otherOwner, refuseOtherOwner } from "./host-owner.ts";
-import { testPaths } from "./paths.ts";
+import { testPath, testPaths } from "./paths.ts";
 import { rangeConflict } from "./ranges.ts";
 import { readMembership, storeMembership } from "./stored-membership.ts";
 import { ensureKeys, ensureWireGuard, removeWireGuard, wireGuardConfiguration } from "./wireguard.ts";
@@ -178,6 +178,11 @@ export class VxlanHost implements NetworkHost {
     const { subnet, peers, mtu } = this.#active;
     this.#test ??= testPaths(subnet, peers.keys(), mtu, this.#options.clock).finally(() => (this.#test = undefined));
     return this.#test;
+  }
+
+  /** Resolves with undefined if this host has no route to that subnet yet. */
+  async testPath(subnet: number): Promise<PathResult["outcome"] | undefined> {
+    return this.#active?.peers.has(subnet) === true ? testPath(subnet, this.#active.mtu, this.#options.clock) : undefined;
   }
 
   async #ensureUnderlay({ membership, peers, verified }: Target, mtu: number): Promise<Underlay> {

@@ -41,6 +41,13 @@ export function claimed(state: MasterState, tx: Tx, { session, claim }: Extract<
   requestVisit(state, stream.agentId, tx.now);
 }
 
+export function setCutOff(state: MasterState, tx: Tx, { agentIds }: Extract<Input, { kind: "networkCutOff" }>): void {
+  const [before, after] = [state.network.cutOff, new Set(agentIds)];
+  state.network.cutOff = after;
+  if (before === undefined) requestRound(state, tx.now);
+  else for (const agentId of before.symmetricDifference(after)) requestVisit(state, agentId, tx.now);
+}
+
 /** Called after every step. */
 export function noteChanges(state: MasterState, now: number): void {
   const { version } = state.tables.agents.subnets;

@@ -27,7 +27,16 @@ export function assign(state: MasterState, tx: Tx, agentId: string, claim: Netwo
     if (subnet === 0) problem = RANGE_FULL;
   }
   const { isolationProblem, publicKey } = claim;
-  store(state, tx, agentId, { subnet, endpoint, problem, generation: state.leadership.generation, isolationProblem, publicKey });
+  const isCutOff = state.network.cutOff?.has(agentId) ?? state.tables.agents.get(agentId)!.network?.isCutOff;
+  store(state, tx, agentId, {
+    subnet,
+    endpoint,
+    problem,
+    generation: state.leadership.generation,
+    isolationProblem,
+    publicKey,
+    ...(isCutOff && { isCutOff }),
+  });
 }
 
 /** A row of this generation overrules every claim. A row from a restored backup yields to a claim. Returns 0 if there is neither. */
@@ -68,5 +77,5 @@ export function store(state: MasterState, tx: Tx, agentId: string, network: Subn
   tx.put(...changes);
   for (const { id } of changes) notices.agent(state, tx, id);
   // Frameworks may have declined the agent for a long time because it lacked the network.
-  if (row.network?.problem && !network?.problem) allocation.agentConfirmed(state, tx, agentId);
+  if ((row.network?.problem && !network?.problem) || row.network?.isCutOff !== network?.isCutOff) allocation.agentConfirmed(state, tx, agentId);
 }

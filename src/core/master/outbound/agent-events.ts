@@ -6,7 +6,7 @@ import {
   Event_Agents_State as AgentState,
   Event_Type,
 } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { offeredAttributes } from "../../views/mesos/offer.ts";
+import { lastingAttributes } from "../../views/mesos/offer.ts";
 import type { AgentWatcher } from "../state/agent-watch.ts";
 import type { MasterState } from "../state/state.ts";
 import type { SubscriptionId } from "../step/input.ts";
@@ -80,7 +80,7 @@ function describe({ tables, agentWatch }: MasterState, id: string): Event_Agents
   if (agent?.standing?.$case !== "in") return { agentId, state: AgentState.REMOVED, hostname: agent?.info?.hostname, attributes: [] };
   const inactive = agent.drain !== undefined && agentWatch.emptied.has(id) ? AgentState.EMPTIED : AgentState.INACTIVE;
   const { hostname, domain } = agent.info ?? {};
-  return { agentId, state: agent.deactivated ? inactive : AgentState.ACTIVE, hostname, attributes: offeredAttributes(agent), domain };
+  return { agentId, state: agent.deactivated ? inactive : AgentState.ACTIVE, hostname, attributes: lastingAttributes(agent), domain };
 }
 
 function differs(a: AgentRecord | undefined, b: AgentRecord | undefined): boolean {

@@ -21,6 +21,8 @@ export class NetworkRounds {
   nextTurnAt = Infinity;
   /** The version of the routes for which a round has been requested. */
   version = 0;
+  /** The ids of the agents that are cut off (29.4). Until this leader knows them, their rows decide. */
+  cutOff: ReadonlySet<string> | undefined;
   /** Set if this leader enabled the network. */
   enabledAt: number | undefined;
 }

@@ -120,6 +120,8 @@ export type Input =
   /** It has taken all that was said before `whenRead`. */
   | { readonly kind: "agentRead"; readonly session: SessionId }
   | { readonly kind: "agentClosed"; readonly session: SessionId }
+  /** All agents that most of their peers cannot reach in the cluster network (29.4). */
+  | { readonly kind: "networkCutOff"; readonly agentIds: readonly string[] }
   /** The result of a `probeHost`. */
   | { readonly kind: "hostProbed"; readonly agentId: string; readonly outcome: ProbeOutcome }
   /** Another master reaches far more agents than this leader, or no longer does (2.16). */

@@ -7,15 +7,9 @@ import { hostOf } from "../network/host-port.ts";
 import { duplicateProblem } from "./duplicates.ts";
 import { failedDiskProblem, hostProblem, impairedHostProblem, otherHostsProblem, volumeDiskProblem } from "./hosts.ts";
 import { leftoverProblem } from "./leftovers.ts";
-import { byImportance, command, type Problem } from "./problem.ts";
+import { explainsAbsence, linkProblems } from "./links.ts";
+import { byImportance, command, type Known, type Problem } from "./problem.ts";
 import { telemetryProblem } from "./telemetry.ts";
-
-/** The web UI has the status as JSON, in which the unknown fields of a message have another type. */
-type Known<T> = T extends readonly (infer Item)[]
-  ? Known<Item>[]
-  : T extends object
-    ? { [K in keyof T as Exclude<K, "_unknownFields">]: Known<T[K]> }
-    : T;
 
 type Field = "leader" | "warnings" | "faults" | "overview" | "missingMasters" | "backups";
 export type StatusFacts = Known<Pick<Status, Field | "agentsSilent" | "agentsUnreachable" | "storeUsedBytes" | "storeQuotaBytes">>;
@@ -51,7 +45,13 @@ export function clusterProblems(status: StatusFacts): Problem[] {
   const structured = [...missingMasters(status), ...(status.backups?.masters ?? []).flatMap(backupProblem)];
   // The master also has a warning for each of those, which names no subject.
   const others = warnings.filter((each) => !isAboutSecurity(each) && !structured.some(({ cause }) => cause.startsWith(each.message)));
-  const all = [...lostHosts(status), ...structured, ...measuredProblems(status), ...others.map((each) => warningProblem(each, status.leader))];
+  const all = [
+    ...lostHosts(status),
+    ...linkProblems(status.faults?.links),
+    ...structured,
+    ...measuredProblems(status),
+    ...others.map((each) => warningProblem(each, status.leader)),
+  ];
   // It is not in `Status.warnings`, so that a script still gets the exit code 0 from `mesarch status` after it has removed a host.
   if (status.faults?.shrinkage !== undefined) all.push(spareProblem(status.faults.shrinkage));
   return all.sort(byImportance);
@@ -70,8 +70,8 @@ export function isUnauthenticated({ kind }: Pick<Warning, "kind">): boolean {
 export function measuredProblems(status: StatusFacts): Problem[] {
   const { faults, missingMasters: missing } = status;
   if (faults === undefined) return [];
-  const hasMissingMaster = (member: EtcdMember): boolean => missing?.masters.some((master) => isOnHostOf(master, member)) === true;
-  const members = faults.stoppedMembers.filter((member) => !hasMissingMaster(member));
+  const hasMissingMaster = (member: EtcdMember): boolean => absentMasters(status).some((master) => isOnHostOf(master, member));
+  const members = absentMembers(status).filter((member) => !hasMissingMaster(member));
   return [
     ...members.map((member) => memberProblem(member, missing?.isComplete === true)),
     ...(faults.warnings.some(({ kind }) => kind === "storeFull") ? [] : quotaProblem(status)),
@@ -90,16 +90,28 @@ export function hostOfEndpoint(endpoint: string): string {
 
 function lostHosts({ faults, agentsSilent = 0, agentsUnreachable }: StatusFacts): Problem[] {
   const unlisted = faults?.unlistedHosts ?? agentsSilent + agentsUnreachable;
-  const lost = (faults?.lostHosts ?? []).map(({ name, isSilent, diskFailure }) => {
+  const absent = faults?.lostHosts.filter(
+    (host) => host.isSilent || host.diskFailure !== undefined || !explainsAbsence(faults.links, "agent", host.name),
+  );
+  const lost = (absent ?? []).map(({ name, isSilent, diskFailure }) => {
     return diskFailure === undefined ? hostProblem(name, isSilent) : failedDiskProblem(name, diskFailure);
   });
   const named = [...lost, ...(faults?.impairedHosts ?? []).map(({ name, cause }) => impairedHostProblem(name, cause))];
   return unlisted > 0 ? [...named, otherHostsProblem(unlisted)] : named;
 }
 
-function missingMasters({ missingMasters: missing, faults }: StatusFacts): Problem[] {
-  const stopped = faults?.stoppedMembers ?? [];
-  return (missing?.masters ?? []).map((master) =>
+/** Returns the missing masters that no failed link explains. */
+export function absentMasters({ missingMasters: missing, faults }: Pick<StatusFacts, "missingMasters" | "faults">): MissingMaster[] {
+  return missing?.masters.filter(({ address }) => !explainsAbsence(faults?.links, "master", hostOf(address))) ?? [];
+}
+
+function absentMembers({ faults }: StatusFacts): EtcdMember[] {
+  return faults?.stoppedMembers.filter(({ endpoint }) => !explainsAbsence(faults.links, "etcd", hostOfEndpoint(endpoint))) ?? [];
+}
+
+function missingMasters(status: StatusFacts): Problem[] {
+  const [missing, stopped] = [status.missingMasters, absentMembers(status)];
+  return absentMasters(status).map((master) =>
     masterProblem(
       master,
       missing!.isComplete,

@@ -8,9 +8,17 @@
  */
 import type { HealthState } from "../workload-health.ts";
 
+/** The web UI has the status as JSON, in which the unknown fields of a message have another type. */
+export type Known<T> = T extends readonly (infer Item)[]
+  ? Known<Item>[]
+  : T extends object
+    ? { [K in keyof T as Exclude<K, "_unknownFields">]: Known<T[K]> }
+    : T;
+
 /** The names are stable. Causes come before their usual consequences, which is the order in which problems are shown. */
 export const PROBLEM_KINDS = [
   "host",
+  "link",
   "master",
   "etcd",
   "disk",

@@ -32,6 +32,11 @@ export function offerMessage(tables: Tables, { id, frameworkId, agentId, resourc
 }
 
 export function offeredAttributes(agent: AgentRecord | undefined): Attribute[] {
+  return agent?.network?.isCutOff === true ? [...(agent.info?.attributes ?? []), NO_NETWORK] : lastingAttributes(agent);
+}
+
+/** A failed link does not count here, because a framework may stop its tasks on an agent that no longer has what they need (29.4). */
+export function lastingAttributes(agent: AgentRecord | undefined): Attribute[] {
   const attributes = agent?.info?.attributes ?? [];
   return agent?.network?.problem ? [...attributes, NO_NETWORK] : attributes;
 }

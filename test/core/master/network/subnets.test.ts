@@ -141,3 +141,21 @@ test("19.4 a new agent costs each other agent one route, in steps that do not gr
   };
   t.true(largestStep(500) <= largestStep(250));
 });
+
+test("29.4 an agent that is cut off is offered without the network, also by the next leader, but keeps its attributes in the list of agents", (t) => {
+  const { s, a, b } = withTwoMembers();
+  const events = () => s.said("event").map(({ event }) => event);
+  const namesIn = (items) => [a, b].map(({ id }) => items.findLast(({ agentId }) => agentId.value === id).attributes.map(({ name }) => name));
+  const offered = () => namesIn(events().flatMap((event) => event.offers?.offers ?? []));
+  s.step({ kind: "networkCutOff", agentIds: [a.id] });
+  s.pass();
+  s.failover();
+  for (const agent of [a, b]) agent.connect();
+  s.subscribe({}, { watchAgents: true });
+  s.pass();
+  t.deepEqual(offered(), [[NO_NETWORK_ATTRIBUTE], []]);
+  t.deepEqual(namesIn(events().flatMap((event) => event.agents?.agents ?? [])), [[], []]);
+  s.step({ kind: "networkCutOff", agentIds: [] });
+  s.pass();
+  t.deepEqual(offered(), [[], []]);
+});

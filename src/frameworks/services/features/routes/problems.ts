@@ -8,6 +8,8 @@ import { DEPARTED_MS } from "./machine/known-ingresses.ts";
 import { describeLeftovers, restoreView } from "./machine/leftovers.ts";
 import { RoutingState } from "./machine/routing-state.ts";
 import type { State } from "../../machine/state.ts";
+import { KnownLinks } from "../../machine/instances/cut-off.ts";
+import { explainsAbsence } from "../../../../core/model/problems/links.ts";
 
 const MAX_LISTED = 10;
 const HOLDING = "is out of contact, and may still send to instances that have ended, so no other service gets their ports and addresses";
@@ -50,7 +52,18 @@ function outageProblems(state: State): Problem[] {
     remedy: `Its clients get no answer, or outdated routes. Read its log, and start it on ${host}. On a host that setup or join prepared, one command does that.${absent.has(host) ? " If you have removed it and its HAProxy has stopped, forget it instead." : ""}`,
     commands: [command("host start ingress"), ...(absent.has(host) ? [command("service forget-ingress", host)] : [])],
     runOn: host,
+    ...(absent.has(host) && explainsAbsence(state.of(KnownLinks).failed, "ingress", host) && behindFailedLink(host)),
   }));
+}
+
+/** It stays listed, because its clients are affected. */
+function behindFailedLink(host: string): Pick<Problem, "title" | "cause" | "remedy" | "commands"> {
+  return {
+    title: `The ingress on ${host} gets no updates`,
+    cause: `the ingress on ${host} is behind a failed link, so it may send to instances that have ended`,
+    remedy: "Repair that link. Until then, send clients to the other ingresses.",
+    commands: [],
+  };
 }
 
 /** The hosts of the absent ingresses for which ports and addresses are held (28.2). */

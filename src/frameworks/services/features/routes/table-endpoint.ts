@@ -44,6 +44,7 @@ function readRequest(fields: Fields): FeedRequest {
     telemetryFailure: fields.get("telemetryFailure")?.string(MAX_FAILURE_LENGTH),
     failedPorts: list("failedPorts").map((port) => port.integer(PORT_RANGE)),
     draining: list("draining").map((id) => id.string(64)),
+    unreached: list("unreached").map((id) => id.string(64)),
     drainingBits: fields.get("drainingBits")?.string(BITMAP_DIGITS),
     waiting: list("waiting").map((each) => each.object(readWaiting)),
     sharesCertificates: fields.get("sharesCertificates")?.boolean(),

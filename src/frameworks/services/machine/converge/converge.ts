@@ -14,6 +14,7 @@ import { wakeGuests } from "../volumes/guests/wake-guests.ts";
 import { dropEnded, endedAtCurrent, reviewEnded, staysEnded } from "../instances/ended.ts";
 import { restartUnhealthy } from "../instances/health-restarts.ts";
 import type { Instance } from "../instances/instance-state.ts";
+import { reviewCutOff } from "../instances/cut-off.ts";
 import { publishListing, reviewSurvivors, stopInstance } from "../instances/instances.ts";
 import { launchInstance } from "../tasks/launches.ts";
 import { isInRollout, isOutOfContact, lifecycleOf } from "../instances/lifecycle.ts";
@@ -68,6 +69,7 @@ export function converge(state: State, service: Service): void {
 /** Updates discovery, replacements and moves. It also runs while the service is being removed, or has unconfirmed instances. */
 function reviewExistingInstances(state: State, service: Service): void {
   reviewSurvivors(state, service);
+  reviewCutOff(state, service);
   const silent = silentInstances(service);
   // Whether an instance is listed depends on `hasListener`.
   service.hasListener = service.instances.values().some((instance) => instance.isReady && !awaitsPort(instance));

@@ -47,7 +47,7 @@ export interface Instance {
   /** It is passing, and its host is not silent. For discovery, see listing.ts. */
   isReady: boolean;
   /** The results of listing.ts that events have last reported. */
-  readonly published: { isListed: boolean; appearsUnreachable: boolean };
+  readonly published: { isListed: boolean; appearsUnreachable: boolean; servesLocally?: boolean };
   /** When `isReady` last changed, or when this term learned of the instance. */
   readinessSince: number;
   wasReady: boolean;
@@ -60,6 +60,8 @@ export interface Instance {
   failedDisk?: { readonly condition: string; readonly isTaskFailing: boolean } | undefined;
   /** With `failedDisk`: another instance serves its index, or the service no longer has that index. */
   isSuperseded?: boolean | undefined;
+  /** Most peers cannot reach its host in the cluster network, and other instances serve. */
+  isCutOff?: boolean | undefined;
   /** When it last stopped being silent or lost, or 0. If it is replaced, a takeover sets this too. */
   returnedAt: number;
   /** Set if it has taken the place of another instance for a better spread, in this term. */

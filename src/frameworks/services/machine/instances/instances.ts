@@ -212,6 +212,10 @@ export function publishListing(state: State, instance: Instance): void {
     published.appearsUnreachable = !published.appearsUnreachable;
     if (phase === "staging" || phase === "running") emitInstance(state, instance, "silence");
   }
+  // Such an instance is not listed, but may be in the routing table.
+  const servesLocally = instance.isReady && instance.isCutOff === true;
+  if (servesLocally !== (published.servesLocally ?? false)) backendsChanged(state, instance.record.serviceId);
+  published.servesLocally = servesLocally;
   if (published.isListed === isListed(instance)) return;
   published.isListed = !published.isListed;
   instance.wasReady = true;

@@ -10,7 +10,7 @@ import type { Instance } from "./instance-state.ts";
  */
 export function isListed(instance: Instance): boolean {
   const { isReady, isPassing, service } = instance;
-  if (isReady) return service.hasListener !== true || !awaitsPort(instance);
+  if (isReady) return instance.isCutOff !== true && (service.hasListener !== true || !awaitsPort(instance));
   if (survivesDisk(instance)) return instance.isSuperseded !== true;
   return service.readyCount === 0 && service.hasSurvivor !== true && (isPassing || hasRetriesLeft(instance));
 }

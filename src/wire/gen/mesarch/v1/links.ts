@@ -94,6 +94,8 @@ export interface FailedLinks {
   hosts: number;
   /** The hosts that most peers cannot reach in the cluster network. */
   cutOff: CutOffHost[];
+  /** These have not failed for long enough to be a problem. They already show that a daemon which seems absent is running. */
+  recent: FailedLink[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -636,7 +638,7 @@ export const LinkObservations: MessageFns<LinkObservations> = {
 };
 
 function createBaseFailedLinks(): FailedLinks {
-  return { links: [], unlisted: 0, hosts: 0, cutOff: [] };
+  return { links: [], unlisted: 0, hosts: 0, cutOff: [], recent: [] };
 }
 
 export const FailedLinks: MessageFns<FailedLinks> = {
@@ -652,6 +654,9 @@ export const FailedLinks: MessageFns<FailedLinks> = {
     }
     for (const v of message.cutOff) {
       CutOffHost.encode(v!, writer.uint32(34).fork()).join();
+    }
+    for (const v of message.recent) {
+      FailedLink.encode(v!, writer.uint32(42).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -685,6 +690,11 @@ export const FailedLinks: MessageFns<FailedLinks> = {
             message.cutOff = appended(message.cutOff, CutOffHost.decode(reader, reader.uint32()));
             continue;
           }
+          case 5: {
+            if (tag !== 42) break;
+            message.recent = appended(message.recent, FailedLink.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -704,6 +714,7 @@ export const FailedLinks: MessageFns<FailedLinks> = {
     message.unlisted = object.unlisted ?? 0;
     message.hosts = object.hosts ?? 0;
     message.cutOff = object.cutOff?.map((e) => CutOffHost.fromPartial(e)) || [];
+    message.recent = object.recent?.map((e) => FailedLink.fromPartial(e)) || [];
     return message;
   },
 };

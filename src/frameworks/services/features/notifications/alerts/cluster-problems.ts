@@ -13,6 +13,7 @@ import type { Problem as Listed } from "../../../../../core/model/problems/probl
 import type { AgentView, MasterView, Status } from "../../../../../sdk/index.ts";
 import type { Incident, Incidents } from "./incident.ts";
 import { type Findings, impairmentKeyOf, keyOf, type Tracking } from "./problem.ts";
+import { explainsAbsence } from "../../../../../core/model/problems/links.ts";
 
 export interface ClusterView {
   readonly status: Status;
@@ -55,6 +56,10 @@ function findHosts(findings: Findings, { status, agents, isPartial, agentsOn }: 
     // A reinstalled host has a new agent, and the old one stays unreachable.
     const isSuperseded = agentsOn(name).some((other) => other !== id && (!listed.has(other) || isUnreachable));
     if (state === undefined || isSuperseded) continue;
+    if (state === "lost" && silence !== "silent" && agent.fault === undefined && explainsAbsence(status.faults?.links, "agent", name)) {
+      findings.unknown.add(keyOf("host", name));
+      continue;
+    }
     if (findings.hosts.get(name) !== "lost") findings.hosts.set(name, state);
     const address = hostOf(record?.address ?? "");
     if (!isLoopback(address)) findings.addresses.set(address, name);

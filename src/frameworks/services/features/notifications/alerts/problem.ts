@@ -37,6 +37,8 @@ export type Tracking = Partial<Pick<Problem, "key" | "source" | "graceMs" | "own
 /** A framework cannot report its own absence, and the failure of a channel is not sent through channels. */
 const DEFAULTS: Readonly<Record<ProblemKind, readonly [Source, graceMs: number] | undefined>> = {
   host: ["hosts", 15_000],
+  // The masters list a link when it has failed for 15 s.
+  link: ["masters", 15_000],
   // The leader lists a master or a member of etcd after 10 s.
   master: ["masters", 20_000],
   etcd: ["masters", 30_000],

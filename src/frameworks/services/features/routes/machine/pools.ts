@@ -15,6 +15,7 @@ import { backendId } from "./ingresses.ts";
 import { usersOf } from "./password-files.ts";
 import { getsTraffic } from "../../../machine/instances/primary.ts";
 import { RoutingState } from "./routing-state.ts";
+import { isBackend } from "./reach.ts";
 
 const REDIRECTS = "redirects";
 
@@ -33,7 +34,10 @@ export function routedService(state: State, id: string): RoutedService | undefin
     backends:
       name === REDIRECTS
         ? []
-        : [...backendsOf(service, routes), ...orphans.flatMap((orphan) => orphanBackend(orphan, currentVersion(service).app, routes[0]!) ?? [])],
+        : [
+            ...backendsOf(state, service, routes),
+            ...orphans.flatMap((orphan) => orphanBackend(orphan, currentVersion(service).app, routes[0]!) ?? []),
+          ],
     ...(service.primary && { isPrimary: true }),
   });
   return toWire({ owner, pools: Array.from(Map.groupBy(inEffect, poolName), poolOf) });
@@ -80,11 +84,13 @@ function poolName({ port, portIndex, redirect, protocol, tls, isHttpPart }: Rout
 }
 
 /** An update may move the program to another port, so an old instance keeps the port that the route last had for its version. */
-function backendsOf({ versions, instances }: Service, routes: readonly RoutePart[]): Backend[] {
+function backendsOf(state: State, { versions, instances }: Service, routes: readonly RoutePart[]): Backend[] {
   const keys = new Set(routes.map(partKey));
   const isSame = (route: RoutePart): boolean => route.redirect === undefined && keys.has(partKey(route));
   const byRunVersion = new Map(versions.values().map(({ runVersion, app }) => [runVersion, routesOf(app).flatMap(partsOf).find(isSame)]));
-  return [...instances.values()].filter(getsTraffic).flatMap((each) => backendOf(each, byRunVersion.get(each.record.runVersion) ?? routes[0]!) ?? []);
+  return [...instances.values()]
+    .filter((each) => isBackend(state, each))
+    .flatMap((each) => backendOf(each, byRunVersion.get(each.record.runVersion) ?? routes[0]!) ?? []);
 }
 
 function backendOf(instance: Instance, route: Route): Backend | undefined {

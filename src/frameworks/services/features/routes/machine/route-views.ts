@@ -13,6 +13,7 @@ import { nextAttempt, orderDueAt } from "./order-schedule.ts";
 import { type Claim, type Ingress, RoutingState } from "./routing-state.ts";
 import { secretCertificate } from "./secret-certificates.ts";
 import { standbyOf } from "./standbys.ts";
+import { reachProblem } from "./reach.ts";
 
 type CertificateStatus = Pick<RouteView, "certificateExpiresAt" | "nextOrderAt" | "problem">;
 
@@ -32,8 +33,8 @@ export function routeViews(state: State, serviceId: string): RouteView[] | undef
     const view = claim.route.host === undefined ? tcpView(state, claim, ingresses) : httpView(state, claim, ingresses);
     if (!isInEffect(state, claim)) return { serviceId, url: view.url, problem: CONFLICT };
     const features = featuresOf(claim.route);
-    const waiting = waitingProblem(claim, ingresses);
-    return { serviceId, ...view, ...(waiting && { problem: waiting }), ...(features.length > 0 && { features }), ...passwordStatus(state, claim) };
+    const problem = reachProblem(state, serviceId, claim.route, ingresses) ?? waitingProblem(claim, ingresses);
+    return { serviceId, ...view, ...(problem && { problem }), ...(features.length > 0 && { features }), ...passwordStatus(state, claim) };
   });
 }
 
