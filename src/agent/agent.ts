@@ -452,7 +452,7 @@ export class Agent implements Component {
     for (const { task } of step.ended) this.launchVolumes?.taskEnded(task);
     for (const { task } of step.ended) this.#standbyImages.taskEnded(task);
     this.#copies?.stepped(step);
-    if (this.state.leader !== leader && (this.#health?.fault ?? this.#health?.failedVolumeDisks[0]) !== undefined) this.#reportFault();
+    if (this.state.leader !== leader && this.#hasFault) this.#reportFault();
     for (const output of step.outputs) if (output.kind === "kill") this.#abortWriter(output.runId);
     this.#durability.push(step);
     this.#timer.armAt(this.#machine.nextDeadline());
@@ -477,7 +477,12 @@ export class Agent implements Component {
     return this.#health?.diskFailureFor(diskRootsOf(this.state.tasks.get(runId)));
   }
 
+  get #hasFault(): boolean {
+    return (this.#health?.fault ?? this.#health?.failedVolumeDisks[0]) !== undefined;
+  }
+
   #healthChanged(): void {
+    this.#mailbox.deliver({ kind: "fault", on: this.#hasFault });
     this.#reportFault();
     for (const { run, ended, killGraceMs } of this.state.tasks.values()) if (!ended && killGraceMs !== undefined) this.#abortWriter(run.id);
   }

@@ -117,7 +117,7 @@ export class Master implements AsyncDisposable {
     this.schedulers = new SchedulerSessions(this.#numbers, clock, deps.random, telemetry, options.rateLimits);
     const { policy } = options.machine;
     this.revocations = new RevocationFeed(clock);
-    this.agents = new AgentSessions(this.#numbers, policy, this.revocations, clock);
+    this.agents = new AgentSessions(this.#numbers, policy, this.revocations, clock, { settings: options.sessionQueue, log: telemetry.log });
     this.views = new LeaderViews(options.name, clock, policy);
     const addressOf = (agentId: string): string | undefined => this.#follower.tables.agents.get(agentId)?.address;
     this.#hostProbes = deps.hostProber && new HostProbes({ prober: deps.hostProber, clock, incarnation: this.#incarnation, addressOf });

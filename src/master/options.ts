@@ -9,6 +9,7 @@ import { STATE_ROWS_FORMAT } from "../core/registry/formats.ts";
 import type { BackupStatus } from "../wire/gen/mesarch/v1/backup.ts";
 import type { FailedDisk, Warning } from "../wire/gen/mesarch/v1/overview.ts";
 import type { Address } from "../wire/gen/mesos/v1/mesos.ts";
+import { defaultSessionQueue, type SessionQueueSettings } from "../api/master/session-queue.ts";
 
 /** What a master process is told. Milliseconds unless the name says otherwise. */
 export interface MasterOptions {
@@ -33,6 +34,7 @@ export interface MasterOptions {
   readonly fullRetryMs: number;
   readonly batchLimit: BatchLimitSettings;
   readonly pacing: PacingSettings;
+  readonly sessionQueue: SessionQueueSettings;
   /** History of the store older than this is compacted (13.3). */
   readonly compactAfterMs: number;
   /** A stopping leader without a successor leads on for this long (2.15). */
@@ -82,6 +84,7 @@ export const defaultMasterOptions: Omit<MasterOptions, "name" | "address"> = Obj
   fullRetryMs: 5_000,
   batchLimit: defaultBatchLimit,
   pacing: defaultPacing,
+  sessionQueue: defaultSessionQueue,
   compactAfterMs: 5 * 60_000,
   stopGraceMs: 10_000,
   cutOffMs: 5_000,

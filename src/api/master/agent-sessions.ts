@@ -1,6 +1,7 @@
 /**
  * Agent streams, whatever carries them. An agent keeps one to every master; only the leader's says `lead`. Each
  * leadership gives each stream a new session number, so that words of an older one are dropped (12.1, 12.2).
+ * `SessionQueue` decides when.
  */
 import { fillingDisks } from "../../core/model/volumes/disk-space.ts";
 import { idError } from "../../core/model/ids.ts";
@@ -16,11 +17,13 @@ import { limits } from "../../core/model/bounds/limits.ts";
 import { acceptOrigin } from "../call-traces.ts";
 import type { AgentMessage, LeftoverTasks, Greeting, MasterBatch, MasterList, MasterMessage } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { ServiceDns, ServicesInstances } from "../../wire/gen/mesarch/v1/service_dns.ts";
+import { type GreetedStream, GreetedStreams } from "./greeted-streams.ts";
 import { HeldParts } from "./held-parts.ts";
 import { HostAccessFeed } from "./host-access-feed.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
 import { admit } from "../permission.ts";
 import type { RevocationFeed } from "./revocation-feed.ts";
+import { defaultSessionQueue, SessionQueue, type SessionQueueDeps } from "./session-queue.ts";
 import { boundedDisks } from "../../core/model/volumes/disk-report.ts";
 import type { LinkPlan, LinkReport } from "../../wire/gen/mesarch/v1/links.ts";
 
@@ -57,17 +60,17 @@ interface Stream {
   /** Bytes of the present batch: the parts of a list in it count once, together. */
   uncounted: number;
   stopRevocations?: (() => void) | undefined;
-  /** The opening of sessions for which one of its batches has waited. Later batches wait too, to keep their order. */
-  awaited?: Promise<void>;
   linksReportedAt?: number;
+  /** Its last knock, which can overtake a greeting that waits for the agent's disk. */
+  hasNews: boolean;
   ended: boolean;
 }
 
-/**
- * Streams that are handled in one turn of the event loop when all of them are affected (13.8). The machine opens this many
- * sessions in a part of its own turn, so reports and calls do not queue behind thousands of them.
- */
-export const STREAMS_PER_TURN = 200;
+type Greeted = Stream & GreetedStream;
+type QueueOptions = Pick<SessionQueueDeps<Greeted>, "settings" | "log">;
+
+/** The list of masters is sent to this many streams in one turn of the event loop (13.8). */
+const STREAMS_PER_TURN = 200;
 
 const LINK_REPORT_PAUSE_MS = 1_000;
 
@@ -82,9 +85,10 @@ export class AgentSessions {
   #masters: MasterList | undefined;
   /** Size of all lists that came in parts and are not finished. */
   #listed = 0;
-  #greetedCount = 0;
-  /** Set while a new leadership is still opening sessions for the existing streams. It resolves when that ends. */
-  #opening: PromiseWithResolvers<void> | undefined;
+  readonly #greetedStreams = new GreetedStreams<Greeted>();
+  readonly #queueOptions: QueueOptions;
+  /** Set while this master leads. */
+  #queue: SessionQueue<Greeted> | undefined;
   #cancelSweep = (): void => {};
   readonly #clock: Clock;
   readonly #hostAccess: HostAccessFeed<Stream>;
@@ -93,7 +97,14 @@ export class AgentSessions {
 
   readonly #revocations: RevocationFeed | undefined;
 
-  constructor(numbers: Numbers, policy: Policy = {}, revocations?: RevocationFeed, clock: Clock = systemClock) {
+  constructor(
+    numbers: Numbers,
+    policy: Policy = {},
+    revocations?: RevocationFeed,
+    clock: Clock = systemClock,
+    queueOptions: QueueOptions = { settings: defaultSessionQueue, log: undefined },
+  ) {
+    this.#queueOptions = queueOptions;
     this.#clock = clock;
     this.#revocations = revocations;
     this.#numbers = numbers;
@@ -118,6 +129,7 @@ export class AgentSessions {
       masters: undefined,
       parts: new HeldParts((bytes) => (this.#listed += bytes)),
       uncounted: 0,
+      hasNews: false,
       ended: false,
     };
     this.#streams.add(stream);
@@ -129,7 +141,12 @@ export class AgentSessions {
 
   begin(leadership: LeadershipAccess): void {
     this.#leadership = leadership;
-    this.#openSessions();
+    this.#openSessions(leadership);
+  }
+
+  /** Opens an agent's session now, if its stream still waits for one (5.3). */
+  want(agentId: string): void {
+    this.#queue?.want(agentId);
   }
 
   end(): void {
@@ -137,7 +154,8 @@ export class AgentSessions {
     this.#hostAccess.clear();
     this.#bySession.clear();
     for (const stream of this.#streams) stream.session = 0;
-    this.#finishOpening();
+    this.#queue?.stop();
+    this.#queue = undefined;
     this.#announceNewMasters();
   }
 
@@ -145,7 +163,7 @@ export class AgentSessions {
   restart(): void {
     this.#hostAccess.clear();
     this.#bySession.clear();
-    this.#openSessions();
+    this.#openSessions(this.#leadership!);
   }
 
   /** Agents are not notified of a new leader: it sends them `lead` itself. They only need to have a stream to it. */
@@ -193,38 +211,35 @@ export class AgentSessions {
 
   /** Greeted streams: what this master can reach (2.16). */
   get connected(): number {
-    return this.#greetedCount;
+    return this.#greetedStreams.size;
   }
 
-  #openSessions(): void {
-    this.#opening ??= Promise.withResolvers();
-    this.#sweep(
-      (stream, greeting) => this.#admit(stream, greeting),
-      () => this.#finishOpening(),
-    );
-  }
-
-  #finishOpening(): void {
-    this.#opening?.resolve();
-    this.#opening = undefined;
+  #openSessions(leadership: LeadershipAccess): void {
+    this.#cancelSweep();
+    this.#queue?.stop();
+    this.#queue = new SessionQueue({
+      ...this.#queueOptions,
+      streams: this.#greetedStreams,
+      directory: leadership.agents,
+      clock: this.#clock,
+      queuedHandshakes: leadership.queuedHandshakes,
+      hasSession: (stream) => this.#bySession.has(stream.session),
+      openSession: (stream) => this.#admit(stream, stream.greeting),
+      onBacklog: (on) => leadership.deliver({ kind: "streamsWaiting", on }),
+    });
+    this.#queue.start();
   }
 
   /** Sends the list of masters on the streams whose last list lacked one of them, because that master may be the next leader (2.21). */
   #announceNewMasters(): void {
-    this.#sweep((stream) => {
-      if (this.#masters?.masters.some(({ address }) => !isListed(address, stream.masters)) === true) this.#tellMasters(stream);
-    });
-  }
-
-  /** Visits every greeted stream, the first ones immediately and the others in later turns. It replaces a sweep in progress. */
-  #sweep(visit: (stream: Stream, greeting: Greeting) => void, onDone?: () => void): void {
     this.#cancelSweep();
     const remaining = this.#streams.values();
     const turn = (): void => {
       for (let count = 0; count < STREAMS_PER_TURN; count += 1) {
         const stream = remaining.next().value;
-        if (stream === undefined) return onDone?.();
-        if (stream.greeting !== undefined) visit(stream, stream.greeting);
+        if (stream === undefined) return;
+        const lacksMaster = this.#masters?.masters.some(({ address }) => !isListed(address, stream.masters)) === true;
+        if (lacksMaster && isGreeted(stream)) this.#tellMasters(stream);
       }
       this.#cancelSweep = this.#clock.after(0, turn);
     };
@@ -232,22 +247,9 @@ export class AgentSessions {
   }
 
   #receiveBatch(stream: Stream, messages: readonly AgentMessage[], bytes: number): Promise<void> | undefined {
-    const opening = this.#opening?.promise;
-    if (opening !== undefined && messages.some((message) => this.#needsAllSessions(stream, message))) stream.awaited = opening;
-    if (opening !== undefined && stream.awaited === opening) return opening.then(() => this.#receiveBatch(stream, messages, bytes));
     stream.uncounted = bytes;
     for (const message of messages) if (!stream.ended) this.#receive(stream, message, bytes / messages.length);
-    return stream.ended ? undefined : this.#leadership?.room("words", stream.session);
-  }
-
-  /**
-   * Whether a message must wait until every existing stream has its session. A clone must not be judged before the leader knows
-   * the stream of the original (8.6), so only the process that the registry records for an agent may report earlier.
-   */
-  #needsAllSessions(stream: Stream, { body }: AgentMessage): boolean {
-    // Sessions are numbered in the order of their streams, so a new stream comes last.
-    if (this.#bySession.get(stream.session) !== stream) return true;
-    return body?.$case === "report" && this.#leadership?.isFromRecordedProcess?.(body.value) !== true;
+    return this.#bySession.has(stream.session) ? this.#leadership?.room("words", stream.session) : undefined;
   }
 
   #receive(stream: Stream, message: AgentMessage, bytes: number): void {
@@ -255,8 +257,10 @@ export class AgentSessions {
     if (body === undefined) return;
     if (body.$case === "greeting") return this.#greeted(stream, body.value);
     if (body.$case === "linkReport") return this.#receiveLinkReport(stream, body.value);
+    if (body.$case === "knock") return this.#knocked(stream, body.value.hasNews);
     // Words of another session, or to a master that no longer leads, are nobody's.
-    if (this.#leadership === undefined || message.session !== stream.session) return;
+    if (this.#leadership === undefined || this.#bySession.get(message.session) !== stream) return;
+    if (body.$case === "report" && isGreeted(stream)) this.#queue?.beforeReport(stream, body.value);
     if (body.$case === "heldPart") {
       const bytes = stream.uncounted;
       stream.uncounted = 0;
@@ -292,14 +296,22 @@ export class AgentSessions {
   /** Once: each greeting opens a session past the bound of the mailbox. */
   #greeted(stream: Stream, greeting: Greeting): void {
     if (stream.greeting !== undefined) return this.#close(stream, "greeted twice");
-    stream.greeting = greeting;
-    this.#greetedCount += 1;
+    const greeted = Object.assign(stream, { greeting });
+    this.#greetedStreams.add(greeted);
+    this.#greetedStreams.setKnocking(greeted, stream.hasNews);
     const { revocations: known } = greeting;
     stream.stopRevocations =
       known && this.#revocations?.follow(known, (value) => stream.sink.send({ body: { $case: "revocations", value } }, nobody));
-    if (this.#leadership === undefined) return this.#sayStandby(stream);
-    this.#admit(stream, greeting);
+    if (this.#queue === undefined) return this.#sayStandby(stream);
+    this.#queue.add(greeted);
     this.#tellMasters(stream);
+  }
+
+  #knocked(stream: Stream, hasNews: boolean): void {
+    stream.hasNews = hasNews;
+    if (!isGreeted(stream)) return;
+    this.#greetedStreams.setKnocking(stream, hasNews);
+    if (hasNews) this.#queue?.add(stream);
   }
 
   #admit(stream: Stream, greeting: Greeting): void {
@@ -351,7 +363,10 @@ export class AgentSessions {
   #forget(stream: Stream): void {
     if (stream.ended) return;
     stream.ended = true;
-    if (stream.greeting !== undefined) this.#greetedCount -= 1;
+    if (isGreeted(stream)) {
+      this.#greetedStreams.delete(stream);
+      this.#queue?.delete(stream);
+    }
     stream.stopRevocations?.();
     stream.parts.clear();
     this.#streams.delete(stream);
@@ -363,6 +378,10 @@ export class AgentSessions {
 }
 
 const nobody: BatchFence = Object.freeze({ clusterId: "", epoch: undefined, session: 0 });
+
+function isGreeted(stream: Stream): stream is Greeted {
+  return stream.greeting !== undefined;
+}
 
 function isListed(address: string, list: MasterList | undefined): boolean {
   return list?.masters.some((master) => master.address === address) === true;

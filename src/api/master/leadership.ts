@@ -1,7 +1,8 @@
 import type { Epoch } from "../../util/base/epoch.ts";
 import type { Input, SessionId, SubscriptionId } from "../../core/master/step/input.ts";
-import type { Report } from "../../wire/gen/mesarch/v1/agents.ts";
-import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
+import type { Caller } from "../../core/model/access/caller.ts";
+import type { Greeting, Report } from "../../wire/gen/mesarch/v1/agents.ts";
+import type { BatchMark, Incarnation } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { HostAccess } from "../../wire/gen/mesarch/v1/network.ts";
 import type { ServiceDns, ServicesInstances } from "../../wire/gen/mesarch/v1/service_dns.ts";
 import type { Address } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -20,14 +21,28 @@ export interface LeadershipAccess {
   readonly hostAccess?: () => HostAccess;
   /** Returns the revision of the tables, or undefined while a write or a transaction is pending. */
   readonly settledRevision?: () => number | undefined;
-  /** Whether a report names the incarnation that the registry has for its agent, so that it cannot displace that process (8.6). */
-  readonly isFromRecordedProcess?: (report: Report) => boolean;
+  readonly agents: AgentDirectory;
+  /** The number of openings of sessions and reports that wait in the inbox. */
+  readonly queuedHandshakes: () => number;
   /** `bytes`: what it takes, on the wire or in memory. False when the master cannot take it now: answer 503. */
   submit(input: Input, bytes?: number): boolean;
   /** For what must not be refused. */
   deliver(input: Input): void;
   /** To be asked after each message of a connection: undefined, or what resolves when more of it is to be read (3.18). */
   room(share: "calls" | "words", of: SessionId | SubscriptionId): Promise<void> | undefined;
+}
+
+/** `pending`: the registry has work for the agent. `reserved`: some of its reserved resources are unused. */
+export type AgentNeed = "pending" | "reserved" | "idle";
+
+/** What the registry knows about agents whose sessions are not open yet (5.3). The id of an unknown agent is empty. */
+export interface AgentDirectory {
+  readonly idOfGreeting: (greeting: Greeting) => string;
+  readonly idOfReport: (report: Report) => string;
+  readonly incarnationOf: (agentId: string) => Incarnation | undefined;
+  /** Whether the caller's principal may act as this agent (8.13). */
+  readonly mayClaim: (caller: Caller, agentId: string) => boolean;
+  readonly needOf: (greeting: Greeting, caller: Caller) => AgentNeed;
 }
 
 /** Where the leader is, as far as this master knows. */

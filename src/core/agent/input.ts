@@ -58,6 +58,8 @@ export type Input =
   /** The runs of earlier agents that this host still has (8.20). */
   | { readonly kind: "leftovers"; readonly runs: readonly LeftoverRun[] }
   | { readonly kind: "subnetLost"; readonly subnet: number }
+  /** The host has a fault or a failed disk, or no longer has one (8.17). */
+  | { readonly kind: "fault"; readonly on: boolean }
   /** The time until the cloud stops this host, or undefined if there is no preemption notice. */
   | { readonly kind: "preemption"; readonly remainingMs: number | undefined }
   | { readonly kind: "storage"; readonly storage: Storage }

@@ -7,6 +7,7 @@ import { mustSubscribe } from "./executor/session.ts";
 import { type AgentState, hasProcess, type Run } from "./state.ts";
 import { stateOf } from "./status-stream.ts";
 import { isInUse } from "./operations.ts";
+import { hasNews } from "./knock.ts";
 
 /** Each violation as a sentence; none if all is well. */
 export function violations(state: Readonly<AgentState>): string[] {
@@ -57,6 +58,7 @@ export function violations(state: Readonly<AgentState>): string[] {
     expect(!isStarted || !isInUse(state, changes.destroy), `operation ${uuid} destroys a volume that is in use (15.4)`);
   }
   expect(state.leader === undefined || state.links.has(state.leader.link), "the leader's link is not open");
+  expect(state.links.size === 0 || hasNews(state) === state.isKnocking || state.deadlines.has("knock"), "a knock is neither current nor due (5.3)");
   return found;
 }
 

@@ -16,6 +16,7 @@ import { handleExecutorCall, closed, replayDue, subscribed } from "./executor/se
 import { fold, snapshot } from "./fold.ts";
 import { imageAwaited } from "./image-wait.ts";
 import type { Input } from "./input.ts";
+import { reviewKnock, updateKnock } from "./knock.ts";
 import { killer, resumeLaunches } from "./launches.ts";
 import { leftoversChanged } from "./leftovers.ts";
 import { startVolumeChanges, volumesChanged } from "./operations.ts";
@@ -61,6 +62,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   leftovers: (state, step, { runs }) => leftoversChanged(state, step, runs),
   subnetLost: (state, step, { subnet }) => subnetLost(state, step, subnet),
   preemption: (state, step, { remainingMs }) => preemptionChanged(state, step, remainingMs),
+  fault: (state, step, { on }) => faultChanged(state, step, on),
   storage: (state, step, { storage }) => storageChanged(state, step, storage),
   deadline: (state, step) => due(state, step),
 };
@@ -97,6 +99,9 @@ export class AgentMachine {
       links: new Map(),
       leader: undefined,
       confirmedOnce: false,
+      isKnocking: false,
+      hasFault: false,
+      hasDroppedMessage: false,
       storage: "good",
       messages: { valid: 0, invalid: 0 },
       leftovers: [],
@@ -146,6 +151,12 @@ function started(state: AgentState, step: Step, { runs, evicted = [] }: Extract<
   }
   for (const eviction of evicted) recordEviction(state, step, eviction);
   recover(state, step, runs);
+  reviewKnock(state, step);
+}
+
+function faultChanged(state: AgentState, step: Step, on: boolean): void {
+  state.hasFault = on;
+  reviewKnock(state, step);
 }
 
 function storageChanged(state: AgentState, step: Step, storage: AgentState["storage"]): void {
@@ -155,6 +166,7 @@ function storageChanged(state: AgentState, step: Step, storage: AgentState["stor
 }
 
 const deadlines: { readonly [K in DeadlineKind]: (state: AgentState, step: Step, id: string) => void } = {
+  knock: updateKnock,
   ping: pingDue,
   report: reportDue,
   run: runDue,

@@ -62,7 +62,7 @@ export function isUnfenced(output: Output): boolean {
     output.kind === "check" ||
     output.kind === "scan" ||
     output.kind === "acknowledged" ||
-    (output.kind === "say" && output.message.body?.$case === "pong")
+    (output.kind === "say" && (output.message.body?.$case === "pong" || output.message.body?.$case === "knock"))
   );
 }
 

@@ -1,4 +1,5 @@
 /** Reports to the leader whether the cloud is about to stop this host (17.7). The notice is not journaled: a new process reads it again. */
+import { reviewKnock } from "./knock.ts";
 import type { AgentState } from "./state.ts";
 import type { Step } from "./step.ts";
 
@@ -8,6 +9,7 @@ const SHUTDOWN_MS = 15_000;
 export function preemptionChanged(state: AgentState, step: Step, remainingMs: number | undefined): void {
   state.preemption = { killAt: remainingMs === undefined ? undefined : step.now + remainingMs - SHUTDOWN_MS };
   reportPreemption(state, step);
+  reviewKnock(state, step);
 }
 
 /** Sends nothing unless the agent watches for notices and has read the metadata once. */

@@ -10,6 +10,7 @@ import { Refusal_Kind as Kind } from "../../wire/gen/mesarch/v1/agents.ts";
 import { endHold, repeatStatuses } from "./checks.ts";
 import { deliverTasks, deliverFrameworkMessage } from "./executor/session.ts";
 import type { LinkId } from "./input.ts";
+import { reviewKnock, sendKnock } from "./knock.ts";
 import { kill, launch, settle } from "./launches.ts";
 import { endLeftovers, reportLeftovers } from "./leftovers.ts";
 import { receiveOperation } from "./operations.ts";
@@ -64,11 +65,14 @@ const BEFORE_CONFIRM: ReadonlySet<Order["$case"]> = new Set(["listWanted", "conf
 export function linkOpened(state: AgentState, step: Step, link: LinkId): void {
   state.links.set(link, 0);
   step.say(link, 0, { $case: "greeting", value: greetingOf(state) });
+  if (state.isKnocking) sendKnock(state, step, link);
 }
 
-export function linkClosed(state: AgentState, _step: Step, link: LinkId): void {
+export function linkClosed(state: AgentState, step: Step, link: LinkId): void {
   state.links.delete(link);
-  if (state.leader?.link === link) dropLeader(state);
+  if (state.leader?.link !== link) return;
+  dropLeader(state);
+  reviewKnock(state, step);
 }
 
 export function fromMaster(state: AgentState, step: Step, link: LinkId, batch: MasterBatch): void {
@@ -90,6 +94,7 @@ export function pingDue(state: AgentState, step: Step): void {
   if (due > step.now) return state.deadlines.set("ping", due);
   dropLeader(state);
   step.output({ kind: "closeLink", link: leader.link, reason: `nothing heard for ${leader.pingTimeoutMs} ms` });
+  reviewKnock(state, step);
 }
 
 export function reportDue(state: AgentState, step: Step): void {
@@ -179,6 +184,8 @@ function confirm(state: AgentState, step: Step, { agentId, term }: Confirm, lead
   leader.confirmed = true;
   leader.term = term;
   state.confirmedOnce = true;
+  state.hasDroppedMessage = false;
+  if (state.isKnocking) reviewKnock(state, step);
   reportPreemption(state, step);
   sayHeads(state, step);
   for (const run of state.connections.values()) deliverTasks(state, step, run);

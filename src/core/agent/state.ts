@@ -157,8 +157,8 @@ export interface Leader {
 export type CheckKind = "check" | "health";
 
 /** What can be due: for the session with the leader, for a run or its executor by its id, for the updates and checks of a launch. */
-export type DeadlineKind = "ping" | "report" | "run" | "retry" | "executor" | "replay" | "scan" | CheckKind;
-type DeadlineKey = "ping" | "report" | `${"run" | "retry" | "executor" | "replay" | "scan" | CheckKind}/${string}`;
+export type DeadlineKind = "knock" | "ping" | "report" | "run" | "retry" | "executor" | "replay" | "scan" | CheckKind;
+type DeadlineKey = "knock" | "ping" | "report" | `${"run" | "retry" | "executor" | "replay" | "scan" | CheckKind}/${string}`;
 
 export interface AgentState {
   readonly settings: AgentSettings;
@@ -197,6 +197,12 @@ export interface AgentState {
   leader: Leader | undefined;
   /** A session of this process was confirmed in the present generation: reports are digests from now on (9.3). */
   confirmedOnce: boolean;
+  /** Whether all masters were last told that this agent has news (5.3). */
+  isKnocking: boolean;
+  /** Whether the host has a fault or a failed disk (8.17). */
+  hasFault: boolean;
+  /** Whether an executor's message was dropped since the last session. The executor is likely to send another. */
+  hasDroppedMessage: boolean;
   storage: Storage;
   /** Since this process started: what frameworks and their executors said to each other, as far as it was passed on. */
   readonly messages: { valid: number; invalid: number };

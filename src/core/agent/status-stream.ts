@@ -10,6 +10,7 @@ import { TaskState, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import { isHolding, withHold } from "./address-holds.ts";
 import { supersededBy } from "./backlog.ts";
 import { withCopyReport } from "./copy-label.ts";
+import { reviewKnock } from "./knock.ts";
 import { hasNetworks } from "./networks.ts";
 import { type AgentState, type AgentTask, idOf, latestUpdate } from "./state.ts";
 import { type Verdict, statusOf } from "./statuses.ts";
@@ -41,6 +42,7 @@ export function addUpdate(state: AgentState, step: Step, task: AgentTask, given:
     if (hasNetworks(task.accepted)) step.output({ kind: "freeNetworks", runId: task.run.id });
     if (isHolding(task.run)) step.output({ kind: "collect", runId: task.run.id, last: task.accepted });
   }
+  reviewKnock(state, step);
   if (task.updates.length === 1) sayHead(state, step, task);
   // An end behind an unacknowledged head frees resources as soon as the head is said again with it.
   else if (isTerminal(status.state)) {
@@ -95,6 +97,7 @@ export function acknowledge(state: AgentState, step: Step, { launchId, uuid }: A
   if (task === undefined || head === undefined || !sameBytes(head.status?.uuid, uuid)) return;
   if (isTerminal(stateOf(head))) return forget(state, step, task);
   step.journal({ $case: "acknowledged", value: { launchId, uuid } });
+  if (state.isKnocking) reviewKnock(state, step);
   state.deadlines.clear(`retry/${launchId}`);
   sayHeadAfresh(state, step, task);
 }
@@ -105,6 +108,7 @@ export function forget(state: AgentState, step: Step, task: AgentTask): void {
   const { run } = task;
   const isCollected = isHolding(run);
   step.journal({ $case: "forgotten", value: { launchId } });
+  if (state.isKnocking) reviewKnock(state, step);
   state.deadlines.clear(`retry/${launchId}`);
   sayForgotten(state, step, launchId);
   if (state.runs.has(run.id)) return;

@@ -12,7 +12,6 @@ import * as maintenance from "./maintenance/review.ts";
 import * as offers from "./offers/offers.ts";
 import * as feedback from "./operations/feedback.ts";
 import * as operations from "./operations/delivery.ts";
-import * as pacing from "./agents/pacing.ts";
 import * as prune from "./upkeep/prune.ts";
 import * as settled from "./tasks/ended-by-master.ts";
 import * as standbys from "./stores/standbys.ts";
@@ -63,7 +62,6 @@ const table: { readonly [K in ClusterDeadline | OwnedDeadline]: Handler } = {
   preempt: searchDue,
   probe: agents.probeOverdue,
   prune: prune.due,
-  report: pacing.reportOverdue,
   resend: updates.resendDue,
   standby: standbys.due,
   review: maintenance.timerDue,

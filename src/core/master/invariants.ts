@@ -110,7 +110,7 @@ function checkTaskCounts(tables: Tables, report: Report): void {
 }
 
 function checkStreams(state: MasterState, report: Report): void {
-  const { agents, deadlines, pacing, endingsTold, tables } = state;
+  const { agents, deadlines, endingsTold, tables } = state;
   for (const [id, stream] of agents.confirmed) {
     report("13.4 an agent's confirmed stream is open", agents.open.get(stream.session) === stream, id);
     report("an agent's confirmed stream claims its id", stream.agentId === id && stream.phase === "confirmed", id);
@@ -125,7 +125,6 @@ function checkStreams(state: MasterState, report: Report): void {
   }
   const contests = [...agents.open.values()].filter(({ contest }) => contest !== undefined);
   for (const { session, agentId } of contests) report("8.6 a contest for an id ends some time", deadlines.has(`probe/${session}`), agentId);
-  report("5.3 no more agents than allowed are led at once", pacing.led.size <= limits.unconfirmedAgents + contests.length, "");
   for (const launchId of endingsTold.waiting.keys()) {
     const record = tables.tasks.get(launchId);
     report("4.5 only what a master ended waits for its framework", record === undefined || isEndedByMaster(tables, record), launchId);

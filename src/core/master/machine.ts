@@ -2,7 +2,6 @@
  * The leading master: `step(input, now)` and `nextDeadline()`, nothing else. Deterministic: the same tables, inputs,
  * times and randomness give the same writes and words.
  */
-import { FairQueue } from "../../util/base/fair-queue.ts";
 import type { Random } from "../../util/base/random.ts";
 import { Allocator } from "../allocator/allocator.ts";
 import { NEWEST_FORMAT } from "../registry/formats.ts";
@@ -69,6 +68,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   call: schedulerCalls.call,
   rest: inSteps.goOn,
   schedulerClosed: instances.streamClosed,
+  streamsWaiting: (state, _tx, { on }) => void (state.hasWaitingStreams = on),
   agentOpened: agents.opened,
   agentReport: agents.reported,
   agentUpdate: updates.received,
@@ -169,7 +169,7 @@ export class MasterMachine {
       recentLosses: { at: new Map(), away: new Set(), unexcused: new Set() },
       agents: new AgentStreams(),
       listening: new ListeningTime(now),
-      pacing: { withOrders: new FairQueue(), others: new FairQueue(), led: new Set(), offersPausedUntil: now },
+      hasWaitingStreams: false,
       pings: new Pings(settings.hostCheckIntervalMs > 0),
       hosts: new Hosts(),
       agentWatch: new AgentWatch(),

@@ -5,7 +5,6 @@
 import { Mailbox, type MailboxOptions } from "../../util/async/mailbox.ts";
 import type { Input, SessionId, SubscriptionId } from "../../core/master/step/input.ts";
 import { Call_Type } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { HandshakeQueue } from "./handshake-queue.ts";
 import * as turns from "./turns.ts";
 import { type Consumer, Shares } from "../../util/base/shares.ts";
 import { consumerOf } from "../../core/model/bounds/consumer.ts";
@@ -108,29 +107,30 @@ export interface InboxOptions extends MailboxOptions {
 export class Inbox {
   readonly #mailbox: Mailbox<Waiting>;
   readonly #turns: turns.Turns<Waiting>;
-  readonly #handshakes: HandshakeQueue<Waiting>;
   readonly #loads: { readonly calls: Load; readonly words: Load };
   /** Calls of each framework that wait, also those that go first. */
   readonly #calls = new Map<SubscriptionId, number>();
   readonly #queries: Shares;
   /** Taken last. */
   #last: Waiting | undefined;
+  #handshakes = 0;
   #closed = false;
 
   /** `capacity`: inputs of one share that may wait. */
   constructor(options: InboxOptions) {
     this.#turns = new turns.Turns(options.mayBegin, options.mayRefuse);
     this.#mailbox = new Mailbox({ ...options, capacity: Infinity }, this.#turns);
-    this.#handshakes = new HandshakeQueue(
-      (waiting) => void this.#mailbox.deliver(waiting),
-      () => this.#turns.size,
-    );
     this.#queries = new Shares(options.capacity);
     this.#loads = { calls: new Load(options), words: new Load(options) };
   }
 
   get size(): number {
-    return this.#turns.size + this.#handshakes.size;
+    return this.#turns.size;
+  }
+
+  /** The number of queued openings of sessions and reports. The session queue keeps it small (5.3). */
+  get handshakes(): number {
+    return this.#handshakes;
   }
 
   /** `bytes`: what it took on the wire. False, and nothing happens, when too many queries of its caller wait, or all is over. */
@@ -147,7 +147,7 @@ export class Inbox {
     const party = lane !== undefined && "caller" in input ? consumerOf(input.caller).key : undefined;
     const waiting = { input, bytes, load, consumer, lane, party, weight: input.kind === "agentReport" ? REPORT_WEIGHT : 1 };
     if (this.#closed) return false;
-    this.#handshakes.add(waiting);
+    this.#mailbox.deliver(waiting);
     this.#count(waiting, 1);
     if (input.kind === "schedulerClosed") this.#loads.calls.readOn(input.subscription);
     if (input.kind === "agentClosed") this.#loads.words.readOn(input.session);
@@ -186,13 +186,13 @@ export class Inbox {
     const [taken] = this.#mailbox.take(1);
     if (taken === undefined) return undefined;
     this.#last = taken;
-    this.#handshakes.onTaken(taken.input);
     if (taken.consumer !== undefined) this.#queries.release(taken.consumer);
     this.#count(taken, -1);
     return taken.input;
   }
 
   #count({ input, bytes, load }: Waiting, change: 1 | -1): void {
+    if (input.kind === "agentOpened" || input.kind === "agentReport") this.#handshakes += change;
     if (change === 1) load?.add(bytes);
     else load?.remove(bytes);
     const origin = input.kind === "rest" ? input.accept : input;

@@ -96,6 +96,10 @@ export class LeaderLoop {
     return this.#inbox.size;
   }
 
+  get queuedHandshakes(): number {
+    return this.#inbox.handshakes;
+  }
+
   get readOnly(): boolean {
     return this.#fullStore.on;
   }

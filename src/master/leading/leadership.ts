@@ -10,11 +10,11 @@ import type { MesosOperator } from "../../api/master/mesos-operator.ts";
 import type { OperatorCalls } from "../../api/master/operator-calls.ts";
 import type { SchedulerSessions } from "../../api/master/scheduler-sessions.ts";
 import { epochText } from "../../util/base/epoch.ts";
-import { sameContent } from "../../util/base/same-content.ts";
 import { memoized } from "../../util/base/memoized.ts";
 import type { Random } from "../../util/base/random.ts";
 import { type Gap, StallTracker } from "../../core/election/stall-tracker.ts";
 import { ITSELF } from "../../core/model/access/caller.ts";
+import { hostOf } from "../../core/model/network/host-port.ts";
 import type { Output } from "../../core/master/step/output.ts";
 import type { Compatibility } from "../../core/master/step/settings.ts";
 import { NEWEST_FORMAT } from "../../core/registry/formats.ts";
@@ -24,6 +24,7 @@ import type { Telemetry } from "../../telemetry/telemetry.ts";
 import type { OperatorRequest } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { RegistryWriter } from "../registry-writer.ts";
+import { agentDirectory } from "./agent-directory.ts";
 import { BatchMarks } from "./batch-marks.ts";
 import type { Victory } from "../election/campaign.ts";
 import { StallRecord } from "../reporting/stall-record.ts";
@@ -83,6 +84,7 @@ export class Leadership {
   readonly stalls: StallTracker;
   readonly #stallRecord = new StallRecord();
   readonly #followsLongGap: boolean;
+  readonly #previous: KnownCandidate | undefined;
   readonly #deps: LeadershipDeps;
   readonly #marks: BatchMarks;
   readonly #failover: FailoverRecord;
@@ -99,6 +101,7 @@ export class Leadership {
     const beginning = { traceparent: traceparentOfLeadership(epoch, meta.clusterId) };
     const telemetry = deps.telemetry.withLog(deps.telemetry.keepsFailovers ? log.child(() => beginning) : log);
     this.#deps = { ...deps, telemetry };
+    this.#previous = victory.previous;
     this.#marks = new BatchMarks(follower.tables);
     this.#updates = telemetry.enabled ? new UpdateTraces(telemetry, follower.tables, () => clock.wall(), epoch) : undefined;
     const ofQueue = memoized((candidates: readonly KnownCandidate[]) => compatibilityOf(candidates, deps.seal));
@@ -168,6 +171,7 @@ export class Leadership {
     // The takeover path (5.1): agents hear `lead`, clients hear where to go, held calls are served. Nothing else here.
     const access = this.#access();
     doors.agents.begin(access);
+    this.#wantAgentOfPreviousLeader();
     doors.schedulers.begin(access);
     doors.operators.begin(access);
     doors.mesosOperator.begin(access);
@@ -212,6 +216,13 @@ export class Leadership {
     return this.handover.run("stop");
   }
 
+  /** The previous leader's host may have lost power. An unanswered `lead` to an agent there starts the check of that host (5.8). */
+  #wantAgentOfPreviousLeader(): void {
+    const { doors, follower } = this.#deps;
+    const agentIds = this.#previous && follower.tables.agents.byHost.get(hostOf(this.#previous.record.address));
+    for (const agentId of agentIds?.values().take(clusterStoreLimits.agentsPerHost) ?? []) doors.agents.want(agentId);
+  }
+
   #access(): LeadershipAccess {
     const { loop } = this;
     return {
@@ -222,10 +233,8 @@ export class Leadership {
       servicesInstances: () => loop.machine.state.instances.servicesInstances,
       hostAccess: () => loop.machine.state.tables.agents.accessList.current(loop.machine.state.tables.meta).access,
       settledRevision: () => loop.settledRevision,
-      isFromRecordedProcess: ({ agentId, incarnation }) => {
-        const recorded = loop.machine.state.tables.agents.get(agentId)?.incarnation;
-        return recorded !== undefined && sameContent(recorded, incarnation);
-      },
+      agents: agentDirectory(this.#deps.follower.tables, this.#deps.options.machine.policy),
+      queuedHandshakes: () => loop.queuedHandshakes,
       submit: (input, bytes) => loop.submit(input, bytes),
       room: (share, of) => loop.room(share, of),
       deliver: (input) => loop.deliver(input),
@@ -246,6 +255,8 @@ export class Leadership {
       case "closeAgent":
       case "whenRead":
         return doors.agents.say(output);
+      case "wantAgent":
+        return doors.agents.want(output.agentId);
       case "operatorReply":
       case "operatorRefusal":
       case "notice":

@@ -14,6 +14,7 @@ import { telemetryOff } from "../../telemetry/off.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import type { Random } from "../../util/base/random.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
+import { agentDirectory } from "../leading/agent-directory.ts";
 import { BatchMarks } from "../leading/batch-marks.ts";
 import { LeaderLoop } from "../leading/leader-loop.ts";
 import type { MasterOptions } from "../options.ts";
@@ -78,6 +79,8 @@ class WarmUpCluster {
       epoch: loop.epoch,
       clusterId: NAME,
       mark: () => marks.newest(),
+      agents: agentDirectory(this.#tables, {}),
+      queuedHandshakes: () => loop.queuedHandshakes,
       submit: (input, bytes) => loop.submit(input, bytes),
       room: (share, stream) => loop.room(share, stream),
       deliver: (input) => loop.deliver(input),

@@ -15,6 +15,7 @@ import { addUpdate, makeUpdate } from "../status-stream.ts";
 import { dropped, filledIn, KILLED_DURING_LAUNCH } from "../statuses.ts";
 import type { Step } from "../step.ts";
 import { CHUNK_ITEMS, chunkOf, scheduleReplay } from "./replay.ts";
+import { reviewKnock } from "../knock.ts";
 
 type Of<K extends Input["kind"]> = Extract<Input, { kind: K }>;
 
@@ -148,7 +149,10 @@ export function handleExecutorCall(state: AgentState, step: Step, { token, call 
 /** Forwards a message to the executor's framework, if the agent is connected to a leader. */
 function forward(state: AgentState, step: Step, { executor }: Run, data: Uint8Array = new Uint8Array()): void {
   countMessage(state, state.leader !== undefined);
-  if (state.leader === undefined) return;
+  if (state.leader === undefined) {
+    state.hasDroppedMessage = true;
+    return reviewKnock(state, step);
+  }
   const { framework, task } = executor!.accepted;
   const [frameworkId, executorId] = [framework?.id?.value ?? "", task?.executor?.executorId?.value ?? ""];
   step.say(state.leader.link, state.leader.session, { $case: "frameworkMessage", value: { frameworkId, executorId, data } });

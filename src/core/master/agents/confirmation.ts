@@ -5,7 +5,6 @@ import * as delivery from "../tasks/delivery.ts";
 import * as liveness from "./liveness.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as operations from "../operations/delivery.ts";
-import * as pacing from "./pacing.ts";
 import * as reconcile from "../tasks/reconcile.ts";
 import type { Orders } from "./settlement/settle.ts";
 import type { AgentStream, MasterState } from "../state/state.ts";
@@ -44,7 +43,6 @@ export function confirm(
   if (before?.standing?.$case === "unreachableAt") logVerdict(state, tx, agentId, "responding", "the unreachable agent has registered again");
   if (row !== before) notices.agent(state, tx, agentId);
   liveness.noteConfirmed(state, tx);
-  pacing.leave(state, tx, stream);
 }
 
 function carryOut(state: MasterState, tx: Tx, stream: AgentStream, { start, cancel, forget, kill }: Orders): void {

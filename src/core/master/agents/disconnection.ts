@@ -3,14 +3,12 @@ import type { Refusal, Refusal_Kind } from "../../../wire/gen/mesarch/v1/agents.
 import * as allocation from "../offers/allocation.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as offers from "../offers/offers.ts";
-import * as pacing from "./pacing.ts";
 import type { AgentStream, MasterState } from "../state/state.ts";
 import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
 import * as hostChecks from "../hosts/checks.ts";
 
 export function depart(state: MasterState, tx: Tx, stream: AgentStream): void {
-  pacing.leave(state, tx, stream);
   state.deadlines.clear(`probe/${stream.session}`);
   if (state.agents.remove(stream, state.tables.agents.has(stream.agentId))) withdraw(state, tx, stream.agentId);
 }
@@ -30,7 +28,6 @@ function withdraw(state: MasterState, tx: Tx, agentId: string): void {
 export function refuse(state: MasterState, tx: Tx, stream: AgentStream, kind: Refusal_Kind, reason: string, retryMs = 0, details: Pick<Refusal, "isFinal" | "recordedStarts"> = {}): void {
   state.deadlines.clear(`probe/${stream.session}`);
   const wasConfirmed = state.agents.refuse(stream);
-  pacing.leave(state, tx, stream);
   tell(tx, stream, { $case: "refusal", value: { kind, reason, retryMs, ...details } });
   if (wasConfirmed) withdraw(state, tx, stream.agentId);
 }

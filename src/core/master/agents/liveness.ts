@@ -11,13 +11,12 @@ import { afterwards, inSteps } from "../state/in-steps.ts";
 import * as mesosEvents from "../outbound/mesos-events.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as offers from "../offers/offers.ts";
-import { hasConfirmationBacklog } from "../state/confirmation-backlog.ts";
 import * as feedback from "../operations/feedback.ts";
 import * as settled from "../tasks/ended-by-master.ts";
 import { mayRun, toldState } from "../../registry/task-view.ts";
 import { type AgentStream, type MasterState, clusterClock, wallClock, wasLed } from "../state/state.ts";
 import { masterStatus } from "../outbound/task-status.ts";
-import { tell } from "../outbound/to-agent.ts";
+import { tell, wantAgent } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
 import * as hostChecks from "../hosts/checks.ts";
 import { applyFault, extendReport } from "../hosts/faults.ts";
@@ -61,9 +60,9 @@ export function pong(
   identity.answered(state, tx, stream, sequence);
 }
 
-/** Deadline `ping`. A stalled leader sends no pings (3.6), and neither does one with a backlog of agents to confirm (5.3). */
+/** Deadline `ping`. A stalled leader sends no pings (3.6). */
 export function pingDue(state: MasterState, tx: Tx): void {
-  if (state.stalled || hasConfirmationBacklog(state, tx.now)) return scheduleTurn(state, tx.now);
+  if (state.stalled) return scheduleTurn(state, tx.now);
   const { pings, listening } = state;
   const streams = pings.nextTurn(state.agents.open);
   scheduleTurn(state, tx.now);
@@ -109,12 +108,21 @@ export function silenceDue(state: MasterState, tx: Tx, agentId: string): void {
   // Not before the next millisecond: what is left may be a rounding error, and would be due at once, again and again.
   if (left > 0 && !state.stalled) return reviewAfter(Math.max(1, left));
   if (state.stalled || state.isOutreached) return reviewAfter(agentPingIntervalMs);
+  if (mayAwaitSession(state, agentId, tx.now)) {
+    wantAgent(state, tx, agentId);
+    return reviewAfter(agentPingIntervalMs);
+  }
   const delayMs = state.readOnly === "" ? brakeMs(state, tx) : agentPingIntervalMs;
   if (delayMs === 0) return declareUnreachable(state, tx, agentId, row);
   reviewAfter(delayMs);
   if (leftUnheard > 0) return;
   const obstacle = state.readOnly || "too many agents were lost at the same time";
   beginSilence(state, tx, agentId, "overdue", `${timeoutReason(state)}; it is not marked unreachable yet, because ${obstacle}`);
+}
+
+/** An agent cannot be heard before its session opens. So while streams wait, one that was never heard gets a second window (5.3). */
+function mayAwaitSession({ hasWaitingStreams, agents, listening, settings }: MasterState, agentId: string, now: number): boolean {
+  return hasWaitingStreams && agents.lastHeard(agentId) === 0 && listening.at(now) < 2 * settings.agentPingTimeoutMs;
 }
 
 /** Milliseconds until one more agent may be declared unreachable; 0: now. */

@@ -17,6 +17,7 @@ import { Resources } from "../../model/resources/resources.ts";
 import { roleError } from "../../model/offers/roles.ts";
 import * as declinedClaims from "../offers/declined-claims.ts";
 import * as holds from "../offers/holds.ts";
+import { wantAgent } from "../outbound/to-agent.ts";
 import type { Claim } from "../state/claims.ts";
 import type { MasterState, Subscription } from "../state/state.ts";
 import type { Answer } from "../step/output.ts";
@@ -42,6 +43,7 @@ export function replaceClaims(state: MasterState, tx: Tx, subscription: Subscrip
   declinedClaims.prune(state, tx, frameworkId);
   claims.ranking = undefined;
   for (const [id, earlier] of before?.byId ?? []) releaseIfUnwanted(state, now, id, earlier);
+  for (const claim of new Set(byId.values())) wantAgent(state, tx, claim.message.agentId?.value ?? "");
   deadlines.setEarlier("claims", now);
   return rejection;
 }

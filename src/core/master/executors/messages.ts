@@ -5,7 +5,7 @@ import { INVENTORY_EXECUTOR } from "../../model/set-inventory.ts";
 import { inSteps, ITEMS_AT_ONCE } from "../state/in-steps.ts";
 import type { Input } from "../step/input.ts";
 import { type Subscription, type MasterState, confirmedStream } from "../state/state.ts";
-import { tell } from "../outbound/to-agent.ts";
+import { tell, wantAgent } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
 
 /** What a leader copies and sends in one step. */
@@ -16,8 +16,9 @@ export function toExecutor(state: MasterState, tx: Tx, { frameworkId }: Subscrip
   const [agentId, executorId] = [call.agentId?.value ?? "", call.executorId?.value ?? ""];
   const session = confirmedStream(state, agentId)?.session;
   const { data = new Uint8Array() } = call;
+  if (session === undefined) return wantAgent(state, tx, agentId);
   // It would end the agent's stream.
-  if (session === undefined || data.length > limits.callBytes) return;
+  if (data.length > limits.callBytes) return;
   const number = data.length > PART_BYTES ? (state.counters.message += 1) : undefined;
   const starts = Array.from({ length: Math.max(1, Math.ceil(data.length / PART_BYTES)) }, (_, at) => at * PART_BYTES);
   const caller = executorId === INVENTORY_EXECUTOR ? { principal: state.tables.frameworks.get(frameworkId)?.info?.principal ?? "" } : {};

@@ -25,16 +25,22 @@ export function begin(state: MasterState, now: number): void {
 
 /** Deadline `hosts`. */
 export function due(state: MasterState, tx: Tx): void {
-  if (hasConfirmationBacklog(state, tx.now)) return state.deadlines.set("hosts", tx.now + TURN_MS);
-  if (state.hosts.search === "due") return findUnconfirmed(state, tx);
+  const isSearchDue = state.hosts.search === "due";
+  // The search would suspect every agent whose session has not been opened yet.
+  if (isSearchDue && !hasConfirmationBacklog(state, tx.now)) return findUnconfirmed(state, tx);
+  if (isSearchDue || checksHosts(state.settings)) state.deadlines.set("hosts", tx.now + TURN_MS);
   if (!checksHosts(state.settings)) return;
-  state.deadlines.set("hosts", tx.now + TURN_MS);
   findLatePongs(state, tx);
   startProbes(state, tx);
 }
 
 export function pinged({ hosts, settings }: MasterState, agentId: string, now: number): void {
   if (checksHosts(settings) && !hosts.pinged.has(agentId)) hosts.pinged.set(agentId, now);
+}
+
+/** Until the search for unconfirmed agents has run, `lead` counts as a ping. So a dead host is probed once its turn has come (5.3). */
+export function led(state: MasterState, agentId: string, now: number): void {
+  if (state.hosts.search === "due" && !state.agents.confirmed.has(agentId)) pinged(state, agentId, now);
 }
 
 export function confirmed(state: MasterState, tx: Tx, stream: AgentStream): void {
@@ -69,7 +75,8 @@ function findUnconfirmed(state: MasterState, tx: Tx): void {
   const { hosts, agents, tables } = state;
   hosts.search = "running";
   inSteps(state, tx, tables.agents.keys(), (next, agentId) => {
-    if (agents.confirmed.has(agentId) || hosts.suspects.has(agentId) || !isRegistered(state, agentId)) return;
+    const hasDisconnected = hosts.suspects.has(agentId) && agents.isLost(agentId);
+    if (agents.confirmed.has(agentId) || hasDisconnected || !isRegistered(state, agentId)) return;
     hosts.unconfirmed.add(agentId);
     suspect(state, agentId, next.now);
   });

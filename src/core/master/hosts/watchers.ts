@@ -21,7 +21,7 @@ export function addWatcher(state: MasterState, subscription: SubscriptionId, now
 }
 
 export function noteChange(state: MasterState, agentId: string, now: number): void {
-  if (state.hosts.watchers.size === 0) return;
+  if (state.hosts.watchers.size === 0 && !state.hasWaitingStreams) return;
   state.hosts.changed.add(agentId);
   state.deadlines.setEarlier("hostEvents", now + BATCH_MS);
 }
@@ -30,7 +30,7 @@ export function noteChange(state: MasterState, agentId: string, now: number): vo
 export function due(state: MasterState, tx: Tx): void {
   const { hosts, subscriptions } = state;
   // The list is not complete before the search has ended, which sets this deadline again.
-  if (hosts.search !== "done") return;
+  if (hosts.search !== "done") return sendEarlyChanges(state, tx);
   for (const watcher of hosts.watchers) if (!subscriptions.byId.has(watcher)) hosts.watchers.delete(watcher);
   if (hosts.changed.size > 0) send(state, tx, [...hosts.watchers], [...hosts.changed], false);
   hosts.changed.clear();
@@ -38,6 +38,14 @@ export function due(state: MasterState, tx: Tx): void {
     send(state, tx, [...hosts.newWatchers], [...hosts.unconfirmed.union(hosts.silences).union(hosts.diskReports)], true);
   for (const watcher of hosts.newWatchers) hosts.watchers.add(watcher);
   hosts.newWatchers.clear();
+}
+
+/** In a large cluster the search waits for seconds (5.3), so the verdicts of that time precede the list. */
+function sendEarlyChanges(state: MasterState, tx: Tx): void {
+  const { changed, newWatchers } = state.hosts;
+  if (changed.size === 0 || newWatchers.size === 0) return;
+  send(state, tx, [...newWatchers], [...changed], false);
+  changed.clear();
 }
 
 /** Each event has the states at the time of its own step, so a long list never overwrites a newer change. */

@@ -11,6 +11,7 @@ import * as liveness from "../agents/liveness.ts";
 import * as agents from "../agents/sessions.ts";
 import { setEmptied } from "../outbound/agent-events.ts";
 import * as notices from "../outbound/operator-events.ts";
+import { wantAgent } from "../outbound/to-agent.ts";
 import { inSteps } from "../state/in-steps.ts";
 import { type MasterState, whenClockShows } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
@@ -149,6 +150,7 @@ function conclude(state: MasterState, tx: Tx, agentId: string, agent: AgentRecor
     return putAgent(state, tx, agentId, { ...agent, drain: { ...drain, drained: false, killAt: drain.safe && NEVER } });
   }
   if (!isDown && (drain === undefined || (drain.drained && !drain.markGone))) return;
+  wantAgent(state, tx, agentId);
   if (!isVacated(state, agentId, agent)) return reviewAt(state, agentId, isRegistered ? tx.now + POLL_MS : Infinity);
   if (drain?.drained === false) putAgent(state, tx, agentId, { ...agent, drain: { ...drain, drained: true, killAt: undefined } });
   else if (drain?.markGone === true) agents.markGone(state, tx, agentId);

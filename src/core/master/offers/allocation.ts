@@ -17,7 +17,6 @@ import { rolesOf } from "../../model/framework-info.ts";
 import { factsOf } from "../../model/offers/offer-constraints.ts";
 import { readOfferFilters } from "../../model/offers/offer-filters.ts";
 import * as offers from "./offers.ts";
-import { hasConfirmationBacklog } from "../state/confirmation-backlog.ts";
 import { type MasterState, type Subscription, confirmedStream } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 import * as holds from "./holds.ts";
@@ -26,9 +25,6 @@ export { request };
 
 /** Clients that one step of a pass looks at; one that is longer goes on in the next (13.8). */
 const CLIENTS_AT_ONCE = 12_500;
-/** While a new leader has a backlog of agents to confirm, it makes 250 offers a second, about 25 at a time (5.3). */
-const THROTTLED_OFFER_MS = 4;
-const THROTTLED_CLIENTS_AT_ONCE = CLIENTS_AT_ONCE / 10;
 
 /** Holder, for the allocator, of what runs on an agent without a row (9.3). No framework id is empty. */
 const STRANGER = "";
@@ -56,13 +52,9 @@ function applyQuotas({ allocator, tables }: MasterState): void {
 /** The deadline `allocate`. No offers while mute or read-only (3.5, 3.6): whoever ends that requests again. */
 export function due(state: MasterState, tx: Tx): void {
   if (state.stalled || state.readOnly !== "") return;
-  const { allocator, deadlines, pacing, tallies } = state;
-  const isThrottled = hasConfirmationBacklog(state, tx.now);
-  if (isThrottled && tx.now < pacing.offersPausedUntil) return deadlines.set("allocate", pacing.offersPausedUntil);
+  const { allocator, deadlines, tallies } = state;
   tallies.allocations += 1;
-  const allocations = allocator.allocate(tx.now, isThrottled ? THROTTLED_CLIENTS_AT_ONCE : CLIENTS_AT_ONCE);
-  offers.make(state, tx, allocations);
-  if (isThrottled) pacing.offersPausedUntil = tx.now + allocations.length * THROTTLED_OFFER_MS;
+  offers.make(state, tx, allocator.allocate(tx.now, CLIENTS_AT_ONCE));
   const next = allocator.pending ? tx.now : allocator.nextDeadline();
   if (next !== undefined) deadlines.setEarlier("allocate", next);
 }

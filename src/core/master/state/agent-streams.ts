@@ -56,6 +56,8 @@ export interface AgentStream {
   readonly backlog: Set<string>;
   /** Its tasks may be adopted: the registry is new to this agent, or of a younger generation (9.3). */
   adopting: boolean;
+  /** An agent sends its unacknowledged updates when it is confirmed, so one that has sent none has none to resend (7.1). */
+  hasSentUpdate?: boolean;
   /** Its latest report of the tasks of earlier agents (8.20). */
   leftovers?: readonly LeftoverTasks[];
   network?: NetworkSession | undefined;
@@ -92,12 +94,6 @@ export class AgentStreams {
   readonly #acceptingAnyIssuer = new Set<string>();
   readonly #fillingDisks = new Map<string, readonly DiskSpace[]>();
   readonly #telemetryFailures = new Map<string, string>();
-  #lastConfirmedAt = -Infinity;
-
-  /** When any agent was last confirmed, in monotonic milliseconds. */
-  get lastConfirmedAt(): number {
-    return this.#lastConfirmedAt;
-  }
 
   /** Why the exports of confirmed agents fail, by agent id. They are only shown. */
   get telemetryFailures(): ReadonlyMap<string, string> {
@@ -196,7 +192,6 @@ export class AgentStreams {
   confirm(stream: AgentStream, now: number): void {
     move(stream, "confirmed", stream.contest);
     stream.confirmedAt = now;
-    this.#lastConfirmedAt = now;
     stream.adopting = false;
     this.#confirmed.set(stream.agentId, stream);
     this.#lastHeard.delete(stream.agentId);

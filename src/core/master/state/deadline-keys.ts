@@ -29,7 +29,6 @@ export type OwnedDeadline =
   | "offer"
   | "operations"
   | "probe"
-  | "report"
   | "resend"
   | "review"
   | "standby";

@@ -3,7 +3,6 @@
  * leadership; the next leader rebuilds it from the registry and from what its peers say again (4.4).
  */
 import type { Claimant } from "../../allocator/forecast.ts";
-import type { FairQueue } from "../../../util/base/fair-queue.ts";
 import { type Epoch, epochText } from "../../../util/base/epoch.ts";
 import type { Random } from "../../../util/base/random.ts";
 import { masterInfo } from "../../model/master-info.ts";
@@ -58,16 +57,6 @@ export interface Offer {
   readonly role: string;
   readonly resources: Resources;
   readonly madeAt: number;
-}
-
-/** Streams that wait for `lead`, those with orders to deliver first, and those told it whose verdict is out. */
-export interface Pacing {
-  readonly withOrders: FairQueue<SessionId>;
-  readonly others: FairQueue<SessionId>;
-  /** At most `limits.unconfirmedAgents`. */
-  readonly led: Set<SessionId>;
-  /** During a confirmation backlog, nothing is allocated before this time, in monotonic milliseconds. */
-  offersPausedUntil: number;
 }
 
 /** What was found to be over and still has to leave the registry (4.2). */
@@ -136,8 +125,8 @@ export interface MasterState {
 
   readonly agents: AgentStreams;
   readonly listening: ListeningTime;
-  /** Who is told to lead when (5.3). */
-  readonly pacing: Pacing;
+  /** Whether the shell has streams of agents whose sessions it has not opened yet (5.3). */
+  hasWaitingStreams: boolean;
   readonly pings: Pings;
   readonly hosts: Hosts;
   readonly agentWatch: AgentWatch;

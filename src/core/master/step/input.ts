@@ -80,7 +80,9 @@ export type Input =
     }
   /** The stream of events of a subscription ended. `ours`: we closed it or were stalled. `explicit`: its framework announced the close (10.5). */
   | { readonly kind: "schedulerClosed"; readonly subscription: SubscriptionId; readonly ours: boolean; readonly explicit?: true }
-  /** An agent's stream is open (or was, when this leadership began) and greeted. */
+  /** Streams of agents wait for their sessions, or none waits any more (5.3). */
+  | { readonly kind: "streamsWaiting"; readonly on: boolean }
+  /** The session of a greeted stream begins. */
   | { readonly kind: "agentOpened"; readonly session: SessionId; readonly caller: PlainCaller; readonly greeting: Greeting }
   | { readonly kind: "agentReport"; readonly session: SessionId; readonly report: Report }
   | { readonly kind: "agentUpdate"; readonly session: SessionId; readonly update: TaskUpdate }

@@ -31,6 +31,8 @@ export type Output =
   | { readonly kind: "agent"; readonly session: SessionId; readonly message: MasterMessage }
   /** Requests an `agentRead` input once the agent has read all earlier messages. */
   | { readonly kind: "whenRead"; readonly session: SessionId }
+  /** Requests the session of an agent whose stream may still be waiting for one (5.3). */
+  | { readonly kind: "wantAgent"; readonly agentId: string }
   | { readonly kind: "closeAgent"; readonly session: SessionId; readonly reason: string }
   /** Requests a connection attempt, and a `hostProbed` input with its outcome (5.8). */
   | { readonly kind: "probeHost"; readonly agentId: string; readonly address: string; readonly timeoutMs: number }
@@ -87,7 +89,7 @@ export type Milestone =
  * epoch was elected, which stays true. Offers and rescinds promise nothing: only a committed ACCEPT has an effect.
  */
 export function isUnfenced(output: Output): boolean {
-  if (output.kind === "milestone" || output.kind === "probeHost") return true;
+  if (output.kind === "milestone" || output.kind === "probeHost" || output.kind === "wantAgent") return true;
   if (output.kind === "event") return output.event.type === Event_Type.OFFERS || output.event.type === Event_Type.RESCIND;
   // A 503 means that nothing was done.
   if (output.kind === "reply") return output.code === 503;

@@ -14,7 +14,7 @@ import { inSteps } from "../state/in-steps.ts";
 import type { Input } from "../step/input.ts";
 import { isDeliverable, isFrameworkRemoved, isToBeKilled, mayRun } from "../../registry/task-view.ts";
 import { type AgentStream, type MasterState, confirmedStream } from "../state/state.ts";
-import { tell } from "../outbound/to-agent.ts";
+import { tell, wantAgent } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
 import { versionForLaunch } from "../operations/delivery.ts";
 import { withPriority } from "../../model/offers/priority.ts";
@@ -34,6 +34,7 @@ export function launch(state: MasterState, tx: Tx, record: TaskRecord): void {
 /** A kill that was marked, or follows from another row (6.4). */
 export function kill(state: MasterState, tx: Tx, record: TaskRecord): void {
   const stream = confirmedStream(state, record.agentId);
+  if (stream === undefined) wantAgent(state, tx, record.agentId);
   if (stream !== undefined && mayRun(record)) killOn(state, tx, stream, record);
 }
 

@@ -25,7 +25,7 @@ import { withDrainReason } from "./drain-reason.ts";
 import { markRest } from "./kill.ts";
 import { isFrameworkRemoved, isToBeKilled } from "../../registry/task-view.ts";
 import { type AgentStream, type MasterState, confirmedStream } from "../state/state.ts";
-import { tell } from "../outbound/to-agent.ts";
+import { tell, wantAgent } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
 import { withPreemptionReason } from "./preemption-reason.ts";
 
@@ -41,11 +41,14 @@ const UUID_BYTES = 16;
 /** Tasks whose updates are asked for at once, and the pause to the next: about as many as a leader can book meanwhile. */
 const HEADS_AT_ONCE = 1_000;
 const HEADS_PAUSE_MS = 50;
+/** The cost of skipping an agent, in those tasks. */
+const SKIP_COST = 1 / 16;
 
 /** 7.2. Committed first if it is news, then forwarded; what nobody waits for is acknowledged here. */
 export function received(state: MasterState, tx: Tx, { session, update: sent }: Of<"agentUpdate">): void {
   const stream = currentStream(state, session, tx.now);
   if (stream === undefined || sent.status?.state === undefined) return;
+  stream.hasSentUpdate = true;
   const row = state.tables.tasks.get(sent.launchId);
   if (row === undefined) return withoutRow(state, tx, stream, sent);
   if (row.agentId !== stream.agentId) {
@@ -148,7 +151,8 @@ export function acknowledge(
 ): void {
   const row = state.tables.taskById(ack.frameworkId, ack.taskId);
   const stream = confirmedStream(state, ack.agentId);
-  if (row === undefined || row.agentId !== ack.agentId || stream === undefined) return;
+  if (row === undefined || row.agentId !== ack.agentId) return;
+  if (stream === undefined) return wantAgent(state, tx, ack.agentId);
   tell(tx, stream, { $case: "acknowledge", value: { launchId: row.launchId, uuid: ack.uuid } });
 }
 
@@ -171,8 +175,9 @@ export function resendDue(state: MasterState, tx: Tx, frameworkId: string): void
       continue;
     }
     const stream = confirmedStream(state, agentId);
-    if (stream !== undefined) tell(tx, stream, { $case: "resendUpdates", value: { frameworkId } });
-    heads += tasks.get(agentId) ?? 1;
+    const mayHaveUpdates = stream?.hasSentUpdate === true;
+    if (mayHaveUpdates) tell(tx, stream, { $case: "resendUpdates", value: { frameworkId } });
+    heads += mayHaveUpdates ? (tasks.get(agentId) ?? 1) : SKIP_COST;
   }
   deadlines.set(`resend/${frameworkId}`, tx.now + HEADS_PAUSE_MS);
 }

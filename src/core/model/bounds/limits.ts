@@ -148,8 +148,6 @@ export const limits = Object.freeze({
   idleAgents: 1_000,
   /** Launches said to an agent before it has taken those before: half of `streamQueueBytes`. */
   deliveryBytes: 4 * 1024 * 1024,
-  /** Agents told `lead` and not yet confirmed (5.3). */
-  unconfirmedAgents: 500,
   /** Connection attempts to hosts that a master makes at one time. Each takes a file descriptor, and a place in heartbeats (5.8). */
   hostProbes: 256,
   /** Outstanding offers of one framework, and how many of them operators are shown with it: it is one message. */

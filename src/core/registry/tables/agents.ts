@@ -1,3 +1,4 @@
+import type { Greeting } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { hostOf } from "../../model/network/host-port.ts";
 import { RoleConsumption } from "../../model/offers/role-consumption.ts";
@@ -44,6 +45,8 @@ export class AgentTable extends OrderedRows<AgentRecord> {
   readonly byHost = new Map<string, Set<string>>();
   /** Registration nonce to agent id (8.7). */
   readonly #nonces = new Map<string, string>();
+  /** The nonce of the recorded incarnation to agent id. */
+  readonly #incarnations = new Map<string, string>();
 
   override apply(id: string, record: AgentRecord | undefined): AgentRecord | undefined {
     const before = super.apply(id, record);
@@ -69,12 +72,18 @@ export class AgentTable extends OrderedRows<AgentRecord> {
     if (is !== undefined) count(this.drains, is, 1);
     reindex(this.byPrincipal, id, before?.principal, record?.principal);
     reindex(this.byHost, id, registeredHost(before), registeredHost(record));
-    if (before?.registrationNonce !== record?.registrationNonce) this.#renameNonce(id, before, record);
+    renameNonce(this.#nonces, id, before?.registrationNonce, record?.registrationNonce);
+    renameNonce(this.#incarnations, id, before?.incarnation?.nonce, record?.incarnation?.nonce);
     return before;
   }
 
   byNonce(nonce: string): string | undefined {
     return this.#nonces.get(nonce);
+  }
+
+  /** The id that a greeting claims, or "". A stream that is older than its agent's registration is known by its incarnation (8.6). */
+  idOf({ agentId, incarnation }: Greeting): string {
+    return agentId || (this.#incarnations.get(incarnation?.nonce ?? "") ?? "");
   }
 
   #countTotal(before: AgentRecord | undefined, after: AgentRecord | undefined): void {
@@ -94,14 +103,13 @@ export class AgentTable extends OrderedRows<AgentRecord> {
       this.consumption.countReserved(total.value.resources, difference);
     }
   }
+}
 
-  /** A nonce is its first owner's: whoever shows it later does not become that agent. */
-  #renameNonce(id: string, before: AgentRecord | undefined, after: AgentRecord | undefined): void {
-    const old = before?.registrationNonce ?? "";
-    const next = after?.registrationNonce ?? "";
-    if (this.#nonces.get(old) === id) this.#nonces.delete(old);
-    if (next !== "" && !this.#nonces.has(next)) this.#nonces.set(next, id);
-  }
+/** A nonce belongs to the first agent that had it. Another agent that shows it later does not become that one. */
+function renameNonce(index: Map<string, string>, id: string, old: string = "", next: string = ""): void {
+  if (old === next) return;
+  if (index.get(old) === id) index.delete(old);
+  if (next !== "" && !index.has(next)) index.set(next, id);
 }
 
 function registeredHost(agent: AgentRecord | undefined): string | undefined {

@@ -27,6 +27,7 @@ import {
   readRequest,
   reservationsMade,
 } from "../../operations/request.ts";
+import { wantAgent } from "../../outbound/to-agent.ts";
 import { confirmedStream, type MasterState } from "../../state/state.ts";
 import type { Tx } from "../../step/tx.ts";
 import { isAwaited } from "../../tasks/unheard-after-restore.ts";
@@ -62,6 +63,7 @@ export const applyOperation: CommandEntry<"applyOperation", Args> = {
       const isRepetition = known.agentId === request.agentId && sameContent(known.info, request.info);
       return isRepetition ? accepted(state, known) : refuse("invalid", `'id': operation '${id}' exists with other content`);
     }
+    wantAgent(state, tx, request.agentId);
     const unavailable = agentRejection(state, tx.now, request.agentId) ?? resourceRejection(state, request) ?? quotaRejection(state, request, caller);
     if (unavailable !== undefined) return unavailable;
     const prepared = prepare(state, tx, request, owner, "");

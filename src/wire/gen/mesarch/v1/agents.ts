@@ -65,6 +65,9 @@ export interface AgentMessage {
     | { $case: "preemption"; value: Preemption }
     | { $case: "networkClaim"; value: NetworkClaim }
     | //
+    /** Belongs to no session. Older masters ignore it. */
+    { $case: "knock"; value: Knock }
+    | //
     /** Older masters ignore it. */
     { $case: "leftovers"; value: Leftovers }
     | //
@@ -92,6 +95,13 @@ export interface Greeting {
     | undefined;
   /** It answers a NetworkUpdate (19.4). */
   supportsNetwork?: boolean | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Asks this master to open the agent's session early, whenever it leads (5.3). It lasts until the next Knock on its stream. */
+export interface Knock {
+  /** False withdraws the request. */
+  hasNews: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -650,6 +660,9 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "networkClaim":
         NetworkClaim.encode(message.body.value, writer.uint32(106).fork()).join();
         break;
+      case "knock":
+        Knock.encode(message.body.value, writer.uint32(114).fork()).join();
+        break;
       case "leftovers":
         Leftovers.encode(message.body.value, writer.uint32(242).fork()).join();
         break;
@@ -727,6 +740,11 @@ export const AgentMessage: MessageFns<AgentMessage> = {
           case 13: {
             if (tag !== 106) break;
             message.body = { $case: "networkClaim", value: NetworkClaim.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) break;
+            message.body = { $case: "knock", value: Knock.decode(reader, reader.uint32()) };
             continue;
           }
           case 30: {
@@ -819,6 +837,12 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "networkClaim": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "networkClaim", value: NetworkClaim.fromPartial(object.body.value) };
+        }
+        break;
+      }
+      case "knock": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "knock", value: Knock.fromPartial(object.body.value) };
         }
         break;
       }
@@ -971,6 +995,52 @@ export const Greeting: MessageFns<Greeting> = {
       ? RevocationVersion.fromPartial(object.revocations)
       : undefined;
     message.supportsNetwork = object.supportsNetwork ?? undefined;
+    return message;
+  },
+};
+
+function createBaseKnock(): Knock {
+  return { hasNews: false };
+}
+
+export const Knock: MessageFns<Knock> = {
+  encode(message: Knock, writer: Writer = new Writer()): Writer {
+    if (message.hasNews !== false) {
+      writer.uint32(8).bool(message.hasNews);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Knock {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseKnock();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.hasNews = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Knock>): Knock {
+    return Knock.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Knock>): Knock {
+    const message = createBaseKnock();
+    message.hasNews = object.hasNews ?? false;
     return message;
   },
 };
