@@ -11,6 +11,7 @@ import { CommandLine } from "./actors/command-line.ts";
 import { SimFramework } from "./actors/frameworks.ts";
 import { zoneOf } from "./hosts/plan.ts";
 import { ReachabilityRecorder } from "./hosts/reachability.ts";
+import { SMALL_SESSION_QUEUE } from "./actors/knock-watch.ts";
 import { MasterNode } from "./actors/masters.ts";
 import { Meddling } from "./actors/meddling.ts";
 import { isDiskFault } from "../history/disk-faults.ts";
@@ -30,7 +31,7 @@ const WITH_BUILT_IN = "cpus:6;mem:4096;disk:2048;ports:[31000-31007]";
 const WITH_COPIES = "cpus:6;mem:4096;disk:4096;ports:[31000-31007]";
 /** So much history is kept: more than the last leader leads, who has to see to what others left. */
 export const COMPACT_AFTER_MS = 200_000;
-const SMALL_BATCHES = { batchLimit: { defaultRows: 1, maxRows: 7, retryAfterMs: 3_000 }, pacing: { intervalMs: 40, burst: 1 } };
+const SMALL_BATCHES = { batchLimit: { defaultRows: 1, maxRows: 7, retryAfterMs: 3_000 }, pacing: { intervalMs: 40, burst: 1 }, sessionQueue: SMALL_SESSION_QUEUE };
 /** Twenty seconds and ten more, as with gRPC's keep-alives. */
 const KEEPALIVE_MS = 30_000;
 

@@ -76,6 +76,11 @@ export const strikes: { readonly [K in FaultName]: Strike } = {
       },
     };
   },
+  failMasterDisk: (cluster, fault) => {
+    const master = masterOf(cluster, fault);
+    master.isDiskFailed = true;
+    return { targets: [`master/${master.name}`], undo: () => (master.isDiskFailed = false) };
+  },
   stepDown: (cluster) => {
     const { leader } = cluster;
     const call = leader?.master?.operators.call({ allowStale: false, call: { $case: "stepDown", value: {} } }, { principal: "" });

@@ -56,6 +56,7 @@ export const faultNames = [
   "freezeWatcher",
   "cutWatcher",
   "lowerStoreLimit",
+  "failMasterDisk",
 ] as const;
 
 export type FaultName = (typeof faultNames)[number] | BuiltInFaultName | CloneFaultName | CopyFaultName | DiskFaultName | "cutAgentOneWay";
@@ -97,7 +98,7 @@ export interface Plan {
   readonly heartbeatMs: number;
   /** A client probes the masters twice a second (I88). Other plans have none, so that their leaders can be idle. */
   readonly probesService?: boolean;
-  /** Scales the leader's batch limits and pacing down, so that a small cluster reaches them (3.19, 3.20). */
+  /** Scales the leader's batch limits, pacing and session queue down, so that a small cluster reaches them (3.19, 3.20, 5.3). */
   readonly smallBatches?: true;
   /** Makes each framework's history so small that finished tasks evict one another (4.6). */
   readonly historySlots?: number;

@@ -16,6 +16,7 @@ import { Chance } from "../world/chance.ts";
 import { SimHostProber } from "../hosts/prober.ts";
 import { Multiplex, type StreamEnd } from "../world/multiplex.ts";
 import type { Network, Wire } from "../world/network.ts";
+import { watchingKnocks } from "./knock-watch.ts";
 import { serveCalls, serveEvents } from "./operator-door.ts";
 import { SimPeerLinks } from "../world/peer-links.ts";
 import { SimStore, type SimStoreServer } from "../world/store.ts";
@@ -43,9 +44,12 @@ export const CLOSED = "the master closed the stream";
 
 /** A supervisor starts a master that ended by itself again after this. */
 const RESTART_MS = 1_000;
+const FAILED_DISK = { directory: "/var/log/mesarch", failure: "returns I/O errors" };
 
 export class MasterNode {
   readonly name: string;
+  /** What the check of its disks reports, to this process and those that follow it (2.22). */
+  isDiskFailed = false;
   readonly #world: MastersWorld;
   #process: SimProcess | undefined;
   #store: SimStore | undefined;
@@ -99,13 +103,15 @@ export class MasterNode {
     const random = new Chance(seed, life).random;
     const peers = new SimPeerLinks(network, process, this.address, (peer) => doorOf(peer, "peers"), new Chance(seed, `peers/${life}`).random);
     const master = new Master(
-      { ...defaultMasterOptions, warmUpRounds: 0, ...options, name: this.name, address: this.address },
+      { ...defaultMasterOptions, warmUpRounds: 0, ...options, name: this.name, address: this.address, failedDisks: () => (this.isDiskFailed ? [FAILED_DISK] : []) },
       { store, peers, ...(hostChecks && { hostProber: new SimHostProber(network, process) }), clock: process.clock, random, telemetry: silentTelemetry(`master/${this.name}`, write, (message, epoch) => this.#heard(message, epoch)) },
     );
     this.#process = process;
     this.#store = store;
     this.#master = master;
-    const openAgentStream = recordingContacts(master.agents.open.bind(master.agents), (agent, epoch, address) => {
+    const complain = (message: string): void => write({ actor: `master/${this.name}`, kind: "observe", op: "complaint", value: { of: this.name, message } });
+    const watched = watchingKnocks(master.agents.open.bind(master.agents), () => time.now, complain);
+    const openAgentStream = recordingContacts(watched, (agent, epoch, address) => {
       if (!server.mistaken && !address.startsWith(CLONE_PREFIX)) write({ actor: `master/${this.name}`, kind: "observe", op: "agentContact", value: { agent }, epoch });
     });
     network.listen(doorOf(this.address, "agents"), process, (wire) => serveAgent(openAgentStream, wire));

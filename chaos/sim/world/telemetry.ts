@@ -20,6 +20,15 @@ export const loggedMarks: Readonly<Record<string, RegExp>> = {
   "large batch rejected": /^using smaller batches/,
   "handover with calls unanswered": /^handing over leadership before all calls were answered/,
   "handover of a leader that is cut off": /^handing over leadership: another master reaches/,
+  "handover of a leader whose disk has failed": /^handing over leadership: a disk of this master/,
+  "session opened early for a knock": /^opening an agent's session: knock/,
+  "session opened early at the leader's request": /^opening an agent's session: wanted/,
+  "session opened early for pending work": /^opening an agent's session: pending/,
+  "session opened early for a reservation": /^opening an agent's session: reserved/,
+  "session opened with another of the same agent": /^opening an agent's session: same id/,
+  "session opened in the background": /^opening an agent's session: idle/,
+  "urgent session waits for a full window": /^the window of urgent sessions is full/,
+  "slow agent leaves the window of sessions": /^an agent is slow to report/,
   "registry loaded again": /^the watch of the registry ended unexpectedly; loading everything again/,
   "registry watched anew": /^the watch of the registry ended unexpectedly; watching again/,
   "place left to a master that has the registry": /^another master has the registry already/,
@@ -42,7 +51,8 @@ export function silentTelemetry(name: string, write: (event: Unrecorded) => void
   };
   const logOf = (epoch: string | undefined): Logger => ({
     level: "info",
-    debug: () => {},
+    // The paths of the session queue count only while streams wait.
+    debug: (message, fields) => void (Number(fields?.["waiting"]) > 0 && line(message, epoch)),
     info: (message) => line(message, epoch),
     warn: (message, fields) => {
       line(message, epoch);

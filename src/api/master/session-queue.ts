@@ -134,7 +134,9 @@ export class SessionQueue<Stream extends GreetedStream> {
   }
 
   #openUrgent(): void {
-    this.#openFrom("urgent", this.#deps.settings.urgentWindow);
+    const { settings, log } = this.#deps;
+    this.#openFrom("urgent", settings.urgentWindow);
+    if (!this.#queues.urgent.isEmpty) log?.debug("the window of urgent sessions is full", { waiting: this.#waiting.size });
   }
 
   #openFrom(rank: Rank, window: number): void {
@@ -152,7 +154,7 @@ export class SessionQueue<Stream extends GreetedStream> {
     const { clock, settings, log, openSession } = this.#deps;
     this.#dequeue(stream);
     this.#expectedUntil.set(stream, clock.now() + settings.reportTimeoutMs);
-    log?.debug("opening an agent's session", { reason, waiting: this.#waiting.size });
+    log?.debug(`opening an agent's session: ${reason}`, { address: stream.greeting.address.slice(0, 100), waiting: this.#waiting.size });
     openSession(stream);
   }
 

@@ -14,6 +14,7 @@ import { memoized } from "../../util/base/memoized.ts";
 import type { Random } from "../../util/base/random.ts";
 import { type Gap, StallTracker } from "../../core/election/stall-tracker.ts";
 import { ITSELF } from "../../core/model/access/caller.ts";
+import { clusterStoreLimits } from "../../core/model/bounds/store-limits.ts";
 import { hostOf } from "../../core/model/network/host-port.ts";
 import type { Output } from "../../core/master/step/output.ts";
 import type { Compatibility } from "../../core/master/step/settings.ts";

@@ -16,6 +16,10 @@ export class FairQueue<T> {
   readonly #byParty = new Map<string, Party<T>>();
   #cursor: Iterator<Party<T>, undefined> | undefined;
 
+  get isEmpty(): boolean {
+    return this.#byParty.size === 0;
+  }
+
   add(party: string, item: T): void {
     const known = this.#byParty.get(party);
     if (known === undefined) this.#byParty.set(party, { name: party, items: new Set<T>().add(item), cursor: undefined });

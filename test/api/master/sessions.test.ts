@@ -1,6 +1,6 @@
 /** What the doors hold until it may become an input of the machine. */
 import test from "ava";
-import { AgentSessions, STREAMS_PER_TURN } from "../../../src/api/master/agent-sessions.ts";
+import { AgentSessions } from "../../../src/api/master/agent-sessions.ts";
 import { Numbers } from "../../../src/api/master/leadership.ts";
 import { SchedulerSessions } from "../../../src/api/master/scheduler-sessions.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
@@ -17,11 +17,13 @@ import { AgentMessage, type MasterMessage } from "../../../src/wire/gen/mesarch/
 import type { SchedulerItem } from "../../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { TaskStatus_Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type, Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { Tables } from "../../../src/core/registry/tables.ts";
+import { agentDirectory } from "../../../src/master/leading/agent-directory.ts";
 
 function leadership() {
   const inputs: Input[] = [];
   const submit = (input: Input): boolean => inputs.push(input) > 0;
-  return { inputs, epoch: { generation: 1, revision: 1 }, clusterId: "c", submit, deliver: submit, room: () => undefined };
+  return { inputs, epoch: { generation: 1, revision: 1 }, clusterId: "c", agents: agentDirectory(new Tables(), {}), queuedHandshakes: () => 0, submit, deliver: submit, room: () => undefined };
 }
 
 function agentStream() {
@@ -162,57 +164,6 @@ test("2.21 when the leader changes, a standby sends agents only a list with a ma
   agents.leaderIs(undefined);
   leads("d", 6);
   t.deepEqual(said, [{ body: { $case: "masters", value: list("c", "d") } }]);
-});
-
-/** A standby with more greeted streams than two turns can handle. */
-function manyStreams() {
-  const clock = new ManualClock();
-  const agents = new AgentSessions(new Numbers(), {}, undefined, clock);
-  const message = (body: object, session = 0): AgentMessage[] => [AgentMessage.fromPartial({ session, body } as never)];
-  const streams = Array.from({ length: 2 * STREAMS_PER_TURN + 1 }, () => agents.open({ send: () => {}, close: () => {} }, ANONYMOUS));
-  for (const stream of streams) void stream.messages(message(greeting), 1);
-  return { clock, agents, streams, message };
-}
-
-test("8.6 13.8 a new leader opens sessions in several turns, and an unknown process's report waits until all are open", async (t) => {
-  const { clock, agents, streams, message } = manyStreams();
-  const { inputs, ...access } = leadership();
-  agents.begin(access);
-  t.is(inputs.length, STREAMS_PER_TURN);
-  const handled = streams[0]!.messages(message(report("a"), 1), 1);
-  streams.at(-1)!.closed();
-  t.is(agents.connected, streams.length - 1);
-  t.is(inputs.length, STREAMS_PER_TURN);
-  clock.advance(1);
-  await handled;
-  t.deepEqual(inputs.map(({ kind }) => kind), [...Array(streams.length - 1).fill("agentOpened"), "agentReport"]);
-});
-
-test("5.1 8.6 while sessions are being opened, the recorded process is handled, and all messages of a clone wait", async (t) => {
-  const { clock, agents, streams, message } = manyStreams();
-  const { inputs, ...access } = leadership();
-  agents.begin({ ...access, isFromRecordedProcess: ({ incarnation }) => incarnation.starts === 1 });
-  const reportOf = (starts) => ({ $case: "report", value: { agentId: "a0", incarnation: { starts } } });
-  const last = (count) => inputs.slice(-count).map(({ kind, session }) => `${kind} ${session}`);
-  const ofClone = [reportOf(2), { $case: "pong", value: {} }].map(async (body) => streams[0].messages(message(body, 1), 1));
-  void streams[1].messages(message(reportOf(1), 2), 1);
-  t.deepEqual(last(2), [`agentOpened ${STREAMS_PER_TURN}`, "agentReport 2"]);
-  clock.advance(1);
-  await Promise.all(ofClone);
-  t.deepEqual(last(3), [`agentOpened ${streams.length}`, "agentReport 1", "agentPong 1"]);
-});
-
-test("a leadership that ends while it opens sessions opens no more, and new streams are served as by a standby", async (t) => {
-  const { clock, agents, message } = manyStreams();
-  const { inputs, ...access } = leadership();
-  agents.begin(access);
-  const sent: MasterMessage[] = [];
-  const handled = agents.open({ send: (each) => void sent.push(each), close: () => {} }, ANONYMOUS).messages(message(greeting), 1);
-  agents.end();
-  clock.advance(1);
-  await handled;
-  t.is(inputs.length, STREAMS_PER_TURN);
-  t.deepEqual(sent.map(({ body }) => body?.$case), ["standby"]);
 });
 
 test("13.4 an ACCEPT of too many tasks is refused before the machine sees it", (t) => {

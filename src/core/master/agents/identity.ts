@@ -6,7 +6,7 @@
 import { Refusal_Kind, type Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { AgentRecord, Incarnation } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { drop, refuse } from "./disconnection.ts";
-import * as pacing from "./pacing.ts";
+import { lead } from "./lead.ts";
 import type { Contest } from "../state/agent-streams.ts";
 import { type AgentStream, type MasterState, wasLed } from "../state/state.ts";
 import { tell } from "../outbound/to-agent.ts";
@@ -114,7 +114,7 @@ function sessionsOf(state: MasterState, stream: AgentStream, incarnation: Incarn
 /** Asks the other stream. `report`: what waits for the answer; without one the stream was not led yet. */
 export function probe(state: MasterState, tx: Tx, stream: AgentStream, rival: AgentStream, report?: Report): void {
   // Only in a session of ours does an agent answer.
-  if (!wasLed(rival)) pacing.lead(state, tx, rival);
+  if (!wasLed(rival)) lead(state, tx, rival);
   const sequence = state.pings.nextSequence();
   tell(tx, rival, { $case: "ping", value: { sequence } });
   state.agents.contest(stream, { report, asked: rival.session, probe: sequence, since: state.listening.at(tx.now) });

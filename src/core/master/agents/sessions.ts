@@ -14,11 +14,12 @@ import type { Input } from "../step/input.ts";
 import * as liveness from "./liveness.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as offers from "../offers/offers.ts";
-import * as pacing from "./pacing.ts";
+import { lead } from "./lead.ts";
 import * as setBack from "../state/set-back.ts";
 import { type AgentPhase, type AgentStream, type MasterState, clusterClock, wallClock, wasLed } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 import { logVerdict } from "../hosts/verdicts.ts";
+import { wantAgent } from "../outbound/to-agent.ts";
 
 type Of<K extends Input["kind"]> = Extract<Input, { kind: K }>;
 
@@ -43,7 +44,7 @@ export function opened(state: MasterState, tx: Tx, { session, caller, greeting }
     contest: undefined,
   };
   state.agents.add(stream);
-  claim(state, stream, greeting.agentId);
+  claim(state, stream, state.tables.agents.idOf(greeting));
   if (!setBack.isShown(state, tx, greeting.actedOn, setBack.by(state, stream))) welcome(state, tx, stream);
 }
 
@@ -66,7 +67,7 @@ export function pong(state: MasterState, tx: Tx, input: Of<"agentPong">): void {
 /** A process that speaks on another stream is asked there first: this may be somebody who only says that it is the same (8.6). */
 function welcome(state: MasterState, tx: Tx, stream: AgentStream): void {
   const elder = identity.elderOf(state, stream, stream.greeting.incarnation);
-  if (elder === undefined) pacing.enqueue(state, tx, stream);
+  if (elder === undefined) lead(state, tx, stream);
   else identity.probe(state, tx, stream, elder);
 }
 
@@ -135,6 +136,7 @@ export function markGone(state: MasterState, tx: Tx, agentId: string): boolean {
   const standing = { $case: "goneAt" as const, value: clusterClock(state, tx.now) };
   const unreachableTimeMs = Math.floor(wallClock(state, tx.now));
   tx.put({ table: "agents", id: agentId, record: { ...row, standing, inverseOfferResponses: undefined, deferredKills: undefined, unreachableTimeMs } });
+  wantAgent(state, tx, agentId);
   // An agent obeys only who leads it: one that waits for its turn is refused when it reports.
   for (const stream of state.agents.claiming(agentId)) {
     if (wasLed(stream)) refuse(state, tx, stream, Kind.KIND_GONE, GONE);

@@ -44,16 +44,6 @@ test("5.5, 8.13 an impostor cannot keep a lost agent from becoming unreachable",
   t.is(s.tables.agents.get(lost.id)?.standing?.$case, "unreachableAt");
 });
 
-test("5.3 a caller that opens many streams and never reports does not delay other agents for long", (t) => {
-  const s = new Scenario();
-  for (let i = 0; i < 3 * limits.unconfirmedAgents; i += 1)
-    Object.assign(new AgentDouble(s, { automatic: false }), { caller: host("liar") }).connect();
-  const honest = Object.assign(new AgentDouble(s), { caller: host("h1") });
-  honest.connect();
-  s.advance(5_000);
-  t.true(honest.confirmed);
-});
-
 function resubscribeError(s: Scenario, { info }: FrameworkDouble, caller: Caller): string {
   return s.subscribe(info, { caller }).events[0]?.error?.message ?? "";
 }

@@ -125,36 +125,6 @@ test("4.1 the tasks of a removed framework are killed on agents that come back l
   t.is(agent.received("kill").length, 1);
 });
 
-test("5.3 agents with orders to deliver are told to lead first, and never more than 500 at a time", (t) => {
-  const s = new Scenario();
-  s.checking = false;
-  const framework = s.subscribe(AWARE);
-  const agents = Array.from({ length: 510 }, (_, i) => confirmedAgent(s, `a${i}`));
-  const last = agents.at(-1)!;
-  framework.launch(last, "t1");
-  s.failover();
-  for (const agent of agents.slice(0, -1)) agent.connect();
-  const led = () => agents.filter((agent) => agent.received("lead").length > 0).length;
-  t.is(led(), 500);
-  last.connect();
-  t.is(led(), 500);
-  agents[0]!.report();
-  t.is(last.received("lead").length, 1);
-  for (const agent of agents.slice(1, 20)) agent.report();
-  t.is(led(), 510);
-});
-
-test("5.3 an agent that does not report in time no longer keeps others waiting", (t) => {
-  const s = new Scenario();
-  s.checking = false;
-  const agents = Array.from({ length: 501 }, (_, i) => confirmedAgent(s, `a${i}`));
-  s.failover();
-  for (const agent of agents) agent.connect();
-  t.is(agents.at(-1)!.received("lead").length, 0);
-  s.advance(5_000);
-  t.is(agents.at(-1)!.received("lead").length, 1);
-});
-
 const MIB = 1024 * 1024;
 
 /** An agent that has missed all launches of a framework with a FrameworkInfo of 200 KiB, and is back. */
