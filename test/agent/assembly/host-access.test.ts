@@ -6,6 +6,8 @@ import { ANONYMOUS } from "../../../src/core/model/access/caller.ts";
 import { encoded } from "../../../src/wire/encoded.ts";
 import { AgentMessage, MasterBatch } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
+import { Tables } from "../../../src/core/registry/tables.ts";
+import { agentDirectory } from "../../../src/master/leading/agent-directory.ts";
 
 const HOSTS = Array.from({ length: 4_000 }, (_, n) => `10.0.${n >> 8}.${n & 255}`).join(" ");
 
@@ -38,7 +40,7 @@ function agentWithLeaders({ isOlder = false } = {}) {
     };
     change(sources);
     const epoch = { generation: 1, revision: masters.push(sessions) };
-    sessions.begin({ epoch, clusterId: "c", submit() {}, deliver() {}, room() {}, hostAccess: () => access });
+    sessions.begin({ epoch, clusterId: "c", agents: agentDirectory(new Tables(), {}), queuedHandshakes: () => 0, submit() {}, deliver() {}, room() {}, hostAccess: () => access });
     const link = await dialer.dial("", onBatch);
     link.send(AgentMessage.fromPartial({ body: { $case: "greeting", value: { protocol: 1 } } }));
     link.send(AgentMessage.fromPartial({ session: 1, body: { $case: "report", value: {} } }));

@@ -45,6 +45,8 @@ export class AgentWorld {
   machine!: AgentMachine;
   /** Everything asked for since the last look. */
   outputs: Output[] = [];
+  /** Knocks belong to no session, so they are kept apart from `outputs`. */
+  knocks: Output[] = [];
   /** Hears of each write, once its step is done. */
   onWrite: (write: Write) => void = () => {};
   #links = 0;
@@ -87,7 +89,7 @@ export class AgentWorld {
       else this.journal.push(JournalRecord.encode(write.record).finish());
       this.onWrite(write);
     }
-    this.outputs.push(...outputs);
+    for (const output of outputs) (output.kind === "say" && output.message.body?.$case === "knock" ? this.knocks : this.outputs).push(output);
     const broken = violations(this.machine.state);
     if (broken.length > 0) throw new Error(broken.join("; "));
   }

@@ -1,7 +1,6 @@
 /** What waits for a leader, in which order it is taken, and who has to wait with the rest (3.17, 3.18). */
 import test from "ava";
 import type { Input } from "../../../src/core/master/step/input.ts";
-import { ADMITTED_HANDSHAKES } from "../../../src/master/leading/handshake-queue.ts";
 import { Inbox } from "../../../src/master/leading/inbox.ts";
 import { Call, Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 
@@ -47,40 +46,12 @@ test("3.17 a call is served after every ten reports of agents", (t) => {
   t.deepEqual([taken.indexOf("call 1"), taken.indexOf("call 2")], [10, 21]);
 });
 
-/** Adds the handshakes of sessions 1 to 500, and returns them as `takeAll` names them. */
-function addHandshakes(box) {
-  const inputs = Array.from({ length: 500 }, (_, index) => ({ kind: index % 2 === 0 ? "agentOpened" : "agentReport", session: index + 1 }));
-  for (const input of inputs) box.deliver(input);
-  return inputs.map(({ kind, session }) => `${kind} ${session}`);
-}
-
-test("3.17 a message overtakes the handshakes of other agents, but not that of its own session", (t) => {
+test("5.3 8.6 the inputs of agents keep their order, and the handshakes among them are counted", (t) => {
   const { box, takeAll } = inbox();
-  const handshakes = addHandshakes(box);
-  box.push(update(400), 0);
-  box.push(update(900), 0);
-  t.is(box.size, 502);
-  t.deepEqual(takeAll(), [...handshakes.toSpliced(ADMITTED_HANDSHAKES, 0, "agentPong 900"), "agentPong 400"]);
-  t.is(box.size, 0);
-});
-
-test("8.6 the end of a session does not overtake the start of the one that replaces it", (t) => {
-  const { box, takeAll } = inbox();
-  const handshakes = addHandshakes(box);
-  box.deliver({ kind: "agentClosed", session: 900 });
-  t.deepEqual(takeAll(), [...handshakes, "agentClosed 900"]);
-});
-
-test("3.17 handshakes get half of the turns while other messages keep arriving", (t) => {
-  const { box } = inbox();
-  for (let i = 0; i < 200; i += 1) box.push(update(900), 0);
-  addHandshakes(box);
-  let handshakes = 0;
-  for (let turn = 0; turn < 800; turn += 1) {
-    if (box.take().kind === "agentPong") box.push(update(900), 0);
-    else handshakes += 1;
-  }
-  t.is(handshakes, 400);
+  for (const [session, kind] of ["agentOpened", "agentPong", "agentReport", "agentClosed"].entries()) box.deliver({ kind, session } as Input);
+  t.is(box.handshakes, 2);
+  t.deepEqual(takeAll(), ["agentOpened 0", "agentPong 1", "agentReport 2", "agentClosed 3"]);
+  t.is(box.handshakes, 0);
 });
 
 test("3.17, 10.8 what is left of a call comes before all others of its framework, but in turn", (t) => {

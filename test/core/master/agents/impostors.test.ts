@@ -74,9 +74,8 @@ test("8.6 nor does it get through by greeting without a name", (t) => {
   const { agent, states, impostor, intact } = threeRunning();
   const other = impostor();
   const { id } = other;
-  other.id = "";
-  other.connect();
-  other.id = id;
+  Object.assign(other, { id: "", incarnation: undefined }).connect();
+  Object.assign(other, { id, incarnation: agent.incarnation });
   other.report({ listed: true });
   agent.pong();
   t.is(other.received("refusal")[0]?.kind, Kind.KIND_DUPLICATE);

@@ -1,7 +1,6 @@
 /** Which principal owns an agent or a framework, during and after a cluster's migration to certificates. */
 import test from "ava";
 import type { Caller } from "../../../../src/core/model/access/caller.ts";
-import { limits } from "../../../../src/core/model/bounds/limits.ts";
 import { drillIn } from "../../../../src/master/reporting/failover-record.ts";
 import { AgentDouble } from "../kit/agent-double.ts";
 import type { FrameworkDouble } from "../kit/framework-double.ts";

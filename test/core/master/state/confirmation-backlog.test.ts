@@ -1,100 +1,96 @@
-/** A new leader that is confirming many agents postpones pings and most offers (5.3). */
+/** What a new leader does while the streams of agents still wait for their sessions (5.3). */
 import test from "ava";
-import { BACKLOG_AGENTS } from "../../../../src/core/master/state/confirmation-backlog.ts";
-import type { MasterSettings } from "../../../../src/core/master/step/settings.ts";
-import { AgentDouble } from "../kit/agent-double.ts";
-import { Scenario } from "../kit/scenario.ts";
+import { Refusal_Kind } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
+import { Offer_Operation_Type } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
+import { Call_Type, Claim } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { World } from "../hosts/world.ts";
+import { scalar } from "../kit/framework-double.ts";
+import { AWARE, running } from "../kit/scenes.ts";
 
-const CONFIRMED = 60;
-
-/** Connects agents that receive `lead`, but report only when the test makes them. */
-function connectSlowAgents(s: Scenario, count = BACKLOG_AGENTS): AgentDouble[] {
-  const agents = Array.from({ length: count }, () => new AgentDouble(s, { automatic: false }));
-  for (const agent of agents) agent.connect();
-  return agents;
+function afterFailover() {
+  const scene = running();
+  scene.s.failover();
+  scene.s.step({ kind: "streamsWaiting", on: true });
+  scene.framework.resubscribe();
+  return { ...scene, agentId: { value: scene.agent.id } };
 }
 
-function offerCount(s: Scenario): number {
-  return s.said("event").flatMap(({ event }) => event.offers?.offers ?? []).length;
+const reserved = { ...scalar("cpus", 1), reservations: [{ type: 2, role: "db" }] };
+
+for (const [demand, act] of Object.entries({
+  "a kill": ({ framework }) => framework.kill("t1"),
+  "a teardown": ({ framework }) => framework.teardown(),
+  "an acknowledgement": ({ framework, agentId }) => framework.acknowledge({ agentId, taskId: { value: "t1" }, uuid: framework.updates[0].uuid }),
+  "a message": ({ framework, agentId }) =>
+    framework.call({ type: Call_Type.MESSAGE, message: { agentId, executorId: { value: "e" }, data: new Uint8Array() } }),
+  "a claim": ({ framework, agentId }) => {
+    const claims = [Claim.fromPartial({ ids: ["c"], agentId, resources: [scalar("cpus", 1)] })];
+    framework.call({ type: Call_Type.REQUEST, request: { requests: [], claims: { claims } } });
+  },
+  "a reservation": ({ s, agent }) => {
+    const operation = { type: Offer_Operation_Type.RESERVE, reserve: { source: [], resources: [reserved] } };
+    s.operator({ $case: "applyOperation", value: { agentId: agent.id, operation } });
+  },
+  "a drain": ({ s, agent }) => s.operator({ $case: "drainAgent", value: { agentId: agent.id, markGone: false, deadlineMs: 60_000 } }),
+  "marking it gone": ({ s, agent }) => s.operator({ $case: "markAgentGone", value: { agentId: agent.id } }),
+})) {
+  test(`5.3 ${demand} requests the session of an unconfirmed agent`, (t) => {
+    const scene = afterFailover();
+    t.deepEqual(scene.s.said("wantAgent"), []);
+    act(scene);
+    scene.s.settle();
+    t.is(scene.s.said("wantAgent")[0]?.agentId, scene.agent.id);
+  });
 }
 
-function pingCount({ heard }: AgentDouble): number {
-  return heard.filter(({ $case }) => $case === "ping").length;
-}
-
-/** A framework subscribes when `CONFIRMED` agents can be offered and `slowCount` others have yet to report. */
-function subscribeDuringBacklog(slowCount?: number): { s: Scenario; slow: AgentDouble[] } {
-  const s = new Scenario();
-  for (let i = 0; i < CONFIRMED; i += 1) s.agent();
-  const slow = connectSlowAgents(s, slowCount);
-  s.subscribe();
-  return { s, slow };
-}
-
-/** Keeps a backlog for `ms`, and returns when a confirmed agent received each ping. */
-function pingTimesDuringBacklog(ms: number, settings: Partial<MasterSettings> = {}, confirmsUntilMs = 0): number[] {
-  const s = new Scenario({ settings });
-  const agent = s.agent();
-  const times: number[] = [];
-  let slow: AgentDouble[] = [];
-  for (let elapsed = 0; elapsed < ms; elapsed += 100) {
-    // They are replaced before they lose their slots.
-    if (elapsed % 4_000 === 0) {
-      for (const each of slow) each.disconnect();
-      slow = connectSlowAgents(s);
-    }
-    if (elapsed % 1_000 === 0 && elapsed < confirmsUntilMs) s.agent();
-    s.advance(100);
-    if (pingCount(agent) > times.length) times.push(elapsed + 100);
-  }
-  return times;
-}
-
-test("5.3 during a backlog the first offers are immediate, and the others follow at 250 a second", (t) => {
-  const { s } = subscribeDuringBacklog();
-  const first = offerCount(s);
-  t.true(first > 0 && first <= 25, `${first} offers`);
-  s.advance(4 * first - 1);
-  t.is(offerCount(s), first);
-  s.advance(1);
-  t.is(offerCount(s), 2 * first);
-  s.advance(4 * CONFIRMED);
-  t.is(offerCount(s), CONFIRMED);
+test("5.3 5.8 a dead host is reported once its turn has come, and a host that still waits is not probed", (t) => {
+  const world = new World(3);
+  const { s, agents } = world;
+  s.failover();
+  s.step({ kind: "streamsWaiting", on: true });
+  const framework = s.subscribe({ ...AWARE, name: "watcher" }, { watchHosts: true });
+  for (const agent of agents.slice(0, 2)) world.set(agent, "unanswered");
+  agents[0].connect();
+  agents[2].connectAndReport();
+  world.run(2_000);
+  t.deepEqual(world.reports(framework), ["h0 SILENT"]);
+  t.false(s.said("probeHost").some(({ agentId }) => agentId === agents[1].id));
+  t.is(framework.offer().hostname, "h2");
+  s.step({ kind: "streamsWaiting", on: false });
+  world.run(2_000);
+  t.deepEqual(world.reports(framework).slice(1), ["h0 SILENT", "h1 UNCONFIRMED", "complete", "h1 SILENT"]);
 });
 
-test("5.3 the confirmation that ends a backlog releases the postponed offers", (t) => {
-  const { s, slow } = subscribeDuringBacklog();
-  slow[0].report();
-  s.settle();
-  t.is(offerCount(s), CONFIRMED + 1);
+test("5.3 5.5 while streams wait, an agent that was never heard gets a second window, but no third", (t) => {
+  const { s, agent } = afterFailover();
+  s.advance(s.settings.agentPingTimeoutMs + 1);
+  t.is(s.agentRow(agent).standing.$case, "in");
+  t.is(s.said("wantAgent")[0]?.agentId, agent.id);
+  s.advance(s.settings.agentPingTimeoutMs);
+  t.is(s.agentRow(agent).standing.$case, "unreachableAt");
 });
 
-test("5.3 a few slow agents postpone neither offers nor pings", (t) => {
-  const { s, slow } = subscribeDuringBacklog(BACKLOG_AGENTS - 1);
-  t.is(offerCount(s), CONFIRMED);
-  s.advance(1_000);
-  t.true(s.said("agent").some(({ message }) => message.body?.$case === "ping"));
-  t.false(slow[0].confirmed);
+test("5.3 7.1 only an agent that has sent an update in its session is asked to resend", (t) => {
+  const { agent, framework } = afterFailover();
+  agent.connectAndReport();
+  framework.resubscribe();
+  t.is(agent.received("resendUpdates").length, 0);
+  agent.resendUpdate();
+  framework.resubscribe();
+  t.is(agent.received("resendUpdates").length, 1);
 });
 
-test("5.3 agents that connect later than one ping interval after the promotion postpone no offers", (t) => {
-  const s = new Scenario();
-  for (let i = 0; i < CONFIRMED; i += 1) s.agent();
-  s.advance(s.settings.agentPingIntervalMs);
-  connectSlowAgents(s);
-  s.subscribe();
-  t.is(offerCount(s), CONFIRMED);
-});
-
-test("5.3 a backlog without confirmations postpones pings by one interval at most", (t) => {
-  t.deepEqual(pingTimesDuringBacklog(16_000), [15_000]);
-});
-
-test("5.3 a short ping timeout shortens the time for which pings are postponed", (t) => {
-  t.deepEqual(pingTimesDuringBacklog(3_000, { agentPingIntervalMs: 15_000, agentPingTimeoutMs: 19_000 }), [2_000]);
-});
-
-test("5.3 a backlog lasts longer while agents are being confirmed, but two intervals at most", (t) => {
-  t.is(pingTimesDuringBacklog(23_000, {}, 20_000)[0], 21_000);
-  t.is(pingTimesDuringBacklog(31_000, {}, Infinity)[0], 30_000);
+test("8.6 a clone that reports first is refused, although the original's stream is older than its registration", (t) => {
+  const { agent } = afterFailover();
+  const clone = agent.copy();
+  agent.id = "";
+  agent.connect();
+  agent.id = clone.id;
+  clone.restart();
+  clone.connect();
+  clone.report({ listed: true });
+  agent.report();
+  agent.pong();
+  t.is(clone.received("refusal")[0]?.kind, Refusal_Kind.KIND_DUPLICATE);
+  t.true(agent.confirmed);
 });
