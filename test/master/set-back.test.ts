@@ -13,8 +13,8 @@ const TRIO = ["m1", "m2", "m3"];
 const OPTIONS = { machine: { ...defaultMasterSettings, agentPingIntervalMs: 300 } };
 const INCARNATION = { starts: 1, nonce: "n" };
 
-function greet(agent: AgentClient, agentId = "", actedOn?: BatchMark): void {
-  const greeting: Greeting = { protocol: 1, agentId, incarnation: INCARNATION, clusterId: "", storedEpoch: undefined, address: "a:6051", actedOn };
+function greet(agent: AgentClient, agentId = "", actedOn?: BatchMark, incarnation = INCARNATION): void {
+  const greeting: Greeting = { protocol: 1, agentId, incarnation, clusterId: "", storedEpoch: undefined, address: "a:6051", actedOn };
   agent.say({ session: 0, body: { $case: "greeting", value: greeting } });
 }
 
@@ -124,7 +124,7 @@ test("9.6 what was acted on and is there stops nobody; what nobody can prove sto
   t.true(honest.said("confirm"));
   const forged = { ...mark, n: mark.n + 1_000 };
   const liar = new AgentClient(leader);
-  greet(liar, "", forged);
+  greet(liar, "", forged, { starts: 1, nonce: "other" });
   await masters.run(50);
   report(liar, "", forged);
   await masters.run(2_000);

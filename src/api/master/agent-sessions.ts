@@ -311,6 +311,7 @@ export class AgentSessions {
     stream.hasNews = hasNews;
     if (!isGreeted(stream)) return;
     this.#greetedStreams.setKnocking(stream, hasNews);
+    this.#queueOptions.log?.debug("an agent knocks", { address: stream.greeting.address.slice(0, 100), hasNews });
     if (hasNews) this.#queue?.add(stream);
   }
 

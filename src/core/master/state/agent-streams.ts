@@ -56,8 +56,6 @@ export interface AgentStream {
   readonly backlog: Set<string>;
   /** Its tasks may be adopted: the registry is new to this agent, or of a younger generation (9.3). */
   adopting: boolean;
-  /** An agent sends its unacknowledged updates when it is confirmed, so one that has sent none has none to resend (7.1). */
-  hasSentUpdate?: boolean;
   /** Its latest report of the tasks of earlier agents (8.20). */
   leftovers?: readonly LeftoverTasks[];
   network?: NetworkSession | undefined;
@@ -80,6 +78,8 @@ function move(stream: AgentStream, phase: AgentPhase, contest: Contest | undefin
 }
 
 export class AgentStreams {
+  /** The confirmed agents that have sent an update in their session. A confirmation makes an agent send its heads, so the others have none (7.1). */
+  readonly updateSenders = new Set<string>();
   readonly #open = new Map<SessionId, AgentStream>();
   /** By the agent id they claim: more than one while two processes claim the same id (8.6). */
   readonly #claims = new Map<string, Set<AgentStream>>();
@@ -257,6 +257,7 @@ export class AgentStreams {
     if (this.#confirmed.get(agentId) !== stream) return false;
     this.#lastHeard.set(agentId, Math.max(heardAt, this.#lastHeard.get(agentId) ?? 0));
     this.#indexWarnings(agentId, undefined);
+    this.updateSenders.delete(agentId);
     return this.#confirmed.delete(agentId);
   }
 

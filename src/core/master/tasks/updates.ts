@@ -41,14 +41,12 @@ const UUID_BYTES = 16;
 /** Tasks whose updates are asked for at once, and the pause to the next: about as many as a leader can book meanwhile. */
 const HEADS_AT_ONCE = 1_000;
 const HEADS_PAUSE_MS = 50;
-/** The cost of skipping an agent, in those tasks. */
-const SKIP_COST = 1 / 16;
 
 /** 7.2. Committed first if it is news, then forwarded; what nobody waits for is acknowledged here. */
 export function received(state: MasterState, tx: Tx, { session, update: sent }: Of<"agentUpdate">): void {
   const stream = currentStream(state, session, tx.now);
   if (stream === undefined || sent.status?.state === undefined) return;
-  stream.hasSentUpdate = true;
+  state.agents.updateSenders.add(stream.agentId);
   const row = state.tables.tasks.get(sent.launchId);
   if (row === undefined) return withoutRow(state, tx, stream, sent);
   if (row.agentId !== stream.agentId) {
@@ -158,7 +156,9 @@ export function acknowledge(
 
 /** "Framework F is here": its agents say the heads of its update streams (7.1), no more of them at once than can be heard. */
 export function resendFor(state: MasterState, tx: Tx, frameworkId: string): void {
-  state.toResend.set(frameworkId, [existingKeys(state.tables.frameworkIndex(frameworkId).agents)]);
+  const [senders, used] = [state.agents.updateSenders, state.tables.frameworkIndex(frameworkId).agents];
+  // Only the agents in both sets are asked. After a failover there are few senders.
+  state.toResend.set(frameworkId, [existingKeys(senders.size < used.size ? senders : used)]);
   resendDue(state, tx, frameworkId);
 }
 
@@ -175,9 +175,9 @@ export function resendDue(state: MasterState, tx: Tx, frameworkId: string): void
       continue;
     }
     const stream = confirmedStream(state, agentId);
-    const mayHaveUpdates = stream?.hasSentUpdate === true;
+    const mayHaveUpdates = stream !== undefined && state.agents.updateSenders.has(agentId) && tasks.has(agentId);
     if (mayHaveUpdates) tell(tx, stream, { $case: "resendUpdates", value: { frameworkId } });
-    heads += mayHaveUpdates ? (tasks.get(agentId) ?? 1) : SKIP_COST;
+    heads += mayHaveUpdates ? tasks.get(agentId)! : 1;
   }
   deadlines.set(`resend/${frameworkId}`, tx.now + HEADS_PAUSE_MS);
 }

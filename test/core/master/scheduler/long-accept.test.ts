@@ -145,6 +145,7 @@ test("7.1, 3.18 of the updates of many tasks a part at a time is asked for", (t)
   for (const [n, agent] of agents.entries()) {
     const offer = [...framework.offers.values()].find(({ agentId }) => agentId?.value === agent.id)!;
     framework.accept(Array.from({ length: 700 }, (_, i) => task(`t${n}.${i}`, agent.id, { mem: 32 })), [offer.id!.value!]);
+    agent.run(`t${n}.0`);
   }
   const asked = (): number => agents.reduce((sum, agent) => sum + agent.of("resendUpdates").length, 0);
   const before = asked();
