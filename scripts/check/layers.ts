@@ -349,6 +349,8 @@ export const restrictions: readonly ModuleRestriction[] = [
       "api/transport",
       "api/http",
       "api/host/tcp-host-prober",
+      "api/host/tcp-link-prober",
+      "master/assembly/link-probes",
       "agent/checkpoint",
       "agent/containers",
       "agent/names",
@@ -369,6 +371,7 @@ export const restrictions: readonly ModuleRestriction[] = [
     modules: ["http", "https", "http2"],
     paths: [
       "api/http",
+      "master/assembly/link-probes",
       "util/net",
       "agent/health-checks",
       "agent/services-api",

@@ -8,6 +8,9 @@ import { ETCD_WARNING_SHARE } from "../../core/model/problems/cluster.ts";
 import { counted, measuredSize } from "../output/render.ts";
 import { failure, type Finding, ok, orElse, someOf, warning } from "./finding.ts";
 import { FASTER_DISK, MAX_SYNC_MS } from "./host-checks.ts";
+import { hostOfEndpoint } from "../../core/model/problems/cluster.ts";
+import { explainsAbsence } from "../../core/model/problems/links.ts";
+import type { FailedLinks } from "../../wire/gen/mesarch/v1/links.ts";
 
 const RECOMMENDED_QUOTA = 4 * 1024 ** 3;
 /** A percentile of fewer syncs means little. */
@@ -22,12 +25,12 @@ const RESTORE =
   "If most members have lost their data, run mesarch snapshot restore FILE --new-etcd on one master's host: see docs/recover/cluster-state.md.";
 const FREE_SPACE = "Run mesarch host compact-etcd on a master's host. See docs/recover/troubleshooting.md, etcd is full.";
 
-export function checkEtcdMembers(members: readonly MemberReport[], hasClientCertificate: boolean): Finding[] {
+export function checkEtcdMembers(members: readonly MemberReport[], hasClientCertificate: boolean, links?: FailedLinks): Finding[] {
   const reached = members.filter(({ status }) => status !== undefined);
   const exposed = reached.filter(({ address }) => !hasClientCertificate && !isLoopback(new URL(address).hostname));
   const remedy = "Require client certificates, as mesarch setup does: a process that reaches etcd can take over the cluster.";
   return [
-    ...checkMembership(members),
+    ...checkMembership(members, links),
     ...reached.flatMap(checkSpace),
     ...reached.flatMap(checkSyncs),
     ...checkBatches(reached),
@@ -37,10 +40,13 @@ export function checkEtcdMembers(members: readonly MemberReport[], hasClientCert
   ];
 }
 
-function checkMembership(members: readonly MemberReport[]): readonly Finding[] {
+function checkMembership(members: readonly MemberReport[], links: FailedLinks | undefined): readonly Finding[] {
   // Removing a member needs a quorum.
   const ifLost = members.some(({ status }) => status?.serves) ? REMOVE_HOST : RESTORE;
   const problems = members.flatMap(({ address, status, error = "" }) => {
+    if (status?.serves !== true && explainsAbsence(links, "etcd", hostOfEndpoint(address))) {
+      return failure("etcd-members", `${address} is behind a failed link`, "Repair that link: see docs/recover/failed-links.md.");
+    }
     if (status === undefined) return failure("etcd-members", error, `Start the member, and check etcd-endpoints and the certificates. ${ifLost}`);
     return status.serves || status.isLearner ? [] : failure("etcd-members", `${address} has no leader`, `Start a majority of the members. ${ifLost}`);
   });

@@ -53,10 +53,11 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   const daemons = await readLocalDaemons(options);
   const directories = options.directories ?? (daemons.master !== undefined && existsSync(ETCD_DIRECTORY) ? [ETCD_DIRECTORY] : []);
   client.note("checking this host, etcd and the cluster");
+  const reading = readClusterFacts(client.operator).catch((error: Error) => error);
   const [host, etcd, cluster] = await Promise.all([
     readHostFacts(daemons, directories),
-    examineEtcd(daemons.master, options.masterConfig),
-    readClusterFacts(client.operator).catch((error: Error) => error),
+    examineEtcd(daemons.master, options.masterConfig, reading),
+    reading,
   ]);
   const facts = cluster instanceof Error ? undefined : cluster;
   const flags = await readDaemonFlags(client.operator, facts, daemons);
@@ -90,12 +91,17 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   };
 }
 
-async function examineEtcd(master: MasterConfig | undefined, configFile: string | undefined): Promise<Finding[]> {
+async function examineEtcd(
+  master: MasterConfig | undefined,
+  configFile: string | undefined,
+  reading: Promise<ClusterFacts | Error>,
+): Promise<Finding[]> {
   if (master === undefined) return [skipped("etcd-members", "no master is configured on this host", "Run this command on a master's host, too.")];
   const access = await etcdAccess(master).catch((error: Error) => error);
   if (access instanceof Error) return [skipped("etcd-members", access.message, "Run this command as root.")];
   const members = await Promise.all(access.endpoints.map((address) => inspectMember(address, access)));
-  const findings = checkEtcdMembers(members, master.etcdCert !== undefined);
+  const cluster = await reading;
+  const findings = checkEtcdMembers(members, master.etcdCert !== undefined, cluster instanceof Error ? undefined : cluster.status.faults?.links);
   if (!members.some(({ alarms }) => alarms.includes("CORRUPT"))) return findings;
   const corruption = await findCorruption(access).catch((error: Error) => error);
   if (corruption instanceof Error) {

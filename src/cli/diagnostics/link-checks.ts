@@ -44,7 +44,7 @@ export function checkLinks(agents: readonly AgentResults[], listed: readonly Fai
   const running = new Set(tested.flatMap((link) => (isReached(link) ? [link.from, link.to] : link.from)));
   const isListed = ({ from, to }: FailedLink): boolean => listed.some((each) => [from, to].every((end) => end === each.from || end === each.to));
   const links = tested
-    // One test cannot tell a firewall's refusal from a daemon that has stopped.
+    // One test cannot distinguish a firewall's refusal from a daemon that has stopped.
     .map((link) => ({ ...link, failures: link.failures.filter(({ symptom }) => symptom !== "refused") }))
     .filter((link) => link.failures.length > 0 && running.has(link.to) && !isListed(link));
   if (links.length + listed.length === 0 && tested.length > 0) return [ok("links", `${counted(tested.length, "link")} between hosts tested`)];

@@ -34,7 +34,7 @@ export interface LinkProbes {
   readonly askAgent: (agent: AgentRecord) => Promise<LinkResult[]>;
 }
 
-/** What only a leader knows about agents, by their ids. */
+/** The facts about agents that only a leader has. */
 export interface LeaderFacts {
   readonly suspects: () => IteratorObject<string>;
   readonly isSilent: (agentId: string) => boolean;
@@ -65,8 +65,8 @@ const MAX_UNSENT = 64;
 /** A heartbeat must stay small enough for a link that loses large packets. */
 const OBSERVATIONS_PER_HEARTBEAT = 2;
 const MAX_LISTED = 72;
-/** Shorter than a test that gets no answer, so the agent was heard after that test began. */
-const JUST_HEARD_MS = 1_500;
+/** Shorter than a test that gets no answer, so the agent responded after that test began. */
+const RECENT_PONG_MS = 1_500;
 /** A master that has run this long knows the failed links. */
 const LEARNING_MS = 45_000;
 
@@ -224,7 +224,7 @@ export class LinkWatch {
     const target = this.#targets.at(host);
     const ports = target.ports.filter(({ kind }) => kind !== "tunnel");
     const outcomes = new Map(await Promise.all(ports.map(async (port) => [port.kind, await probe(target, port)] as const)));
-    if ((leader()?.unheardMs(this.#targets.agentIdAt(host) ?? "") ?? Infinity) < JUST_HEARD_MS) outcomes.set("agent", "ok");
+    if ((leader()?.unheardMs(this.#targets.agentIdAt(host) ?? "") ?? Infinity) < RECENT_PONG_MS) outcomes.set("agent", "ok");
     const kindsWith = (...wanted: PortOutcome[]): string[] => [...outcomes].flatMap(([kind, outcome]) => (wanted.includes(outcome) ? kind : []));
     return { running: kindsWith("ok", "large"), stopped: kindsWith("refused") };
   }

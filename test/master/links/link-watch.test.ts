@@ -52,7 +52,7 @@ for (const [name, fault, cause, options] of FAULTS) {
   });
 }
 
-test("29.2 a new leader has the same problem at once", async (t) => {
+test("29.2 a new leader has the same problem immediately", async (t) => {
   const lab = await failing(between("h1", "h3"));
   const { causes } = lab;
   t.is(causes.length, 1);

@@ -9,7 +9,7 @@ export const ROUND_MS = 10_000;
 export const MAX_TARGETS = 2 * MAX_PATHS;
 export const CUT_OFF_PROBLEM = "most of its peers cannot reach it in the tunnel; see mesarch status";
 
-/** What each kind of port is for, in messages. */
+/** The purpose of each kind of port, for messages. */
 export const PORT_KINDS = {
   tunnel: "the cluster network's tunnel",
   agent: "agent",

@@ -1,7 +1,7 @@
 /**
  * Turns failed links into problems, and decides which other problems they explain (29.3).
  *
- *   what has failed                     one problem names
+ *   the failure of                      one problem names
  *   most links of most hosts            the network
  *   most links of a host                that host
  *   another link, in either direction   its two hosts

@@ -60,7 +60,7 @@ function outageProblems(state: State): Problem[] {
 function behindFailedLink(host: string): Pick<Problem, "title" | "cause" | "remedy" | "commands"> {
   return {
     title: `The ingress on ${host} gets no updates`,
-    cause: `the ingress on ${host} is behind a failed link, so it may send to instances that have ended`,
+    cause: `the ingress on ${host} is out of contact behind a failed link, so it may send to instances that have ended`,
     remedy: "Repair that link. Until then, send clients to the other ingresses.",
     commands: [],
   };

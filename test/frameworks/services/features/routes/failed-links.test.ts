@@ -84,7 +84,7 @@ test("29.4 an instance that ends on a host that is cut off leaves the routing ta
   t.is(reader.backends().length, 2);
 });
 
-test("29.3 nobody is told to start or forget an ingress behind a failed link", (t) => {
+test("29.3 no remedy starts or forgets an ingress behind a failed link", (t) => {
   const { cluster, fail, all } = start(inNetwork);
   cluster.run(120_000);
   t.is(cluster.command(ingressProblems)[0].commands[0], "mesarch host start ingress");
