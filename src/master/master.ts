@@ -49,6 +49,7 @@ import { hostOf } from "../core/model/network/host-port.ts";
 import { hostOfEndpoint } from "../core/model/problems/cluster.ts";
 import { leaderFacts, listenersOf } from "./links/link-facts.ts";
 import { type LinkProbes, LinkWatch } from "./links/link-watch.ts";
+import { ownNameClash } from "../core/views/name-clashes.ts";
 
 export interface MasterDeps {
   readonly store: Store;
@@ -213,6 +214,10 @@ export class Master implements AsyncDisposable {
   /** As the registry has it, which a leader's tables are ahead of; undefined: there is none, or it was not read yet. */
   get authorities(): Authorities | undefined {
     return this.#authorities;
+  }
+
+  namesakesOf(agentPrincipal: string): string[] | undefined {
+    return ownNameClash(this.#follower.tables, agentPrincipal)?.addresses;
   }
 
   /** From the registry, or from a leadership that has written them. */

@@ -29,6 +29,8 @@ export interface AuthorityRecords {
   readonly isLeading: boolean;
   /** Compare-and-swap: rejects if this master is not the leader, or if the stored value is no longer `before`. */
   write(authorities: Authorities, before: Authorities | undefined): Promise<void>;
+  /** The addresses of the machines with the host name of this agent, if there are several. */
+  namesakesOf?(principal: string): string[] | undefined;
   revocations?(): Revocations | undefined;
   /** Asks the leader to list these credentials, and to remove what has expired. */
   recordIssued?(entries: IssuedCredential[]): Promise<void>;
@@ -120,6 +122,11 @@ export class ClusterAuthority implements Identities, Disposable {
   async read(token: string): Promise<Grant | undefined> {
     if (this.#tokens === undefined) throw new MesarchError("unavailable", "this master has not read the registry yet");
     return this.#tokens.read(token, this.#options.clock.wall());
+  }
+
+  async checkHostName({ kind, principal }: EdgeCaller): Promise<string[]> {
+    if (kind !== "agent") throw new MesarchError("refused", "only an agent may check its host name", { remedy: "Run mesarch status instead." });
+    return this.#records?.namesakesOf?.(principal) ?? [];
   }
 
   /** `address` is the source address of the request. */

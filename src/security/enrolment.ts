@@ -18,7 +18,7 @@ import { callTimeout } from "../wire/call-timeout.ts";
 import { startIdleTimeout } from "../util/async/idle-timeout.ts";
 
 const TIMEOUT_MS = 10_000;
-const { enroll, joinMaster } = IdentityServiceService;
+const { enroll, joinMaster, checkHostName } = IdentityServiceService;
 
 /** The masters answer, but belong to another cluster than the token, so a retry is useless. */
 export class OtherClusterError extends MesarchError {}
@@ -70,6 +70,20 @@ export async function renew(masters: readonly string[], { key, chain: cert, auth
       key,
     ),
   );
+}
+
+/** Returns the addresses of the machines with this agent's host name, if there are several. Masters up to release 0.6.0 reject the call. */
+export function fetchNamesakes(masters: readonly string[], { key, chain: cert, authorities: ca }: Identity): Promise<string[]> {
+  const material = { key, cert, ca };
+  return tryEachMaster(masters, (address) => {
+    const client = openClient(address, { kind: "client", credentials: identityCredentials({ material: () => material, server: "master" }) });
+    const { promise, resolve, reject } = Promise.withResolvers<string[]>();
+    const { path, requestSerialize, responseDeserialize } = checkHostName;
+    client.makeUnaryRequest(path, requestSerialize, responseDeserialize, {}, callTimeout(TIMEOUT_MS), (error, response) =>
+      error === null ? resolve(response!.addresses) : reject(enrolmentError(error)),
+    );
+    return promise.finally(() => client.close());
+  });
 }
 
 /**

@@ -68,6 +68,12 @@ test("a master's certificate, an external issuer's JWT and an anonymous caller d
   for (const caller of callers) await t.throwsAsync(authority.joinMaster(caller), { code: "refused" });
 });
 
+test("only an agent may check its host name", async (t) => {
+  const { authority } = await openMaster(t);
+  t.deepEqual(await authority.checkHostName({ kind: "agent", principal: "a" }), []);
+  for (const caller of [{ kind: "framework", principal: "a" }, { principal: "" }]) await t.throwsAsync(authority.checkHostName(caller), { code: "refused" });
+});
+
 test("only an admin creates a master's token, for a day at most, and only where masters can join", async (t) => {
   const { authority } = await openMaster(t);
   await t.throwsAsync(authority.createToken({ kind: "operator", principal: "bob" }, "mesarch:master/m", HOUR), { code: "refused" });

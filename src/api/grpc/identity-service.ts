@@ -5,6 +5,7 @@ import type { Identities } from "../../core/interfaces/identities.ts";
 import {
   ChangeAuthorityRequest,
   ChangeAuthorityRequest_Change as Change,
+  CheckHostNameRequest,
   CreateLoginLinkRequest,
   CreateTokenRequest,
   EnrollRequest,
@@ -18,13 +19,14 @@ import type { CreateLoginLink } from "./login-link.ts";
 import { toStatus } from "./status.ts";
 
 const request = { bytes: 16 * 1024 };
-const { enroll, createToken, changeAuthority, createLoginLink, joinMaster } = IdentityServiceService;
+const { enroll, createToken, changeAuthority, createLoginLink, joinMaster, checkHostName } = IdentityServiceService;
 const bounded = {
   enroll: { ...enroll, requestDeserialize: boundedDecode(EnrollRequest, request) },
   createToken: { ...createToken, requestDeserialize: boundedDecode(CreateTokenRequest, request) },
   changeAuthority: { ...changeAuthority, requestDeserialize: boundedDecode(ChangeAuthorityRequest, request) },
   createLoginLink: { ...createLoginLink, requestDeserialize: boundedDecode(CreateLoginLinkRequest, request) },
   joinMaster: { ...joinMaster, requestDeserialize: boundedDecode(JoinMasterRequest, request) },
+  checkHostName: { ...checkHostName, requestDeserialize: boundedDecode(CheckHostNameRequest, request) },
 };
 
 const changes = new Map<number, string>(Object.entries(Change).map(([name, change]) => [change, name]));
@@ -65,6 +67,12 @@ export function serveIdentities(server: Server, identities: Identities | undefin
         await requireIdentities().change(caller, call.request.change);
         caller.audit?.("change authority", { change: changes.get(call.request.change) }, 200);
         return {};
+      }, callback);
+    },
+    checkHostName: (call, callback) => {
+      respondWith(async () => {
+        const caller = requireCaller(call);
+        return { addresses: await requireIdentities().checkHostName(caller) };
       }, callback);
     },
     joinMaster: (call, callback) => {

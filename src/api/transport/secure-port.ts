@@ -10,6 +10,7 @@ import { Groups } from "../../util/base/groups.ts";
 import type { HostPort } from "../../core/model/network/host-port.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
 import { recordHandshake } from "./handshake.ts";
+import { noteIfExpired } from "./expired-agents.ts";
 
 const HANDSHAKE = 0x16;
 const HANDSHAKE_MS = 10_000;
@@ -60,6 +61,7 @@ export async function openSecurePort(options: SecurePortOptions): Promise<Secure
     endTimeout(connectionKey(socket));
     const why = untrustedReason(socket);
     if (why !== undefined) note(distrusted, socket, why);
+    noteIfExpired(socket);
     recordHandshake(socket, trustedAtAccept.get(peerOf(socket))?.why ?? "");
     onSocket(socket);
   });

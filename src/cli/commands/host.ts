@@ -93,7 +93,7 @@ async function start(host: Host, daemons: readonly HostDaemon[]): Promise<void> 
   const cloneError = await (await import("../host/cloned-host.ts")).clonedMasterError(host);
   const errors: unknown[] = cloneError === undefined ? [] : [cloneError];
   await (await import("../host/mtu-probing.ts")).enableMtuProbing(host.paths);
-  const { refuseLostData } = await import("../host/etcd-member.ts");
+  const { refuseLostData, refuseOutdatedData } = await import("../host/etcd-member.ts");
   if (daemons.includes("etcd")) await refuseLostData(host).catch((error: unknown) => errors.push(error));
   for (const daemon of daemons) await host.supervisor.start(daemon).catch((error: unknown) => errors.push(error));
   if (host.record.init === "none" && daemons.includes("master")) await (await import("../host/renewal.ts")).replaceExpiredInBackground(host);
@@ -103,6 +103,8 @@ async function start(host: Host, daemons: readonly HostDaemon[]): Promise<void> 
     host.note(`${daemon} is running`);
   }
   await (await import("../host/etcd-space.ts")).protectEtcdWithoutAgent(host);
+  if (daemons.includes("etcd")) await refuseOutdatedData(host);
+  if (host.record.role === "agent") await (await import("../host/renewal.ts")).noteExpired(host);
 }
 
 async function stop(host: Host, daemons: readonly HostDaemon[], isDisabled: boolean): Promise<void> {

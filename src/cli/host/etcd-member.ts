@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { MesarchError } from "../../util/base/errors.ts";
 import { EtcdAdmin, type EtcdMember, probeMember } from "../../master/etcd/admin.ts";
 import { votingEndpoints } from "../../master/etcd/discovery.ts";
@@ -13,8 +14,11 @@ import { setAside } from "./files.ts";
 import { FinalError, type Host } from "./host.ts";
 import type { HostPaths } from "./layout.ts";
 import { initialCluster, joinAction } from "./membership.ts";
+import { logShowsOutdatedData, OutdatedMemberError } from "./outdated-member.ts";
 
 const STATE = "initial-cluster-state";
+const EXIT_WAIT_MS = 10_000;
+const POLL_MS = 200;
 
 export const AFTER_DATA_LOSS =
   "Join it to the other masters with mesarch join --master. If no host has etcd's data, run mesarch snapshot restore FILE --new-etcd: " +
@@ -24,6 +28,17 @@ export const AFTER_DATA_LOSS =
 export async function refuseLostData(host: Host): Promise<void> {
   if (hasEtcdData(host.paths) || !(await isBootstrapped(host))) return;
   throw new MesarchError("conflict", "this host has lost the data of its etcd member", { remedy: AFTER_DATA_LOSS });
+}
+
+/** Such a member listens for a moment at every start, so it appears to run. One that only lacks a quorum is accepted. */
+export async function refuseOutdatedData(host: Host): Promise<void> {
+  if (!(await logShowsOutdatedData(host.supervisor))) return;
+  const restarts = await host.supervisor.countRestarts("etcd");
+  for (const until = performance.now() + EXIT_WAIT_MS; performance.now() < until; await delay(POLL_MS)) {
+    using admin = await EtcdAdmin.connect(await ownEtcd(host)).catch(() => undefined);
+    if (admin !== undefined) return;
+    if ((await restarts()) > 0) throw new OutdatedMemberError();
+  }
 }
 
 export function hasEtcdData(paths: HostPaths): boolean {
@@ -91,8 +106,8 @@ export async function joinEtcd(host: Host, endpoints: readonly string[]): Promis
   const cluster = { endpoints, tls: await etcdTls(host.paths) };
   // This member may be needed for the quorum that the next calls require.
   if (hasEtcdData(host.paths) && (await isBootstrapped(host))) await host.supervisor.start("etcd");
-  const members = await addLearner(host, cluster);
-  if (members === undefined) return resumeEtcd(host);
+  const members = (await addLearner(host, cluster, hasEtcdData(host.paths))) ?? (await resumeOrReplace(host, cluster));
+  if (members === undefined) return;
   const { id } = members.find((member) => member.peerUrl === peerUrl(address))!;
   try {
     await startEmpty(host, { "initial-cluster": initialCluster(members, { name, peerUrl: peerUrl(address) }), [STATE]: "existing" });
@@ -104,10 +119,22 @@ export async function joinEtcd(host: Host, endpoints: readonly string[]): Promis
   await waitForQuorum(host);
 }
 
+/** Returns undefined if the member works. Outdated data counts as lost, and the result is then that of `addLearner`. */
+async function resumeOrReplace(host: Host, cluster: EtcdOptions): Promise<EtcdMember[] | undefined> {
+  try {
+    await resumeEtcd(host);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof OutdatedMemberError)) throw error;
+    host.note(`  ${error.message}`);
+    return addLearner(host, cluster, false);
+  }
+}
+
 /** Returns the members with the new learner, or undefined if this host already votes. */
-async function addLearner(host: Host, cluster: EtcdOptions): Promise<EtcdMember[] | undefined> {
+async function addLearner(host: Host, cluster: EtcdOptions, hasData: boolean): Promise<EtcdMember[] | undefined> {
   const { name, address } = host.record;
-  const joiner = { name, peerUrl: peerUrl(address), hasData: hasEtcdData(host.paths) };
+  const joiner = { name, peerUrl: peerUrl(address), hasData };
   const firstSeen = new Map<string, number>();
   const { members } = await host.until("etcd to accept a new member", undefined, async (): Promise<{ members?: EtcdMember[] } | undefined> => {
     using admin = await EtcdAdmin.connect(cluster);

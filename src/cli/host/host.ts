@@ -16,6 +16,7 @@ import { type HostRecord, recordText } from "./record.ts";
 import { shellSupervisor } from "./shell-supervisor.ts";
 import type { Supervisor } from "./supervisor.ts";
 import { systemdSupervisor } from "./systemd-supervisor.ts";
+import { logShowsOutdatedData, OutdatedMemberError } from "./outdated-member.ts";
 
 const POLL_MS = 200;
 const REPORT_MS = 10_000;
@@ -136,6 +137,7 @@ export class Host {
       checked = now;
       if (daemon !== undefined) restarts ??= await this.supervisor.countRestarts(daemon);
       if (daemon !== undefined && (await restarts!().catch(() => 0)) >= MAX_RESTARTS) {
+        if (daemon === "etcd" && (await logShowsOutdatedData(this.supervisor))) throw new OutdatedMemberError();
         const log = await this.supervisor.logTail(daemon, LOG_LINES).catch(() => "");
         throw new MesarchError("internal", `${daemon} keeps exiting. Its log ends with:\n${log.trimEnd().replaceAll(/^/gm, "  ")}`, { remedy });
       }

@@ -52,6 +52,19 @@ export async function replaceExpiredInBackground(host: Host): Promise<void> {
   if ((await dueHolders(host)).length > 0) await runDetached(["host", "renew", "--root", host.paths.root], host.paths.log("master"));
 }
 
+/** For a host without a master, which cannot replace them. Its daemons run, but the masters refuse them. */
+export async function noteExpired(host: Host): Promise<void> {
+  for (const { path, grant, daemon = "agent" } of await dueHolders(host)) {
+    const until = readableIdentity(path)?.until ?? Infinity;
+    if (grant.kind === "admin" || until > Date.now()) continue;
+    const command = daemon === "ingress" ? "host add-ingress" : "join";
+    host.note(
+      `warning: the certificate of the ${daemon} expired at ${new Date(until).toISOString()}, so the masters refuse it. ` +
+        `If this host's clock is right, repeat mesarch ${command} with a new token.`,
+    );
+  }
+}
+
 /** A file that cannot be written must not keep the other certificates from being replaced. */
 async function replaceEach(host: Host): Promise<void> {
   const errors: unknown[] = [];

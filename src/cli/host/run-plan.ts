@@ -12,7 +12,7 @@ import { identityPathFor, newUserIdentity } from "../security/user-identity.ts";
 import { progressLines } from "../snapshot/progress.ts";
 import { readSnapshot } from "../snapshot/snapshot-file.ts";
 import { cloudSteps } from "./cloud.ts";
-import { adminClient } from "./daemons.ts";
+import { adminClient, agentIdentityPath } from "./daemons.ts";
 import { ownEtcd } from "./etcd-member.ts";
 import { Host, runSteps, type Step } from "./host.ts";
 import { hostPaths } from "./layout.ts";
@@ -24,6 +24,9 @@ import { lockHost, prepareHost } from "./preflight.ts";
 import { publicIngressNote } from "./private-address.ts";
 import { readRecord } from "./record.ts";
 import { waitForMasters } from "./wait-for-masters.ts";
+import { loadIdentity } from "../../security/identity-file.ts";
+import { fetchNamesakes } from "../../security/enrolment.ts";
+import { nameClashProblem } from "../../core/model/problems/hosts.ts";
 
 const AGENT_TOKEN_LIFE_MS = 86_400_000;
 
@@ -54,6 +57,16 @@ export async function runJoin(masters: readonly string[], config: JoinConfig, io
   if (!(await execute(host, steps, config, io))) return;
   host.note(`\n${await summary(host)}`);
   await noteLimitations(host);
+  await noteNameClash(host, masters);
+}
+
+/** The host has joined in any case, and the list of problems has the same warning. */
+async function noteNameClash(host: Host, masters: readonly string[]): Promise<void> {
+  const identity = host.record.daemons.includes("agent") ? loadIdentity(await agentIdentityPath(host)) : undefined;
+  const addresses = identity === undefined ? [] : await fetchNamesakes(masters, identity).catch(() => []);
+  if (addresses.length === 0) return;
+  const { cause, remedy } = nameClashProblem({ name: host.record.name, addresses });
+  host.note(`\nwarning: ${cause}. ${remedy}`);
 }
 
 /** Returns false after a dry run on a clone, whose further steps depend on these. */

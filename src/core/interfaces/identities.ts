@@ -11,4 +11,6 @@ export interface Identities {
   change(caller: Caller, change: Change): Promise<void>;
   /** Returns the keys that a new master needs. The caller must present a master's join token. */
   joinMaster(caller: EdgeCaller): Promise<JoinMasterResponse>;
+  /** Returns the addresses of the machines with the calling agent's host name, if there are several. */
+  checkHostName(caller: EdgeCaller): Promise<string[]>;
 }

@@ -6,6 +6,7 @@ import { drainStateOf } from "../registry/agent-maintenance.ts";
 import { describeMachine, machineOf } from "../model/agent-machine.ts";
 import type { Tables } from "../registry/tables.ts";
 import type { LiveFacts } from "./live-facts.ts";
+import { nameClashes } from "./name-clashes.ts";
 
 const MAX_EXAMINED = 200;
 const MAX_LISTED = 20;
@@ -19,7 +20,12 @@ export function faultsOf(tables: Tables, live: LiveFacts | undefined, warnings: 
     .flatMap(([id, each]) => each.map((disk) => ({ ...disk, host: nameOf(tables, id) })));
   const unlistedDisks = Math.max(0, reports.size - MAX_EXAMINED);
   const leftovers = live === undefined ? [] : leftoverHosts(tables, live);
-  const hosts = { ...lostHosts(tables, live), impairedHosts: impairedHosts(tables, live), ...(live && volumeDisks(tables, live)) };
+  const hosts = {
+    ...lostHosts(tables, live),
+    impairedHosts: impairedHosts(tables, live),
+    ...(live && volumeDisks(tables, live)),
+    ...(live && nameClashes(tables, live)),
+  };
   return withDisks({ warnings, ...hosts, ...duplicateHosts(tables), leftovers, disks: [], unlistedDisks, stoppedMembers: [] }, [...disks]);
 }
 
@@ -28,6 +34,13 @@ export function withDisks(faults: Faults, added: readonly DiskUse[]): Faults {
   const distinct = new Map([...added, ...faults.disks].map((disk) => [`${disk.host}:${disk.path}`, disk]));
   const all = [...distinct.values()].sort((a, b) => fullnessOf(b) - fullnessOf(a));
   return { ...faults, disks: all.slice(0, MAX_LISTED), unlistedDisks: faults.unlistedDisks + Math.max(0, all.length - MAX_LISTED) };
+}
+
+/** Marks the lost hosts whose agents have these principals. */
+export function withExpiredCertificates(tables: Tables, lost: readonly LostHost[], principals: readonly string[]): LostHost[] {
+  const ids = principals.flatMap((principal) => [...(tables.agents.byPrincipal.get(principal)?.values().take(MAX_LISTED) ?? [])]);
+  const names = new Set(ids.map((id) => nameOf(tables, id)));
+  return lost.map((host) => (names.has(host.name) ? { ...host, hasExpiredCertificate: true } : host));
 }
 
 function lostHosts(tables: Tables, live: LiveFacts | undefined): Pick<Faults, "lostHosts" | "unlistedHosts"> {

@@ -10,6 +10,7 @@ export function useAuthority(authority: ClusterAuthority, master: Master, creden
     get isLeading() {
       return master.leading;
     },
+    namesakesOf: (principal) => master.namesakesOf(principal),
     revocations: () => master.revocations.current,
     recordIssued: async (entries) => {
       const request = { allowStale: false, call: { $case: "recordIssued", value: { entries } } } as const;

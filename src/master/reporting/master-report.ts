@@ -18,7 +18,7 @@ import {
 } from "../../core/model/problems/cluster.ts";
 import { nextStep, type Problem } from "../../core/model/problems/problem.ts";
 import { describeExportFailure } from "../../core/model/problems/telemetry.ts";
-import { withDisks } from "../../core/views/faults.ts";
+import { withDisks, withExpiredCertificates } from "../../core/views/faults.ts";
 import { isSearch, search } from "../../core/views/lists/search.ts";
 import { warning, type WarningKind } from "../../core/views/overview.ts";
 import { answerFromTables, type Asker, type OperatorAnswer, searchTask, status as statusOf } from "../../core/views/queries.ts";
@@ -39,6 +39,7 @@ import type { Others } from "../election/reach.ts";
 import type { KnownCandidate, Watchtower } from "../election/watchtower.ts";
 import { describeMissing, MasterRoll } from "./master-roll.ts";
 import { StandbyLag } from "./standby-lag.ts";
+import { expiredAgents } from "../../api/transport/expired-agents.ts";
 
 /** An alarm is shown to operators for this long after it was last raised. */
 const ALARM_SHOWN_MS = 10 * 60_000;
@@ -331,8 +332,16 @@ export class MasterReport {
     const failed = this.#failedDisks();
     const shrinkage =
       options.expectsSpareMaster === true ? this.#roll.shrinkage(options.memberCounts?.(), missing, this.#options.clock.now()) : undefined;
+    const lostHosts = withExpiredCertificates(this.#options.follower.tables, faults.lostHosts, expiredAgents());
     return withDisks(
-      { ...faults, warnings, stoppedMembers, ...(shrinkage && { shrinkage }), ...(failed.length > 0 && { masterDisks: { disks: failed } }) },
+      {
+        ...faults,
+        lostHosts,
+        warnings,
+        stoppedMembers,
+        ...(shrinkage && { shrinkage }),
+        ...(failed.length > 0 && { masterDisks: { disks: failed } }),
+      },
       disks,
     );
   }

@@ -211,8 +211,10 @@ test("a recovered writer keeps its inherited snapshots when its clock jumps ahea
   await a.run({ action: "write" });
   const follower = await b.run({ action: "follow", source: a.set, everySeconds: 3_600, keep });
   await world.pass(2 * HOUR + MINUTE);
-  await b.kill(follower);
-  await b.run({ action: "write", generation: 2, from: "latest", keep });
+  b.kill(follower);
+  await world.pass(MINUTE);
+  const writer = await b.run({ action: "write", generation: 2, from: "latest", keep });
+  t.like(writer.report, { problem: undefined, state: { role: "writer" } });
   world.clock.setWall(world.clock.wall() + 100 * HOUR);
   await world.pass(5 * MINUTE);
   t.is(b.stored.length, 3);

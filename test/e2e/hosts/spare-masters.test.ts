@@ -35,6 +35,23 @@ step("a new master inherits allow-drills and telemetry, and doctor names the set
   );
 });
 
+step("a host that has returned to an earlier state is told to join again, which replaces its member", async (t) => {
+  // Only a leader of etcd that remembers the member's progress makes it exit, so the host must not lead.
+  const follower = (await output(h1, "host members")).items.findLast(({ state }) => state === "follower");
+  const host = follower.name === "h3" ? h3 : h2;
+  const data = "/var/lib/mesarch/etcd";
+  await host.sh(`mesarch host stop etcd && cp -a ${data}/member ${data}/image && mesarch setup`);
+  // The second time, the image has a member that was replaced.
+  for (let round = 0; round < 2; round++) {
+    await host.sh(`mesarch host stop etcd && rm -r ${data}/member && cp -a ${data}/image ${data}/member`);
+    for (const command of ["setup", "host start etcd"])
+      t.regex((await host.run(`mesarch ${command}`)).err, /earlier state[^]*mesarch join \S+ --master/);
+    await host.sh(`mesarch join ${h1.address} --master --token ${await h1.sh("mesarch token create master")}`);
+    t.deepEqual((await output(h1, "host members")).items.map(({ state }) => state).sort(), ["follower", "follower", "leader"]);
+  }
+  t.regex(await host.sh("mesarch host start etcd 2>&1"), /etcd is running/);
+});
+
 step("host stop warns only when no spare is left, asks on a terminal, and lets a script go on", async (t) => {
   t.is(await h3.sh("mesarch host stop 2>&1"), "master is stopped\netcd is stopped");
   const declined = await h2.run("echo n | script -qec 'mesarch host stop' /var/tmp/terminal");

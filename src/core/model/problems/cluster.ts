@@ -5,7 +5,15 @@ import type { DiskUse, EtcdMember, FailedDisk, Shrinkage, Warning } from "../../
 import { describeDisk, isFull } from "../volumes/disk-space.ts";
 import { hostOf } from "../network/host-port.ts";
 import { duplicateProblem } from "./duplicates.ts";
-import { failedDiskProblem, hostProblem, impairedHostProblem, otherHostsProblem, volumeDiskProblem } from "./hosts.ts";
+import {
+  failedDiskProblem,
+  hostProblem,
+  impairedHostProblem,
+  otherHostsProblem,
+  volumeDiskProblem,
+  expiredAgentProblem,
+  nameClashProblem,
+} from "./hosts.ts";
 import { leftoverProblem } from "./leftovers.ts";
 import { explainsAbsence, linkProblems } from "./links.ts";
 import { byImportance, command, type Known, type Problem } from "./problem.ts";
@@ -54,6 +62,8 @@ export function clusterProblems(status: StatusFacts): Problem[] {
   ];
   // It is not in `Status.warnings`, so that a script still gets the exit code 0 from `mesarch status` after it has removed a host.
   if (status.faults?.shrinkage !== undefined) all.push(spareProblem(status.faults.shrinkage));
+  // Nor are these, so that an upgrade does not change that code.
+  all.push(...(status.faults?.nameClashes?.clashes ?? []).map(nameClashProblem));
   return all.sort(byImportance);
 }
 
@@ -91,9 +101,10 @@ export function hostOfEndpoint(endpoint: string): string {
 function lostHosts({ faults, agentsSilent = 0, agentsUnreachable }: StatusFacts): Problem[] {
   const unlisted = faults?.unlistedHosts ?? agentsSilent + agentsUnreachable;
   const absent = faults?.lostHosts.filter(
-    (host) => host.isSilent || host.diskFailure !== undefined || !explainsAbsence(faults.links, "agent", host.name),
+    (host) => host.isSilent || host.hasExpiredCertificate === true || host.diskFailure !== undefined || !explainsAbsence(faults.links, "agent", host.name),
   );
-  const lost = (absent ?? []).map(({ name, isSilent, diskFailure }) => {
+  const lost = (absent ?? []).map(({ name, isSilent, diskFailure, hasExpiredCertificate }) => {
+    if (hasExpiredCertificate === true) return expiredAgentProblem(name);
     return diskFailure === undefined ? hostProblem(name, isSilent) : failedDiskProblem(name, diskFailure);
   });
   const named = [...lost, ...(faults?.impairedHosts ?? []).map(({ name, cause }) => impairedHostProblem(name, cause))];
@@ -165,13 +176,14 @@ function memberProblem({ endpoint, error, host, isStalled = false }: EtcdMember,
   const state = isStalled ? "hangs" : "is down";
   const disk = `the disk of ${isManaged ? ETCD_DIRECTORY : "its data directory"} on ${host ?? hostOfEndpoint(endpoint)}`;
   const step = isStalled ? ". The member returns by itself when that disk works" : ", and start the member there";
+  const ifRestored = isManaged && !isStalled ? " If that host has returned to a snapshot or lost its disk, repeat mesarch join --master there." : "";
   return {
     kind: "etcd",
     subject: endpoint,
     severity: "warning",
     title: `The etcd member ${member} ${state}`,
     cause: `the etcd member ${member} ${state}: ${error || "it is not part of a quorum"}`,
-    remedy: `Nothing can start or change without a majority of the members. Check ${disk}${step}.`,
+    remedy: `Nothing can start or change without a majority of the members. Check ${disk}${step}.${ifRestored}`,
     commands: isManaged && !isStalled ? [command("host start etcd")] : [],
     runOn: hostOfEndpoint(endpoint),
   };

@@ -40,6 +40,28 @@ export function hostProblem(name: string, isSilent: boolean): Problem {
   };
 }
 
+export function expiredAgentProblem(name: string): Problem {
+  return {
+    ...hostProblem(name, false),
+    cause: `the agent on ${name} is refused, because its certificate has expired`,
+    remedy: `Check the leader's clock. Then create a token, and repeat mesarch join with it on ${name}. The agent keeps its id and its volumes.`,
+    commands: [command("token create agent")],
+  };
+}
+
+export function nameClashProblem({ name, addresses }: { readonly name: string; readonly addresses: readonly string[] }): Problem {
+  return {
+    kind: "cluster",
+    subject: `host name ${name}`,
+    severity: "warning",
+    title: `Several machines are named ${name}`,
+    cause: `the machines at ${addresses.join(", ")} have the same host name ${name}. They count as one host, so nothing is spread or copied between them`,
+    remedy:
+      "Keep the name on one of them, which is the master's if it has one. On each other one, repeat mesarch join with another --name, or restart the agent with another --hostname.",
+    commands: [],
+  };
+}
+
 export function failedDiskProblem(name: string, failure: string): Problem {
   return {
     ...hostProblem(name, false),

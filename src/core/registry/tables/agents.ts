@@ -8,6 +8,7 @@ import { AccessList } from "./access-list.ts";
 import { reindex } from "./reindex.ts";
 import { OrderedRows } from "./rows.ts";
 import { networkOf, SubnetIndex } from "./subnets.ts";
+import { HostNames } from "./host-names.ts";
 
 /** `none`: there is no row of it. */
 export type AgentStanding = NonNullable<AgentRecord["standing"]>["$case"] | "none";
@@ -36,9 +37,9 @@ export class AgentTable extends OrderedRows<AgentRecord> {
   readonly held = new Set<string>();
   /** The ids of the agents that have duplicates, and are not gone (8.22). */
   readonly duplicated = new Set<string>();
-  /** The ids of the unreachable agents, and the number of members of the cluster by host name. */
+  /** The ids of the unreachable agents. */
   readonly unreachable = new Set<string>();
-  readonly hostnames = new Map<string, number>();
+  readonly hostnames = new HostNames();
   /** The ids of the agents by their principal. No set is empty. */
   readonly byPrincipal = new Map<string, Set<string>>();
   /** The ids of the registered agents by the host in their address. */
@@ -56,8 +57,7 @@ export class AgentTable extends OrderedRows<AgentRecord> {
     if (record?.standing?.$case === "in") count(this.generations, record.generation, 1);
     if (before?.standing?.$case === "in") count(this.versions, versionOf(before), -1);
     if (record?.standing?.$case === "in") count(this.versions, versionOf(record), 1);
-    if (before?.standing?.$case === "in") count(this.hostnames, before.info?.hostname ?? "", -1);
-    if (record?.standing?.$case === "in") count(this.hostnames, record.info?.hostname ?? "", 1);
+    this.hostnames.rename(id, registeredName(before), registeredName(record));
     if (record?.standing?.$case === "unreachableAt") this.unreachable.add(id);
     else this.unreachable.delete(id);
     this.#countTotal(before, record);
@@ -110,6 +110,10 @@ function renameNonce(index: Map<string, string>, id: string, old: string = "", n
   if (old === next) return;
   if (index.get(old) === id) index.delete(old);
   if (next !== "" && !index.has(next)) index.set(next, id);
+}
+
+function registeredName(agent: AgentRecord | undefined): string | undefined {
+  return agent?.standing?.$case === "in" ? (agent.info?.hostname ?? "") : undefined;
 }
 
 function registeredHost(agent: AgentRecord | undefined): string | undefined {

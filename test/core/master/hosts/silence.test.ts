@@ -79,12 +79,20 @@ test("5.8 an agent that only a standby reaches loses its offer until it responds
   const held = offers().find(({ hostname }) => hostname === "h0");
   world.set(agent, "standby");
   world.run(10_000);
-  t.deepEqual(events().flatMap(({ rescind }) => rescind?.offerId ?? []), [held.id]);
+  t.deepEqual(
+    events().flatMap(({ rescind }) => rescind?.offerId ?? []),
+    [held.id],
+  );
   t.is(offers().length, 2);
   agent.pong();
   world.heal(agent);
   world.run(2_000);
-  t.deepEqual(offers().slice(2).map(({ hostname }) => hostname), ["h0"]);
+  t.deepEqual(
+    offers()
+      .slice(2)
+      .map(({ hostname }) => hostname),
+    ["h0"],
+  );
 });
 
 test("5.8 an accepted connection ends the silence before TCP has resent the pings", (t) => {

@@ -27,6 +27,16 @@ export const protobufFileName = "mesarch/v1/identity.proto";
 
 /** Certificates and tokens, which the masters give out as the cluster's authority. */
 
+export interface CheckHostNameRequest {
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CheckHostNameResponse {
+  /** Those of the first few machines that have the name. Empty if only one has it. */
+  addresses: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface EnrollRequest {
   /** PKCS #10, in DER, signed with the key that the certificate is for. */
   request: Uint8Array;
@@ -137,6 +147,89 @@ export interface SharedSettings_VariablesEntry {
   value: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
+
+function createBaseCheckHostNameRequest(): CheckHostNameRequest {
+  return {};
+}
+
+export const CheckHostNameRequest: MessageFns<CheckHostNameRequest> = {
+  encode(message: CheckHostNameRequest, writer: Writer = new Writer()): Writer {
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): CheckHostNameRequest {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseCheckHostNameRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<CheckHostNameRequest>): CheckHostNameRequest {
+    return CheckHostNameRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<CheckHostNameRequest>): CheckHostNameRequest {
+    const message = createBaseCheckHostNameRequest();
+    return message;
+  },
+};
+
+function createBaseCheckHostNameResponse(): CheckHostNameResponse {
+  return { addresses: [] };
+}
+
+export const CheckHostNameResponse: MessageFns<CheckHostNameResponse> = {
+  encode(message: CheckHostNameResponse, writer: Writer = new Writer()): Writer {
+    for (const v of message.addresses) {
+      writer.uint32(10).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): CheckHostNameResponse {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseCheckHostNameResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.addresses = appended(message.addresses, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<CheckHostNameResponse>): CheckHostNameResponse {
+    return CheckHostNameResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CheckHostNameResponse>): CheckHostNameResponse {
+    const message = createBaseCheckHostNameResponse();
+    message.addresses = object.addresses?.map((e) => e) || [];
+    return message;
+  },
+};
 
 function createBaseEnrollRequest(): EnrollRequest {
   return { request: NO_BYTES };
@@ -916,6 +1009,17 @@ export const IdentityServiceService = {
     responseSerialize: (value: JoinMasterResponse): Buffer => Buffer.from(JoinMasterResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): JoinMasterResponse => JoinMasterResponse.decode(value),
   },
+  /** For a registered agent: whether another machine has its host name. Every master responds. */
+  checkHostName: {
+    path: "/mesarch.v1.IdentityService/CheckHostName" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CheckHostNameRequest): Buffer => Buffer.from(CheckHostNameRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CheckHostNameRequest => CheckHostNameRequest.decode(value),
+    responseSerialize: (value: CheckHostNameResponse): Buffer =>
+      Buffer.from(CheckHostNameResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CheckHostNameResponse => CheckHostNameResponse.decode(value),
+  },
 } as const;
 
 export interface IdentityServiceServer extends UntypedServiceImplementation {
@@ -929,6 +1033,8 @@ export interface IdentityServiceServer extends UntypedServiceImplementation {
   createLoginLink: handleUnaryCall<CreateLoginLinkRequest, CreateLoginLinkResponse>;
   /** For the holder of a master's join token: the keys that a new master needs. Every master that has them responds. */
   joinMaster: handleUnaryCall<JoinMasterRequest, JoinMasterResponse>;
+  /** For a registered agent: whether another machine has its host name. Every master responds. */
+  checkHostName: handleUnaryCall<CheckHostNameRequest, CheckHostNameResponse>;
 }
 
 export interface IdentityServiceClient extends Client {
@@ -1011,6 +1117,22 @@ export interface IdentityServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: JoinMasterResponse) => void,
+  ): ClientUnaryCall;
+  /** For a registered agent: whether another machine has its host name. Every master responds. */
+  checkHostName(
+    request: CheckHostNameRequest,
+    callback: (error: ServiceError | null, response: CheckHostNameResponse) => void,
+  ): ClientUnaryCall;
+  checkHostName(
+    request: CheckHostNameRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CheckHostNameResponse) => void,
+  ): ClientUnaryCall;
+  checkHostName(
+    request: CheckHostNameRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CheckHostNameResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -109,7 +109,24 @@ export interface Faults {
     | Shrinkage
     | undefined;
   /** Absent while there are none. */
+  nameClashes?:
+    | NameClashes
+    | undefined;
+  /** Absent while there are none. */
   links?: FailedLinks | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface NameClashes {
+  clashes: NameClash[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** A host name that several machines have. */
+export interface NameClash {
+  name: string;
+  /** Those of the first few machines. */
+  addresses: string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -155,7 +172,11 @@ export interface LostHost {
   /** Otherwise its agent is overdue or unreachable, and the host may be running. */
   isSilent: boolean;
   /** Set if its agent responds, but cannot write to a disk. */
-  diskFailure?: string | undefined;
+  diskFailure?:
+    | string
+    | undefined;
+  /** Set if its agent connects, but is refused for that reason. */
+  hasExpiredCertificate?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -647,6 +668,7 @@ function createBaseFaults(): Faults {
     leftovers: [],
     duplicates: undefined,
     shrinkage: undefined,
+    nameClashes: undefined,
     links: undefined,
   };
 }
@@ -688,6 +710,9 @@ export const Faults: MessageFns<Faults> = {
     }
     if (message.shrinkage !== undefined) {
       Shrinkage.encode(message.shrinkage, writer.uint32(362).fork()).join();
+    }
+    if (message.nameClashes !== undefined) {
+      NameClashes.encode(message.nameClashes, writer.uint32(442).fork()).join();
     }
     if (message.links !== undefined) {
       FailedLinks.encode(message.links, writer.uint32(562).fork()).join();
@@ -764,6 +789,11 @@ export const Faults: MessageFns<Faults> = {
             message.shrinkage = Shrinkage.decode(reader, reader.uint32());
             continue;
           }
+          case 55: {
+            if (tag !== 442) break;
+            message.nameClashes = NameClashes.decode(reader, reader.uint32());
+            continue;
+          }
           case 70: {
             if (tag !== 562) break;
             message.links = FailedLinks.decode(reader, reader.uint32());
@@ -804,9 +834,113 @@ export const Faults: MessageFns<Faults> = {
     message.shrinkage = (object.shrinkage !== undefined && object.shrinkage !== null)
       ? Shrinkage.fromPartial(object.shrinkage)
       : undefined;
+    message.nameClashes = (object.nameClashes !== undefined && object.nameClashes !== null)
+      ? NameClashes.fromPartial(object.nameClashes)
+      : undefined;
     message.links = (object.links !== undefined && object.links !== null)
       ? FailedLinks.fromPartial(object.links)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseNameClashes(): NameClashes {
+  return { clashes: [] };
+}
+
+export const NameClashes: MessageFns<NameClashes> = {
+  encode(message: NameClashes, writer: Writer = new Writer()): Writer {
+    for (const v of message.clashes) {
+      NameClash.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): NameClashes {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseNameClashes();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.clashes = appended(message.clashes, NameClash.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<NameClashes>): NameClashes {
+    return NameClashes.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NameClashes>): NameClashes {
+    const message = createBaseNameClashes();
+    message.clashes = object.clashes?.map((e) => NameClash.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseNameClash(): NameClash {
+  return { name: "", addresses: [] };
+}
+
+export const NameClash: MessageFns<NameClash> = {
+  encode(message: NameClash, writer: Writer = new Writer()): Writer {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    for (const v of message.addresses) {
+      writer.uint32(18).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): NameClash {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseNameClash();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.addresses = appended(message.addresses, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<NameClash>): NameClash {
+    return NameClash.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NameClash>): NameClash {
+    const message = createBaseNameClash();
+    message.name = object.name ?? "";
+    message.addresses = object.addresses?.map((e) => e) || [];
     return message;
   },
 };
@@ -1112,7 +1246,7 @@ export const DuplicateHost: MessageFns<DuplicateHost> = {
 };
 
 function createBaseLostHost(): LostHost {
-  return { name: "", isSilent: false, diskFailure: undefined };
+  return { name: "", isSilent: false, diskFailure: undefined, hasExpiredCertificate: undefined };
 }
 
 export const LostHost: MessageFns<LostHost> = {
@@ -1125,6 +1259,9 @@ export const LostHost: MessageFns<LostHost> = {
     }
     if (message.diskFailure !== undefined) {
       writer.uint32(26).string(message.diskFailure);
+    }
+    if (message.hasExpiredCertificate !== undefined) {
+      writer.uint32(80).bool(message.hasExpiredCertificate);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1153,6 +1290,11 @@ export const LostHost: MessageFns<LostHost> = {
             message.diskFailure = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 80) break;
+            message.hasExpiredCertificate = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1171,6 +1313,7 @@ export const LostHost: MessageFns<LostHost> = {
     message.name = object.name ?? "";
     message.isSilent = object.isSilent ?? false;
     message.diskFailure = object.diskFailure ?? undefined;
+    message.hasExpiredCertificate = object.hasExpiredCertificate ?? undefined;
     return message;
   },
 };

@@ -2,6 +2,7 @@
 import { hostOf, isLoopback } from "../../../../../core/model/network/host-port.ts";
 import { clusterProblems, hostOfEndpoint } from "../../../../../core/model/problems/cluster.ts";
 import {
+  expiredAgentProblem,
   failedDiskProblem,
   hostName,
   hostProblem,
@@ -66,7 +67,9 @@ function findHosts(findings: Findings, { status, agents, isPartial, agentsOn }: 
     if (!confirmed || silence !== undefined) findings.unknown.add(keyOf("host", name)).add(impairmentKeyOf(name));
     if (state !== "lost") continue;
     const diskFailure = workDiskFailureOf(agent);
-    findings.addListed(diskFailure === undefined ? hostProblem(name, silence === "silent") : failedDiskProblem(name, diskFailure));
+    const isExpired = status.faults?.lostHosts.some((host) => host.name === name && host.hasExpiredCertificate === true) === true;
+    if (isExpired) findings.addListed(expiredAgentProblem(name));
+    else findings.addListed(diskFailure === undefined ? hostProblem(name, silence === "silent") : failedDiskProblem(name, diskFailure));
   }
   for (const { name, cause } of status.faults?.impairedHosts ?? []) {
     // Channels know a host only by its name, so its return is announced first.

@@ -67,7 +67,9 @@ export function guestProblem(state: State, service: Service, writer: Writer, off
 
 function obstacleOf(state: State, app: App, writer: Writer, offer: Offer, strictness: number): string | undefined {
   const agentId = offer.agentId?.value ?? "";
-  if ([writer, ...writer.set.copies].some((each) => each.agentId === agentId || each.host === offer.hostname)) return "it has the data already";
+  // A record keeps the name that its host had before it was renamed.
+  const nameOf = (place: Writer | CopyRecord): string => state.roster.get(place.agentId)?.hostname ?? place.host;
+  if ([writer, ...writer.set.copies].some((each) => each.agentId === agentId || nameOf(each) === offer.hostname)) return "it has the data already";
   if (state.copies.inventory.awaits(agentId, writer.serviceId)) return "it has not listed its volumes since the restore of etcd";
   const unsupported = state.copies.unsupported.get(agentId);
   if (unsupported !== undefined && state.now < unsupported.until) return unsupported.reason;
