@@ -68,6 +68,17 @@ for (const hasClusterClock of [true, false]) {
   }
 }
 
+test("a new term with another clock stops no instance (11.3)", (t) => {
+  const cluster = running({ ...VOLUME, instances: 2 });
+  const before = cluster.instances().map(({ taskId }) => ({ taskId, isReady: true }));
+  t.is(before.length, 2);
+  for (const errorMs of [365 * DAY, -365 * DAY, 0]) {
+    cluster.takeOverWithClock(errorMs);
+    cluster.run(MINUTE);
+    t.like(cluster.instances(), before);
+  }
+});
+
 test("a retention that an earlier release has begun again does not end at its old stamp (11.3)", (t) => {
   const cluster = running(VOLUME);
   cluster.command((state) => remove(state, "/web", {}));
