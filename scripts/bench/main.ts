@@ -3,10 +3,11 @@
  *
  *     npm run bench -- [--only crash,launches] [--rounds N] [--quick] [--parts NAME[,NAME]] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]
  *
- * `--agents` sets the cluster sizes of `growth` and `reregister`, and the size of `scale` and `priorities`.
+ * `--agents` sets the cluster sizes of `growth`, `reregister` and `scale`, and the size of `priorities`.
  * `--quick` shortens `host-loss` to one round, and half a minute with busy cores. It shortens `copies` to one pair of 2 s,
- * and `traffic` to the comparison of proxies.
- * `--parts` selects parts of `host-loss`: new-task, ordinary, leader, framework, both, busy.
+ * and `traffic` to the comparison of proxies. `scale` and `growth` begin with running tasks, and `--against` runs each checkout once.
+ * `--parts` selects parts of `host-loss`: new-task, ordinary, leader, framework, both, busy. Those of `scale` are steady, crash, restart,
+ * hang and private-ports.
  * `--against` measures the masters and agents of another, built checkout in turn with these, and prints ratios.
  * `--etcd-defaults` starts etcd without `--max-txn-ops`. With `--against`, both sides get the same etcd flags.
  * `MESARCH_BENCH_MASTER_ARGS`: options for Node, such as `--cpu-prof`, to look into a master.
@@ -45,7 +46,7 @@ import { hottest, profiling, type ProfileKind } from "./kit/profile.ts";
 import { reads } from "./reads.ts";
 import { reregister } from "./reregister.ts";
 import { routes } from "./routes.ts";
-import { scale } from "./scale.ts";
+import { scale, scaleSecured } from "./scale.ts";
 import { security } from "./security.ts";
 import { services } from "./services.ts";
 import { starts } from "./starts.ts";
@@ -96,6 +97,7 @@ const benchmarks: Readonly<Record<string, Entry>> = {
   copies: { run: async (context) => (await import("./copies.ts")).copies(context), profile: "cpu", optional: true },
   priorities: { run: priorities, profile: "cpu", optional: true },
   scale: { run: scale, profile: "cpu", optional: true },
+  "scale-secured": { run: scaleSecured, profile: "cpu", optional: true },
   growth: { run: growth, profile: "cpu", optional: true },
   nomad: { run: nomad, profile: "cpu", optional: true },
   "host-at-rest": { run: onIsolatedHosts(async () => (await import("./host-at-rest.ts")).hostAtRest), profile: "cpu", optional: true },
@@ -103,7 +105,7 @@ const benchmarks: Readonly<Record<string, Entry>> = {
 };
 
 /** The benchmarks that have figures for `--against`. */
-const COMPARABLE = ["crash", "handover", "launches", "lives", "everyday", "processes", "idle", "reregister", "memory", "growth", "scale", "host-at-rest"];
+const COMPARABLE = ["crash", "handover", "launches", "lives", "everyday", "processes", "idle", "reregister", "memory", "growth", "scale", "scale-secured", "host-at-rest"];
 
 /** Enough to see where the time goes. */
 const PROFILED_ROUNDS = 3;
@@ -189,7 +191,7 @@ async function measure(name: string): Promise<Findings> {
   const context: BenchmarkContext = { build, rounds, isQuick: values.quick, parts: values.parts?.split(","), agents, masterArgs, hasEtcdDefaults: values["etcd-defaults"], progress: (text) => say(`${name}  ${text}`) };
   if (baseline !== undefined) {
     const ofBaseline: BenchmarkContext = { ...context, measuredBuild: baseline, progress: (text) => say(`${name}, baseline  ${text}`) };
-    return compare(name, Number(values.repeat), (isBaseline) => run(isBaseline ? ofBaseline : context));
+    return compare(name, Number(values.repeat), (isBaseline) => run(isBaseline ? ofBaseline : context), values.quick);
   }
   const found = await run(context);
   const missed = found.lines.filter(({ met }) => met === false);

@@ -1,51 +1,98 @@
-/** Takes one very large cluster through a SIGKILL of its leader, while tasks are launched and pages are read. */
-import type { Benchmark } from "./kit/benchmark.ts";
+/** Takes a very large cluster through the death of its leader, while tasks are launched and pages are read. */
+import { mkdtempDisposable } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Benchmark, BenchmarkContext, Findings, Line } from "./kit/benchmark.ts";
 import type { MasterProcess } from "./kit/cluster.ts";
+import { makeIdentities } from "./kit/identities.ts";
 import { runtimeOf, stepOf } from "./kit/master-queries.ts";
 import { PartialFindings } from "./kit/partial-findings.ts";
-import { peakResidentMb, processorSeconds, residentMb } from "./kit/processes.ts";
-import { round, spread, summarize } from "./kit/samples.ts";
-import { PAGE_ROWS, PageReader, type ShortTasks, TASKS_PER_AGENT, type Timing } from "./kit/scale-load.ts";
-import { ScaleScene, sceneConditions } from "./kit/scale-scene.ts";
+import { processorSeconds } from "./kit/processes.ts";
+import { percentile, round, spread, summarize } from "./kit/samples.ts";
+import { PAGE_ROWS, PageReader, type Timing } from "./kit/scale-load.ts";
+import { addLatencies, addPauses, addTaskCounts, type Clients, measureSteadyState, type Run } from "./kit/scale-rows.ts";
+import { type Failover, ScaleScene, sceneConditions } from "./kit/scale-scene.ts";
+import { AGENTS_PER_PRINCIPAL } from "./kit/simulated.ts";
+import { AFFECTED_TASKS, type TaskEvent, TaskEvents } from "./kit/task-events.ts";
+import { TASKS_PER_AGENT } from "./processes/preloaded.ts";
 
 const AGENTS = 50_000;
+const SECURED_AGENTS = 10_000;
 const LAUNCHES_PER_SECOND = 20;
 /** One round of pings. */
 const STEADY_MS = 15_000;
-/** The figures that `--against` compares, by their keys in the report. */
-const COMPARED = {
-  first_launch_ms: "SIGKILL until a new task runs, ms",
-  confirmed_ms: "SIGKILL until all agents are confirmed, ms",
-  restart_s: "restart until the master is a standby, s",
+/** These launches come before any measurement, so that the code of a launch is compiled. */
+const WARM_UP_LAUNCHES = 60;
+const PARTS: readonly string[] = ["steady", "crash", "restart", "hang", "private-ports"];
+
+/** `prefix` begins the keys in the report. */
+const FAULTS = {
+  crash: { signal: "SIGKILL", title: "SIGKILL", prefix: "" },
+  hang: { signal: "SIGSTOP", title: "SIGSTOP", prefix: "hang_" },
+  privatePorts: { signal: "SIGKILL", title: "SIGKILL with private ports", prefix: "private_" },
+} as const;
+
+const EVENTS: ReadonlyMap<TaskEvent, string> = new Map([
+  ["crash_reported", "a task's crash is reported"],
+  ["kill_done", "a kill is done"],
+  ["replacement_runs", "a replacement runs"],
+]);
+
+const CONDITIONS = [
+  `scale: ${sceneConditions}; masters have their default settings`,
+  `scale: after the tasks have started, ${LAUNCHES_PER_SECOND} short tasks a second, and a page of ${PAGE_ROWS} tasks or agents every 100 ms; ` +
+    "steps in processor time, stalls and collections in wall-clock time",
+  `scale: with each signal to the leader, ${AFFECTED_TASKS} tasks crash and ${AFFECTED_TASKS} are killed; their medians are compared`,
+];
+
+export const scale: Benchmark = (context) => measureSizes("scale", context, context.agents ?? [AGENTS]);
+
+/** Every caller has a certificate, and each agent has its own TLS connection to each master. */
+export const scaleSecured: Benchmark = async (context) => {
+  const sizes = context.agents ?? [SECURED_AGENTS];
+  await using identities = await mkdtempDisposable(join(tmpdir(), "mesarch-bench-identities-"));
+  await makeIdentities(identities.path, Math.ceil(Math.max(...sizes) / AGENTS_PER_PRINCIPAL));
+  return await measureSizes("scale_secured", context, sizes, identities.path);
 };
 
-/** The state of one run. */
-interface Run {
-  readonly scene: ScaleScene;
-  readonly findings: PartialFindings;
+/** The report has the last size under `name`, and each earlier one under `name_SIZE`. */
+async function measureSizes(name: string, context: BenchmarkContext, sizes: readonly number[], identities?: string): Promise<Findings> {
+  const unknown = context.parts?.find((part) => !PARTS.includes(part));
+  if (unknown !== undefined) throw new Error(`no such part: ${unknown}. The parts are ${PARTS.join(", ")}`);
+  const runs: Findings[] = [];
+  for (const size of sizes) runs.push(await measureSize(size === sizes.at(-1) ? name : `${name}_${size}`, context, size, identities));
+  const growth = runs.length > 1 ? growthLines(`${sizes.at(-1)} against ${sizes[0]} agents`, runs[0]!, runs.at(-1)!) : [];
+  for (const line of growth) context.progress(`* ${line.name}: ${line.value}`);
+  const figures = runs.flatMap((run, index) => Object.entries(run.figures!).map(([key, value]) => [`${sizes[index]} agents, ${key}`, value] as const));
+  return {
+    report: Object.fromEntries(runs.flatMap(({ report }) => Object.entries(report))),
+    lines: [...runs.flatMap(({ lines }) => lines), ...growth],
+    figures: Object.fromEntries(figures),
+    conditions: CONDITIONS,
+    failure: runs.find(({ failure }) => failure !== undefined)?.failure,
+  };
 }
 
-interface Clients {
-  readonly short: ShortTasks;
-  readonly reader: PageReader;
+function growthLines(title: string, small: Findings, large: Findings): Line[] {
+  return Object.entries(large.figures!)
+    .filter(([name]) => EVENTS.values().some((event) => name.includes(event)))
+    .map(([name, value]) => ({ name: `scale: ${title}, ${name}`, value: `${(value / small.figures![name]!).toFixed(2)} x` }));
 }
 
-export const scale: Benchmark = async (context) => {
-  const findings = new PartialFindings("scale", context.progress);
-  const conditions = [
-    `scale: ${sceneConditions}; masters have their default settings`,
-    `scale: after the tasks have started, ${LAUNCHES_PER_SECOND} short tasks a second, and a page of ${PAGE_ROWS} tasks or agents every 100 ms; ` +
-      "steps in processor time, stalls and collections in wall-clock time",
-  ];
-  const found = await findings.collect(conditions, async () => {
-    await using scene = await ScaleScene.start(context, context.agents?.at(-1) ?? AGENTS);
-    const run = { scene, findings };
+async function measureSize(name: string, context: BenchmarkContext, agents: number, identities: string | undefined): Promise<Findings> {
+  const findings = new PartialFindings(name, context.progress);
+  const figures = {};
+  const found = await findings.collect(CONDITIONS, async () => {
+    await using scene = await ScaleScene.start(context, agents, identities);
+    const run = { scene, findings, figures };
     try {
       await build(run);
       const short = await scene.shortTasks();
       using reader = new PageReader(scene.cluster.operator);
       short.run(LAUNCHES_PER_SECOND);
-      await failOverUnderLoad(run, { short, reader });
+      await warmUp(run, { short, reader });
+      await measureParts(run, { short, reader }, context);
+      await addTaskCounts(run, { short, reader });
     } catch (error) {
       context.progress(scene.logTails());
       throw error;
@@ -56,9 +103,8 @@ export const scale: Benchmark = async (context) => {
       findings.add({ name: "scale: unplanned changes of leader", value, goal: "0", met: count === 0 }, { unplanned_leader_changes: count });
     }
   });
-  const report = found.report["scale"] as Readonly<Record<string, number>>;
-  return { ...found, figures: Object.fromEntries(Object.entries(COMPARED).map(([key, name]) => [name, report[key]!])) };
-};
+  return { ...found, figures };
+}
 
 async function build(run: Run): Promise<void> {
   const { scene, findings } = run;
@@ -72,111 +118,94 @@ async function build(run: Run): Promise<void> {
   await addPauses(run, "build", await scene.cluster.leader());
 }
 
-async function failOverUnderLoad(run: Run, clients: Clients): Promise<void> {
-  const { scene, findings } = run;
-  const { short, reader } = clients;
-  // The first call starts the timing of steps, which would have slowed the launches above.
+/** Waits until the short tasks' framework has been offered the whole cluster, and has launched some tasks. */
+async function warmUp({ scene }: Run, { short }: Clients): Promise<void> {
+  // The first call starts the timing of steps, which would have slowed the launches of the long tasks.
   await Promise.all(scene.cluster.masters.map(stepOf));
-  await measureSteadyState(run, clients, "before");
-  await Promise.all(scene.cluster.masters.map((master) => runtimeOf(master)));
-
-  const { killed, killedAt, successor, electedMs, confirmedMs, recordedMs, seconds } = await scene.failOver();
-  findings.add(
-    { name: "scale: SIGKILL until all agents are confirmed", value: `${round(confirmedMs / 1_000)} s; new leader after ${Math.round(electedMs)} ms` },
-    { elected_ms: Math.round(electedMs), confirmed_ms: confirmedMs, election_until_confirmed_ms: recordedMs },
+  await scene.until(
+    () => short.finished >= WARM_UP_LAUNCHES && short.framework.offers + short.framework.launched >= scene.agents.count,
+    () => `warming up with ${short.framework.offers} offers`,
   );
-  const costs = `successor ${round(seconds.successor)} s, standby ${round(seconds.standby)} s, simulated agents ${round(seconds.agents)} s`;
-  findings.add({ name: "  processor time meanwhile", value: costs }, { failover_processor_s: seconds });
+}
+
+/** Each failover begins with three masters, so a part that follows one includes a restart. */
+async function measureParts(run: Run, clients: Clients, { parts = PARTS, rounds = 1 }: BenchmarkContext): Promise<void> {
+  const latencies: number[] = [];
+  const measureSteady = async (phase: "before" | "after"): Promise<void> => {
+    if (!parts.includes("steady")) return;
+    latencies.push(...(await measureSteadyState(run, clients, phase, rounds * STEADY_MS)));
+    run.figures["a launch in steady operation, p99 ms"] = percentile(latencies, 0.99);
+  };
+  await measureSteady("before");
+
+  const hasPrivatePorts = parts.includes("private-ports");
+  const hasCrash = parts.includes("crash") || parts.includes("restart") || hasPrivatePorts;
+  const crash = hasCrash ? await failOver(run, clients, "crash") : undefined;
+  if (crash !== undefined) await measureSteady("after");
+  if (crash !== undefined && (parts.includes("restart") || parts.includes("hang") || hasPrivatePorts)) await restart(run, crash.killed);
+
+  const hang = parts.includes("hang") ? await failOver(run, clients, "hang") : undefined;
+  if (hang !== undefined && hasPrivatePorts) await run.scene.restart(hang.killed);
+  if (crash !== undefined && hasPrivatePorts) await failOverWithPrivatePorts(run, clients, crash);
+}
+
+async function failOver(run: Run, clients: Clients, fault: keyof typeof FAULTS): Promise<Failover> {
+  const { scene, findings, figures } = run;
+  const { signal, title, prefix } = FAULTS[fault];
+  const events = new TaskEvents(scene.long);
+  await Promise.all(scene.cluster.masters.map((master) => stepOf(master).then(() => runtimeOf(master))));
+  const failover = await scene.failOver(signal, () => events.start(scene.agents));
+  const { killedAt, electedMs, confirmedMs, recordedMs, bytes, seconds } = failover;
   const first = (timings: readonly Timing[]): number | undefined => {
     const found = timings.find(({ startedAt }) => startedAt > killedAt);
     return found && Math.round(found.startedAt + found.ms - killedAt);
   };
   await scene.until(
-    () => first(short.launches) !== undefined && first(reader.reads) !== undefined,
-    () => "waiting for the first launch and the first page",
+    () => events.pending === 0 && first(clients.short.launches) !== undefined && first(clients.reader.reads) !== undefined,
+    () => `waiting for ${events.pending} events of tasks, the first launch and the first page`,
   );
-  const [launchMs, readMs] = [first(short.launches), first(reader.reads)];
-  findings.add(
-    { name: "  SIGKILL until the first", value: `launch is running ${launchMs} ms, page is read ${readMs} ms` },
-    { first_launch_ms: launchMs, first_read_ms: readMs },
-  );
-  addLatencies(run, clients, "failover", killedAt);
-  await addPauses(run, "failover", successor);
 
-  await measureSteadyState(run, clients, "after");
-  await addTaskCounts(run, clients);
-  const restarted = await secondsOf(() => scene.restart(killed));
-  findings.add({ name: "scale: the killed master is a standby again", value: `after ${restarted} s` }, { restart_s: restarted });
+  const addTime = (what: string, key: string, ms: number, value = `${Math.round(ms)} ms`): void => {
+    findings.add({ name: `scale: ${title} until ${what}`, value }, { [`${prefix}${key}_ms`]: Math.round(ms) });
+    figures[`${title} until ${what}, ms`] = ms;
+  };
+  addTime("a new leader is elected", "elected", electedMs);
+  for (const [event, what] of EVENTS) {
+    const summary = summarize([...events.times[event].values()]);
+    addTime(what, event, summary.p50, spread(summary));
+  }
+  addTime("a page is read", "first_read", first(clients.reader.reads)!);
+  addTime("a new task runs", "first_launch", first(clients.short.launches)!);
+  addTime("all agents are confirmed", "confirmed", confirmedMs);
+  const costs = `successor ${round(seconds.successor)} s, standby ${round(seconds.standby)} s, simulated agents ${round(seconds.agents)} s`;
+  findings.add(
+    { name: "  processor time meanwhile", value: costs },
+    { [`${prefix}failover_processor_s`]: seconds, [`${prefix}election_until_confirmed_ms`]: recordedMs },
+  );
+  findings.add({ name: "  handshakes", value: `${Math.round(bytes / scene.agents.count)} bytes for each agent` }, { [`${prefix}failover_bytes`]: bytes });
+  addLatencies(run, clients, `${prefix}failover`, killedAt);
+  await addPauses(run, `${prefix}failover`, failover.successor);
+  return failover;
+}
+
+async function restart(run: Run, master: MasterProcess): Promise<void> {
+  const { scene, findings, figures } = run;
+  const elapsed = await secondsOf(() => scene.restart(master));
+  const used = round(processorSeconds(master.child.pid));
+  findings.add(
+    { name: "scale: the killed master is a standby again", value: `after ${elapsed} s, and ${used} s of its processor time` },
+    { restart_s: elapsed, restart_processor_s: used },
+  );
+  figures["restart until the master is a standby, s"] = elapsed;
   await addPauses(run, "restart", await scene.cluster.leader());
 }
 
-async function measureSteadyState(run: Run, clients: Clients, phase: "before" | "after"): Promise<void> {
-  const { scene, findings } = run;
-  const leader = await scene.cluster.leader();
-  const [startedAt, used] = [performance.now(), processorSeconds(leader.child.pid)];
-  await scene.until(
-    () => performance.now() - startedAt >= STEADY_MS,
-    () => `measuring ${phase} the failover`,
-  );
-  const percent = round(((processorSeconds(leader.child.pid) - used) / (performance.now() - startedAt)) * 100_000);
-  findings.add({ name: `scale: the leader ${phase} the failover`, value: `${percent} % of a core` }, { [`${phase}_leader_percent`]: percent });
-  addLatencies(run, clients, phase, startedAt);
-  await addPauses(run, phase, leader);
-  const standbys = scene.cluster.masters.filter((master) => master !== leader && master.child.running);
-  const mb = {
-    leader: Math.round(residentMb(leader.child.pid)),
-    leader_peak: Math.round(peakResidentMb(leader.child.pid)),
-    standby: Math.round(Math.max(...standbys.map(({ child }) => residentMb(child.pid)))),
-    etcd_member: Math.round(Math.max(...scene.etcdPids.map(residentMb))),
-    etcd_data: Math.round((await scene.cluster.operator.status()).storeUsedBytes / 2 ** 20),
-    simulated_agents: Math.round(scene.agents.pids.reduce((sum, pid) => sum + residentMb(pid), 0)),
-  };
-  const value = Object.entries(mb).map(([name, size]) => `${name.replace("_", " ")} ${size}`);
-  findings.add({ name: "  memory, MB", value: value.join(", ") }, { [`${phase}_mb`]: mb });
-}
-
-function addLatencies({ findings }: Run, { short, reader }: Clients, phase: string, since: number): void {
-  for (const [key, name, timings] of [
-    ["launch", "a launch until TASK_RUNNING", short.launches],
-    ["read", "a page", reader.reads],
-  ] as const) {
-    const summary = summarize(timings.filter(({ startedAt }) => startedAt >= since).map(({ ms }) => ms));
-    findings.add({ name: `  ${name}`, value: spread(summary) }, { [`${phase}_${key}_ms`]: summary });
-  }
-}
-
-/** Adds the leader's longest pauses since the previous call. */
-async function addPauses({ findings }: Run, phase: string, leader: MasterProcess): Promise<void> {
-  const runtime = await runtimeOf(leader);
-  const step = phase === "build" ? undefined : await stepOf(leader);
-  const pauses = [
-    ...(step === undefined ? [] : [`step ${round(step.ms)} ms (${step.of})`]),
-    ...(runtime === undefined
-      ? []
-      : [`stall ${runtime.longestStallMs} ms`, `collection ${runtime.longestCollectionMs} ms; heap ${runtime.heapMb} of ${runtime.heapLimitMb} MB`]),
-  ];
-  findings.add({ name: "  the leader's longest", value: pauses.join(", ") || "no answer" }, { [`${phase}_leader`]: { ...runtime, step } });
-}
-
-/** Compares the long tasks as the frameworks, the agents and the leader count them. A few short tasks are running too. */
-async function addTaskCounts({ scene, findings }: Run, { short, reader }: Clients): Promise<void> {
-  const { running, ended } = scene.long;
-  const onLeader = (await scene.cluster.operator.status()).tasks["TASK_RUNNING"] ?? 0;
-  const onAgents = scene.agents.counts.running;
-  findings.add(
-    {
-      name: "scale: long tasks lost",
-      value: `${ended}; with short ones, ${onLeader} run for the leader and ${onAgents} on agents`,
-      goal: "0",
-      met: ended === 0 && Math.min(onLeader, onAgents) >= running,
-    },
-    { long_tasks_lost: ended, running_for_leader: onLeader, running_on_agents: onAgents },
-  );
-  const { failedCalls, failedTasks } = short.framework;
-  findings.add(
-    { name: "  short tasks", value: `${short.finished} finished, ${failedTasks} dropped; ${failedCalls} calls and ${reader.failures} reads failed` },
-    { short_finished: short.finished, short_dropped: failedTasks, failed_calls: failedCalls, failed_reads: reader.failures },
-  );
+async function failOverWithPrivatePorts(run: Run, clients: Clients, without: Failover): Promise<void> {
+  await run.scene.restrictAccess();
+  const { bytes } = await failOver(run, clients, "privatePorts");
+  const [name, ratio] = ["bytes of a failover with private ports, against without", bytes / without.bytes];
+  run.findings.add({ name: `scale: ${name}`, value: `${ratio.toFixed(2)} x`, goal: "≤ 1.2", met: ratio <= 1.2 }, { private_bytes_ratio: ratio });
+  run.figures[name] = ratio;
 }
 
 async function secondsOf(work: () => Promise<void>): Promise<number> {

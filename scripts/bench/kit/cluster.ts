@@ -18,7 +18,7 @@ export const AGENTS = "agents";
 const MASTERS = 3;
 const POLL_MS = 50;
 /** Longest wait for the cluster to be whole again. */
-const WHOLE_TIMEOUT_MS = 120_000;
+const WHOLE_TIMEOUT_MS = 300_000;
 /** A peer heard later than this is not counted as there. */
 const FRESH_MS = 1_000;
 /** The masters rest if they use less than this share of a core for this long. A large cluster never does, hence the timeout. */
@@ -30,9 +30,11 @@ export interface ClusterOptions extends Pick<BenchmarkContext, "build" | "measur
   /** Beside the benchmark's own environment, for masters. */
   readonly masterEnv?: Readonly<Record<string, string>>;
   /** Directory of `makeIdentities`. Default: nobody has to prove who it is. */
-  readonly identities?: string;
+  readonly identities?: string | undefined;
   /** The default is etcd's own. */
   readonly etcdQuotaBytes?: number;
+  /** Runs before the masters start. */
+  readonly prepareEtcd?: (endpoints: readonly string[]) => Promise<void>;
 }
 
 export class MasterProcess implements ClusterDaemon {
@@ -85,6 +87,7 @@ export class BenchCluster extends Launcher<MasterProcess> {
   }
 
   async #setUp(): Promise<void> {
+    await this.#options.prepareEtcd?.(this.etcd.endpoints);
     for (let index = 1; index <= MASTERS; index++) {
       const [port, httpPort] = (await freePorts(2)) as [number, number];
       this.masters.push(new MasterProcess(`master-${index}`, port, httpPort, (master) => this.#spawnMaster(master)));

@@ -3,9 +3,9 @@ import type { Findings, Line } from "./benchmark.ts";
 import { percentile, round } from "./samples.ts";
 import { alternateRuns, type Both } from "./side-by-side.ts";
 
-/** Each round measures the other checkout, this one twice, and the other one again. */
-export async function compare(name: string, rounds: number, measure: (isBaseline: boolean) => Promise<Findings>): Promise<Findings> {
-  const runs = await alternateRuns(rounds, (side) => measure(side === "off"));
+/** Each round measures the other checkout, this one twice, and the other one again. `isQuick` measures each only once. */
+export async function compare(name: string, rounds: number, measure: (isBaseline: boolean) => Promise<Findings>, isQuick = false): Promise<Findings> {
+  const runs = isQuick ? { off: [await measure(true)], on: [await measure(false)] } : await alternateRuns(rounds, (side) => measure(side === "off"));
   const failure = [...runs.off, ...runs.on].find((run) => run.failure !== undefined)?.failure;
   if (failure !== undefined) throw new Error(failure);
   const names = Object.keys(runs.on[0]!.figures ?? {});

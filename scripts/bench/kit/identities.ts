@@ -16,12 +16,13 @@ const grants = {
   admin: { kind: "admin", principal: "bench" },
 } as const satisfies Readonly<Record<string, Grant>>;
 
-export type Role = keyof typeof grants;
+export type Role = keyof typeof grants | `agent-${number}`;
 
-/** Writes one identity file per role. */
-export async function makeIdentities(directory: string): Promise<void> {
+/** Writes one identity file per role, and one for each further principal of agents. */
+export async function makeIdentities(directory: string, agentPrincipals: number = 0): Promise<void> {
   const authority = await Authority.open(await Authority.next(undefined, "bench", Date.now()), "bench");
-  for (const [role, grant] of Object.entries(grants)) {
+  const agents = Array.from({ length: agentPrincipals }, (_, i): [Role, Grant] => [`agent-${i}`, { kind: "agent", principal: `agents-${i}` }]);
+  for (const [role, grant] of [...Object.entries(grants), ...agents]) {
     const { key, request } = await makeRequest();
     const chain = await authority.issue(request, grant, ["127.0.0.1"], Date.now());
     await saveIdentity(identityFile(directory, role as Role), { key, chain, authorities: authority.trusted });

@@ -11,16 +11,23 @@ import {
   TaskState,
   type TaskStatus,
 } from "../../../src/sdk/index.ts";
+import { LONG_ROLE, TASKS_PER_AGENT } from "../processes/preloaded.ts";
+import type { BenchCluster } from "./cluster.ts";
 
-export const TASKS_PER_AGENT = 10;
 const SHORT_ROLE = "short";
-/** Long tasks use up the unreserved processors, so their frameworks get no further offers. One short task fits the reservation. */
-export const AGENT_RESOURCES: string = `cpus:${TASKS_PER_AGENT};mem:${TASKS_PER_AGENT * 1024};cpus(${SHORT_ROLE}):1;mem(${SHORT_ROLE}):1024`;
+/** Long tasks use up their reservation, so their frameworks get an offer only when one ends. One short task fits the other. */
+export const AGENT_RESOURCES: string = `cpus(${LONG_ROLE}):${TASKS_PER_AGENT};mem(${LONG_ROLE}):${TASKS_PER_AGENT * 1024};cpus(${SHORT_ROLE}):1;mem(${SHORT_ROLE}):1024`;
 export const PAGE_ROWS = 100;
 
 const CALL_TIMEOUT_MS = 120_000;
 const TICK_MS = 5;
 const READ_PAUSE_MS = 100;
+
+export interface LongTask {
+  readonly taskId: string;
+  readonly agentId: string;
+  readonly frameworkId: string;
+}
 
 /** Keeps its offers until it is asked to launch, and acknowledges every update. */
 export class HoldingFramework implements AsyncDisposable {
@@ -36,6 +43,7 @@ export class HoldingFramework implements AsyncDisposable {
   /** Tasks that ended in any state but TASK_FINISHED. */
   failedTasks = 0;
   onUpdate: (status: TaskStatus) => void = () => {};
+  onOffer: (offer: Offer) => void = () => {};
 
   private constructor(name: string, session: SchedulerSession) {
     this.#name = name;
@@ -43,9 +51,10 @@ export class HoldingFramework implements AsyncDisposable {
     this.#following = this.#follow().catch((error: unknown) => console.error(`framework ${name} failed: ${String(error)}`));
   }
 
-  static async start(masters: readonly string[], name: string, role: string = "*"): Promise<HoldingFramework> {
-    const framework = { name, roles: [role], failoverTimeoutSeconds: 3600 };
-    return new HoldingFramework(name, await connectScheduler({ masters, framework, timeoutMs: CALL_TIMEOUT_MS, maxPendingCalls: 100_000 }));
+  static async start(cluster: BenchCluster, name: string, role: string): Promise<HoldingFramework> {
+    const [masters, identity] = [cluster.addresses, cluster.identity("framework")];
+    const framework = { id: name, name, roles: [role], failoverTimeoutSeconds: 3600 };
+    return new HoldingFramework(name, await connectScheduler({ masters, identity, framework, timeoutMs: CALL_TIMEOUT_MS, maxPendingCalls: 100_000 }));
   }
 
   get offers(): number {
@@ -59,12 +68,20 @@ export class HoldingFramework implements AsyncDisposable {
       this.#oldest = undefined;
       return [];
     }
+    return this.launchOn(offer, command);
+  }
+
+  launchOn(offer: Offer, command: string): string[] {
     this.#offers.delete(offer.id?.value ?? "");
     const template = commandTask({ command, cpus: 1, mem: 1024 });
     const ids = Array.from({ length: fits(offer, template) }, () => `${this.#name}-${(this.launched += 1)}`);
     const tasks = ids.map((value) => ({ ...template, taskId: { value } }));
     this.#count(this.#session.launch(offer, tasks, { refuseSeconds: 0 }));
     return ids;
+  }
+
+  kill(taskId: string): void {
+    this.#count(this.#session.kill(taskId));
   }
 
   /** Leaves its offers, and all later ones, to other frameworks. */
@@ -82,7 +99,7 @@ export class HoldingFramework implements AsyncDisposable {
 
   async #follow(): Promise<void> {
     for await (const event of this.#session.events) {
-      if (event.type === "offers") for (const offer of event.offers) this.#offers.set(offer.id?.value ?? "", offer);
+      if (event.type === "offers") for (const offer of event.offers) this.#hold(offer);
       else if (event.type === "rescinded") for (const id of event.offerIds) this.#offers.delete(id);
       if (this.#isRetired && this.#offers.size > 0) this.retire();
       if (event.type !== "update") continue;
@@ -91,6 +108,11 @@ export class HoldingFramework implements AsyncDisposable {
       this.onUpdate(status);
       if ((status.uuid?.length ?? 0) > 0) this.#count(this.#session.acknowledge(status));
     }
+  }
+
+  #hold(offer: Offer): void {
+    this.#offers.set(offer.id?.value ?? "", offer);
+    this.onOffer(offer);
   }
 
   #count(call: Promise<void>): void {
@@ -124,8 +146,8 @@ export class ShortTasks implements AsyncDisposable {
     };
   }
 
-  static async start(masters: readonly string[]): Promise<ShortTasks> {
-    return new ShortTasks(await HoldingFramework.start(masters, "short", SHORT_ROLE));
+  static async start(cluster: BenchCluster): Promise<ShortTasks> {
+    return new ShortTasks(await HoldingFramework.start(cluster, "short", SHORT_ROLE));
   }
 
   /** A launch that is due while the framework has no offer is skipped. */

@@ -2,22 +2,17 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { TaskState } from "../../../src/sdk/index.ts";
+import { TASKS_PER_AGENT, TASKS_PER_FRAMEWORK } from "../processes/preloaded.ts";
 import type { BenchmarkContext } from "./benchmark.ts";
 import { BenchCluster, type MasterProcess } from "./cluster.ts";
+import { LongTasks } from "./long-tasks.ts";
+import { preload } from "./preload.ts";
 import { lowerPriority, processorSeconds, residentMb, totalProcessorSeconds } from "./processes.ts";
-import { AGENT_RESOURCES, HoldingFramework, ShortTasks, TASKS_PER_AGENT } from "./scale-load.ts";
+import { AGENT_RESOURCES, type LongTask, ShortTasks } from "./scale-load.ts";
 import { Simulated } from "./simulated.ts";
 
-/** A framework may have 100,000 tasks, and offers are not divided evenly. */
-const TASKS_PER_FRAMEWORK = 50_000;
-const MAX_PER_FRAMEWORK = 90_000;
-/** Launches that are not running yet. More would only wait in queues. */
-const MAX_STARTING = 3_000;
 /** After this long, the benchmark continues with the tasks that run. */
 const FILL_TIMEOUT_MS = 600_000;
-/** Launches that were lost with a leader get no update, so they stop counting as starting after this long without any update. */
-const LOST_LAUNCH_MS = 10_000;
 const NO_PROGRESS_MS = 90_000;
 const POLL_MS = 20;
 const PROGRESS_MS = 3_000;
@@ -33,12 +28,14 @@ export interface Failover {
   readonly successor: MasterProcess;
   /** From `performance.now()`. */
   readonly killedAt: number;
-  /** From the SIGKILL until a client knows the new leader. */
+  /** From the signal until a client knows the new leader. */
   readonly electedMs: number;
-  /** From the SIGKILL until the last agent has received its confirmation. */
+  /** From the signal until the last agent has received its confirmation. */
   readonly confirmedMs: number;
   /** The same from the election, as the successor recorded it. */
   readonly recordedMs: number | undefined;
+  /** The bytes of the agents' handshakes with the successor. */
+  readonly bytes: number;
   /** Processor time until all agents were confirmed, in seconds. */
   readonly seconds: { readonly successor: number; readonly standby: number; readonly agents: number };
 }
@@ -50,22 +47,29 @@ export class ScaleScene implements AsyncDisposable {
   readonly #frameworks = new AsyncDisposableStack();
   readonly #killed = new Set<MasterProcess>();
   #planned: number;
-  /** Long tasks that a framework has seen running, and those that ended. */
-  readonly long = { running: 0, ended: 0 };
+  readonly long: LongTasks;
 
-  private constructor(cluster: BenchCluster, agents: Simulated, progress: (text: string) => void) {
+  private constructor(cluster: BenchCluster, agents: Simulated, long: LongTasks, progress: (text: string) => void) {
+    this.long = this.#frameworks.use(long);
     this.cluster = cluster;
     this.agents = agents;
     this.#progress = progress;
     this.#planned = this.leaderships().length;
   }
 
-  /** Resolves when the agents' processes have started. */
-  static async start(context: BenchmarkContext, agents: number): Promise<ScaleScene> {
+  /** Resolves when the agents' processes have started. With `--quick` they already run their tasks. `identities` secures the cluster. */
+  static async start(context: BenchmarkContext, count: number, identities?: string): Promise<ScaleScene> {
+    const isPreloaded = context.isQuick === true;
+    let tasks: LongTask[] = [];
+    const prepareEtcd = async (endpoints: readonly string[]): Promise<void> => {
+      if (isPreloaded) tasks = await preload(endpoints, count);
+      context.progress(`starting the masters with ${tasks.length} tasks`);
+    };
     await using cleanup = new AsyncDisposableStack();
-    const cluster = cleanup.use(await BenchCluster.start({ ...context, etcdQuotaBytes: ETCD_QUOTA_BYTES }));
-    await cluster.rested();
-    const scene = new ScaleScene(cluster, await Simulated.start(cluster, agents, { resources: AGENT_RESOURCES, light: true }), context.progress);
+    const cluster = cleanup.use(await BenchCluster.start({ ...context, identities, prepareEtcd, etcdQuotaBytes: ETCD_QUOTA_BYTES }));
+    if (!isPreloaded) await cluster.rested();
+    const agents = await Simulated.start(cluster, count, { resources: AGENT_RESOURCES, light: true, hasOwnAddresses: true, isPreloaded });
+    const scene = new ScaleScene(cluster, agents, new LongTasks(tasks), context.progress);
     for (const pid of scene.agents.pids) lowerPriority(pid, AGENTS_NICE);
     cleanup.move();
     return scene;
@@ -90,47 +94,35 @@ export class ScaleScene implements AsyncDisposable {
     );
   }
 
-  /** Launches the long tasks. They are spread over as many frameworks as the limit for one framework requires. */
+  /** Subscribes the frameworks of the long tasks, and launches those that do not run yet. */
   async fill(): Promise<void> {
+    const { long } = this;
     const wanted = this.agents.count * TASKS_PER_AGENT;
-    const frameworks: HoldingFramework[] = [];
-    const [starting, running] = [new Set<string>(), new Set<string>()];
-    let updatedAt = performance.now();
-    for (let i = 1; i <= Math.ceil(wanted / TASKS_PER_FRAMEWORK); i += 1) {
-      const framework = this.#frameworks.use(await HoldingFramework.start(this.cluster.addresses, `long-${i}`));
-      framework.onUpdate = ({ taskId, state }) => {
-        const id = taskId?.value ?? "";
-        starting.delete(id);
-        updatedAt = performance.now();
-        if (state === TaskState.TASK_RUNNING) running.add(id);
-        else if (running.delete(id)) this.long.ended += 1;
-        this.long.running = running.size;
-      };
-      frameworks.push(framework);
-    }
-    const launchMore = (): void => {
-      if (performance.now() - updatedAt > LOST_LAUNCH_MS) starting.clear();
-      for (const framework of frameworks) {
-        while (starting.size < MAX_STARTING && framework.offers > 0) {
-          for (const id of framework.launch("run")) starting.add(id);
-          if (framework.launched >= MAX_PER_FRAMEWORK) framework.retire();
-        }
-      }
-    };
+    await long.subscribe(this.cluster, wanted);
     const deadline = performance.now() + FILL_TIMEOUT_MS;
     await this.until(
       () => {
-        if (performance.now() < deadline) launchMore();
-        else if (starting.size === 0 || performance.now() - updatedAt > LOST_LAUNCH_MS) return true;
-        return running.size >= wanted;
+        if (performance.now() < deadline) long.launchMore();
+        else if (!long.isStarting) return true;
+        return long.running >= wanted;
       },
-      () => `${running.size} of ${wanted} tasks running`,
+      () => `${long.running} of ${wanted} tasks running`,
+    );
+  }
+
+  /** Makes the ports private, and resolves when every agent has the list of hosts. */
+  async restrictAccess(): Promise<void> {
+    const { agents, cluster } = this;
+    await cluster.operator.restrictAccess();
+    await this.until(
+      () => agents.counts.restricted === agents.count,
+      () => `${agents.counts.restricted} of ${agents.count} agents have the list of hosts`,
     );
   }
 
   /** Subscribes the framework of the short tasks, and waits for its first offer. */
   async shortTasks(): Promise<ShortTasks> {
-    const short = this.#frameworks.use(await ShortTasks.start(this.cluster.addresses));
+    const short = this.#frameworks.use(await ShortTasks.start(this.cluster));
     await this.until(
       () => short.framework.offers > 0,
       () => "waiting for an offer",
@@ -138,17 +130,18 @@ export class ScaleScene implements AsyncDisposable {
     return short;
   }
 
-  /** Kills the leader, and resolves when its successor has confirmed all agents. */
-  async failOver(): Promise<Failover> {
+  /** Kills or stops the leader, and resolves when its successor has confirmed all agents. */
+  async failOver(signal: "SIGKILL" | "SIGSTOP" = "SIGKILL", onSignal?: () => void): Promise<Failover> {
     const { cluster, agents } = this;
     const killed = await cluster.leader();
     const { epoch } = await cluster.operator.nextLeader();
     const survivors = cluster.masters.filter((master) => master !== killed);
     const used = (): number[] => [totalProcessorSeconds(agents.pids), ...survivors.map(({ child }) => processorSeconds(child.pid))];
-    const [before, confirms, killedAt, killedAtWall] = [used(), agents.counts.confirms, performance.now(), Date.now()];
+    const [before, { confirms, handshakeBytes }, killedAt, killedAtWall] = [used(), agents.counts, performance.now(), Date.now()];
     this.#killed.add(killed);
     this.#planned += 1;
-    killed.child.kill("SIGKILL");
+    killed.child.kill(signal);
+    onSignal?.();
     await cluster.operator.nextLeader(epoch, { timeoutMs: NO_PROGRESS_MS });
     const electedMs = performance.now() - killedAt;
     await this.until(
@@ -157,6 +150,7 @@ export class ScaleScene implements AsyncDisposable {
     );
     const [ofAgents = 0, ...ofMasters] = used().map((seconds, index) => seconds - before[index]!);
     const confirmedMs = agents.counts.lastConfirmAt - killedAtWall;
+    const bytes = agents.counts.handshakeBytes - handshakeBytes;
     const { master, phases } = await cluster.leaderRecord(epoch, "agentsConfirmedMs", RECORD_TIMEOUT_MS);
     const index = Math.max(
       0,
@@ -164,11 +158,12 @@ export class ScaleScene implements AsyncDisposable {
     );
     const recordedMs = phases?.agentsConfirmedMs === undefined ? undefined : phases.agentsConfirmedMs - (phases.electedMs ?? 0);
     const seconds = { successor: ofMasters[index]!, standby: ofMasters[1 - index]!, agents: ofAgents };
-    return { killed, successor: survivors[index]!, killedAt, electedMs, confirmedMs, recordedMs, seconds };
+    return { killed, successor: survivors[index]!, killedAt, electedMs, confirmedMs, recordedMs, bytes, seconds };
   }
 
-  /** Restarts a killed master, and resolves when it is a standby with a stream to every agent. */
+  /** Restarts a killed or stopped master, and resolves when it is a standby with a stream to every agent. */
   async restart(master: MasterProcess): Promise<void> {
+    master.child.kill("SIGKILL");
     await this.cluster.restart(master);
     let state = { role: "starting", agentsConnected: 0, mb: 0 };
     await this.until(
@@ -240,4 +235,4 @@ export class ScaleScene implements AsyncDisposable {
 export const sceneConditions: string =
   `${TASKS_PER_AGENT} running tasks on each agent, of one framework for each ${TASKS_PER_FRAMEWORK} tasks; three masters and three etcd members. ` +
   "Simulated agents run the real state machine and protocol with a stream to each master, but have no journal and no processes, " +
-  "use no TLS, share one connection among 1,000 agents, open and close their streams gradually, and have a lower priority than masters";
+  "open and close their streams gradually, and have a lower priority than masters. Unless the cluster is secured, 1,000 share a connection";

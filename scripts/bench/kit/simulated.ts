@@ -1,5 +1,7 @@
 /** Thousands of simulated agents beside a cluster, and what they count. */
 import { setTimeout as delay } from "node:timers/promises";
+import type { Child } from "./child.ts";
+import type { LongTask } from "./scale-load.ts";
 import type { BenchCluster } from "./cluster.ts";
 import type { SimulationOptions } from "../processes/simulated-agents.ts";
 import type { Counts } from "../processes/simulated-process.ts";
@@ -7,6 +9,8 @@ import type { Counts } from "../processes/simulated-process.ts";
 /** Agents that share one connection to each master. */
 export const AGENTS_PER_CONNECTION = 1_000;
 const AGENTS_PER_PROCESS = 10_000;
+/** For agents with connections of their own. A process has limited file descriptors, and a principal a limited share of a master's. */
+export const AGENTS_PER_PRINCIPAL = 2_000;
 /** By default V8 lets a heap grow to four times its live data before it collects. */
 const SMALL_HEAP = "--heap-growing-percent=60";
 const POLL_MS = 50;
@@ -16,44 +20,53 @@ const TIMEOUT_MS = 180_000;
 export class Simulated {
   readonly count: number;
   readonly pids: number[] = [];
-  #latest: Counts[];
+  readonly #children: Child<Counts>[] = [];
+  readonly #latest = new Map<number, Counts>();
 
-  private constructor(count: number, processes: number) {
+  private constructor(count: number) {
     this.count = count;
-    this.#latest = Array.from({ length: processes }, () => ({ at: 0, confirmed: 0, confirms: 0, launches: 0, forgotten: 0, links: 0, running: 0, lastConfirmAt: 0 }));
   }
 
   static async start(cluster: BenchCluster, count: number, options: Partial<SimulationOptions>): Promise<Simulated> {
-    const processes = Math.ceil(count / AGENTS_PER_PROCESS);
-    const simulated = new Simulated(count, processes);
-    for (let i = 0; i < processes; i += 1) {
+    const hasOwnConnections = options.light === true && cluster.identity("agent") !== undefined;
+    const perProcess = hasOwnConnections ? AGENTS_PER_PRINCIPAL : AGENTS_PER_PROCESS;
+    const simulated = new Simulated(count);
+    for (let i = 0; i * perProcess < count; i += 1) {
       const settings: SimulationOptions = {
         masters: cluster.addresses,
-        count: Math.min(AGENTS_PER_PROCESS, count - i * AGENTS_PER_PROCESS),
+        first: i * perProcess,
+        count: Math.min(perProcess, count - i * perProcess),
         agentsPerConnection: AGENTS_PER_CONNECTION,
         name: `sim-${i + 1}`,
-        identity: cluster.identity("agent"),
+        identity: cluster.identity(hasOwnConnections ? `agent-${i}` : "agent"),
         ...options,
       };
       const child = await cluster.spawn<Counts>("simulated-process", [JSON.stringify(settings)], options.light === true ? [SMALL_HEAP] : []);
       simulated.pids.push(child.pid);
-      child.onMessage((counts) => void (simulated.#latest[i] = counts));
+      simulated.#children.push(child);
+      child.onMessage((counts) => void simulated.#latest.set(i, counts));
     }
     return simulated;
   }
 
+  crash(tasks: readonly LongTask[]): void {
+    for (const child of this.#children) child.send({ crash: tasks.map(({ agentId, taskId }) => [agentId, taskId]) });
+  }
+
   /** What all processes said last, summed up; `at` is the latest of their times. */
   get counts(): Counts {
-    const sum = (key: keyof Counts): number => this.#latest.reduce((total, each) => total + each[key], 0);
+    const sum = (key: keyof Counts): number => this.#latest.values().reduce((total, each) => total + each[key], 0);
     return {
-      at: Math.max(...this.#latest.map(({ at }) => at)),
+      at: Math.max(0, ...this.#latest.values().map(({ at }) => at)),
       confirmed: sum("confirmed"),
       confirms: sum("confirms"),
       launches: sum("launches"),
       forgotten: sum("forgotten"),
       links: sum("links"),
       running: sum("running"),
-      lastConfirmAt: Math.max(...this.#latest.map(({ lastConfirmAt }) => lastConfirmAt)),
+      restricted: sum("restricted"),
+      handshakeBytes: sum("handshakeBytes"),
+      lastConfirmAt: Math.max(0, ...this.#latest.values().map(({ lastConfirmAt }) => lastConfirmAt)),
     };
   }
 

@@ -8,6 +8,7 @@
  * line a second.
  */
 import { parseArgs } from "node:util";
+import { withHostAccess } from "../../../src/agent/assembly/host-access.ts";
 import { MasterLinks } from "../../../src/agent/links.ts";
 import { systemRandom } from "../../../src/util/async/system-random.ts";
 import { systemClock } from "../../../src/util/async/clock.ts";
@@ -18,7 +19,7 @@ import { AgentMachine } from "../../../src/core/agent/machine.ts";
 import type { Output } from "../../../src/core/agent/output.ts";
 import { defaultAgentTimings } from "../../../src/core/agent/settings.ts";
 import { Deadlines } from "../../../src/core/deadlines.ts";
-import { identityCredentials } from "../../../src/security/channel-credentials.ts";
+import { identityCredentials, masterTlsOptions } from "../../../src/security/channel-credentials.ts";
 import { StoredIdentity } from "../../../src/security/stored-identity.ts";
 import { GrpcMasterDialer } from "../../../src/api/grpc/agent-link.ts";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
@@ -26,7 +27,12 @@ import type { MasterDialer } from "../../../src/core/interfaces/master-links.ts"
 import type { RunState } from "../../../src/core/interfaces/containers.ts";
 import { createLogger } from "../../../src/telemetry/logs/logger.ts";
 import type { TaskAccepted } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
+import type { HostAccess } from "../../../src/wire/gen/mesarch/v1/network.ts";
 import { LightDialer } from "./light-dialer.ts";
+import { BOOT_ID, hostOf, journalOf, preloadedAgent } from "./preloaded.ts";
+import { TlsDialer } from "./tls-dialer.ts";
+
+const RUNNING: RunState = { kind: "running", pid: 1, monitored: true };
 
 export interface SimulationOptions {
   /** host:port of every master. */
@@ -42,8 +48,14 @@ export interface SimulationOptions {
   readonly name?: string;
   /** File of who they all are. Default: nobody in particular, over plain TCP. */
   readonly identity?: string | undefined;
-  /** Connect with `LightDialer` instead of the gRPC client of real agents. It ignores `identity`. */
+  /** Connect with `LightDialer` instead of the gRPC client of real agents, or with `TlsDialer` if there is an identity. */
   readonly light?: boolean;
+  /** The number of agents in earlier processes. */
+  readonly first?: number;
+  /** The agents advertise different loopback addresses. */
+  readonly hasOwnAddresses?: boolean;
+  /** The agents begin with the ids and tasks of `preloaded.ts`. */
+  readonly isPreloaded?: boolean;
 }
 
 /** Milliseconds of the process's monotonic clock at which an epoch was first heard of, and last confirmed. */
@@ -59,8 +71,9 @@ class Hive {
   readonly resources: Resources;
   readonly startMs: number;
   readonly name: string;
+  readonly options: SimulationOptions;
   readonly bootId = systemRandom.hex(16);
-  readonly counts = { links: 0, confirmed: 0, confirms: 0, launches: 0, running: 0, updates: 0, forgotten: 0, lastConfirmAt: 0 };
+  readonly counts = { links: 0, confirmed: 0, confirms: 0, launches: 0, running: 0, updates: 0, forgotten: 0, lastConfirmAt: 0, restricted: 0 };
   readonly epochs = new Map<string, EpochTimes>();
   readonly #deadlines = new Deadlines();
   readonly #due = new Map<string, () => void>();
@@ -69,6 +82,7 @@ class Hive {
   constructor(options: SimulationOptions) {
     const parsed = Resources.parse(options.resources ?? "cpus:8;mem:16384;disk:65536;ports:[31000-32000]");
     if (!parsed.ok) throw new Error(parsed.error);
+    this.options = options;
     this.resources = parsed.value;
     this.startMs = options.startMs ?? 5;
     this.name = options.name ?? "sim";
@@ -120,6 +134,7 @@ class SimulatedAgent {
   readonly #key: string;
   readonly #machine: AgentMachine;
   readonly #runs = new Map<string, RunState>();
+  #isRestricted = false;
   readonly links: MasterLinks;
   /** Of its own: adding a listener to a signal takes as long as it has listeners. */
   readonly stop = new AbortController();
@@ -128,27 +143,45 @@ class SimulatedAgent {
     this.#hive = hive;
     this.#key = `a${number}`;
     const { resources } = hive;
+    const { first = 0, hasOwnAddresses = false, isPreloaded = false } = hive.options;
+    const preloaded = isPreloaded ? preloadedAgent(first + number, resources) : undefined;
+    for (const { launchId } of preloaded?.tasks ?? []) this.#runs.set(launchId, RUNNING);
+    hive.counts.running += this.#runs.size;
     this.#machine = new AgentMachine({
       settings: {
         ...defaultAgentTimings,
         info: { hostname: `${hive.name}-${number}`, port: 5051, resources: resources.toMesos(), attributes: [] },
         resources,
         // The leader checks hosts by connecting to this address. A refusal shows that the host is alive.
-        address: "127.0.0.1:1",
+        address: `${hasOwnAddresses ? hostOf(first + number) : "127.0.0.1"}:1`,
         ip: "127.0.0.1",
         bootId: hive.bootId,
         incarnation: { starts: 1, nonce: systemRandom.hex(8) },
+        ...(preloaded && { info: preloaded.info, incarnation: preloaded.incarnation, bootId: BOOT_ID }),
       },
       random: systemRandom,
       epoch: NO_EPOCH,
-      records: [],
+      records: preloaded === undefined ? [] : journalOf(preloaded),
     });
     const submit = (input: Input): boolean => {
       this.step(input);
       return true;
     };
-    this.links = new MasterLinks({ dialer, masters, clusterId: () => "", submit, deliver: submit, clock: systemClock, random: systemRandom, log });
-    this.step({ kind: "started", runs: new Map() });
+    const receiveAccess = ({ isRestricted }: HostAccess): void => {
+      hive.counts.restricted += Number(isRestricted) - Number(this.#isRestricted);
+      this.#isRestricted = isRestricted;
+    };
+    const clusterId = (): string => "";
+    const options = { masters, clusterId, submit, deliver: submit, clock: systemClock, random: systemRandom, log };
+    this.links = new MasterLinks({ ...options, dialer: withHostAccess(dialer, receiveAccess, clusterId) });
+    this.step({ kind: "started", runs: new Map(this.#runs) });
+  }
+
+  crash(taskId: string): void {
+    for (const [launchId, { accepted }] of this.#machine.state.tasks) {
+      if (accepted.task?.taskId?.value !== taskId) continue;
+      this.#become(launchId, performance.now(), { kind: "exited", status: 1, killed: false, endedAtMs: Date.now() });
+    }
   }
 
   step(input: Input): void {
@@ -186,7 +219,7 @@ class SimulatedAgent {
     counts.launches += 1;
     this.#runs.set(launchId, { kind: "starting" });
     const runningAt = performance.now() + startMs;
-    this.#become(launchId, runningAt, { kind: "running", pid: 1, monitored: true }, () => {
+    this.#become(launchId, runningAt, RUNNING, () => {
       const seconds = /^\s*sleep\s+(\d+(?:\.\d+)?)\s*$/.exec(task?.command?.value ?? "")?.[1];
       if (seconds === undefined) return;
       this.#become(launchId, runningAt + 1000 * Number(seconds), { kind: "exited", status: 0, killed: false, endedAtMs: Date.now() });
@@ -245,13 +278,21 @@ export class SimulatedAgents implements AsyncDisposable {
     const material = options.identity === undefined ? undefined : new StoredIdentity({ path: options.identity }).material;
     const credentials = material && identityCredentials({ material, server: "master" });
     const perConnection = options.agentsPerConnection ?? 1000;
+    const openDialer = (): MasterDialer & Disposable => {
+      if (options.light !== true) return new GrpcMasterDialer({ shared: true, credentials });
+      return material === undefined ? new LightDialer() : new TlsDialer(masterTlsOptions(material)(true)!);
+    };
     for (let i = 0; i < options.count; i += 1) {
-      if (i % perConnection === 0)
-        this.#dialers.push(options.light === true ? new LightDialer() : new GrpcMasterDialer({ shared: true, credentials }));
+      if (i % perConnection === 0) this.#dialers.push(openDialer());
       const agent = new SimulatedAgent(this.#hive, i, options.masters, this.#dialers.at(-1)!, log);
       this.#agents.push(agent);
       this.#running.push(agent.links.run(agent.stop.signal));
     }
+  }
+
+  /** Lets tasks exit with an error. It ignores those of other processes' agents. */
+  crash(taskIdByAgent: ReadonlyMap<string, string>): void {
+    for (const agent of this.#agents) if (taskIdByAgent.has(agent.id)) agent.crash(taskIdByAgent.get(agent.id)!);
   }
 
   get counts(): Readonly<Hive["counts"]> {

@@ -1,4 +1,5 @@
 /** Simulated agents in a process of their own. Argument: their options as JSON. Tells its counts five times a second. */
+import { traffic } from "./light-link.ts";
 import { SimulatedAgents, type SimulationOptions } from "./simulated-agents.ts";
 
 export interface Counts {
@@ -15,6 +16,9 @@ export interface Counts {
   readonly running: number;
   /** Wall clock of the latest confirmation, in milliseconds. */
   readonly lastConfirmAt: number;
+  /** Agents whose private ports are restricted. */
+  readonly restricted: number;
+  readonly handshakeBytes: number;
 }
 
 const TELL_MS = 200;
@@ -25,8 +29,9 @@ Error.stackTraceLimit = 0;
 const agents = new SimulatedAgents(JSON.parse(process.argv[2] ?? "{}") as SimulationOptions);
 const stop = (): void => void agents[Symbol.asyncDispose]().then(() => process.exit(0));
 process.once("SIGTERM", stop);
+process.on("message", ({ crash }: { crash: [agentId: string, taskId: string][] }) => agents.crash(new Map(crash)));
 process.on("disconnect", () => process.exit(0));
 process.send?.({ ready: true });
 setInterval(() => {
-  process.send?.({ at: Date.now(), ...agents.counts } satisfies Counts);
+  process.send?.({ at: Date.now(), ...agents.counts, ...traffic } satisfies Counts);
 }, TELL_MS);
