@@ -1,6 +1,8 @@
 import test from "ava";
 import { LightDialer } from "../../scripts/bench/processes/light-dialer.ts";
 import { PartialFindings } from "../../scripts/bench/kit/partial-findings.ts";
+import { TaskEvents } from "../../scripts/bench/kit/task-events.ts";
+import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentSessions } from "../../src/api/master/agent-sessions.ts";
 import { openMasterDoors } from "../../src/api/grpc/master-doors.ts";
 import { Numbers } from "../../src/api/master/leadership.ts";
@@ -40,4 +42,20 @@ test("a benchmark that fails keeps what it has measured", async (t) => {
   });
   t.like(found, { report: { scale: { register_s: 3 } }, lines: [{ name: "register", value: "3 s" }], failure: "no progress" });
   t.is(shown[0], "* register: 3 s");
+});
+
+test("the events of a failover are pending until every crashed or killed task has ended and been replaced", (t) => {
+  const tasks = ["a", "b"].map((agentId) => ({ agentId, taskId: `on-${agentId}`, frameworkId: "f" }));
+  const [killed, crashed] = [[], []];
+  const long = { running: 2, lost: 0, sample: () => tasks, expectEnd() {}, replaceOn() {}, kill: (task) => killed.push(task) };
+  const events = new TaskEvents(long);
+  events.start({ crash: (some) => crashed.push(...some) });
+  t.deepEqual([crashed, killed], [[tasks[0]], [tasks[1]]]);
+  for (const [value, state] of [["a", "FAILED"], ["b", "KILLED"], ["a", "RUNNING"], ["b", "RUNNING"]]) {
+    t.true(events.pending > 0);
+    long.running += state === "RUNNING" ? 1 : -1;
+    long.onUpdate({ agentId: { value }, state: TaskState[`TASK_${state}`] });
+  }
+  t.is(events.pending, 0);
+  t.deepEqual(Object.values(events.times).map((times) => [...times.keys()]), [["a"], ["b"], ["a"]]);
 });

@@ -12,7 +12,7 @@ import type { Grant } from "../../../src/core/model/access/caller.ts";
 const grants = {
   master: { kind: "master", principal: "masters" },
   agent: { kind: "agent", principal: "agents" },
-  framework: { kind: "framework", principal: "load", users: [userInfo().username] },
+  framework: { kind: "framework", principal: "load", roles: ["*", "long", "short"], users: [userInfo().username] },
   admin: { kind: "admin", principal: "bench" },
 } as const satisfies Readonly<Record<string, Grant>>;
 
