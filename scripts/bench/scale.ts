@@ -7,7 +7,7 @@ import type { MasterProcess } from "./kit/cluster.ts";
 import { makeIdentities } from "./kit/identities.ts";
 import { runtimeOf, stepOf } from "./kit/master-queries.ts";
 import { PartialFindings } from "./kit/partial-findings.ts";
-import { processorSeconds } from "./kit/processes.ts";
+import { processorSeconds, residentMb } from "./kit/processes.ts";
 import { percentile, round, spread, summarize } from "./kit/samples.ts";
 import { PAGE_ROWS, PageReader, type Timing } from "./kit/scale-load.ts";
 import { addLatencies, addPauses, addTaskCounts, type Clients, measureSteadyState, type Run } from "./kit/scale-rows.ts";
@@ -177,6 +177,7 @@ async function failOver(run: Run, clients: Clients, fault: keyof typeof FAULTS):
   addTime("a page is read", "first_read", first(clients.reader.reads)!);
   addTime("a new task runs", "first_launch", first(clients.short.launches)!);
   addTime("all agents are confirmed", "confirmed", confirmedMs);
+  figures[`${title}, the new leader's memory, MB`] = residentMb(failover.successor.child.pid);
   const costs = `successor ${round(seconds.successor)} s, standby ${round(seconds.standby)} s, simulated agents ${round(seconds.agents)} s`;
   findings.add(
     { name: "  processor time meanwhile", value: costs },

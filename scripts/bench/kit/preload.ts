@@ -19,20 +19,23 @@ const AGENT = AgentRecord.fromPartial({ term: 1, generation: 1, bootId: BOOT_ID,
 const { TASK_RUNNING } = TaskState;
 const TASK = TaskRecord.fromPartial({ agentTerm: 1, generation: 1, state: TASK_RUNNING, latestState: TASK_RUNNING, seq: 1, role: LONG_ROLE });
 
+type Row = [key: string, value: Uint8Array];
+
 /** Returns the tasks in the order of their agents. */
 export async function preload(endpoints: readonly string[], agents: number): Promise<LongTask[]> {
   const resources = parseResources(AGENT_RESOURCES);
   const tasks: LongTask[] = [];
-  const rows = Array.from({ length: agents })
-    .keys()
-    .flatMap(function* (number) {
-      const agent = preloadedAgent(number, resources);
-      const frameworkId = agent.framework.id!.value!;
-      if (tasks.at(-1)?.frameworkId !== frameworkId) yield frameworkRow(agent);
-      tasks.push(...agent.tasks.map(({ info }) => ({ taskId: info.taskId!.value!, agentId: agent.agentId, frameworkId })));
-      yield* agentRows(agent, number);
-    });
-  await write(endpoints, batchesOf(rows));
+  const rows: Row[] = [];
+  for (let number = 0; number < agents; number += 1) {
+    const agent = preloadedAgent(number, resources);
+    const frameworkId = agent.framework.id!.value!;
+    if (tasks.at(-1)?.frameworkId !== frameworkId) rows.push(encode(frameworkRow(agent)));
+    rows.push(...agentRows(agent, number).map(encode));
+    tasks.push(...agent.tasks.map(({ info }) => ({ taskId: info.taskId!.value!, agentId: agent.agentId, frameworkId })));
+  }
+  // With keys in order, a transaction changes few pages of etcd's database.
+  rows.sort(([a], [b]) => (a < b ? -1 : 1));
+  await write(endpoints, rows);
   return tasks;
 }
 
@@ -47,24 +50,22 @@ function* agentRows({ agentId, framework, tasks, ...registration }: PreloadedAge
   }
 }
 
-type Batch = [key: string, value: Uint8Array][];
-
-function* batchesOf(rows: Iterable<Change>): Generator<Batch> {
-  const batch: Batch = [];
-  for (const row of rows) {
-    const { key, value } = encodeChange(row);
-    if (batch.push([key, value!]) === ROWS_PER_TRANSACTION) yield batch.splice(0);
-  }
-  yield batch;
+function encode(change: Change): Row {
+  const { key, value } = encodeChange(change);
+  return [key, value!];
 }
 
-async function write(endpoints: readonly string[], batches: Generator<Batch>): Promise<void> {
+async function write(endpoints: readonly string[], rows: readonly Row[]): Promise<void> {
   await using store = connectForRestore({ endpoints });
   const { signal } = new AbortController();
   const meta = encoded(MetaRecord, META);
   await store.replaceMeta(undefined, meta, true, signal);
+  let next = 0;
   const writeBatches = async (): Promise<void> => {
-    for (const batch of batches) assert(await store.putRows(meta, batch, signal), "no master has written to etcd");
+    while (next < rows.length) {
+      const batch = rows.slice(next, (next += ROWS_PER_TRANSACTION));
+      assert(await store.putRows(meta, batch, signal), "no master has written to etcd");
+    }
   };
   await Promise.all(Array.from({ length: WRITERS }, writeBatches));
 }
