@@ -85,7 +85,7 @@ test("a privileged loopback port is optional, so that agents of release 0.5.0 st
   t.like(apps.proxy.loopbackPorts, [{ port: 81, optional: true }]);
 });
 
-test("labels for Traefik give no route, and a note says so", (t) => {
+test("labels for Traefik give a note, and no route", (t) => {
   const labels = 'labels: ["traefik.http.routers.a.rule=Host(`a.example`)"]';
   for (const keys of [labels, `deploy: { ${labels} }`, "labels: { traefik.enable: true }"]) {
     const { apps, notes } = translate(project(keys), { publishes: true });

@@ -65,7 +65,7 @@ export interface App {
   readonly spread?: false | undefined;
   /** Running instances are moved for a better spread unless this is set. The default is not stored. */
   readonly rebalance?: false | undefined;
-  /** What an instance with writable host paths does when its host is lost or drained. For the default, see machine/rules/homes.ts. */
+  /** Decides what an instance with writable host paths does if its host is lost or drained. Default: see machine/rules/homes.ts. */
   readonly hostPathPolicy?: "wait" | "replace" | undefined;
   /** Absent: the priority of the role. */
   readonly priority?: Priority | undefined;

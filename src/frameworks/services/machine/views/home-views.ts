@@ -12,7 +12,7 @@ import { sameContent } from "../../../../sdk/index.ts";
 import { isPinnedTo } from "../placement/drain-capacity.ts";
 
 const LEFT_SHOWN_MS = 7 * 86_400_000;
-/** Of each kind, for one service. */
+/** Bounds the waits and the warnings of one service. */
 const MAX_MESSAGES = 10;
 
 const OBSTACLES: Readonly<Record<HomeObstacle, string>> = {

@@ -94,7 +94,7 @@ for (const [loss, cause] of Object.entries(LOSSES)) {
     }
   });
 
-  test(`I90: any other writer leaves a host that is ${loss}, and its owner is told`, (t) => {
+  test(`I90: any other writer leaves a host that is ${loss}, and the paths that stay behind are reported`, (t) => {
     for (const fields of [LOGGER, { ...DATABASE, instances: 2 }, { ...DATABASE, hostPathPolicy: "replace" }]) {
       const cluster = HomeCluster.running(fields);
       t.regex(cluster.notice("host_path"), /it is replaced on another host/);
