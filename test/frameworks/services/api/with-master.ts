@@ -19,7 +19,7 @@ export function start(agents: readonly object[] = [SMALL]) {
   };
   const services = { queries: cluster.machine.queries, apply: async (all, options) => cluster.command((state) => apply(state, all, options)) };
   const names = { checkFree: () => {}, warningsOf: () => [] };
-  const snapshots = { read: () => readSnapshot(source) };
+  const snapshots = { read: () => readSnapshot(source), rolesWithQuota: async () => (await source.quotas()).map(({ role }) => role) };
   const call = clientOf({ services, names, cluster: snapshots, signal: new AbortController().signal });
   return {
     cluster,

@@ -72,7 +72,7 @@ test("the owner's credentials are used, and no agent is asked for a caller who m
 test("agents that do not meet a service's constraints are asked only if no agent does", async (t) => {
   const { succeed, context, registry } = await setUp(t);
   const agents = ["edge", "core1", "core2"].map((id) => ({ id, address: `${id}:5051`, offer: Offer.fromPartial({ hostname: id }) }));
-  Object.assign(context, { cluster: { read: async () => ({ agents }) } });
+  Object.assign(context, { cluster: { read: async () => ({ agents }), rolesWithQuota: async () => [] } });
   for (const hosts of ["core.*", "absent"]) await succeed(`${APPLY}&dryRun=true`, { ...web(), constraints: [["hostname", "LIKE", hosts]] });
   t.deepEqual(
     registry.requests.map((request) => request.agents),
