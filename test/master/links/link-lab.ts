@@ -7,9 +7,13 @@ import { LinkWatch } from "../../../src/master/links/link-watch.ts";
 import { delay } from "../../../src/util/async/abort.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
+import { encoded } from "../../../src/wire/encoded.ts";
+import { FailedLinks, LinkObservations, LinkPlan, LinkReport } from "../../../src/wire/gen/mesarch/v1/links.ts";
 
 const PORTS = { master: 6050, etcd: 6052, etcdPeer: 6053 };
 const STEP_MS = 250;
+
+const overWire = (type, message) => message && type.decode(encoded(type, message));
 
 export class LinkLab {
   clock = new ManualClock();
@@ -49,7 +53,7 @@ export class LinkLab {
     const dial = async (master, onBatch) => ({
       closed: new Promise(() => {}),
       send: ({ body }) => {
-        const value = this.#passes(host, master) && this.watches.get(master).onReport(body.value, host);
+        const value = this.#passes(host, master) && overWire(LinkPlan, this.watches.get(master).onReport(overWire(LinkReport, body.value), host));
         if (value) onBatch({ messages: [{ body: { $case: "linkPlan", value } }] });
       },
     });
@@ -67,7 +71,7 @@ export class LinkLab {
       this.clock.advance(STEP_MS);
       await nextTurn();
       for (const [from, sender] of this.watches) {
-        const links = sender.takeUnsent();
+        const links = overWire(LinkObservations, sender.takeUnsent());
         for (const [to, watch] of this.watches) if (to !== from && (this.#passes(from, to) || this.#passes(to, from))) watch.onHeartbeat(links);
       }
       for (const { subject } of linkProblems(this.links)) this.everListed.add(subject);
@@ -75,7 +79,7 @@ export class LinkLab {
   }
 
   get links() {
-    return this.watches.get(this.leader).failedLinks();
+    return overWire(FailedLinks, this.watches.get(this.leader).failedLinks());
   }
 
   get causes() {

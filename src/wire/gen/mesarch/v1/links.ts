@@ -196,7 +196,7 @@ export const LinkTarget: MessageFns<LinkTarget> = {
       writer.uint32(24).uint32(message.subnet);
     }
     if (message.share !== undefined) {
-      writer.uint32(37).float(message.share);
+      writer.uint32(33).double(message.share);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -226,8 +226,8 @@ export const LinkTarget: MessageFns<LinkTarget> = {
             continue;
           }
           case 4: {
-            if (tag !== 37) break;
-            message.share = reader.float();
+            if (tag !== 33) break;
+            message.share = reader.double();
             continue;
           }
         }
