@@ -63,7 +63,9 @@ async function measureSizes(name: string, context: BenchmarkContext, sizes: read
   for (const size of sizes) runs.push(await measureSize(size === sizes.at(-1) ? name : `${name}_${size}`, context, size, identities));
   const growth = runs.length > 1 ? growthLines(`${sizes.at(-1)} against ${sizes[0]} agents`, runs[0]!, runs.at(-1)!) : [];
   for (const line of growth) context.progress(`* ${line.name}: ${line.value}`);
-  const figures = runs.flatMap((run, index) => Object.entries(run.figures!).map(([key, value]) => [`${sizes[index]} agents, ${key}`, value] as const));
+  const figures = runs.flatMap((run, index) =>
+    Object.entries(run.figures!).map(([key, value]) => [`${sizes[index]} agents, ${key}`, value] as const),
+  );
   return {
     report: Object.fromEntries(runs.flatMap(({ report }) => Object.entries(report))),
     lines: [...runs.flatMap(({ lines }) => lines), ...growth],
@@ -183,7 +185,10 @@ async function failOver(run: Run, clients: Clients, fault: keyof typeof FAULTS):
     { name: "  processor time meanwhile", value: costs },
     { [`${prefix}failover_processor_s`]: seconds, [`${prefix}election_until_confirmed_ms`]: recordedMs },
   );
-  findings.add({ name: "  handshakes", value: `${Math.round(bytes / scene.agents.count)} bytes for each agent` }, { [`${prefix}failover_bytes`]: bytes });
+  findings.add(
+    { name: "  handshakes", value: `${Math.round(bytes / scene.agents.count)} bytes for each agent` },
+    { [`${prefix}failover_bytes`]: bytes },
+  );
   addLatencies(run, clients, `${prefix}failover`, killedAt);
   await addPauses(run, `${prefix}failover`, failover.successor);
   return failover;

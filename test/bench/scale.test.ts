@@ -51,11 +51,19 @@ test("the events of a failover are pending until every crashed or killed task ha
   const events = new TaskEvents(long);
   events.start({ crash: (some) => crashed.push(...some) });
   t.deepEqual([crashed, killed], [[tasks[0]], [tasks[1]]]);
-  for (const [value, state] of [["a", "FAILED"], ["b", "KILLED"], ["a", "RUNNING"], ["b", "RUNNING"]]) {
+  for (const [value, state] of [
+    ["a", "FAILED"],
+    ["b", "KILLED"],
+    ["a", "RUNNING"],
+    ["b", "RUNNING"],
+  ]) {
     t.true(events.pending > 0);
     long.running += state === "RUNNING" ? 1 : -1;
     long.onUpdate({ agentId: { value }, state: TaskState[`TASK_${state}`] });
   }
   t.is(events.pending, 0);
-  t.deepEqual(Object.values(events.times).map((times) => [...times.keys()]), [["a"], ["b"], ["a"]]);
+  t.deepEqual(
+    Object.values(events.times).map((times) => [...times.keys()]),
+    [["a"], ["b"], ["a"]],
+  );
 });

@@ -18,7 +18,9 @@ export const TASKS_PER_FRAMEWORK = 50_000;
 const ADDRESSES = 4_096;
 
 const TASK = commandTask({ command: "run", cpus: 1, mem: 1024 });
-const RESOURCES = parseResources(`cpus(${LONG_ROLE}):1;mem(${LONG_ROLE}):1024`).toMesos().map((resource) => ({ ...resource, allocationInfo: { role: LONG_ROLE } }));
+const RESOURCES = parseResources(`cpus(${LONG_ROLE}):1;mem(${LONG_ROLE}):1024`)
+  .toMesos()
+  .map((resource) => ({ ...resource, allocationInfo: { role: LONG_ROLE } }));
 const ACCEPTED = TaskAccepted.fromPartial({ bootId: BOOT_ID, starts: 1, role: LONG_ROLE });
 const RUNNING = TaskStatus.fromPartial({
   state: TaskState.TASK_RUNNING,

@@ -40,7 +40,16 @@ function agentWithLeaders({ isOlder = false } = {}) {
     };
     change(sources);
     const epoch = { generation: 1, revision: masters.push(sessions) };
-    sessions.begin({ epoch, clusterId: "c", agents: agentDirectory(new Tables(), {}), queuedHandshakes: () => 0, submit() {}, deliver() {}, room() {}, hostAccess: () => access });
+    sessions.begin({
+      epoch,
+      clusterId: "c",
+      agents: agentDirectory(new Tables(), {}),
+      queuedHandshakes: () => 0,
+      submit() {},
+      deliver() {},
+      room() {},
+      hostAccess: () => access,
+    });
     const link = await dialer.dial("", onBatch);
     link.send(AgentMessage.fromPartial({ body: { $case: "greeting", value: { protocol: 1 } } }));
     link.send(AgentMessage.fromPartial({ session: 1, body: { $case: "report", value: {} } }));
