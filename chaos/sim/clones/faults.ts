@@ -31,7 +31,8 @@ function runClone(cluster: SimCluster, fault: Fault, delayMs: number): ReturnTyp
 
   const clone = original.clone(`${CLONE_PREFIX}${fault.at}`);
   if (fault.name === "cloneMachine") clone.machine = { ...clone.machine, fingerprint: original.machine.fingerprint };
-  if (delayMs > 0) for (let i = 0; i < OFFLINE_STARTS; i++) clone.disk.history.push({ starts: ++clone.disk.starts, nonce: "offline", diskChecks: 100 });
+  if (delayMs > 0)
+    for (let i = 0; i < OFFLINE_STARTS; i++) clone.disk.history.push({ starts: ++clone.disk.starts, nonce: "offline", diskChecks: 100 });
 
   const record = (outcome: "admitted" | "refused"): void => {
     const duplicates = AgentRecord.decode(server.get(`a/${agent}`)!.value).duplicates?.machines ?? [];

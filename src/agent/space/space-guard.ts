@@ -11,7 +11,7 @@ import { allocateEtcdDatabase, etcdDatabaseIn, resizeAllocated, sizeOf } from ".
 import { type DiskSpace, diskSpaceOf, floorBytes, ReservePolicy, STEP_BYTES, tightBytes } from "./reserve-policy.ts";
 import { deviceOf, type PromisedSpace } from "./volume-promises.ts";
 
-const RESERVE_FILE = "space-reserve";
+export const RESERVE_FILE = "space-reserve";
 /** For the files that etcd creates: segments of its log, and snapshots. */
 const ETCD_PROMISE_BYTES = 256 * 1024 ** 2;
 /** A check of a disk with room is one statfs(2). */

@@ -90,7 +90,8 @@ function defineControl(command: Command, io: Io, act: (host: Host, daemons: read
 
 /** All daemons start before any is waited for, so that one that fails does not keep the others down after a boot. */
 async function start(host: Host, daemons: readonly HostDaemon[]): Promise<void> {
-  const cloneError = await (await import("../host/cloned-host.ts")).clonedMasterError(host);
+  const { cloneErrorOf, clonedMasterError } = await import("../host/cloned-host.ts");
+  const cloneError = await (daemons.includes("agent") ? cloneErrorOf(host) : clonedMasterError(host));
   const errors: unknown[] = cloneError === undefined ? [] : [cloneError];
   await (await import("../host/mtu-probing.ts")).enableMtuProbing(host.paths);
   const { refuseLostData, refuseOutdatedData } = await import("../host/etcd-member.ts");

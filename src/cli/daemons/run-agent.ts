@@ -132,14 +132,18 @@ export async function runAgent(
   for (let hasMoved = false; ; hasMoved = true) {
     const advertiseHost = address.current;
     if (hasMoved || config.detectedAddress !== undefined) security?.renewFor?.(advertiseHost);
-    await using agent = await startAgent({ ...options, advertiseHost, ip: advertisedIp({ ip: config.ip, advertiseHost }) }, { telemetry, isReclaiming, recordedStarts });
+    await using agent = await startAgent(
+      { ...options, advertiseHost, ip: advertisedIp({ ip: config.ip, advertiseHost }) },
+      { telemetry, isReclaiming, recordedStarts },
+    );
     const cloud = config.drainOnPreemption ? providerOf(config) : undefined;
     await using background = new Scope("host");
     if (cloud !== undefined) background.run((ended) => watchPreemption(cloud, agent.setPreemption, { log, signal: ended }));
     if (!hasMoved) notifyReady();
     using stopped = anySignal([signal, background.signal]);
     // A clone with memory must not continue as the same process, even if it advertises the same address (8.22).
-    const moved = config.advertiseHost === undefined ? address.nextChange(stopped.signal) : ownAddressChange(advertiseHost, config.masters, stopped.signal);
+    const moved =
+      config.advertiseHost === undefined ? address.nextChange(stopped.signal) : ownAddressChange(advertiseHost, config.masters, stopped.signal);
     const isRestarting = await Promise.race([moved, untilDone(agent, paths, log)]);
     if (!isRestarting) return;
     recordedStarts = agent.left?.recordedStarts;
@@ -166,7 +170,10 @@ async function untilDone(agent: RunningAgent, paths: WorkPaths, log: Logger): Pr
       return true;
     }
     if (isFinal !== true) {
-      throw new MesarchError("conflict", message, { remedy: "Each agent needs its own work directory. Do not start an agent on a copy of another agent's.", cause });
+      throw new MesarchError("conflict", message, {
+        remedy: "Each agent needs its own work directory. Do not start an agent on a copy of another agent's.",
+        cause,
+      });
     }
     // If this fails, the next start is refused again.
     await storeRefusal(paths, message).catch(() => {});

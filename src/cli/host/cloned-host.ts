@@ -17,10 +17,14 @@ export async function clonedMasterError(host: Host): Promise<MesarchError | unde
   const { role, name, address } = host.record;
   if (role === "agent" || addressState(host.record) !== "outdated") return undefined;
   // A daemon's user may be unable to read the configuration of the others.
-  const refusal = await host.workPaths().catch(() => workPaths(host.paths.state("agent"))).then(readRefusal);
+  const refusal = await host
+    .workPaths()
+    .catch(() => workPaths(host.paths.state("agent")))
+    .then(readRefusal);
   const hasTwin = refusal !== undefined || (await acceptsConnections({ host: address, port: ETCD_PORTS.client }));
   if (!hasTwin) return undefined;
-  return new MesarchError("conflict", `this machine is a clone of the master's host ${name} at ${address}`, {
-    remedy: `To make it a new host, run: ${NEW_HOST_COMMAND}\ndocs/recover/machine-snapshots.md has the steps.`,
+  // Two masters' hosts that have swapped their addresses look the same.
+  return new MesarchError("conflict", `this machine seems to be a clone of the master's host ${name}, whose address ${address} it does not have`, {
+    remedy: `If it is a clone, make it a new host: ${NEW_HOST_COMMAND}\nIf only its address has changed, see docs/cluster/hosts.md.`,
   });
 }

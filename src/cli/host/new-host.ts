@@ -5,6 +5,7 @@
 import { readdir, rename, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { readRefusal } from "../../agent/checkpoint/refusal-file.ts";
+import { RESERVE_FILE } from "../../agent/space/space-guard.ts";
 import { enrolByToken, fetchMasterKeys } from "../../security/enrolment.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
@@ -12,7 +13,6 @@ import { endAbandonedRuns } from "../abandoned-runs.ts";
 import { hostName } from "../config/daemon-options.ts";
 import type { JoinConfig } from "../config/host-options.ts";
 import { addressState } from "./address.ts";
-import { clonedMasterError } from "./cloned-host.ts";
 import { timestamp } from "./files.ts";
 import type { Host, Step } from "./host.ts";
 import { stopProxy } from "./ingress.ts";
@@ -43,7 +43,6 @@ async function requireClone(host: Host): Promise<void> {
   const isRefused = (await readRefusal(await host.workPaths())) !== undefined;
   if (isRefused && (role === "agent" || !hasOwnAddress)) return;
   if (hasOwnAddress) throw unchanged(`this machine is ${name} at ${address}, and not a clone`, "To repeat its join, omit --new-host.");
-  if ((await clonedMasterError(host)) !== undefined) return;
 
   const started = await Promise.all(host.record.daemons.map((daemon) => host.supervisor.isStarted(daemon)));
   if (started.includes(true)) throw unchanged(`this machine is running as ${name}`, "If it is a clone, first run: mesarch host stop");
@@ -60,6 +59,11 @@ async function stopEverything(host: Host): Promise<void> {
     await host.supervisor.stop(daemon);
     if (daemon === "ingress") await stopProxy(host);
   }
+  await endTasks(host);
+}
+
+/** The agent must be stopped. */
+export async function endTasks(host: Host): Promise<void> {
   const { left } = await endAbandonedRuns([(await host.workPaths()).root], KILL_TIMEOUT_MS);
   if (left > 0) throw new MesarchError("timed_out", `tasks that do not end: ${left}`, { remedy: "Restart this machine, and run the command again." });
 }
@@ -68,7 +72,7 @@ async function setStateAside(host: Host, folder: string): Promise<void> {
   const { paths, record } = host;
   const work = await host.workPaths();
   // These files have no content, and only hold disk space.
-  for (const path of [work.reserve, join(work.root, "space-reserve")]) await rm(path, { force: true });
+  for (const path of [work.reserve, join(work.root, RESERVE_FILE)]) await rm(path, { force: true });
 
   // The entries are moved, because the directories themselves may be mount points.
   const directories = new Set([work.root, ...record.daemons.map((daemon) => paths.state(daemon)), dirname(paths.etcdCertificate)]);
@@ -81,7 +85,8 @@ async function setStateAside(host: Host, folder: string): Promise<void> {
   for (const path of [...ofMaster, work.duplicate, paths.record]) await moveInto(folder, path);
 
   host.note(`  the copied volumes are in ${join(work.root, folder)}; delete that folder when you no longer need them`);
-  if (record.role !== "agent") host.note("  warning: this disk still has the cluster's keys and an admin's login; see docs/recover/machine-snapshots.md");
+  if (record.role !== "agent")
+    host.note("  warning: this disk still has the cluster's keys and an admin's login; see docs/recover/machine-snapshots.md");
 }
 
 /** Moves the path into a folder beside it. A mount point stays: the new agent neither shows nor deletes the volumes there. */

@@ -53,7 +53,13 @@ export type Output =
   /** Something an operator must know; logged once per cause. */
   | { readonly kind: "alarm"; readonly cause: string; readonly message: string; readonly traceparent?: string }
   /** The agent's process has to end. It touches no task any more. */
-  | { readonly kind: "leave"; readonly reason: "gone" | "duplicate"; readonly message: string; readonly isFinal?: boolean | undefined; readonly recordedStarts?: number | undefined };
+  | {
+      readonly kind: "leave";
+      readonly reason: "gone" | "duplicate";
+      readonly message: string;
+      readonly isFinal?: boolean | undefined;
+      readonly recordedStarts?: number | undefined;
+    };
 
 /** True for words that rest on nothing durable. */
 export function isUnfenced(output: Output): boolean {

@@ -534,7 +534,12 @@ const tries: Readonly<Record<string, Tries | string>> = {
   ),
 
   markAgentGone: both(
-    { grpc: { markAgentGone: order(() => ({ $case: "markAgentGone", value: { agentId: GONE_AGENT } })), forgetDuplicates: order(() => ({ $case: "forgetDuplicates", value: { agentId: IDLE_AGENT } })) } },
+    {
+      grpc: {
+        markAgentGone: order(() => ({ $case: "markAgentGone", value: { agentId: GONE_AGENT } })),
+        forgetDuplicates: order(() => ({ $case: "forgetDuplicates", value: { agentId: IDLE_AGENT } })),
+      },
+    },
     mesos(Mesos.MARK_AGENT_GONE, () => ({ markAgentGone: { agentId: { value: GONE_AGENT } } }) as never),
   ),
   deactivateAgent: both(

@@ -97,7 +97,8 @@ step("the master on a clone of a master's host does not start, and that clone be
   await copyDisk(h1, h4);
   t.regex((await h4.run("mesarch host start")).err, /a clone of the master's host h1/);
   await eventually("the master's message", () => h4.sh("grep 'a clone of' /var/log/mesarch/master.log"));
-  await eventually("the problem", async () => (await status()).includes(`${h4.address}:6051 (h4) is refused as a duplicate of h1`));
+  await eventually("the stored refusal", () => h4.sh(`cat ${WORK}/duplicate`));
+  t.true((await status()).includes(`${h4.address}:6051 (h4) is refused as a duplicate of h1`));
   t.is((await h1.sh("mesarch master list")).split("\n").length, 2);
 
   await h4.sh(`${joinCommand} --new-host; test ! -e /etc/mesarch/authority.key`);

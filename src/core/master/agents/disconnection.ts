@@ -25,7 +25,15 @@ function withdraw(state: MasterState, tx: Tx, agentId: string): void {
  * Tells an agent that it is not taken, and why. The stream stays: the agent leaves by itself, or reports again, after
  * `retryMs` if that is given.
  */
-export function refuse(state: MasterState, tx: Tx, stream: AgentStream, kind: Refusal_Kind, reason: string, retryMs = 0, details: Pick<Refusal, "isFinal" | "recordedStarts"> = {}): void {
+export function refuse(
+  state: MasterState,
+  tx: Tx,
+  stream: AgentStream,
+  kind: Refusal_Kind,
+  reason: string,
+  retryMs = 0,
+  details: Pick<Refusal, "isFinal" | "recordedStarts"> = {},
+): void {
   state.deadlines.clear(`probe/${stream.session}`);
   const wasConfirmed = state.agents.refuse(stream);
   tell(tx, stream, { $case: "refusal", value: { kind, reason, retryMs, ...details } });

@@ -47,7 +47,17 @@ export function outreached(state: MasterState, _tx: Tx, { on }: Extract<Input, {
 export function pong(
   state: MasterState,
   tx: Tx,
-  { session, sequence, diskChecks, certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure, fault, disks }: Extract<Input, { kind: "agentPong" }>,
+  {
+    session,
+    sequence,
+    diskChecks,
+    certificateDoubt,
+    acceptsAnyIssuer,
+    fillingDisks,
+    telemetryFailure,
+    fault,
+    disks,
+  }: Extract<Input, { kind: "agentPong" }>,
 ): void {
   const stream = state.agents.open.get(session);
   if (stream === undefined) return;
