@@ -38,6 +38,7 @@ export const cloneBugs: readonly PlantedBug[] = [
     file: SUCCESSION,
     find: 'return "succeedsAfterWait";',
     replace: 'return "succeeds";',
+    firstSeed: 3,
     ...search,
   },
   {
@@ -45,6 +46,7 @@ export const cloneBugs: readonly PlantedBug[] = [
     file: SUCCESSION,
     find: 'return "succeedsAfterWait";',
     replace: 'return "outdatedCopy";',
+    firstSeed: 2,
     ...search,
   },
 ];
