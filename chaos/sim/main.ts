@@ -4,6 +4,7 @@ import { EXEMPTIONS } from "../checkers/exemptions.ts";
 import { SHOWN_IN_SIMULATION } from "../checkers/index.ts";
 import { campaign, judgeSeed, type Order, type Report } from "./campaign.ts";
 import { hasClones } from "./clones/plan.ts";
+import { isCrowd } from "./crowd-plans.ts";
 import { type Judged, judge, judgeWithHistory } from "./judge.ts";
 import { allMarks } from "./marks.ts";
 import type { Plan } from "./plan.ts";
@@ -133,5 +134,5 @@ async function tell({ plan, flaws }: Judged): Promise<void> {
   for (const { kind, what } of judged.flaws) console.log(`RED  ${kind}: ${what}`);
   const file = `sim-${plan.seed}.json`;
   writeFileSync(file, `${JSON.stringify(small, undefined, 2)}\n`);
-  console.log(`replay: npm run sim -- --seed ${plan.seed}${hasClones(plan) ? " --clones" : plan.frameworks[0]?.priority ? " --priorities" : plan.builtIn === undefined ? "" : plan.builtIn.autoscale ? " --monitoring" : plan.builtIn.hasStableAddresses ? " --stable" : plan.builtIn.copies ? " --copies" : plan.builtIn.releases ? " --releases" : plan.zones === undefined ? " --frameworks" : " --hosts"}    small: npm run sim -- --plan ${file} --trace`);
+  console.log(`replay: npm run sim -- --seed ${plan.seed}${isCrowd(plan) ? " --crowds" : hasClones(plan) ? " --clones" : plan.frameworks[0]?.priority ? " --priorities" : plan.builtIn === undefined ? "" : plan.builtIn.autoscale ? " --monitoring" : plan.builtIn.hasStableAddresses ? " --stable" : plan.builtIn.copies ? " --copies" : plan.builtIn.releases ? " --releases" : plan.zones === undefined ? " --frameworks" : " --hosts"}    small: npm run sim -- --plan ${file} --trace`);
 }

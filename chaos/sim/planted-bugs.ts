@@ -18,6 +18,7 @@ import { leadershipBugs } from "./bugs/leadership.ts";
 import type { PlantedBug } from "./bugs/planted-bug.ts";
 import { registryBugs } from "./bugs/registry.ts";
 import { routeBugs } from "./bugs/routes.ts";
+import { sessionBugs } from "./bugs/sessions.ts";
 import { stableBugs } from "./bugs/stable.ts";
 import { taskBugs } from "./bugs/tasks.ts";
 import { claimBugs } from "./bugs/claims.ts";
@@ -26,6 +27,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...leadershipBugs,
   ...registryBugs,
   ...agentBugs,
+  ...sessionBugs,
   ...cloneBugs,
   ...taskBugs,
   ...executorBugs,

@@ -20,6 +20,7 @@ export const USAGE = `usage:
   --releases runs services with release steps in every seed, instead of in every sixteenth from 256 on
   --copies runs services with standby copies in every seed, instead of in every 32nd from 256 on
   --monitoring runs notifications and autoscaling in every seed, instead of in every sixteenth from 256 on
+  --crowds fails leaders over while many agents wait for their sessions in every seed, instead of in every thirty-second from 256 on
   --clones clones agents in every seed, instead of in every thirty-second from 256 on
   --stable runs services with stable addresses and restartPolicy in every seed, instead of in every sixteenth from 256 on
 
@@ -77,6 +78,7 @@ export function parseSimulation(args: readonly string[]): Simulation {
       releases: { type: "boolean", default: false },
       copies: { type: "boolean", default: false },
       monitoring: { type: "boolean", default: false },
+      crowds: { type: "boolean", default: false },
       clones: { type: "boolean", default: false },
       stable: { type: "boolean", default: false },
       "tasks-only": { type: "boolean", default: false },
@@ -106,7 +108,8 @@ export function parseSimulation(args: readonly string[]): Simulation {
   }
   const otherKind = values.stable ? "stable" : values.monitoring ? "monitoring" : values.copies ? "copies" : values.priorities ? "priorities" : values.releases ? "releases" : values.hosts ? "hosts" : values.frameworks ? "builtIn" : values["tasks-only"] ? "tasksOnly" : "mixed";
   if (values.clones && (otherKind !== "mixed" || values.plan !== undefined)) throw new Error("--clones cannot be combined with --plan, or another kind of seed");
-  const planKind = values.clones ? "clones" : otherKind;
+  if (values.crowds && (values.clones || otherKind !== "mixed" || values.plan !== undefined)) throw new Error("--crowds cannot be combined with --plan, or another kind of seed");
+  const planKind = values.crowds ? "crowds" : values.clones ? "clones" : otherKind;
   if (values.seed !== undefined) return { kind: "one", plan: planOfSeed(whole("seed", values.seed, 0), planKind, durationMs), trace: values.trace };
   return {
     kind: "many",

@@ -11,7 +11,7 @@ export interface PlantedBug extends SourceBug {
   /** In `plans/`, for what drawn plans seldom come to: the seeds decide only what is left to chance. Without one, seeds run with `--tasks-only`. */
   readonly plan?: string;
   /** Its seeds run with this flag instead of `--tasks-only`. */
-  readonly flag?: "--frameworks" | "--hosts" | "--releases" | "--priorities" | "--clones";
+  readonly flag?: "--frameworks" | "--hosts" | "--releases" | "--priorities" | "--clones" | "--crowds";
   /** CI runs it for some commits. Only for bugs that the first seeds expose, so that an unrelated change cannot hide them. */
   readonly inRotation?: true;
 }

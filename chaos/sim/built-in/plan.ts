@@ -5,6 +5,7 @@ import { withHostEpisodes } from "../hosts/plan.ts";
 import { type AlertsPlan, type AutoscalePlan, withHostAlerts, withMonitoring } from "../monitoring/plan.ts";
 import type { Order } from "../orders.ts";
 import { withClones } from "../clones/plan.ts";
+import { withCrowd } from "../crowd-plans.ts";
 import { drawPlan, type Fault, healAt, type Plan, QUIET_MS, tasksOnly } from "../plan.ts";
 import { withBatchLoad, withClaimants } from "../priority-plans.ts";
 import { withStableAddresses, type WorkCommand } from "../stable/plan.ts";
@@ -76,7 +77,7 @@ export interface BuiltInPlan {
 }
 
 /** `mixed` leaves it to the seed whether services and cron run, and whether hosts are checked. */
-export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts" | "releases" | "priorities" | "copies" | "monitoring" | "stable" | "clones";
+export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts" | "releases" | "priorities" | "copies" | "monitoring" | "stable" | "clones" | "crowds";
 
 /** The tests pin lower seeds for what they do without these frameworks. */
 const FIRST_MIXED_SEED = 256;
@@ -97,6 +98,7 @@ export function planOfSeed(seed: number, kind: PlanKind = "mixed", durationMs?: 
   if (kind === "copies" || (isMixed && seed % 32 === 7)) return withCopies(withBuiltIn(plan));
   if (kind === "stable" || (isMixed && seed % 16 === 12)) return withStableAddresses(withBuiltIn(plan));
   if (kind === "clones" || (isMixed && seed % 32 === 10)) return withClones(plan);
+  if (kind === "crowds" || (isMixed && seed % 32 === 26)) return withCrowd(plan);
   if (kind === "builtIn" || (isMixed && seed % 4 === 3)) return withBuiltIn(plan);
   return isMixed && seed % 2 === 0 ? { ...plan, hostChecks: true } : plan;
 }

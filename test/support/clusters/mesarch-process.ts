@@ -43,10 +43,11 @@ export class MesarchProcess extends LocalProcess {
   readonly stdout = new Collector<string>();
   /** Lines of standard error. */
   readonly stderr = new Collector<string>();
+  /** A change takes effect at its next start. */
+  program: readonly string[];
   /** A command that takes Node's command line as its last arguments, and executes it. */
   protected wrapper: readonly string[] = [];
   readonly #env: Readonly<Record<string, string>>;
-  readonly #program: readonly string[];
   readonly #cwd: string;
 
   /** `program` is what Node is given before `args`, if not `mesarch` itself. */
@@ -54,7 +55,7 @@ export class MesarchProcess extends LocalProcess {
     super();
     this.args = args;
     this.#env = env;
-    this.#program = program;
+    this.program = program;
     this.#cwd = cwd;
   }
 
@@ -70,7 +71,7 @@ export class MesarchProcess extends LocalProcess {
   start(moreArgs: readonly string[] = []): this {
     if (this.running) return this;
     const child = this.spawn({
-      command: [...this.wrapper, process.execPath, ...this.#program, ...this.args, ...moreArgs],
+      command: [...this.wrapper, process.execPath, ...this.program, ...this.args, ...moreArgs],
       cwd: this.#cwd,
       env: { ...withoutSettings(process.env, "MESARCH_", "OTEL_", "NODE_"), ...processEnv, ...this.#env },
     });

@@ -30,6 +30,8 @@ export interface ProcessClusterOptions {
   readonly agentWrapper?: (workDirectory: string) => readonly string[];
   /** The `--resources` of each agent, or by its name. */
   readonly resources?: string | Readonly<Record<string, string>>;
+  /** What the first masters and agents run instead of this checkout's program. */
+  readonly program?: readonly string[];
   /** Of masters and agents. */
   readonly env?: Readonly<Record<string, string>>;
   /** Work directories of agents are made here instead of in the cluster's own directory. */
@@ -107,6 +109,7 @@ export class ProcessCluster extends Launcher<Member, Agent> {
     for (const [i, port] of (await freePorts(masters)).entries())
       this.masters.push(this.member(`m${i + 1}`, port, [`--http-port=${httpPorts?.[i] ?? 0}`]));
     for (const [i, port] of (await freePorts(agents)).entries()) this.agents.push(this.agent(`agent-${i + 1}`, port));
+    for (const daemon of [...this.masters, ...this.agents]) daemon.program = this.#options.program ?? daemon.program;
     this.operator = new OperatorClient({ masters: this.addresses, timeoutMs: WAIT_TIMEOUT_MS });
     await this.startDaemons([...this.masters, ...(startAgents ? this.agents : [])]);
     try {
