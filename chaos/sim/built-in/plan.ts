@@ -77,7 +77,18 @@ export interface BuiltInPlan {
 }
 
 /** `mixed` leaves it to the seed whether services and cron run, and whether hosts are checked. */
-export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts" | "releases" | "priorities" | "copies" | "monitoring" | "stable" | "clones" | "crowds";
+export type PlanKind =
+  | "mixed"
+  | "tasksOnly"
+  | "builtIn"
+  | "hosts"
+  | "releases"
+  | "priorities"
+  | "copies"
+  | "monitoring"
+  | "stable"
+  | "clones"
+  | "crowds";
 
 /** The tests pin lower seeds for what they do without these frameworks. */
 const FIRST_MIXED_SEED = 256;

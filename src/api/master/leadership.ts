@@ -22,7 +22,7 @@ export interface LeadershipAccess {
   /** Returns the revision of the tables, or undefined while a write or a transaction is pending. */
   readonly settledRevision?: () => number | undefined;
   readonly agents: AgentDirectory;
-  /** The number of openings of sessions and reports that wait in the inbox. */
+  /** By how many the handshakes in the inbox outnumber its other urgent inputs. */
   readonly queuedHandshakes: () => number;
   /** `bytes`: what it takes, on the wire or in memory. False when the master cannot take it now: answer 503. */
   submit(input: Input, bytes?: number): boolean;

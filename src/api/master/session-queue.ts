@@ -1,5 +1,5 @@
 /**
- * Decides when a leader opens the session of each agent (5.3). A session opens when either side has something to say, and the others
+ * Decides when a leader opens the session of each agent (5.3). A session opens when either side has something to send, and the others
  * open in the background. So the few agents with news do not wait behind thousands without any:
  *
  *   a7 knocks: a task has crashed  --+
@@ -42,7 +42,7 @@ export interface SessionQueueDeps<Stream extends GreetedStream> {
   readonly directory: AgentDirectory;
   readonly clock: Clock;
   readonly log: Logger | undefined;
-  /** The number of handshake inputs in the leader's inbox. */
+  /** The handshakes in the leader's inbox that count toward the window. */
   readonly queuedHandshakes: () => number;
   readonly hasSession: (stream: Stream) => boolean;
   readonly openSession: (stream: Stream) => void;
@@ -96,7 +96,7 @@ export class SessionQueue<Stream extends GreetedStream> {
     this.#expectedUntil.delete(stream);
   }
 
-  /** The leader has something to say to this agent. */
+  /** The leader has work for this agent. */
   want(agentId: string): void {
     if (!this.#hasBacklog) return;
     for (const stream of this.#unopenedStreamsOf(agentId)) this.#enqueue(stream, "wanted");

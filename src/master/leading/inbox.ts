@@ -93,6 +93,7 @@ interface Waiting extends turns.Waiting {
   readonly consumer?: Consumer | undefined;
   /** Set for the continuation of an operator's query. */
   readonly isQuery?: boolean;
+  readonly isHandshake?: boolean;
 }
 
 export interface InboxOptions extends MailboxOptions {
@@ -113,7 +114,9 @@ export class Inbox {
   readonly #queries: Shares;
   /** Taken last. */
   #last: Waiting | undefined;
-  #handshakes = 0;
+  #excessHandshakes = 0;
+  /** The sessions whose first report has not arrived. */
+  readonly #unreported = new Set<SessionId>();
   #closed = false;
 
   /** `capacity`: inputs of one share that may wait. */
@@ -128,9 +131,12 @@ export class Inbox {
     return this.#turns.size;
   }
 
-  /** The number of queued openings of sessions and reports. The session queue keeps it small (5.3). */
+  /**
+   * By how many the queued handshakes outnumber the other inputs that go first. The session queue keeps this small (5.3), so
+   * handshakes delay those inputs little, and still get half of a busy leader's turns.
+   */
   get handshakes(): number {
-    return this.#handshakes;
+    return Math.max(0, this.#excessHandshakes);
   }
 
   /** `bytes`: what it took on the wire. False, and nothing happens, when too many queries of its caller wait, or all is over. */
@@ -145,7 +151,8 @@ export class Inbox {
     const load = share === "questions" ? undefined : share && this.#loads[share];
     const lane = this.#laneOf(input);
     const party = lane !== undefined && "caller" in input ? consumerOf(input.caller).key : undefined;
-    const waiting = { input, bytes, load, consumer, lane, party, weight: input.kind === "agentReport" ? REPORT_WEIGHT : 1 };
+    const isHandshake = this.#noteHandshake(input);
+    const waiting = { input, bytes, load, consumer, lane, party, isHandshake, weight: input.kind === "agentReport" ? REPORT_WEIGHT : 1 };
     if (this.#closed) return false;
     this.#mailbox.deliver(waiting);
     this.#count(waiting, 1);
@@ -191,8 +198,15 @@ export class Inbox {
     return taken.input;
   }
 
-  #count({ input, bytes, load }: Waiting, change: 1 | -1): void {
-    if (input.kind === "agentOpened" || input.kind === "agentReport") this.#handshakes += change;
+  /** Returns whether the input opens a session or is its first report. An agent that repeats its report must not keep others out. */
+  #noteHandshake(input: Input): boolean {
+    if (input.kind === "agentOpened") this.#unreported.add(input.session);
+    if (input.kind === "agentClosed") this.#unreported.delete(input.session);
+    return input.kind === "agentOpened" || (input.kind === "agentReport" && this.#unreported.delete(input.session));
+  }
+
+  #count({ input, bytes, load, lane, isHandshake }: Waiting, change: 1 | -1): void {
+    if (lane === undefined) this.#excessHandshakes += isHandshake === true ? change : -change;
     if (change === 1) load?.add(bytes);
     else load?.remove(bytes);
     const origin = input.kind === "rest" ? input.accept : input;

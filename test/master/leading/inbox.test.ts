@@ -46,12 +46,14 @@ test("3.17 a call is served after every ten reports of agents", (t) => {
   t.deepEqual([taken.indexOf("call 1"), taken.indexOf("call 2")], [10, 21]);
 });
 
-test("5.3 8.6 the inputs of agents keep their order, and the handshakes among them are counted", (t) => {
+test("5.3 8.6 handshakes keep their order, and count only beyond the other inputs of agents, such as repeated reports", (t) => {
   const { box, takeAll } = inbox();
-  for (const [session, kind] of ["agentOpened", "agentPong", "agentReport", "agentClosed"].entries()) box.deliver({ kind, session } as Input);
-  t.is(box.handshakes, 2);
-  t.deepEqual(takeAll(), ["agentOpened 0", "agentPong 1", "agentReport 2", "agentClosed 3"]);
-  t.is(box.handshakes, 0);
+  const kinds = ["agentOpened", "agentReport", "agentReport", "agentPong", "agentClosed"];
+  const counts = kinds.map((kind) => box.deliver({ kind, session: 1 } as Input) && box.handshakes);
+  t.deepEqual(counts, [1, 2, 1, 0, 0]);
+  t.deepEqual(takeAll(), kinds.map((kind) => `${kind} 1`));
+  box.deliver({ kind: "agentOpened", session: 2 } as Input);
+  t.is(box.handshakes, 1);
 });
 
 test("3.17, 10.8 what is left of a call comes before all others of its framework, but in turn", (t) => {

@@ -7,7 +7,7 @@ export function tell(tx: Tx, stream: AgentStream, body: NonNullable<MasterMessag
   tx.send({ kind: "agent", session: stream.session, message: { body } });
 }
 
-/** The leader has something to say to this agent. If the agent's stream still waits for its session, that opens now (5.3). */
+/** The leader has work for this agent. If the agent's stream still waits for its session, that opens now (5.3). */
 export function wantAgent({ agents, tables }: MasterState, tx: Tx, agentId: string): void {
   if (!agents.confirmed.has(agentId) && tables.agents.has(agentId)) tx.send({ kind: "wantAgent", agentId });
 }

@@ -1,4 +1,4 @@
-/** What a new leader does while the streams of agents still wait for their sessions (5.3). */
+/** A new leader's behaviour while the streams of agents still wait for their sessions (5.3). */
 import test from "ava";
 import { Refusal_Kind } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
 import { Offer_Operation_Type } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
@@ -61,7 +61,7 @@ test("5.3 5.8 a dead host is reported once its turn has come, and a host that st
   t.deepEqual(world.reports(framework).slice(1), ["h0 SILENT", "h1 UNCONFIRMED", "complete", "h1 SILENT"]);
 });
 
-test("5.3 5.5 while streams wait, an agent that was never heard gets a second window, but no third", (t) => {
+test("5.3 5.5 while streams wait, an agent that has not responded yet gets a second window, but no third", (t) => {
   const { s, agent } = afterFailover();
   s.advance(s.settings.agentPingTimeoutMs + 1);
   t.is(s.agentRow(agent).standing.$case, "in");
