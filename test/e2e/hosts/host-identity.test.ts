@@ -1,4 +1,4 @@
-/** Tests what an operator is told about a host with a taken name, or with an expired certificate, and that the remedies work. */
+/** Tests the messages about a host with a taken name, or with an expired certificate, and that the remedies work. */
 import { join } from "node:path";
 import test from "ava";
 import { readSnapshot } from "../../../src/cli/snapshot/snapshot-file.ts";

@@ -6,6 +6,7 @@ import { Campaign, type CampaignOptions } from "../../../src/sdk/store/campaign.
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { Reply } from "../../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { Call_Type, Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { Rig as MasterRig } from "../../hostile/rig.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 import { type ScriptedStream, ScriptedTransport } from "../../support/fakes/scripted-transport.ts";
 
@@ -154,4 +155,12 @@ test("invalid options are rejected before anything connects", (t) => {
   t.throws(() => campaign({ ...options, masters: "http://127.0.0.1:1" }), { code: "invalid", message: /require gRPC/ });
   t.throws(() => campaign({ ...options, takeoverAfterMs: 10 }), { code: "invalid", message: /takeoverAfterMs/ });
   t.throws(() => campaign({ ...options, framework: {} as never }), { code: "invalid", message: /framework.name/ });
+});
+
+test("the cluster clock continues from one term to the next (11.3)", async (t) => {
+  const begunAt = performance.now();
+  await using rig = await MasterRig.start({ warmUpRounds: 0 });
+  const readings: number[] = [];
+  for await (const term of campaign({ masters: rig.address, framework: { name: "clock" } })) if (readings.push(term.clusterClockMs!()!) === 2) break;
+  t.true(readings[0]! >= 0 && readings[1]! > readings[0]! && readings[1]! <= performance.now() - begunAt, readings.join());
 });

@@ -1,5 +1,5 @@
 /**
- * Nothing has happened in the future (11.3). If a record says so, a clock was set back since, and the event counts as just before this
+ * Nothing has happened in the future (11.3). If a record shows that, a clock was set back since, and the event counts as just before this
  * term. The records are not rewritten for this, because this term's clock may be the wrong one.
  */
 import type { State } from "./state.ts";
