@@ -10,8 +10,8 @@ export const stableBugs: readonly PlantedBug[] = [
   {
     name: "stable addresses: a takeover computes the addresses again",
     file: "src/frameworks/services/machine/load.ts",
-    find: "parseRecord<ServiceRecord>(value)",
-    replace: "{ ...parseRecord<ServiceRecord>(value), addressProbe: undefined }",
+    find: "parseTimedRecord<ServiceRecord>(state, value)",
+    replace: "{ ...parseTimedRecord<ServiceRecord>(state, value), addressProbe: undefined }",
     breaks: ["I78"],
     ...SEEDS,
   },
