@@ -1,7 +1,7 @@
 /** Answers a framework that asks for the volume sets of this agent (21.7). */
 import type { Output } from "../../core/agent/output.ts";
 import { type AgentState, phaseOf } from "../../core/agent/state.ts";
-import { listedSet, type SetUser, willCreateSet } from "../../core/copies/listing.ts";
+import { listedSet, listedVolumes, type SetUser, willCreateSet } from "../../core/copies/listing.ts";
 import { ownershipOf } from "../../core/copies/ownership.ts";
 import type { SetRecord } from "../../core/copies/set-record.ts";
 import type { SnapshotStore } from "../../core/interfaces/snapshot-store.ts";
@@ -9,6 +9,7 @@ import { Resources } from "../../core/model/resources/resources.ts";
 import { encodeInventory, INVENTORY_EXECUTOR, type InventoryPage, SETS_PER_PAGE } from "../../core/model/set-inventory.ts";
 import { volumeMountsOf, volumeSpecOf } from "../../core/model/volumes/volume-spec.ts";
 import type { AgentMessage } from "../../wire/gen/mesarch/v1/agents.ts";
+import type { Resource } from "../../wire/gen/mesos/v1/mesos.ts";
 import { instructionIn } from "../runs/launch-volumes.ts";
 import { nameOf } from "./volume-sets.ts";
 
@@ -17,17 +18,25 @@ type Request = Extract<Output, { kind: "listSets" }>;
 /** An agent without a store has no sets. */
 export function inventoryAnswer(state: Readonly<AgentState>, store: SnapshotStore<SetRecord> | undefined, asked: Request): AgentMessage {
   const { frameworkId, session, request } = asked;
-  const page = { ...request, address: state.settings.address, ...(store === undefined ? { sets: [] } : pageOf(state, store, asked)) };
+  const own = Resources.of(state.reservations.reserved.volumes())
+    .toMesos({ reservations: "refined" })
+    .filter((resource) => ownershipOf(resource).principal === asked.principal);
+  const volumes = request.from === undefined ? listedVolumes(own, (resource) => store?.find(volumeSpecOf(resource)!)?.state) : undefined;
+  const page = { ...request, address: state.settings.address, volumes, ...(store === undefined ? { sets: [] } : pageOf(state, store, own, asked)) };
   return { session, body: { $case: "frameworkMessage", value: { frameworkId, executorId: INVENTORY_EXECUTOR, data: encodeInventory(page) } } };
 }
 
-function pageOf(state: Readonly<AgentState>, store: SnapshotStore<SetRecord>, asked: Request): Pick<InventoryPage, "sets" | "creators" | "next"> {
-  const volumes = Resources.of(state.reservations.reserved.volumes())
-    .toMesos({ reservations: "refined" })
+function pageOf(
+  state: Readonly<AgentState>,
+  store: SnapshotStore<SetRecord>,
+  own: readonly Resource[],
+  asked: Request,
+): Pick<InventoryPage, "sets" | "creators" | "next"> {
+  const volumes = own
     .flatMap((resource) => {
       const [spec, ownership] = [volumeSpecOf(resource)!, ownershipOf(resource)];
       const set = store.find(spec);
-      if (set === undefined || set.state.isSeeding === true || ownership.principal !== asked.principal) return [];
+      if (set === undefined || set.state.isSeeding === true) return [];
       return [{ set, ownership, id: spec.id, size: resource.scalar!.value! }];
     })
     .sort((a, b) => a.id.length - b.id.length || (a.id < b.id ? -1 : 1));

@@ -30,7 +30,9 @@ export function previewOf({ ingresses, services, serviceCount, endedServices }: 
     ),
     ...services.map(({ id, instances }) => `${id} loses ${counted(instances, "running instance")}; any volumes are kept`),
     ...(serviceCount > services.length ? [`${serviceCount - services.length} more services lose their instances`] : []),
-    ...ids.map((id) => `${id} may serve clients from empty volumes, because those of its ended instances are forgotten; they stay on their agents`),
+    ...ids.map(
+      (id) => `${id} may serve clients from empty volumes, unless a host in contact lists those of its ended instances; they stay on their agents`,
+    ),
     ...(count > ids.length ? [`${counted(count - ids.length, "more service")} may serve clients from empty volumes`] : []),
   ];
   return lines.length > 0 ? lines : ["no connected ingress keeps earlier routes, and no instance waits for this decision"];

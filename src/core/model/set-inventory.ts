@@ -26,8 +26,20 @@ export interface InventoryPage extends InventoryRequest {
   readonly sets: readonly ListedSet[];
   /** The ids of tasks that are about to create a set, so that the list is not final. */
   readonly creators?: readonly string[] | undefined;
+  /** On the first page: the volumes of that principal's services, with or without a set. Releases up to 0.6.0 list none. */
+  readonly volumes?: readonly ListedVolume[] | undefined;
   /** Undefined on the last page. */
   readonly next?: string | undefined;
+}
+
+export interface ListedVolume {
+  readonly volumeId: string;
+  /** From the labels of its reservation. */
+  readonly serviceId: string;
+  readonly owner: string;
+  /** Those of its set, if it has one. */
+  readonly lineage?: string | undefined;
+  readonly name?: string | undefined;
 }
 
 export interface ListedSet {

@@ -236,9 +236,18 @@ function volumeProblems(view: ServiceView, now: number): Problem[] {
     ...filling,
     ...lacking,
     ...protection,
+    ...foundDataProblems(view),
     ...copies.flatMap((volumes) => inventoryProblem(view, volumes)),
     ...copies.flatMap((volumes) => [...imageProblem(view, volumes), ...failedRecoveryProblem(view, volumes), ...recoveryNotice(view, volumes, now)]),
   ];
+}
+
+function foundDataProblems(view: ServiceView): Problem[] {
+  const [title, remedy] = [`Service ${view.id} runs without its earlier data`, "Choose one of the volumes. Clients may have written to both."];
+  const notices = (view.notices ?? []).filter(({ code }) => code === "volume_found");
+  return notices.map(({ message, indexes }) =>
+    problemOf(view, { kind: "volume", severity: "failure", title, cause: message, remedy, index: indexes[0]! }),
+  );
 }
 
 /** An instance that has stopped shows the same cause in the health of its service. */

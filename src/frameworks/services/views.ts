@@ -246,6 +246,7 @@ export interface Notice {
     | "cancelled"
     | "volume_too_small"
     | "volume_lost"
+    | "volume_found"
     | "volume_importing"
     | "volume_kept"
     | "volume_unusable"

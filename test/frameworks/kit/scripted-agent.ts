@@ -4,7 +4,13 @@ import { SESSION_PROTOCOL } from "../../../src/core/agent/report.ts";
 import { AgentReservations } from "../../../src/core/agent/reservations.ts";
 import { HELD_LABEL, labelOf } from "../../../src/core/model/labels.ts";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
-import { encodeInventory, INVENTORY_EXECUTOR, type ListedSet, parseInventoryRequest } from "../../../src/core/model/set-inventory.ts";
+import {
+  encodeInventory,
+  INVENTORY_EXECUTOR,
+  type ListedSet,
+  type ListedVolume,
+  parseInventoryRequest,
+} from "../../../src/core/model/set-inventory.ts";
 import { isTerminal, type TaskInfo, TaskState, type TaskStatus, Value_Type } from "../../../src/sdk/index.ts";
 import { sameContent } from "../../../src/util/base/same-content.ts";
 import type { Acknowledge, ExecutorMessage, HeldTask, Launch, MasterMessage, Report } from "../../../src/wire/gen/mesarch/v1/agents.ts";
@@ -43,6 +49,8 @@ export interface TaskScript {
   onKill(task: SimulatedTask): void;
   /** Undefined for an agent that does not answer. */
   listSets(agent: ScriptedAgent): ListedSet[] | undefined;
+  /** Undefined for an agent of release 0.6.0. */
+  listVolumes?(agent: ScriptedAgent): ListedVolume[] | undefined;
   listCreators?(agent: ScriptedAgent): string[];
 }
 
@@ -151,7 +159,8 @@ export class ScriptedAgent extends AgentDouble {
   #listSets({ frameworkId, executorId, data }: ExecutorMessage): void {
     const sets = this.#script.listSets(this);
     if (sets === undefined) return;
-    const page = encodeInventory({ ...parseInventoryRequest(data)!, address: `${this.id}:5051`, sets, creators: this.#script.listCreators?.(this) });
+    const [creators, volumes] = [this.#script.listCreators?.(this), this.#script.listVolumes?.(this)];
+    const page = encodeInventory({ ...parseInventoryRequest(data)!, address: `${this.id}:5051`, sets, creators, volumes });
     this.#scenario.step({ kind: "agentMessage", session: this.session, frameworkId, executorId, data: page });
   }
 

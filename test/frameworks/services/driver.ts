@@ -1,5 +1,7 @@
 /** Runs the services machine in the harness. A takeover can interrupt any output. */
 import assert from "node:assert/strict";
+import { listedVolumes } from "../../../src/core/copies/listing.ts";
+import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { taskView } from "../../../src/core/views/records.ts";
 import type { Call, InverseOfferResponse } from "../../../src/frameworks/common/machine-runner.ts";
 import { features } from "../../../src/frameworks/services/assembly/features.ts";
@@ -14,7 +16,7 @@ import type { ChangeResult, InstanceView, ServicesEvent, ServiceView } from "../
 import { TaskState } from "../../../src/sdk/index.ts";
 import { TaskStatus_Reason, TaskStatus_Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Harness } from "../kit/harness.ts";
-import { type AgentOptions, type SimulatedTask, START } from "../kit/scripted-agent.ts";
+import { type AgentOptions, type ScriptedAgent, type SimulatedTask, START } from "../kit/scripted-agent.ts";
 import { definitions } from "./definitions.ts";
 
 export type { SimulatedTask };
@@ -112,6 +114,10 @@ export class SimulatedCluster extends Harness<Uint8Array> {
     const { tables } = this.scenario;
     const record = tables.taskById("services", taskId);
     return record === undefined ? "not_found" : taskView(tables, record, false);
+  }
+
+  listVolumes({ total }: ScriptedAgent, stateOfSet = (_id: string) => undefined) {
+    return listedVolumes(Resources.of(total.volumes()).toMesos({ reservations: "refined" }), ({ disk }) => stateOfSet(disk.persistence.id));
   }
 
   override onLaunch(task: SimulatedTask): void {

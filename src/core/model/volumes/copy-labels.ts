@@ -15,6 +15,8 @@ export const COPY_LIMITS = {
   snapshots: 600,
   /** For `everySeconds` and `leaseSeconds`. */
   seconds: 7 * 86_400,
+  /** In the inventory of one agent. */
+  listedVolumes: 2_000,
   paths: 64,
   images: 16,
   referenceLength: 1_024,
@@ -134,6 +136,8 @@ const request = {
 
 const inventoryRequest = { id: shortText, from: optional(shortText) };
 
+const listedVolume = fields({ volumeId: id, serviceId: shortText, owner: shortText, lineage: optional(id), name: optional(setName) });
+
 const listedSet = fields({
   volumeId: id,
   name: optional(setName),
@@ -159,6 +163,7 @@ export const COPY_MESSAGES: Readonly<Record<CopyMessage, Check>> = {
     address,
     sets: listOf(listedSet, COPY_LIMITS.snapshots),
     creators: optional(listOf(shortText, COPY_LIMITS.snapshots)),
+    volumes: optional(listOf(listedVolume, COPY_LIMITS.listedVolumes)),
     next: optional(shortText),
   }),
   fetchRequest: fields({

@@ -360,8 +360,10 @@ export interface VolumeRecord extends Location {
   readonly restoreFrom?: string | undefined;
   /** With `isLost`: the volume exists, but a restore of etcd has lost its record. Only its token and its agent are known. */
   readonly isUnrecorded?: true | undefined;
-  /** With `isLost`: only its replacement was found after a restore of etcd, so its token and its last host are unknown. */
+  /** With `isLost`: only its replacement was found after a restore of etcd, so its token is unknown. With `isUnrecorded`, the inventory names the volumes. */
   readonly isInferred?: true | undefined;
+  /** It was created after a restore of etcd, while no earlier data was known. An acceptance clears it; see inventory/empty-volumes.ts. */
+  readonly emptyStart?: "unserved" | "served" | undefined;
   /** It is destroyed when it is next offered. */
   readonly isRetired?: boolean | undefined;
   /** Set from the first launch with snapshots until they are switched off. */

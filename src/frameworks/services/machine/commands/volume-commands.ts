@@ -2,6 +2,7 @@
 import { MesarchError } from "../../../../sdk/index.ts";
 import type { ChangeOptions, ChangeResult, RemovalView } from "../../views.ts";
 import { change } from "../changes/commit.ts";
+import { servesBesideData } from "../volumes/inventory/empty-volumes.ts";
 import { liveService, resetBackoff } from "./commands.ts";
 import { isWriter } from "../volumes/copies/copy-state.ts";
 import { requireInventory, requireUnused } from "../volumes/inventory/gate.ts";
@@ -127,7 +128,10 @@ export function beginImport(state: State, id: string, volumeId: string): void {
  */
 export function accept(state: State, id: string, index: number | undefined, { author, isHostOff }: AcceptOptions): number[] {
   const service = liveService(state, id);
-  const candidates = index === undefined ? service.lostVolumes.keys().filter((each) => !isImporting(service, each)) : [index];
+  const candidates =
+    index === undefined
+      ? [...new Set([...service.lostVolumes.keys(), ...service.volumes.keys()])].filter((each) => !isImporting(service, each))
+      : [index];
   // After a restore of etcd, starting without the report of a host must be asked for by index.
   const wasInDoubt = index !== undefined && acceptWriter(state, service, index, { author, isHostOff });
   // The advice about silent hosts does not name a lost volume, so giving that up takes an acceptance of its own.
@@ -136,10 +140,14 @@ export function accept(state: State, id: string, index: number | undefined, { au
     if (loss === undefined) return false;
     return isHostOff === true || (wasInDoubt && loss.isUnrecorded === true);
   };
-  const isWaiting = (each: number): boolean => service.lostVolumes.has(each) || isImporting(service, each);
+  const isAboutHosts = isHostOff === true || wasInDoubt;
+  const hasOtherData = (each: number): boolean => !isAboutHosts && servesBesideData(state, service.volumes.get(each));
+  const isWaiting = (each: number): boolean => service.lostVolumes.has(each) || isImporting(service, each) || hasOtherData(each);
   const accepted = [...candidates].filter((each) => wasInDoubt || (isWaiting(each) && !staysHeld(each))).sort((a, b) => a - b);
   for (const each of accepted) {
     if (staysHeld(each)) continue;
+    const volume = service.volumes.get(each);
+    if (volume?.emptyStart !== undefined && !isAboutHosts) saveVolume(state, service, { ...volume, emptyStart: undefined });
     forgetLoss(state, service, each);
     if (isImporting(service, each)) saveVolume(state, service, { ...service.volumes.get(each)!, isImporting: undefined });
     recordEvent(state, service, { kind: "move", message: "the data of its volume was accepted", indexes: [each], author });

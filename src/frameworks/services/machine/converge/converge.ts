@@ -3,6 +3,7 @@ import { isStateful } from "../../definitions/app.ts";
 import { deleteService } from "../changes/catalog.ts";
 import { wakeHolderForImages } from "../volumes/copies/copy-images.ts";
 import { reviewSets } from "../volumes/copies/review.ts";
+import { awaitsLists } from "../volumes/inventory/empty-volumes.ts";
 import { isLaunchHeld, isUndecided } from "../volumes/inventory/stage.ts";
 import { convergeHosts } from "../every-host/converge.ts";
 import { reviewCoverage } from "../every-host/selection.ts";
@@ -120,7 +121,8 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   let [wakeAt, launched] = [Infinity, 0];
   const lastNewIndex = app.startOrder === "SEQUENTIAL" ? firstUnreadyIndex(service) : Infinity;
   const unplaced = launches.length === 0 ? new Set<number>() : unplacedPeers(service, app);
-  const mayChooseHost = launches.length > 0 && !awaitsLookup(state, service) && !awaitsWriters(state, service);
+  const mayHaveEarlierData = (): boolean => awaitsLookup(state, service) || (isStateful(app) && awaitsLists(state, service));
+  const mayChooseHost = launches.length > 0 && !mayHaveEarlierData() && !awaitsWriters(state, service);
   for (const launch of launches) {
     if (!mayChooseHost && !service.volumes.has(launch.index)) continue;
     const step = nextStep(state, service, launch.index, launch.runVersion === runVersion ? unplaced : new Set(), lastNewIndex);

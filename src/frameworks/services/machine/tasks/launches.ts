@@ -13,6 +13,7 @@ import { scalarsOf } from "../../../common/task-parts.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../../definitions/app.ts";
 import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
 import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
+import { checkNewVolume } from "../volumes/inventory/empty-volumes.ts";
 import { inventoryAllows, isLaunchHeld } from "../volumes/inventory/stage.ts";
 import { isRecovered, writerLaunch } from "../volumes/copies/writers.ts";
 import { runningHolder } from "../volumes/guests/holders.ts";
@@ -146,7 +147,7 @@ function withNewVolume(state: State, instance: Instance, reservesOnly: boolean):
       isConfirmed: false,
       isUnused: reservesOnly || undefined,
     };
-    const task = place(state, instance, context, volume);
+    const task = place(state, instance, context, checkNewVolume(state, service, volume));
     claim();
     countLocation(service, record.runVersion, volume);
     const resources = [...resourcesOn(volume, app), ...(canReservePorts ? [] : ports)];

@@ -7,6 +7,7 @@ import { ownedOrphans } from "../instances/orphan-traffic.ts";
 import { dropEndedOrphan, saveOrphan } from "../instances/orphans.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
+import { unrecordedVolumes } from "./inventory/empty-volumes.ts";
 import { recordLoss } from "./losses.ts";
 
 const MAX_WARNINGS = 50;
@@ -57,6 +58,8 @@ export function orphanVolumeWarnings(state: State, changes: readonly ServiceChan
     if (after === undefined || !isStateful(after)) return false;
     const service = state.services.get(id);
     const principal = owner?.principal ?? creator ?? "";
+    const firstNew = service?.volumes.size ?? 0;
+    if (firstNew < after.instances && unrecordedVolumes(state, { serviceId: id, owner: principal, index: firstNew }).length > 0) return true;
     return [...ownedOrphans(state, id, principal), ...endedOrphans(state, id, principal)].some((orphan) => {
       const { index } = orphan.record.launch;
       return index < after.instances && (isNewLoss(state, service, orphan) || service?.lostVolumes.get(index)?.isUnrecorded === true);

@@ -1,10 +1,12 @@
 /** Explains what the owner of a service must know or decide about its volumes. */
 import type { Notice } from "../../views.ts";
+import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { isWriter } from "./copies/copy-state.ts";
 import { extraCopyNotices } from "./copies/extra-copies.ts";
 import { isDiverged } from "./copies/index-views.ts";
 import { isVerified } from "./copies/sets.ts";
+import { describeEarlierData, keptFinds, lateDataNotices } from "./inventory/empty-volumes.ts";
 import { indexesAwaitingOwner, isImporting } from "./losses.ts";
 import { expiryOf } from "./removals.ts";
 import { unmetConstraints } from "./volume-constraints.ts";
@@ -14,7 +16,8 @@ const MAX_KEPT_NOTICES = 10;
 
 export function volumeNotices(state: State, service: Service): Notice[] {
   return [
-    ...ownerNotices(service),
+    ...ownerNotices(state, service),
+    ...lateDataNotices(state, service),
     ...unusableNotices(state, service),
     ...keptNotices(state, service),
     ...extraCopyNotices(state, service),
@@ -22,7 +25,7 @@ export function volumeNotices(state: State, service: Service): Notice[] {
   ];
 }
 
-function ownerNotices(service: Service): Notice[] {
+function ownerNotices(state: State, service: Service): Notice[] {
   const { id } = service.record;
   const { importing, lost } = Object.groupBy(indexesAwaitingOwner(service), (index) => (isImporting(service, index) ? "importing" : "lost"));
   const notices: Notice[] = [];
@@ -33,18 +36,27 @@ function ownerNotices(service: Service): Notice[] {
     notices.push({ code: "volume_importing", message, indexes: importing });
   }
   if (lost !== undefined) {
-    const volume = service.lostVolumes.get(lost[0]!)!;
-    const { host, index } = volume;
-    const circumstance = volume.isInferred === true ? "after the restored backup of etcd was made" : `with ${host}`;
-    const cause =
-      volume.isUnrecorded === true
-        ? `instance ${index} gets no traffic, because the restored backup lacks its volume ${persistenceId(volume, 0)} on ${host}. ` +
-          "If the earlier instance still runs, stop it with mesarch task kill. Copy that volume with"
-        : `the data of instance ${index} was lost ${circumstance}, so it gets no traffic. Restore a backup into it, or copy the old disk with`;
-    const message = `${cause} mesarch data restore directory. To serve clients with the data that it has then, run mesarch data accept ${id} ${index}`;
+    const cause = describeLoss(state, service.lostVolumes.get(lost[0]!)!);
+    const message = `${cause}. To serve clients with the data that it has then, run mesarch data accept ${id} ${lost[0]}`;
     notices.push({ code: "volume_lost", message, indexes: lost });
   }
   return notices;
+}
+
+function describeLoss(state: State, loss: VolumeRecord): string {
+  const { host, index, isInferred, isUnrecorded } = loss;
+  if (isUnrecorded !== true) {
+    const circumstance = isInferred === true ? "after the restored backup of etcd was made" : `with ${host}`;
+    return `the data of instance ${index} was lost ${circumstance}, so it gets no traffic. Restore a backup into it, or copy the old disk with mesarch data restore directory`;
+  }
+  if (isInferred === true || keptFinds(state, loss).some(({ token }) => token === loss.token)) {
+    const data = describeEarlierData(state, loss) ?? "the service had earlier data, which no host in contact has now";
+    return `instance ${index} gets no traffic, because it has got an empty volume after a restore of etcd, and ${data}`;
+  }
+  return (
+    `instance ${index} gets no traffic, because the restored backup lacks its volume ${persistenceId(loss, 0)} on ${host}. ` +
+    "If the earlier instance still runs, stop it with mesarch task kill. Copy that volume with mesarch data restore directory"
+  );
 }
 
 /** After a restore of etcd, an acceptance can leave an index with a copy that never got a snapshot. Its agent refuses every launch. */

@@ -127,14 +127,14 @@ test("an ended instance without volumes leaves no record", (t) => {
   t.deepEqual(cluster.orphanKeys(), []);
 });
 
-test("the volume of an ended instance holds no service of another owner, and none after the restore is accepted", (t) => {
+test("the volume of an ended instance holds no service of another owner, but its own also after the restore is accepted", (t) => {
   const [other, accepted] = [restored(DATABASE, true), restored(DATABASE, true)];
   for (const cluster of [other, accepted]) cluster.run(12 * SECOND);
   other.apply(DATABASE, { owner: { principal: "bob" } });
   accepted.command(acceptRestore);
   accepted.apply(DATABASE);
   for (const cluster of [other, accepted]) cluster.run(5 * SECOND);
-  t.deepEqual([other.outcome(), accepted.outcome(), accepted.orphanKeys()], ["ready", "ready", []]);
+  t.deepEqual([other.outcome(), accepted.outcome(), accepted.orphanKeys()], ["ready", "held", []]);
 });
 
 test("a repeated end of a wiped instance from before the restore holds nothing", (t) => {
@@ -198,13 +198,13 @@ test("I65: a failed lookup of an ended instance is repeated, and the replacement
   t.deepEqual([cluster.outcome(), cluster.service().notices.map(({ code }) => code)], ["held", ["volume_lost"]]);
 });
 
-test("an ended instance that the masters have forgotten does not block its service", (t) => {
+test("an ended instance that the masters have forgotten delays no launch, and its volume holds the index", (t) => {
   const cluster = restored(DATABASE, true, true);
   cluster.run(12 * SECOND);
   cluster.apply(DATABASE);
   cluster.findTask = () => "not_found";
   cluster.run(10 * SECOND);
-  t.deepEqual([cluster.outcome(), cluster.orphanKeys()], ["ready", []]);
+  t.deepEqual([cluster.outcome(), cluster.orphanKeys()], ["held", []]);
 });
 
 test("accepting the restore ends the lookups of an ended instance", (t) => {
@@ -243,7 +243,7 @@ for (const hasEnded of [false, true]) {
     t.true(cluster.service().health.reason.includes(notices[0].message));
     cluster.command(acceptRestore);
     cluster.run(10 * SECOND);
-    t.deepEqual([cluster.outcome(), cluster.service().notices], ["ready", []]);
+    t.deepEqual([cluster.outcome(), cluster.service().notices.map(({ code }) => code)], ["held", ["volume_lost"]]);
   });
 }
 

@@ -13,8 +13,7 @@ import { raiseFormat } from "./store-format.ts";
 /** Call it before anything else changes the loaded volumes. */
 export function finishLoadingSets(state: State): void {
   if (state.copies.writers.size > 0) raiseFormat(state);
-  const isRestored = state.settings.isRestored === true && !state.volumes.byAgent.isEmpty;
-  if (isRestored || state.copies.writers.values().some((writer) => !isVerified(state, writer))) beginInventory(state);
+  if (state.settings.isRestored === true || state.copies.writers.values().some((writer) => !isVerified(state, writer))) beginInventory(state);
   for (const loaded of new Set(state.copies.writers.values())) {
     const copies = loaded.set.copies.filter(({ token }) => state.volumes.releases.get(token)?.record.isRetired !== true);
     const dropped = { copies, abandonedSerial: loaded.set.lastSerial };

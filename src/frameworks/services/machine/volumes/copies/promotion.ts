@@ -55,7 +55,7 @@ export function promote(state: State, service: Service, old: Writer, target: Cop
   const { address, snapshots, replaced } = target;
   const copies = old.set.copies.filter(({ token }) => token !== target.token);
   const fresh = { problem: undefined, wait: undefined, launch: undefined, fetchedSerial: undefined, isGone: undefined, isUnlisted: undefined };
-  const volume: VolumeRecord = { ...volumeOf(old, target), isImporting: old.isImporting };
+  const volume: VolumeRecord = { ...volumeOf(old, target), isImporting: old.isImporting, emptyStart: old.emptyStart };
   const writer = { ...volume, set: { ...old.set, address, snapshots, replaced, copies, ...fresh, ...changes } };
   saveVolume(state, service, writer);
   uncountLocations(state, service);

@@ -1,6 +1,7 @@
 /** Brings the copies of one service one step closer to its definition. ARCHITECTURE.md has the diagrams. */
 import type { SchedulerEvent } from "../../../../../sdk/index.ts";
 import type { Service, State } from "../../state.ts";
+import { reviewEmptyVolume } from "../inventory/empty-volumes.ts";
 import { loseVolume, probeAgent } from "../volume-agents.ts";
 import { reviewCopyTask } from "./copy-launches.ts";
 import { isWriter } from "./copy-state.ts";
@@ -25,6 +26,7 @@ export function reviewSets(state: State, service: Service): void {
       const writer = service.volumes.get(index);
       if (isWriter(writer) && writer.isConfirmed) run(writer);
     };
+    reviewEmptyVolume(state, service, service.volumes.get(index)!);
     applyInventory(state, service, service.volumes.get(index)!);
     step((writer) => stopSuperseded(state, service, writer));
     if (isUndecided(state, service, index)) {

@@ -54,6 +54,10 @@ export function serviceIdOfSet(name: string = ""): string {
   return name.split(" ", 1)[0]!;
 }
 
+export function indexOfSet(name: string): number {
+  return Number.parseInt(name.split(" ", 2)[1] ?? "", 10);
+}
+
 /** The result is also higher than the numbers that a restore of etcd has forgotten (21.2). */
 export function numberAfter({ now }: State, last: number = 0): number {
   return Math.max(last + 1, Math.ceil(now));

@@ -65,6 +65,6 @@ function agentsOf(state: State, recorded: Writer, sets: readonly FoundSet[]): Ag
   }));
 }
 
-function isAboutToAnswer(state: State, agentId: string, serviceId: string): boolean {
+export function isAboutToAnswer(state: State, agentId: string, serviceId: string): boolean {
   return state.copies.inventory.awaits(agentId, serviceId) && state.roster.get(agentId) !== undefined && !isAgentAway(state, agentId);
 }

@@ -1,10 +1,15 @@
 /** The volume sets that the agents have listed in this term (21.7). None of this is stored. */
-import type { ListedSet } from "../../../../../core/model/set-inventory.ts";
+import type { ListedSet, ListedVolume } from "../../../../../core/model/set-inventory.ts";
+import { MultiMap } from "../../indexes.ts";
 
 export interface FoundSet extends ListedSet {
   readonly token: string;
   readonly agentId: string;
   readonly address: string;
+}
+
+export interface FoundVolume extends ListedVolume {
+  readonly agentId: string;
 }
 
 /** An agent that has not listed its sets. */
@@ -42,6 +47,9 @@ export class Inventory {
   readonly #found = new Map<string, Map<string, FoundSet>>();
   /** By the name of a set: its lineages. */
   readonly #lineages = new Map<string, Set<string>>();
+  /** The volumes from before the restore that no record had when they were listed. */
+  readonly #volumesByAgent = new Map<string, readonly FoundVolume[]>();
+  readonly #volumesByService = new MultiMap<string, FoundVolume>();
 
   /** Forgets all answers. */
   begin(id: string): void {
@@ -78,6 +86,24 @@ export class Inventory {
 
   setsNamed(name: string): FoundSet[] {
     return [...(this.#lineages.get(name) ?? [])].flatMap((lineage) => this.setsOf(lineage));
+  }
+
+  /** Returns the agent's previous list. */
+  replaceVolumes(agentId: string, volumes: readonly FoundVolume[]): readonly FoundVolume[] {
+    const previous = this.#volumesByAgent.get(agentId) ?? [];
+    for (const volume of previous) this.#volumesByService.delete(volume.serviceId, volume);
+    for (const volume of volumes) this.#volumesByService.add(volume.serviceId, volume);
+    if (volumes.length > 0) this.#volumesByAgent.set(agentId, volumes);
+    else this.#volumesByAgent.delete(agentId);
+    return previous;
+  }
+
+  hasVolumesOn(agentId: string): boolean {
+    return this.#volumesByAgent.has(agentId) && !this.gone.has(agentId);
+  }
+
+  volumesOf(serviceId: string): FoundVolume[] {
+    return [...this.#volumesByService.get(serviceId)].filter(({ agentId }) => !this.gone.has(agentId));
   }
 
   forget(lineage: string, token: string): void {

@@ -1,6 +1,13 @@
 /** Asks every agent for its volume sets after a restore of etcd (21.7). decision.ts draws the conclusions. */
 import type { SetState } from "../../../../../core/model/volumes/copy-tasks.ts";
-import { encodeInventory, INVENTORY_EXECUTOR, type ListedSet, parseInventoryPage, SETS_PER_PAGE } from "../../../../../core/model/set-inventory.ts";
+import {
+  encodeInventory,
+  INVENTORY_EXECUTOR,
+  type ListedSet,
+  type ListedVolume,
+  parseInventoryPage,
+  SETS_PER_PAGE,
+} from "../../../../../core/model/set-inventory.ts";
 import { type SchedulerEvent, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { backoffMs } from "../../../../../util/base/backoff.ts";
 import { parseOneOffTaskId, parseTaskId, predatesRestore } from "../../instances/task-ids.ts";
@@ -17,6 +24,8 @@ import { MAX_SILENT } from "./decision.ts";
 const RETRY_MS = { first: 1_000, max: 60_000 } as const;
 /** Paces the agents without recorded volumes, so that a large cluster is asked at 2,000 agents a second. */
 const MS_PER_AGENT = 0.5;
+/** An operator may destroy a volume that no record has, and only another list shows that. */
+const REFRESH_MS = 30_000;
 
 /** Each term of a restored store takes its own inventory, because an agent that was silent may return at any time. */
 export function beginInventory(state: State): void {
@@ -48,7 +57,8 @@ export function followInventory(state: State, event: SchedulerEvent): void {
 /** The deadline `inventory`. */
 export function repeatQuestion(state: State, agentId: string): void {
   const { id, questions, unconfirmed } = state.copies.inventory;
-  const question = questions.get(agentId)!;
+  const question = questions.get(agentId);
+  if (question === undefined) return refreshVolumes(state, agentId);
   const isAway = isAgentAway(state, agentId);
   state.deadlines.set(`inventory:${agentId}`, state.now + (isAway ? RETRY_MS.max : backoffMs(question.attempts, RETRY_MS.first, RETRY_MS.max)));
   if (state.subscribedAt === undefined || (unconfirmed.has(agentId) && !isAway)) return;
@@ -59,6 +69,14 @@ export function repeatQuestion(state: State, agentId: string): void {
   wakeHolders(state, agentId);
   // An acceptance does not wait for a few such agents.
   if (questions.size < MAX_SILENT) wakeUnverified(state);
+}
+
+function refreshVolumes(state: State, agentId: string): void {
+  const { inventory } = state.copies;
+  if (!inventory.hasVolumesOn(agentId)) return;
+  state.deadlines.set(`inventory:${agentId}`, state.now + REFRESH_MS);
+  if (state.subscribedAt === undefined || isAgentAway(state, agentId)) return;
+  state.calls.push({ type: "message", agentId, executorId: INVENTORY_EXECUTOR, data: encodeInventory({ id: inventory.id! }) });
 }
 
 function noteAgentState(state: State, status: TaskStatus): void {
@@ -119,7 +137,9 @@ function ask(state: State, agentId: string, afterMs: number = 0): void {
 function receivePage(state: State, agentId: string, data: Uint8Array): void {
   const { inventory } = state.copies;
   const [question, page] = [inventory.questions.get(agentId), parseInventoryPage(data)];
-  if (question === undefined || page === undefined || page.id !== inventory.id || page.from !== question.from) return;
+  if (page === undefined || page.id !== inventory.id) return;
+  if (page.from === undefined) noteVolumes(state, agentId, page.volumes ?? []);
+  if (question === undefined || page.from !== question.from) return;
   for (const set of page.sets) noteSet(state, { ...set, token: tokenOf(set.volumeId), agentId, address: page.address });
   if (page.id !== inventory.id) return;
   const creators = (page.creators ?? []).map(parseTaskId).filter(({ uuid }) => predatesRestore(state, uuid));
@@ -151,6 +171,15 @@ function awaitCreation(state: State, agentId: string, serviceIds: ReadonlySet<st
   if (hasChanged) wakeAfterAnswer(state, agentId);
 }
 
+function noteVolumes(state: State, agentId: string, listed: readonly ListedVolume[]): void {
+  const recorded = new Set(Array.from(state.volumes.byAgent.get(agentId), ({ token }) => token));
+  const isUnrecorded = (token: string): boolean =>
+    predatesRestore(state, token) && !recorded.has(token) && !state.copies.writers.has(token) && !state.volumes.releases.has(token);
+  const found = listed.filter(({ volumeId }) => isUnrecorded(tokenOf(volumeId))).map((volume) => ({ ...volume, agentId }));
+  const previous = state.copies.inventory.replaceVolumes(agentId, found);
+  for (const volume of [...previous, ...found]) wakeSet(state, volume);
+}
+
 function noteSet(state: State, found: FoundSet): void {
   const { token, agentId } = found;
   const volumes = state.volumes.byAgent.get(agentId).values();
@@ -175,7 +204,8 @@ function endQuestion(state: State, agentId: string): void {
   const { questions, creating } = state.copies.inventory;
   questions.delete(agentId);
   creating.delete(agentId);
-  state.deadlines.clear(`inventory:${agentId}`);
+  if (state.copies.inventory.hasVolumesOn(agentId)) state.deadlines.set(`inventory:${agentId}`, state.now + REFRESH_MS);
+  else state.deadlines.clear(`inventory:${agentId}`);
   wakeAfterAnswer(state, agentId);
 }
 

@@ -52,7 +52,8 @@ export function holdIfDataIsUnlisted(state: State, service: Service, writer: Wri
 /** Whether the index is held because an instance without a record has, or had, a volume that the backup lacks. */
 export function isHeldForOrphan(state: State, service: Service, { serviceId, owner, index }: Writer): boolean {
   if (!isHeld(service, index)) return false;
-  if (service.lostVolumes.get(index)!.isUnrecorded === true) return true;
+  const { isUnrecorded, isInferred } = service.lostVolumes.get(index)!;
+  if (isUnrecorded === true && isInferred !== true) return true;
   return ownedOrphans(state, serviceId, owner).some(({ record }) => record.launch.index === index && record.isLossRecorded === true);
 }
 

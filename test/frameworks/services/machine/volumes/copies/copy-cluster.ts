@@ -144,6 +144,10 @@ export class CopyCluster extends SimulatedCluster {
       });
   }
 
+  override listVolumes(agent: ScriptedAgent) {
+    return super.listVolumes(agent, (id) => this.sets.get(id)?.state);
+  }
+
   listCreators(agent: ScriptedAgent): string[] {
     const tasks = this.liveTasks().filter((task) => task.agent === agent && !this.halted.has(task) && instructionIn(task) !== undefined);
     return tasks.filter((task) => willCreateSet(this.#userOf(task)) && this.setOf(task).state === undefined).map(({ id }) => id);

@@ -1,0 +1,113 @@
+/**
+ * After a restore of etcd, an empty volume gets no traffic while a disk has earlier data of its service (21.14).
+ *
+ *   the earlier data is found            the index
+ *   before the volume is created         is held
+ *   before an instance on it is ready    is held
+ *   later                                keeps serving, and a problem names both volumes
+ */
+import type { Notice } from "../../../views.ts";
+import { reviewInstance } from "../../instances/instances.ts";
+import type { VolumeRecord } from "../../records.ts";
+import { currentVersion, type Service, type State } from "../../state.ts";
+import { NOT_VERIFIED } from "../copies/set-records.ts";
+import { indexOfSet, launchedAt, setNameOf } from "../copies/sets.ts";
+import { recordLoss } from "../losses.ts";
+import { persistenceId, tokenOf } from "../volume-resources.ts";
+import { saveVolume } from "../volumes.ts";
+import { isAboutToAnswer, latestOfOthers } from "./facts.ts";
+import { hostOf } from "./found-sets.ts";
+import type { FoundVolume } from "./inventory-state.ts";
+
+/** 50,000 agents have been asked by then. One that never finishes its answer must not keep every service from getting volumes. */
+const MAX_WAIT_MS = 30_000;
+const POLL_MS = 250;
+const MAX_NAMED = 5;
+const MAX_NOTICES = 10;
+
+/** Whether the service must not create volumes yet, because agents in contact are still listing theirs. It is then reviewed again soon. */
+export function awaitsLists(state: State, { record: { id } }: Service): boolean {
+  // Nothing gets traffic until the restore has settled.
+  if (state.orphans.restore === undefined || state.settings.isRestored !== true) return false;
+  if (state.now >= (state.subscribedAt ?? Infinity) + MAX_WAIT_MS) return false;
+  const isWaiting = !state.roster.isListed || state.copies.inventory.questions.keys().some((agentId) => isAboutToAnswer(state, agentId, id));
+  if (isWaiting) state.deadlines.setEarlier(`service:${id}`, state.now + POLL_MS);
+  return isWaiting;
+}
+
+/** Call it before the launch that creates the volume. Returns the record to store. */
+export function checkNewVolume(state: State, service: Service, volume: VolumeRecord): VolumeRecord {
+  if (state.settings.isRestored !== true || service.record.seed !== undefined) return volume;
+  if (hasUnrecordedData(state, volume)) holdIndex(state, service, volume);
+  const isKnownToOwner = service.lostVolumes.has(volume.index) || keptFinds(state, volume).length > 0;
+  return isKnownToOwner || currentVersion(service).app.refillsVolumes === true ? volume : { ...volume, emptyStart: "unserved" };
+}
+
+export function reviewEmptyVolume(state: State, service: Service, volume: VolumeRecord): void {
+  if (volume.emptyStart !== "unserved") return;
+  const instances = launchedAt(service, volume.index);
+  if (hasUnrecordedData(state, volume) || keptFinds(state, volume).length > 0) {
+    holdIndex(state, service, volume);
+    saveVolume(state, service, { ...volume, emptyStart: undefined });
+    for (const instance of instances) reviewInstance(state, instance);
+  } else if (state.orphans.restore !== undefined && instances.some(({ isReady }) => isReady)) {
+    saveVolume(state, service, { ...volume, emptyStart: "served" });
+  }
+}
+
+/** The listed volumes that may have data of this index, and that no record has. A plain volume does not show its index. */
+export function unrecordedVolumes(state: State, { serviceId, owner, index }: Pick<VolumeRecord, "serviceId" | "owner" | "index">): FoundVolume[] {
+  return state.copies.inventory.volumesOf(serviceId).filter((found) => {
+    if (found.owner !== owner || state.volumes.releases.has(tokenOf(found.volumeId))) return false;
+    if (found.lineage !== undefined && state.copies.byLineage.get(found.lineage).size > 0) return false;
+    return found.name === undefined || indexOfSet(found.name) === index;
+  });
+}
+
+/** Whether earlier data was found only when this volume had begun to serve. */
+export function servesBesideData(state: State, volume: VolumeRecord | undefined): boolean {
+  return volume?.emptyStart === "served" && describeEarlierData(state, volume) !== undefined;
+}
+
+export function lateDataNotices(state: State, service: Service): Notice[] {
+  const late = service.volumes.values().filter((volume) => servesBesideData(state, volume));
+  return Array.from(late.take(MAX_NOTICES), (volume) => {
+    const { serviceId, index, host } = volume;
+    const message =
+      `instance ${index} uses the volume ${persistenceId(volume, 0)} on ${host}, which started empty after a restore of etcd, ` +
+      `but ${describeEarlierData(state, volume)}. To stay with the new volume, run mesarch data accept ${serviceId} ${index}`;
+    return { code: "volume_found", message, indexes: [index] };
+  });
+}
+
+/** Names the earlier data of the volume's index, and the command that uses it. Undefined if none is known. */
+export function describeEarlierData(state: State, volume: VolumeRecord): string | undefined {
+  const kept = keptFinds(state, volume);
+  const found = [...kept.map((each) => ({ volumeId: persistenceId(each, 0), agentId: each.agentId })), ...unrecordedVolumes(state, volume)];
+  if (found.length === 0) return undefined;
+  const names = found.slice(0, MAX_NAMED).map(({ volumeId, agentId }) => `${volumeId} on ${hostOf(state, agentId)}`);
+  const more = found.length > MAX_NAMED ? ", and others that mesarch volume list shows" : "";
+  const version = kept[0] && state.volumes.removals.get(kept[0].serviceId)!.record.version;
+  const step = version === undefined ? "copy it with mesarch data restore directory" : `run mesarch data restore kept ${volume.serviceId} ${version}`;
+  return `earlier data of the service is in the volume${found.length > 1 ? "s" : ""} ${names.join(", ")}${more}. To use that data, ${step}`;
+}
+
+/** The sets of this index that the inventory has found and kept. The latest comes first, but one that was held may be empty, and comes last. */
+export function keptFinds(state: State, { serviceId, index, owner }: VolumeRecord): VolumeRecord[] {
+  const kept = [...state.volumes.removalsById.get(serviceId)].flatMap(({ record, volumes }) => (record.setAside && volumes.get(index)) ?? []);
+  const wasHeld = (each: VolumeRecord): number =>
+    Number(state.copies.inventory.setsOf(each.set!.lineage).every(({ name }) => name === setNameOf({ ...each, serviceId }, true)));
+  const found = kept.filter((each) => each.owner === owner && each.set?.verifiedIn === NOT_VERIFIED);
+  return found.sort((a, b) => wasHeld(a) - wasHeld(b) || b.set!.generation - a.set!.generation);
+}
+
+/** An agent of release 0.6.0 lists only its sets. */
+function hasUnrecordedData(state: State, volume: VolumeRecord): boolean {
+  const hasSet = latestOfOthers(state, volume).some((set) => state.copies.byLineage.get(set.state.lineage).size === 0);
+  return hasSet || unrecordedVolumes(state, volume).length > 0;
+}
+
+/** One volume can hold several indexes, so each loss has a token of its own. */
+function holdIndex(state: State, service: Service, volume: VolumeRecord): void {
+  recordLoss(state, service, { ...volume, token: state.newId(), set: undefined, emptyStart: undefined, isUnrecorded: true, isInferred: true });
+}
