@@ -120,7 +120,7 @@ export class CopyTask {
     // A reader has no claim to the set until it has been admitted.
     const set = action === "read" && this.findings.snapshot === undefined ? undefined : find(this.key);
     if (set === undefined || set.state.isSeeding === true) return { address, snapshots: [], ...this.findings };
-    const { source, began } = set.state;
+    const { source, began, lastRead } = set.state;
     const snapshots = historyOf(set);
     const replaced = replacedOf(set);
     return {
@@ -131,6 +131,7 @@ export class CopyTask {
       source,
       ...this.findings,
       ...(action === "write" && { snapshot: began }),
+      ...(action === "read" && { lastRead }),
     };
   }
 }

@@ -24,7 +24,7 @@ export interface FetcherOptions {
   readonly agentId: () => string;
 }
 
-export type Wanted = Pick<FetchRequest, "purpose" | "source" | "lineage" | "generation" | "snapshot" | "leaseSerial">;
+export type Wanted = Pick<FetchRequest, "purpose" | "source" | "lineage" | "generation" | "snapshot" | "leaseSerial" | "reached">;
 
 export class SnapshotFetcher {
   readonly #options: FetcherOptions;
@@ -171,8 +171,8 @@ class IncomingData {
   }
 }
 
-function ofSource({ address }: SetAddress, { code, message }: CopyProblem): CopyProblem {
-  return problemOf(new CopyError({ code, message: `the agent at ${address} sent no snapshot: ${message}` }));
+function ofSource({ address }: SetAddress, problem: CopyProblem): CopyProblem {
+  return problemOf(new CopyError({ ...problem, message: `the agent at ${address} sent no snapshot: ${problem.message}` }));
 }
 
 function unreachable({ address }: SetAddress, error: unknown): CopyError {

@@ -27,13 +27,13 @@ export async function follow(task: CopyTask, instruction: Instructed<"follow">, 
 
 async function runRounds(task: CopyTask, instruction: Instructed<"follow">, options: FollowingOptions, signal: AbortSignal): Promise<void> {
   const { sets, fetcher, clock } = options;
-  const { source, lineage, generation, leaseSerial } = instruction;
+  const { source, lineage, generation, leaseSerial, reached } = instruction;
   if (instruction.isPaused === true) return;
   const everyMs = instruction.everySeconds * 1000;
   for (let failures = 0; !signal.aborted;) {
     let nextAt = clock.now() + everyMs;
     try {
-      const snapshot = await fetcher.fetch(task, { purpose: "round", source, lineage, generation, leaseSerial }, signal);
+      const snapshot = await fetcher.fetch(task, { purpose: "round", source, lineage, generation, leaseSerial, reached }, signal);
       task.findings = { ...task.findings, snapshot, problem: undefined };
       await sets.exclusively(task.key, () => sets.prune(sets.get(task.key).key));
       failures = 0;

@@ -1,11 +1,12 @@
 /** Applies each instruction to its set before the task's process starts (21.2-21.5, 21.8). Each is safe to repeat after a crash. */
 import { admitReceiver, admitSeal, admitWrite, requireWriter } from "../../core/copies/admission.ts";
 import { isSameOwnership, mayRead } from "../../core/copies/ownership.ts";
-import { isShort, withReplaced } from "../../core/copies/retention.ts";
+import { isShort, replacedAfterRollback, withReplaced } from "../../core/copies/retention.ts";
+import { positionOf, requireReached } from "../../core/copies/rollback.ts";
 import { ancestryAfter, historyOf, nextSnapshotId, outdated, type SetRecord, type VolumeSet } from "../../core/copies/set-record.ts";
 import type { Ownership } from "../../core/interfaces/copy-transport.ts";
 import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
-import type { SnapshotId } from "../../core/model/volumes/copy-tasks.ts";
+import { latestOf, type SnapshotId } from "../../core/model/volumes/copy-tasks.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { sameContent } from "../../util/base/same-content.ts";
@@ -50,7 +51,8 @@ export class Instructions {
         this.#requireAlone(task);
         await this.#restore(set!, admission.snapshot, writer);
       } else if (admission.kind === "raise") {
-        await this.#sets.update(set!.key, { ...writer, began: undefined, leaseSerial: undefined, ancestry: ancestryAfter(set!.state, generation) });
+        const ancestry = ancestryAfter(set!.state, generation, positionOf(set!));
+        await this.#sets.update(set!.key, { ...writer, began: undefined, leaseSerial: undefined, ancestry });
       } else if (!sameContent([set!.state.name, set!.state.keep], [name, keep])) await this.#sets.update(set!.key, { name, keep });
       return admission.kind === "seed";
     });
@@ -72,15 +74,17 @@ export class Instructions {
       const name = instruction.name ?? set?.state.name;
       if (set === undefined) return this.#create(task, { lineage, generation, role: "copy", name, keep }, signal);
       const handedOver = set.state.generation === generation ? set.state.handedOver : undefined;
-      await this.#sets.update(set.key, { generation, name, keep, handedOver });
+      await this.#sets.update(set.key, { generation, name, keep, handedOver, replaced: replacedAfterRollback(set, instruction.rolledBackIn) });
       if (set.hasLiveFiles) await this.#sets.store.deleteLiveFiles(set.key);
     });
   }
 
   async handover(task: CopyTask, instruction: Instructed<"handover">, signal: AbortSignal): Promise<void> {
-    const { source, lineage, generation } = instruction;
+    const { source, lineage, generation, reached } = instruction;
     await this.becomeCopy(task, instruction, signal);
-    task.report("never", { snapshot: await this.#options.fetcher.fetch(task, { purpose: "handover", source, lineage, generation }, signal) });
+    task.report("never", {
+      snapshot: await this.#options.fetcher.fetch(task, { purpose: "handover", source, lineage, generation, reached }, signal),
+    });
   }
 
   seal(task: CopyTask, instruction: Instructed<"seal">, signal: AbortSignal): Promise<void> {
@@ -106,12 +110,12 @@ export class Instructions {
         throw new CopyError(outdated("this host has no such volumes with snapshots").problem);
       }
       const { key, state } = set;
-      throwIfRefused(requireWriter(state, instruction));
+      throwIfRefused(requireWriter(state, instruction) ?? requireReached(set, instruction.reached));
       await this.#sets.makeRoom(key);
       if (isShort(await store.space(key))) throw new CopyError(SHORT_OF_SPACE);
       // The record comes first, so that a crash leaves no snapshot without an owner.
       const snapshot = state.readers?.[task.runId] ?? nextSnapshotId(set, clock.wall(), Object.values(state.readers ?? {}));
-      await this.#sets.update(key, { readers: { ...state.readers, [task.runId]: snapshot } });
+      await this.#sets.update(key, { readers: { ...state.readers, [task.runId]: snapshot }, lastRead: latestOf([state.lastRead, snapshot]) });
       this.#sets.watch(key);
       if (!set.snapshots.includes(snapshot)) await store.takeSnapshot(key, snapshot);
       task.report("never", { snapshot });

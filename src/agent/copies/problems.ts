@@ -19,9 +19,9 @@ export function throwIfRefused(refusal: Refusal | undefined): asserts refusal is
 }
 
 export function problemOf(error: unknown): CopyProblem {
-  const { code, message } =
+  const { code, message, isRolledBack }: CopyProblem =
     error instanceof CopyError ? error.problem : ({ code: isFull(error) ? "full" : "failed", message: describeError(error) } as const);
-  return { code, message: message.slice(0, COPY_LIMITS.messageLength).toWellFormed() };
+  return { code, message: message.slice(0, COPY_LIMITS.messageLength).toWellFormed(), ...(isRolledBack === true && { isRolledBack }) };
 }
 
 export function isFull(error: unknown): boolean {

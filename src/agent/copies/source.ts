@@ -139,7 +139,7 @@ export class SnapshotSource implements CopySource {
       await sets.update(key, { role: "copy", handedOver: snapshot, followers: undefined, began: undefined, ancestry });
       await sets.store.deleteLiveFiles(key);
     } else {
-      await sets.recordRound(key, afterRound(sets.get(key).state, request, snapshot, parent));
+      await sets.recordRound(key, afterRound(sets.get(key), request, snapshot, parent));
       await sets.prune(key);
       onRound(key);
     }

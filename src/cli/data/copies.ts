@@ -91,9 +91,10 @@ async function listCopies(client: Client, name: string): Promise<void> {
   for (const reason of new Set(reasons)) client.note(printable(reason));
 }
 
-function rowsOf({ index, host, hostState, isDiskFailed, copies, snapshots = [] }: IndexCopiesView): Row[] {
+function rowsOf({ index, host, hostState, isDiskFailed, isRolledBack, copies, snapshots = [] }: IndexCopiesView): Row[] {
+  const inContact = isRolledBack ? "rolled back" : "up";
   return [
-    { index, type: "live", host, state: hostState === "up" ? "up" : isDiskFailed ? "disk failed" : `host ${hostState}` },
+    { index, type: "live", host, state: hostState === "up" ? inContact : isDiskFailed ? "disk failed" : `host ${hostState}` },
     ...copies.map(({ host, state, takenAt, image }): Row => ({ index, type: "copy", host, state, takenAt, image: image?.state })),
     ...snapshots.toReversed().map(({ kind, ...snapshot }): Row => ({ index, type: kind === "history" ? "snapshot" : kind, ...snapshot })),
   ];

@@ -44,13 +44,14 @@ export async function recover(client: Client, name: string, given: string | unde
   const { id } = service;
   const { index } = chooseVolumes(service, given);
   if (options.as !== undefined) return recoverAs(client, id, index, options.as, options);
-  const { host, hostState, isDiskFailed, transfer, copies } = await awaitSilence(client, service, index, options);
+  const { host, hostState, isDiskFailed, isRolledBack, transfer, copies } = await awaitSilence(client, service, index, options);
   const isRecovering = transfer?.kind === "recovery" && isActive(transfer);
   // The statement ends the wait for a lease, and a host that was lost during a recovery needs a further one.
   const supersedes = options.hostIsOff === true && (awaitsLease(transfer) || (hostState !== "up" && host === transfer?.toHost));
   if (isRecovering && !supersedes && options.from === undefined && options.dryRun !== true)
     return followTransfer(client, { id, index, transfer, isEarlier: true }, options);
-  if (hostState === "up" && options.from === undefined && copies.length > 0) return explainHostIsUp(client, service, { index, host, transfer });
+  if (hostState === "up" && isRolledBack !== true && options.from === undefined && copies.length > 0)
+    return explainHostIsUp(client, service, { index, host, transfer });
 
   // The statement is not passed on for a host that is evidently up.
   const hostIsOff = options.hostIsOff === true && hostState !== "up";
@@ -90,7 +91,7 @@ async function recoverAs(client: Client, source: string, index: number, name: st
 async function awaitSilence(client: Client, service: ServiceDetails, index: number, { hostIsOff, from }: Options): Promise<IndexCopiesView> {
   let volumes = chooseVolumes(service, String(index));
   const isRecovering = volumes.transfer?.kind === "recovery" && isActive(volumes.transfer);
-  if (hostIsOff !== true || volumes.hostState !== "up" || (isRecovering && from === undefined)) return volumes;
+  if (hostIsOff !== true || volumes.hostState !== "up" || volumes.isRolledBack === true || (isRecovering && from === undefined)) return volumes;
   client.note(printable(`the cluster is still in contact with ${volumes.host}; waiting up to ${age(SILENCE_MS)} for it to fall silent`));
   using stop = stopSignal(client.io);
   for (const deadline = performance.now() + SILENCE_MS; volumes.hostState === "up" && performance.now() < deadline;) {

@@ -1,8 +1,9 @@
 /** Compares the instruction of a task with the set that it names (21.2, 21.3, 21.5, 21.8). */
 import type { SetState, SnapshotId, WriteInstruction } from "../model/volumes/copy-tasks.ts";
+import { requireReached } from "./rollback.ts";
 import { historyOf, outdated, type Refusal, type VolumeSet } from "./set-record.ts";
 
-type Expected = Pick<SetState, "lineage" | "generation">;
+type Expected = Pick<SetState, "lineage" | "generation"> & { readonly reached?: SnapshotId | undefined };
 
 export type WriteAdmission =
   | Refusal
@@ -17,14 +18,14 @@ export function admitWrite(
   hasPlainFiles: boolean = false,
 ): WriteAdmission {
   const { generation, from, seed } = instruction;
+  const refusal = (set && contradiction(set.state, instruction)) ?? requireReached(set, instruction.reached);
+  if (refusal !== undefined) return refusal;
   if (set === undefined || (set.state.isSeeding === true && set.state.lineage === instruction.lineage)) {
     if (from !== undefined) return outdated("the volumes have no snapshots to start from");
     if (seed !== undefined && !hasPlainFiles) return { kind: "seed" };
     return set === undefined ? { kind: "convert" } : outdated("the volumes have not received their data yet");
   }
   const { state } = set;
-  const refusal = contradiction(state, instruction);
-  if (refusal !== undefined) return refusal;
   if (state.role === "writer") {
     if (state.generation === generation) return { kind: "start" };
     if (from === undefined || from === "latest") return { kind: "raise" };

@@ -3,6 +3,7 @@ import type { SourceSet } from "../interfaces/copy-transport.ts";
 import type { Space } from "../interfaces/snapshot-store.ts";
 import { generationOf, type Retention, type SnapshotId, takenAtOf } from "../model/volumes/copy-tasks.ts";
 import { ancestryOfWriter, contains } from "./ancestry.ts";
+import { isImageBehindRecord, unrecordedOf } from "./rollback.ts";
 import { historyOf, type SetRecord, type VolumeSet } from "./set-record.ts";
 
 const HOUR_MS = 3_600_000;
@@ -34,12 +35,13 @@ export function thinned(history: readonly SnapshotId[], { hourly, daily }: Reten
 /** The snapshots that a set no longer needs. The caller spares those that are being sent or read. */
 export function surplusOf(set: VolumeSet, wall: number): SnapshotId[] {
   const { role, keep, generation, replaced = [], followers = [] } = set.state;
-  if (role === "sealed" || keep === undefined) return [];
+  if (role === "sealed" || keep === undefined || isImageBehindRecord(set)) return [];
   const history = historyOf(set);
   const inherited = history.filter((id) => generationOf(id) < generation);
   // Until a copy has called, the newest inherited snapshot is the most likely one to have in common with it.
   const common = followers.length === 0 ? inherited.slice(-1) : followers.flatMap(({ snapshots }) => snapshots);
-  const needed = role === "copy" ? [...thinned(history, keep), ...history.slice(-1)] : [...thinned(inherited, keep, wall), ...common];
+  const needed =
+    role === "copy" ? [...thinned(history, keep), ...history.slice(-1)] : [...thinned(inherited, keep, wall), ...common, unrecordedOf(set)];
   const kept = new Set([...needed, ...replaced]);
   return history.filter((id) => !kept.has(id));
 }
@@ -58,6 +60,12 @@ export function leftBehindBy({ state, snapshots, began, ancestry }: SourceSet, c
   const newest = historyOf(copy).at(-1);
   if (newest === undefined) return undefined;
   return contains([...ancestryOfWriter(state.generation, ancestry, began), ...snapshots], newest) ? undefined : newest;
+}
+
+/** The replaced data of a copy that begins a task. The ids of a generation that was rolled back do not show which writes follow which (21.15). */
+export function replacedAfterRollback(copy: VolumeSet, rolledBackIn: number = -1): SetRecord["replaced"] {
+  const newest = historyOf(copy).at(-1);
+  return newest !== undefined && generationOf(newest) <= rolledBackIn ? withReplaced(copy.state.replaced, newest) : copy.state.replaced;
 }
 
 /** The record of a copy that is about to receive a snapshot of this writer. Afterwards it would delete its previous one. */

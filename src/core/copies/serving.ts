@@ -2,10 +2,8 @@
 import type { FetchAnswer, FetchRequest } from "../interfaces/copy-transport.ts";
 import { compareSnapshots, generationOf, type SetAddress, type SnapshotId } from "../model/volumes/copy-tasks.ts";
 import { requireWriter } from "./admission.ts";
-import { type Follower, historyOf, outdated, type Refusal, type SetRecord, type VolumeSet } from "./set-record.ts";
-
-/** A writer has one copy, or two while one replaces the other. Each follower keeps up to two snapshots alive. */
-export const MAX_FOLLOWERS = 3;
+import { requireReached, requireTaken, unrecordedOf } from "./rollback.ts";
+import { type Follower, historyOf, MAX_FOLLOWERS, outdated, type Refusal, type SetRecord, type VolumeSet } from "./set-record.ts";
 
 export type Service =
   | Refusal
@@ -27,6 +25,8 @@ export function serviceFor(set: VolumeSet, request: FetchRequest, isInUse: boole
   const refusal = requireWriter(isRepeated ? { ...state, role: "writer" } : state, request);
   if (refusal !== undefined) return refusal;
   if (isRepeated) return existing(state.handedOver);
+  const rollback = requireReached(set, request.reached) ?? requireTaken(set, followerId(request.target), request.snapshots);
+  if (rollback !== undefined) return rollback;
   if (request.purpose === "handover") return isInUse ? outdated("a task still uses the volumes") : { kind: "handover" };
   // The framework would conclude from a snapshot that no other copy renews the lease (21.6).
   return (request.leaseSerial ?? Infinity) < (state.leaseSerial ?? 0) ? outdated("a newer copy has replaced this one") : { kind: "round" };
@@ -38,12 +38,14 @@ export function parentFor(set: VolumeSet, { snapshots, needsAll = false }: Pick<
   return historyOf(set).findLast((id) => theirs.has(id));
 }
 
-/** The record of a writer that offers `snapshot` to a copy. */
-export function afterRound(state: SetRecord, request: FetchRequest, snapshot: SnapshotId, parent: SnapshotId | undefined): SetRecord {
+/** The record of a writer that offers `snapshot` to a copy. `set` may have that snapshot already. */
+export function afterRound(set: VolumeSet, request: FetchRequest, snapshot: SnapshotId, parent: SnapshotId | undefined): SetRecord {
+  const { state } = set;
+  const unrecorded = unrecordedOf({ ...set, snapshots: set.snapshots.filter((id) => id !== snapshot) });
   const snapshots = parent === undefined ? [snapshot] : [parent, snapshot];
   const follower: Follower = { id: followerId(request.target), snapshots, ...(request.caller !== undefined && { principal: request.caller }) };
   const followers = [...(state.followers ?? []).filter(({ id }) => id !== follower.id), follower].slice(-MAX_FOLLOWERS);
-  return { ...state, followers, leaseSerial: request.leaseSerial ?? state.leaseSerial };
+  return { ...state, ...(unrecorded !== undefined && { unrecorded }), followers, leaseSerial: request.leaseSerial ?? state.leaseSerial };
 }
 
 export function followerId({ agentId, volumeId }: SetAddress): string {

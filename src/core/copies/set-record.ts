@@ -11,10 +11,13 @@ import {
   snapshotId,
   takenAtOf,
 } from "../model/volumes/copy-tasks.ts";
-import { type Ancestry, ancestryOfWriter, branch, endOfGeneration } from "./ancestry.ts";
+import { type Ancestry, ancestryOfWriter, branch } from "./ancestry.ts";
 
 /** Far enough below the largest valid id that another agent cannot use up the rest. */
 const MAX_TIME = 1e14;
+
+/** A writer has one copy, or two while one replaces the other. Each follower keeps up to two snapshots alive. */
+export const MAX_FOLLOWERS = 3;
 
 /** For each copy, a writer keeps the newest common snapshot, and the one that it has offered since. */
 export interface Follower {
@@ -42,6 +45,9 @@ export interface SetRecord extends SetState {
   readonly followers?: readonly Follower[] | undefined;
   /** For a writer: the highest serial to which it has sent a snapshot in this generation. */
   readonly leaseSerial?: number | undefined;
+  /** For a writer: the last snapshot whose round it had forgotten, and that of its last `read` task (21.15). */
+  readonly unrecorded?: SnapshotId | undefined;
+  readonly lastRead?: SnapshotId | undefined;
 
   /** For a copy: the writer that it last reached. */
   readonly source?: CopyReport["source"];
@@ -79,14 +85,17 @@ export function ancestryOf({ role, generation, ancestry, began }: SetRecord): An
   return role === "writer" ? ancestryOfWriter(generation, ancestry, began) : (ancestry ?? []);
 }
 
-/** The ancestry of a generation that begins with a snapshot of this set, or with the live files of this writer. */
-export function ancestryAfter(state: SetRecord, generation: number, from: SnapshotId = endOfGeneration(state.generation)): Ancestry {
+/** The ancestry of a generation that begins with a snapshot of this set. */
+export function ancestryAfter(state: SetRecord, generation: number, from: SnapshotId): Ancestry {
   return branch(ancestryOf(state), from, generation);
 }
 
 /** Returns an id that follows those of the set and `others`, even if the clock was set back. */
 export function nextSnapshotId({ snapshots, state }: VolumeSet, wall: number, others: readonly SnapshotId[] = []): SnapshotId {
   const offered = (state.followers ?? []).flatMap((follower) => follower.snapshots);
-  const taken = [...snapshots, ...offered, ...others.filter((id) => takenAtOf(id) < MAX_TIME)].filter((id) => generationOf(id) === state.generation);
+  const remembered = [state.unrecorded, state.lastRead].filter((id) => id !== undefined);
+  const taken = [...snapshots, ...offered, ...remembered, ...others.filter((id) => takenAtOf(id) < MAX_TIME)].filter(
+    (id) => generationOf(id) === state.generation,
+  );
   return snapshotId(state.generation, Math.max(wall, ...taken.map((id) => takenAtOf(id) + 1)));
 }

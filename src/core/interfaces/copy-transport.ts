@@ -26,6 +26,8 @@ export interface FetchRequest extends SourceRequest {
   readonly snapshot?: SnapshotId | undefined;
   /** Only for a round of a task that renews the lease. */
   readonly leaseSerial?: number | undefined;
+  /** From the instruction of the fetching task (21.15). */
+  readonly reached?: SnapshotId | undefined;
   /** The target could not apply the last difference. */
   readonly needsAll?: boolean | undefined;
   /** The project of the fetching task, whose share of the slots the transfer uses. Release 0.4.0 does not send it. */

@@ -60,6 +60,8 @@ export interface IndexCopiesView {
   readonly hostState: "up" | "silent" | "gone";
   /** Set if the host counts as silent because its disk has failed. */
   readonly isDiskFailed?: true | undefined;
+  /** The volumes have returned to an earlier state, and the instance waits for its owner's choice. */
+  readonly isRolledBack?: true | undefined;
   /** The best one first. Empty if the definition asks for none. The others are stand-ins, or have data that the first lacks. */
   readonly copies: readonly CopyView[];
   /** Oldest first. Only in the response of `GET /mesarch/v1/copies/ID`. */

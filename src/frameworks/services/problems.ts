@@ -133,6 +133,14 @@ function nextStepOf(view: ServiceView): NextStep | undefined {
   }
   const stranded = copies.find(({ hostState }) => hostState !== "up");
   if (stranded !== undefined) return recoveryStep(view, stranded);
+  const rolledBack = copies.find(({ isRolledBack }) => isRolledBack);
+  if (rolledBack !== undefined) {
+    const recovery = rolledBack.copies[0]?.takenAt === undefined ? command("service status", id) : command("data restore copy", id, rolledBack.index);
+    return {
+      remedy: "Choose the data with which it continues. The other data is kept.",
+      commands: [recovery, command("data accept", id, rolledBack.index)],
+    };
+  }
   if (hasEndedBehindRoutes(view)) {
     const remedy = "Start it again. To have that done after every exit, give it the restart policy always.";
     return { remedy, commands: [command("service restart", id)] };

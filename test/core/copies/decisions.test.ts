@@ -3,8 +3,8 @@ import fc from "fast-check";
 import { admitReceiver, admitSeal, admitWrite } from "../../../src/core/copies/admission.ts";
 import { needsAcknowledgement, renewalIntervalMs, renewedUntil } from "../../../src/core/copies/lease.ts";
 import { expendableAfterFailure, expendableOf, MAX_REPLACED, surplusOf, thinned, withReplaced } from "../../../src/core/copies/retention.ts";
-import { afterRound, checkOffer, MAX_FOLLOWERS, serviceFor } from "../../../src/core/copies/serving.ts";
-import { historyOf, nextSnapshotId, type SetRecord, type VolumeSet } from "../../../src/core/copies/set-record.ts";
+import { afterRound, checkOffer, serviceFor } from "../../../src/core/copies/serving.ts";
+import { historyOf, MAX_FOLLOWERS, nextSnapshotId, type SetRecord, type VolumeSet } from "../../../src/core/copies/set-record.ts";
 import type { FetchRequest } from "../../../src/core/interfaces/copy-transport.ts";
 import { instructionOf, isSnapshotId, reportIn } from "../../../src/core/model/volumes/copy-labels.ts";
 import { compareSnapshots, COPY_LABEL, snapshotId } from "../../../src/core/model/volumes/copy-tasks.ts";
@@ -133,7 +133,7 @@ test("a full writer gives up everything, replaced data last; a copy never its ne
 test("followers and replaced snapshots are bounded, and the most recent stay (21.3)", (t) => {
   let { state } = setOf({});
   for (let i = 0; i < 10; i++) {
-    state = afterRound(state, requestOf({ target: { ...requestOf().target, agentId: `a${i}` } }), `5-${i}`, undefined);
+    state = afterRound({ state, snapshots: [] }, requestOf({ target: { ...requestOf().target, agentId: `a${i}` } }), `5-${i}`, undefined);
     state = { ...state, replaced: withReplaced(state.replaced, `5-${i}`) };
   }
   t.deepEqual([state.followers!.length, state.followers!.at(-1)!.snapshots], [MAX_FOLLOWERS, ["5-9"]]);

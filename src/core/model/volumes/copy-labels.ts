@@ -103,11 +103,19 @@ const ACTIONS: Readonly<Record<CopyInstruction["action"], Check>> = {
   }),
 };
 
-const INSTRUCTION = fields({ action: oneOf(...Object.keys(ACTIONS)), lineage: id, generation: count, name: optional(setName) });
+const INSTRUCTION = fields({
+  action: oneOf(...Object.keys(ACTIONS)),
+  lineage: id,
+  generation: count,
+  name: optional(setName),
+  reached: optional(snapshot),
+  rolledBackIn: optional(count),
+});
 
 const problem = fields({
   code: oneOf("unsupported", "outdated", "expired", "unreachable", "full", "failed"),
   message,
+  isRolledBack: optional(flag),
 });
 
 const waitCause = oneOf("project", "share", "host");
@@ -119,6 +127,7 @@ const REPORT = fields({
   replaced: optional(snapshots),
   source: optional(fields({ ...setAddress, state, snapshots })),
   snapshot: optional(snapshot),
+  lastRead: optional(snapshot),
   leaseSeconds: optional(seconds),
   progress: optional(fields({ bytes: count, totalBytes: optional(count) })),
   wait: optional(fields({ side: oneOf("source", "target"), cause: waitCause })),
@@ -172,6 +181,7 @@ export const COPY_MESSAGES: Readonly<Record<CopyMessage, Check>> = {
     snapshots,
     snapshot: optional(snapshot),
     leaseSerial: optional(count),
+    reached: optional(snapshot),
     project: optional(shortText),
   }),
   fetchAnswer: fields({

@@ -110,6 +110,10 @@ interface Expectation {
   readonly generation: number;
   /** For `write` and `follow`: the framework's own name for the set, which the agent stores and lists (21.7). */
   readonly name?: string | undefined;
+  /** The newest snapshot that the writer's set is known to have had. A set that is behind it refuses (21.15). */
+  readonly reached?: SnapshotId | undefined;
+  /** For `follow` and `handover`: the copy keeps its newest snapshot as replaced data if that is not later than this generation (21.15). */
+  readonly rolledBackIn?: number | undefined;
 }
 
 export type CopyInstruction = Expectation & (WriteInstruction | FollowInstruction | HandoverInstruction | SealInstruction | ReadInstruction);
@@ -122,6 +126,8 @@ export interface CopyProblem {
   readonly code: "unsupported" | "outdated" | "expired" | "unreachable" | "full" | "failed";
   /** For the owner of the volume, with a remedy. */
   readonly message: string;
+  /** With `outdated`: the writer's set has returned to an earlier state (21.15). */
+  readonly isRolledBack?: boolean | undefined;
 }
 
 /** Why a transfer has no slot yet (21.3). */
@@ -147,6 +153,8 @@ export interface CopyReport {
   readonly source?: (SetAddress & { readonly state: SetState; readonly snapshots: readonly SnapshotId[] }) | undefined;
   /** The snapshot that this task last fetched or reads. For a writer, the one with which its generation began. */
   readonly snapshot?: SnapshotId | undefined;
+  /** The snapshot of the last `read` task, which the writer remembers. An agent of release 0.6.0 does not. */
+  readonly lastRead?: SnapshotId | undefined;
   /** A writer reports the lease that the agent enforces. */
   readonly leaseSeconds?: number | undefined;
   /** Set while a conversion or a transfer takes long. */
@@ -173,6 +181,10 @@ export function takenAtOf(id: SnapshotId): number {
 /** Orders the oldest first. The clocks of two writers may differ, so the generation comes first. */
 export function compareSnapshots(a: SnapshotId, b: SnapshotId): number {
   return generationOf(a) - generationOf(b) || takenAtOf(a) - takenAtOf(b);
+}
+
+export function latestOf(ids: readonly (SnapshotId | undefined)[]): SnapshotId | undefined {
+  return ids.reduce((latest, id) => (id !== undefined && (latest === undefined || compareSnapshots(id, latest) > 0) ? id : latest), undefined);
 }
 
 /** The MiB that a set needs for snapshots and metadata, in addition to the sizes of its volumes. */

@@ -6,6 +6,7 @@ import { wantsCopy } from "../../definitions/durability.ts";
 import { stagingAppOf } from "../../definitions/staging.ts";
 import type { ChangeOptions } from "../../views.ts";
 import { change } from "../changes/commit.ts";
+import { rollbackOf } from "../volumes/copies/rollbacks.ts";
 import { liveService } from "./commands.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { isWriter } from "../volumes/copies/copy-state.ts";
@@ -49,6 +50,7 @@ export function move(state: State, id: string, { index, requestId, to }: MoveReq
   if (isWriterAway(state, writer)) {
     throw conflict(`${name} cannot move, because ${absenceOf(state, writer)}`, `Wait for that host, or ${recoveryStep(writer)}`);
   }
+  if (writer.set.isRolledBack === true) throw conflict(`${name} cannot move, because ${rollbackOf(writer)}`, `See mesarch service status ${id}.`);
   if (writer.set.from !== undefined || writer.set.address === undefined) {
     throw conflict(`${name} has not started with snapshots on ${writer.host}`, `See mesarch data copies ${id}.`);
   }
@@ -130,7 +132,7 @@ function recoveryCourse(state: State, writer: Writer, { from, isHostOff }: Recov
   const holders = writer.set.copies.filter(({ snapshots }) => (from === undefined ? snapshots.length > 0 : snapshots.includes(from))).sort(byNewest);
   const copy = holders.find((each) => isCopyAvailable(state, each)) ?? holders[0];
   const snapshot = from ?? (copy && newestOf(copy));
-  const isDeclared = isAway || (isHostOff === true && copy !== undefined);
+  const isDeclared = isAway || writer.set.isRolledBack === true || (isHostOff === true && copy !== undefined);
   if (!isDeclared && snapshot !== undefined && writer.set.snapshots.includes(snapshot)) {
     return { reason: "rewind", stage: "stopping", toHost: writer.host, from: snapshot, lost: lostSince(state, snapshot, writer.set) };
   }

@@ -2,6 +2,7 @@
 import { MesarchError } from "../../../../sdk/index.ts";
 import type { ChangeOptions, ChangeResult, RemovalView } from "../../views.ts";
 import { change } from "../changes/commit.ts";
+import { acceptRollback, awaitsChoice } from "../volumes/copies/rollbacks.ts";
 import { servesBesideData } from "../volumes/inventory/empty-volumes.ts";
 import { liveService, resetBackoff } from "./commands.ts";
 import { isWriter } from "../volumes/copies/copy-state.ts";
@@ -141,11 +142,14 @@ export function accept(state: State, id: string, index: number | undefined, { au
     return isHostOff === true || (wasInDoubt && loss.isUnrecorded === true);
   };
   const isAboutHosts = isHostOff === true || wasInDoubt;
-  const hasOtherData = (each: number): boolean => !isAboutHosts && servesBesideData(state, service.volumes.get(each));
+  const hasOtherData = (each: number): boolean =>
+    !isAboutHosts && [servesBesideData, awaitsChoice].some((test) => test(state, service.volumes.get(each)));
   const isWaiting = (each: number): boolean => service.lostVolumes.has(each) || isImporting(service, each) || hasOtherData(each);
   const accepted = [...candidates].filter((each) => wasInDoubt || (isWaiting(each) && !staysHeld(each))).sort((a, b) => a - b);
   for (const each of accepted) {
     if (staysHeld(each)) continue;
+    const writer = service.volumes.get(each);
+    if (!isAboutHosts && awaitsChoice(state, writer)) acceptRollback(state, writer);
     const volume = service.volumes.get(each);
     if (volume?.emptyStart !== undefined && !isAboutHosts) saveVolume(state, service, { ...volume, emptyStart: undefined });
     forgetLoss(state, service, each);

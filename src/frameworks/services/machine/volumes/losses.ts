@@ -53,7 +53,8 @@ export function isImporting({ volumes }: Service, index: number): boolean {
 /** The wanted indexes that cannot become ready until the owner acts. */
 export function indexesAwaitingOwner(service: Service): number[] {
   if (service.volumes.size + service.lostVolumes.size === 0) return [];
-  return service.record.indexes.filter((index) => isHeld(service, index) || isImporting(service, index));
+  const isRolledBack = (index: number): boolean => service.volumes.get(index)?.set?.isRolledBack === true;
+  return service.record.indexes.filter((index) => isHeld(service, index) || isImporting(service, index) || isRolledBack(index));
 }
 
 /** A service that refills its volumes has done so when the instance is ready. */

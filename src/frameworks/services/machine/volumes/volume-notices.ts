@@ -4,10 +4,11 @@ import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { isWriter } from "./copies/copy-state.ts";
 import { extraCopyNotices } from "./copies/extra-copies.ts";
-import { isDiverged } from "./copies/index-views.ts";
+import { isDiverged, rollbackAdvice } from "./copies/index-views.ts";
+import { awaitsChoice } from "./copies/rollbacks.ts";
 import { isVerified } from "./copies/sets.ts";
 import { describeEarlierData, keptFinds, lateDataNotices } from "./inventory/empty-volumes.ts";
-import { indexesAwaitingOwner, isImporting } from "./losses.ts";
+import { indexesAwaitingOwner, isHeld, isImporting } from "./losses.ts";
 import { expiryOf } from "./removals.ts";
 import { unmetConstraints } from "./volume-constraints.ts";
 import { persistenceId } from "./volume-resources.ts";
@@ -16,6 +17,7 @@ const MAX_KEPT_NOTICES = 10;
 
 export function volumeNotices(state: State, service: Service): Notice[] {
   return [
+    ...rollbackNotices(state, service),
     ...ownerNotices(state, service),
     ...lateDataNotices(state, service),
     ...unusableNotices(state, service),
@@ -25,9 +27,20 @@ export function volumeNotices(state: State, service: Service): Notice[] {
   ];
 }
 
+function rollbackNotices(state: State, service: Service): Notice[] {
+  const held = service.volumes.values().filter((volume) => awaitsChoice(state, volume));
+  return Array.from(held.take(MAX_KEPT_NOTICES), (writer) => ({
+    code: "volume_lost",
+    message: rollbackAdvice(state, service, writer),
+    indexes: [writer.index],
+  }));
+}
+
 function ownerNotices(state: State, service: Service): Notice[] {
   const { id } = service.record;
-  const { importing, lost } = Object.groupBy(indexesAwaitingOwner(service), (index) => (isImporting(service, index) ? "importing" : "lost"));
+  const { importing, lost } = Object.groupBy(indexesAwaitingOwner(service), (index) =>
+    isImporting(service, index) ? "importing" : isHeld(service, index) ? "lost" : "other",
+  );
   const notices: Notice[] = [];
   if (importing !== undefined) {
     const message =

@@ -56,6 +56,7 @@ export interface FetchSnapshotRequest {
   leaseSerial?: number | undefined;
   needsAll?: boolean | undefined;
   project?: string | undefined;
+  reached?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -100,6 +101,7 @@ export interface SnapshotAnswer_VolumeSet {
 export interface SnapshotAnswer_Problem {
   code: string;
   message: string;
+  isRolledBack?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -261,6 +263,7 @@ function createBaseFetchSnapshotRequest(): FetchSnapshotRequest {
     leaseSerial: undefined,
     needsAll: undefined,
     project: undefined,
+    reached: undefined,
   };
 }
 
@@ -298,6 +301,9 @@ export const FetchSnapshotRequest: MessageFns<FetchSnapshotRequest> = {
     }
     if (message.project !== undefined) {
       writer.uint32(90).string(message.project);
+    }
+    if (message.reached !== undefined) {
+      writer.uint32(98).string(message.reached);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -366,6 +372,11 @@ export const FetchSnapshotRequest: MessageFns<FetchSnapshotRequest> = {
             message.project = reader.string();
             continue;
           }
+          case 12: {
+            if (tag !== 98) break;
+            message.reached = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -398,6 +409,7 @@ export const FetchSnapshotRequest: MessageFns<FetchSnapshotRequest> = {
     message.leaseSerial = object.leaseSerial ?? undefined;
     message.needsAll = object.needsAll ?? undefined;
     message.project = object.project ?? undefined;
+    message.reached = object.reached ?? undefined;
     return message;
   },
 };
@@ -691,7 +703,7 @@ export const SnapshotAnswer_VolumeSet: MessageFns<SnapshotAnswer_VolumeSet> = {
 };
 
 function createBaseSnapshotAnswer_Problem(): SnapshotAnswer_Problem {
-  return { code: "", message: "" };
+  return { code: "", message: "", isRolledBack: undefined };
 }
 
 export const SnapshotAnswer_Problem: MessageFns<SnapshotAnswer_Problem> = {
@@ -701,6 +713,9 @@ export const SnapshotAnswer_Problem: MessageFns<SnapshotAnswer_Problem> = {
     }
     if (message.message !== "") {
       writer.uint32(18).string(message.message);
+    }
+    if (message.isRolledBack !== undefined) {
+      writer.uint32(24).bool(message.isRolledBack);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -724,6 +739,11 @@ export const SnapshotAnswer_Problem: MessageFns<SnapshotAnswer_Problem> = {
             message.message = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) break;
+            message.isRolledBack = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -741,6 +761,7 @@ export const SnapshotAnswer_Problem: MessageFns<SnapshotAnswer_Problem> = {
     const message = createBaseSnapshotAnswer_Problem();
     message.code = object.code ?? "";
     message.message = object.message ?? "";
+    message.isRolledBack = object.isRolledBack ?? undefined;
     return message;
   },
 };

@@ -3,6 +3,7 @@ import { reportIn } from "../../../../../core/model/volumes/copy-labels.ts";
 import type { CopyInstruction } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { wasDroppedByAgent } from "../../../../../core/model/task-state.ts";
 import { exitStatus, type TaskChange, TaskState, TaskStatus_Reason as Reason, taskStateName } from "../../../../../sdk/index.ts";
+import { noteRead, reachedBy } from "../../../machine/volumes/copies/rollbacks.ts";
 import { backupProblemOf, EXIT, isSaved } from "../backup-script.ts";
 import { backupAppOf, type BackupJob, backupPaths, backupTaskOf } from "../backup-task.ts";
 import { raiseFormat } from "../../../machine/volumes/copies/store-format.ts";
@@ -113,7 +114,14 @@ export function requestBackupTask(state: State, entry: IndexBackups, volume: Vol
 
 function readInstruction(service: Service, volume: VolumeRecord): CopyInstruction {
   const { lineage, generation } = volume.set!;
-  return { action: "read", lineage, generation, volumeId: persistenceId(volume, 0), paths: backupPaths(currentVersion(service).app) };
+  return {
+    action: "read",
+    lineage,
+    generation,
+    reached: reachedBy(volume.set!),
+    volumeId: persistenceId(volume, 0),
+    paths: backupPaths(currentVersion(service).app),
+  };
 }
 
 /** A launched task keeps its place until it has ended, so that no second one runs beside it. */
@@ -139,7 +147,11 @@ export function applyBackupChange(state: State, change: TaskChange): boolean {
     forgetTask(state, entry);
     entry.pausedUntil = state.now + RELAUNCH_DELAY_MS;
     updateBackups(state, entry, { task: undefined });
-  } else if (change.type === "ended") endTask(state, entry, resultOf(entry, change));
+  } else if (change.type === "ended") {
+    const [volume, report] = [entry.service.volumes.get(entry.record.index), reportIn(change.status)];
+    if (report !== undefined && volume?.token === taskOf(entry)!.token) noteRead(state, volume, report);
+    endTask(state, entry, resultOf(entry, change));
+  }
   return true;
 }
 

@@ -29,6 +29,7 @@ export function obstacleOf(state: State, { service, record }: IndexBackups): Obs
   if (service.volumes.size === 0 && service.readyCount > 0) return { message: "the service has no persistent volumes" };
   if (!isWriter(volume)) return { message: "it has not started with snapshots yet", isBrief: true };
   if (volume.set.isGone === true || isWriterAway(state, volume)) return { message: `its host ${absenceOf(state, volume)}` };
+  if (volume.set.isRolledBack === true) return { message: "its volume has returned to an earlier state" };
   if (isTransferring(volume) || volume.set.from !== undefined) return { message: "it is being moved or recovered", isBrief: true };
   if (state.placement.vacatedAgents.has(volume.agentId)) return { message: `its host ${volume.host} is being drained` };
   if (!isVerified(state, volume)) return { message: "its newest data has not been found since the restore of etcd" };

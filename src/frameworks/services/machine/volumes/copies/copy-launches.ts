@@ -1,5 +1,5 @@
 /** Keeps the task of each copy equal to the one that is wanted. */
-import { MAX_FOLLOWERS } from "../../../../../core/copies/serving.ts";
+import { MAX_FOLLOWERS } from "../../../../../core/copies/set-record.ts";
 import type { CopyInstruction } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { forOwner, type LaunchContext, type LaunchPlan, type Resource } from "../../../../../sdk/index.ts";
 import { forOffers } from "../../../../common/placement/rule.ts";
@@ -15,6 +15,7 @@ import { isHeld } from "../losses.ts";
 import { RESOURCE_WAIT_MS } from "../reservation-plan.ts";
 import { reservedScalar, volumeResources } from "../volume-resources.ts";
 import { imageRequestFor, imagesKeyOf, needsOtherImages } from "./copy-images.ts";
+import { reachedBy } from "./rollbacks.ts";
 import { isPinned } from "./seeds.ts";
 import type { CopyRecord, CopyTask, SetRecord, Writer } from "./set-records.ts";
 import { updateCopy } from "./set-updates.ts";
@@ -103,7 +104,8 @@ export function newTask(
 ): { task: CopyTask; instruction: CopyInstruction; credentials: readonly Uint8Array[]; serials: Partial<SetRecord> } {
   const { app } = currentVersion(service);
   const { lineage, generation, address, lastSerial } = writer.set;
-  const common = { lineage, generation, source: addressOf(writer, address!) };
+  const rolledBackIn = writer.set.isRolledBack === true ? undefined : writer.set.rolledBackIn;
+  const common = { lineage, generation, reached: reachedBy(writer.set), rolledBackIn, source: addressOf(writer, address!) };
   const leaseSerial = RENEWING.has(purpose) && isRenewer(state, writer, token) ? numberAfter(state, lastSerial) : undefined;
   const { everySeconds, keep } = app.durability ?? FALLBACK_SETTINGS;
   const seconds = purpose === "follow" || purpose === "renew" ? everySeconds : Math.min(everySeconds, SYNC_SECONDS);
@@ -154,6 +156,8 @@ function purposeOf(state: State, app: App, writer: Writer, copy: CopyRecord): Pu
     if (["fencing", "stopping", "handover"].includes(transfer!.stage)) return undefined;
   }
   if (!wantsCopy(app) || from !== undefined || isGone === true || writer.isImporting === true) return undefined;
+  // The owner chooses by what the copies report.
+  if (writer.set.isRolledBack === true) return "renew";
   // The writer keeps a common snapshot only for so many copies, and would send the others everything in each round.
   const better = writer.set.copies.filter((other) => other.token !== copy.token && isGood(state, writer, other) && byHistory(other, copy) < 0);
   if (better.length >= MAX_FOLLOWERS) return undefined;

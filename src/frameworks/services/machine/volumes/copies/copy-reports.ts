@@ -1,12 +1,13 @@
 /** Applies the statuses of the tasks that follow, take over and seal volumes. */
 import { reportIn } from "../../../../../core/model/volumes/copy-labels.ts";
-import type { CopyReport } from "../../../../../core/model/volumes/copy-tasks.ts";
+import { type CopyReport, latestOf } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { isFromMaster, showsNoRecord } from "../../../../../core/model/reconciliation.ts";
 import { sameContent, type TaskChange, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { backoffMs } from "../../../../../util/base/backoff.ts";
 import { parseCopyTaskId, predatesRestore } from "../../instances/task-ids.ts";
 import type { State } from "../../state.ts";
 import { applySealEnd } from "./kept-sets.ts";
+import { noteRollback } from "./rollbacks.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
 import { dropCopy, updateCopy } from "./set-updates.ts";
 import { abandoned, copyOf, isVerified, wakeSet } from "./sets.ts";
@@ -49,6 +50,7 @@ function applyStatus(state: State, writer: Writer, token: string, status: TaskSt
   const updated = { ...copy, ...changes, task, isConfirmed: true };
   if (!sameContent(updated, copy)) updateCopy(state, writer, token, updated, more);
   if (report === undefined) return;
+  if (report.problem?.isRolledBack === true && task.generation === writer.set.generation) noteRollback(state, state.copies.writers.get(token)!);
   const watch = state.copies.watch(token);
   watch.progress = report.progress;
   watch.hasReported = true;
@@ -77,7 +79,13 @@ function changesFor(state: State, writer: Writer, copy: CopyRecord, report: Copy
       ...(isOurs && { snapshots, replaced }),
       ...(hasFetched && { clock, task: { ...task, snapshot, rounds: task.rounds + 1 } }),
     },
-    isOfWriter ? { snapshots: source?.snapshots ?? set.snapshots, fetchedSerial: Math.max(set.fetchedSerial ?? 0, task.leaseSerial ?? 0) } : {},
+    isOfWriter
+      ? {
+          reached: latestOf([set.reached, snapshot]),
+          snapshots: source?.snapshots ?? set.snapshots,
+          fetchedSerial: Math.max(set.fetchedSerial ?? 0, task.leaseSerial ?? 0),
+        }
+      : {},
   ];
 }
 

@@ -23,7 +23,7 @@ export function drainTargetOf(state: State, service: Service, index: number, dra
   const usable = writer.set.copies.filter(
     (copy) => copy.address !== undefined && isCopyAvailable(state, copy) && drained?.has(copy.agentId) !== true,
   );
-  return writer.set.from === undefined ? usable.sort(byNewest)[0] : undefined;
+  return writer.set.from === undefined && writer.set.isRolledBack !== true ? usable.sort(byNewest)[0] : undefined;
 }
 
 /** Returns whether a move takes care of the instance. Otherwise the drain treats it like one without a copy. */

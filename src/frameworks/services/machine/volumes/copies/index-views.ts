@@ -13,6 +13,7 @@ import { isWriter } from "./copy-state.ts";
 import { hostOf } from "../inventory/found-sets.ts";
 import { inventoryAdvice } from "../inventory/gate.ts";
 import { whyNotAutomatic } from "./leases.ts";
+import { rollbackOf } from "./rollbacks.ts";
 import type { CopyRecord, Reported, Transfer, TransferStage, Writer } from "./set-records.ts";
 import {
   isCopyAvailable,
@@ -57,6 +58,7 @@ export function indexViews(state: State, service: Service, withSnapshots: boolea
     host: volume.host,
     hostState: volume.set?.isGone === true ? "gone" : isWriterAway(state, volume) ? "silent" : "up",
     ...(diskConditionOf(state, volume) !== undefined && { isDiskFailed: true }),
+    ...(volume.set?.isRolledBack === true && { isRolledBack: true }),
     copies: copyViews(state, service, volume),
     ...(isWriter(volume) && inventoryAndLease(state, service, volume)),
     divergedOn: divergedOf(state, service, volume.index).map(({ host }) => host),
@@ -142,6 +144,21 @@ export function recoveryAdvice(state: State, service: Service, volume: VolumeRec
   return `${note}To continue from ${source} without the later writes, ${recoveryStep(volume)}`;
 }
 
+/** Names both choices for a writer that has returned to an earlier state. */
+export function rollbackAdvice(state: State, service: Service, writer: Writer): string {
+  const { serviceId: id, index, host, set } = writer;
+  const sentences = [`instance ${index} is stopped, because ${rollbackOf(writer)}`];
+  const [copy] = shownCopies(state, writer).sort(byNewest);
+  if (copy !== undefined && copy.snapshots.length > 0) {
+    const time = new Date(timeOf(newestOf(copy)!, set, copy)).toISOString();
+    const wait = isCopyAvailable(state, copy) ? "" : `bring ${copy.host} back, and `;
+    const step = isWriterAway(state, writer) ? recoveryStep(writer) : `run mesarch data restore copy ${id} ${index}`;
+    sentences.push(`To continue from its copy of ${time} on ${copy.host}, ${wait}${step}`);
+  } else if (currentVersion(service).app.durability?.backup !== undefined) sentences.push(`For newer data, see mesarch data backups ${id}`);
+  sentences.push(`To continue on ${host} without any later writes, run mesarch data accept ${id} ${index}`);
+  return sentences.join(". ");
+}
+
 /** A recovery from a silent host needs the statement that it is off. */
 export function recoveryStep({ serviceId, index, host, set }: Writer): string {
   const command = `run mesarch data restore copy ${serviceId} ${index}`;
@@ -158,6 +175,7 @@ function holdMessage(state: State, service: Service, writer: VolumeRecord): stri
     return `its earlier instance on ${other} must end first. ${step}`;
   }
   if (isTransferring(writer)) return `it is being ${isMove(set.transfer!) ? "moved" : "recovered"}: ${transferView(set.transfer!).message}`;
+  if (set.isGone !== true) return rollbackAdvice(state, service, writer);
   const [best] = shownCopies(state, writer);
   const advice = recoveryAdvice(state, service, writer) ?? "Its copy has not reported a snapshot";
   const namesWipe = best !== undefined && best.snapshots.length > 0 && !isCopyAvailable(state, best);
@@ -224,6 +242,7 @@ function whyBehind(state: State, writer: Writer, copy: CopyRecord): string | und
     return `the agent on ${copy.host} has not listed its volumes since etcd was restored, and may need an upgrade${standIn}`;
   if (!isCopyAvailable(state, copy)) return `${copy.host} is drained or deactivated${copy.task === undefined ? standIn : ""}`;
   if (isWriterAway(state, writer)) return writer.set.isGone === true ? `${writer.host} is gone` : absenceOf(state, writer);
+  if (writer.set.isRolledBack === true) return `it is paused, because the volume on ${writer.host} has returned to an earlier state`;
   return writer.isImporting === true ? "it is paused for an import" : (slotWaitOf(writer.host, copy) ?? copy.problem?.message);
 }
 

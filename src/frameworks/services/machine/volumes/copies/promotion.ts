@@ -55,8 +55,9 @@ export function promote(state: State, service: Service, old: Writer, target: Cop
   const { address, snapshots, replaced } = target;
   const copies = old.set.copies.filter(({ token }) => token !== target.token);
   const fresh = { problem: undefined, wait: undefined, launch: undefined, fetchedSerial: undefined, isGone: undefined, isUnlisted: undefined };
+  const position = { reached: newestOf(target), isRolledBack: undefined };
   const volume: VolumeRecord = { ...volumeOf(old, target), isImporting: old.isImporting, emptyStart: old.emptyStart };
-  const writer = { ...volume, set: { ...old.set, address, snapshots, replaced, copies, ...fresh, ...changes } };
+  const writer = { ...volume, set: { ...old.set, address, snapshots, replaced, copies, ...fresh, ...position, ...changes } };
   saveVolume(state, service, writer);
   uncountLocations(state, service);
   state.dirty.add(service);
@@ -66,7 +67,8 @@ export function promote(state: State, service: Service, old: Writer, target: Cop
 /** The old writer may have newer data than its successor, so it is kept until it is purged. kept-sets.ts seals it. */
 export function keepReplaced(state: State, service: Service, old: Writer, replacedBy: number): void {
   if (old.set.isGone === true) return state.delete(keys.volume(old.token));
-  const volume = { ...old, set: { ...old.set, copies: [], transfer: undefined, earlierTransfers: undefined, replacedBy } };
+  const cleared = { transfer: undefined, earlierTransfers: undefined, reached: undefined, isRolledBack: undefined };
+  const volume = { ...old, set: { ...old.set, ...cleared, copies: [], replacedBy } };
   setAside(state, service, { index: old.index, awaitsHost: true, untilPurged: true }, volume);
 }
 

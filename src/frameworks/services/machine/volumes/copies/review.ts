@@ -7,6 +7,7 @@ import { reviewCopyTask } from "./copy-launches.ts";
 import { isWriter } from "./copy-state.ts";
 import { recoverIfLost } from "./leases.ts";
 import { applyInventory } from "../inventory/apply.ts";
+import { reviewRollback } from "./rollbacks.ts";
 import type { Writer } from "./set-records.ts";
 import { isCopyAway, isDue, isTransferring, isWriterAway, wakeSet, wakeSetsOn } from "./sets.ts";
 import { isUndecided } from "../inventory/stage.ts";
@@ -34,6 +35,7 @@ export function reviewSets(state: State, service: Service): void {
       continue;
     }
     step((writer) => stopRivals(state, service, writer));
+    step((writer) => reviewRollback(state, service, writer));
     step((writer) => noteOldCopies(state, writer));
     step((writer) => forgetFailedRecovery(state, service, writer));
     step((writer) => isTransferring(writer) || recoverIfLost(state, service, writer));

@@ -47,6 +47,12 @@ export interface SetRecord extends Reported {
   readonly isUnlisted?: true | undefined;
   /** The writer's agent was declared gone, so only the copies have the data. */
   readonly isGone?: true | undefined;
+  /** The newest snapshot that this set is known to have had, or the beginning of its generation. No report lowers it (21.15). */
+  readonly reached?: SnapshotId | undefined;
+  /** The set has returned to an earlier state, and the index waits for its owner's choice. */
+  readonly isRolledBack?: true | undefined;
+  /** The last generation in which that has happened to this lineage. */
+  readonly rolledBackIn?: number | undefined;
   /** For a kept volume: the generation that has replaced it. */
   readonly replacedBy?: number | undefined;
   readonly isSealed?: true | undefined;

@@ -143,6 +143,7 @@ export function isWriterUp(state: State, service: Service, writer: Writer): bool
 
 /** Whether the writer is in contact, and has begun its generation. */
 export function isSound(state: State, service: Service, writer: Writer): boolean {
+  if (writer.set.isRolledBack === true) return false;
   return isVerified(state, writer) && writer.set.from === undefined && writer.isImporting !== true && isWriterUp(state, service, writer);
 }
 

@@ -15,6 +15,7 @@ import { requestCopy } from "./copy-placement.ts";
 import { isDrainCancelled, isDrainPatient } from "./drains.ts";
 import { fencedAt, whyNotAutomatic } from "./leases.ts";
 import { handOver, replaceWriter, rewindInPlace } from "./promotion.ts";
+import { rollbackOf } from "./rollbacks.ts";
 import type { CopyRecord, CopyTask, Transfer, TransferStage, Writer } from "./set-records.ts";
 import { updateSet } from "./set-updates.ts";
 import { isCopyAvailable, isCopyAway, isDue, isTransferring, isVerified, isWriterAway, isWriterUp, launchedAt, orphansOn, targetOf } from "./sets.ts";
@@ -163,6 +164,7 @@ export function finishHandover(state: State, writer: Writer, task: CopyTask, pro
 function obstacleOf(state: State, writer: Writer, { reason, stage, toAgentId, toHost }: Transfer): string | undefined {
   const isAway = isWriterAway(state, writer);
   if (reason === "automatic" && !isAway) return `${writer.host} has returned`;
+  if (reason !== "automatic" && reason !== "declared" && writer.set.isRolledBack === true) return rollbackOf(writer);
   // A handover may have all that it needs already, and otherwise fails by itself.
   if (reason !== "automatic" && reason !== "declared" && isAway && stage !== "handover") return absenceOf(state, writer);
   if (reason === "drain" && (stage === "reserving" || stage === "syncing") && isDrainCancelled(state, writer)) return "the drain was cancelled";

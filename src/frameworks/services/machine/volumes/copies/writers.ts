@@ -1,6 +1,6 @@
 /** Gives an instance its `write` instruction (21.2), and applies what its agent reports. */
 import { reportIn } from "../../../../../core/model/volumes/copy-labels.ts";
-import type { CopyInstruction, CopyReport } from "../../../../../core/model/volumes/copy-tasks.ts";
+import { type CopyInstruction, type CopyReport, latestOf, snapshotId } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { sameContent, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { defaultSizedVolumes } from "../../../definitions/default-sizes.ts";
 import { leaseSecondsOf, needsSnapshots } from "../../../definitions/durability.ts";
@@ -13,6 +13,7 @@ import { retireCopies, saveVolume } from "../volumes.ts";
 import { isWriter } from "./copy-state.ts";
 import { compareWithDisk } from "../inventory/inventory.ts";
 import { lostSince } from "./promotion.ts";
+import { noteRollback, reachedBy } from "./rollbacks.ts";
 import { forgetSeed, seedOf, sourceOf } from "./seeds.ts";
 import type { SetRecord, Transfer, Writer } from "./set-records.ts";
 import { forgetCopy, updateSet } from "./set-updates.ts";
@@ -40,13 +41,14 @@ export function writerLaunch(state: State, { service, record: { taskId } }: Inst
   const dissolve = (!needsSnapshots(app) && set.copies.length === 0 && from === undefined && seed === undefined) || undefined;
   const grows = defaultSizedVolumes(app).size > 0;
   return {
-    volume: { ...volume, set: { ...set, transfer, launch: { taskId, leaseSeconds, dissolves: dissolve } } },
+    volume: { ...volume, set: { ...set, ...(dissolve && { reached: undefined }), transfer, launch: { taskId, leaseSeconds, dissolves: dissolve } } },
     instruction: {
       action: "write",
       lineage,
       generation,
       name: setNameOf(volume, isHeld(service, volume.index)),
       from,
+      reached: dissolve ? undefined : reachedBy(set),
       seed,
       leaseSeconds,
       dissolve,
@@ -82,7 +84,14 @@ export function applyWriterStatus(state: State, { service, record }: Instance, s
   const isOurs = report.state?.lineage === writer.set.lineage;
   const hasBegun = isOurs && report.state.role === "writer" && report.state.generation === writer.set.generation;
   const { snapshots, replaced } = isOurs ? report : writer.set;
-  const changes = { snapshots, replaced, problem: report.problem, wait: report.wait, ...(hasBegun && { address: report.address, from: undefined }) };
+  const reached = writer.set.launch.dissolves ? undefined : latestOf([writer.set.reached, snapshotId(writer.set.generation, 0)]);
+  const changes = {
+    snapshots,
+    replaced,
+    problem: report.problem,
+    wait: report.wait,
+    ...(hasBegun && { address: report.address, from: undefined, reached }),
+  };
   if (!sameContent({ ...writer.set, ...changes }, writer.set)) updateSet(state, writer, changes);
   if (hasBegun && record.index === 0) forgetSeed(state, service);
 }
@@ -101,6 +110,7 @@ function forgetSet(state: State, service: Service, dissolved: Writer): void {
 export function reviewRefusal(state: State, { service, record }: Instance, status: TaskStatus | undefined): void {
   const [writer, report] = [service.volumes.get(record.index), reportIn(status)];
   if (!isWriter(writer) || writer.set.launch?.taskId !== record.taskId || report === undefined || status!.state !== TaskState.TASK_FAILED) return;
+  if (report.problem?.isRolledBack === true) return noteRollback(state, writer);
   if (isTransferring(writer)) return;
   const { transfer } = writer.set;
   if (service.record.seed !== undefined && transfer?.stage === "starting" && report.problem !== undefined && report.problem.code !== "unreachable") {
@@ -110,12 +120,20 @@ export function reviewRefusal(state: State, { service, record }: Instance, statu
   }
   if (report.state?.lineage === writer.set.lineage && report.state.generation <= writer.set.generation) repairRefusal(state, writer, report);
   else if (report.state !== undefined) compareWithDisk(state, writer, report.state);
+  else if (writer.set.rolledBackIn !== undefined && report.problem?.code === "outdated") {
+    // The owner has chosen a state from before the volumes got snapshots, so they are converted again.
+    updateSet(state, writer, { from: undefined, address: undefined, snapshots: [] });
+  }
 }
 
 /** In two cases the agent refuses every launch, although the set has the newest data. */
 function repairRefusal(state: State, writer: Writer, { state: found, snapshots }: CopyReport): void {
   const { generation, from = "latest", transfer } = writer.set;
   if (!isVerified(state, writer)) return;
+  // The owner has chosen a state in which the set was an empty copy, so the other choice is offered again.
+  const isEmptyCopy = found!.role === "copy" && snapshots.length === 0;
+  if (isEmptyCopy && writer.set.rolledBackIn !== undefined && writer.set.copies.some((copy) => copy.snapshots.length > 0))
+    return noteRollback(state, writer);
   // A handover had taken effect when etcd was backed up or a removal interrupted it.
   const isHandedOver = found!.generation === generation && found!.role === "copy";
   const lacksSnapshot = found!.generation < generation && from !== "latest" && !snapshots.includes(from);

@@ -1,5 +1,5 @@
 /** Changes the records of an index as decision.ts has decided, with one function for each outcome (21.7). */
-import { compareSnapshots } from "../../../../../core/model/volumes/copy-tasks.ts";
+import { compareSnapshots, generationOf, latestOf, type SnapshotId } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { sameContent } from "../../../../../util/base/same-content.ts";
 import { wantsCopy } from "../../../definitions/durability.ts";
 import { forgetInstance } from "../../instances/instances.ts";
@@ -142,6 +142,9 @@ function verify(state: State, service: Service, recorded: Writer, found: FoundSe
     awaitedAgents: undefined,
     chosenIn: undefined,
     acceptance: undefined,
+    // The owner may have chosen since. Otherwise the agent refuses again.
+    isRolledBack: undefined,
+    reached: reachedAfterRestore(state, recorded, found?.token ?? recorded.token),
     isUnlisted: (found === undefined && !state.copies.inventory.hasListed(recorded.agentId, recorded.serviceId)) || undefined,
     // The backup may lack later launches, so their leases and serials are unknown.
     launch: isRunning ? launch : undefined,
@@ -160,6 +163,15 @@ function verify(state: State, service: Service, recorded: Writer, found: FoundSe
   // `replaceOrphans` skips undecided indexes, so the service needs another review.
   state.dirty.add(service);
   return state.copies.writers.get(writer.token)!;
+}
+
+/** The newest snapshot that a listed set must have had (21.15). A set that is not listed may have been dissolved. */
+function reachedAfterRestore(state: State, recorded: Writer, token: string): SnapshotId | undefined {
+  const sets = listedSetsOf(state, recorded);
+  const own = sets.find((set) => set.token === token);
+  if (own?.state.role !== "writer") return undefined;
+  const copied = sets.flatMap((set) => (set.state.role === "copy" ? set.snapshots : []));
+  return latestOf([token === recorded.token ? recorded.set.reached : undefined, ...copied.filter((id) => generationOf(id) === own.state.generation)]);
 }
 
 function promoteFound(state: State, service: Service, old: Writer, found: FoundSet, changes: Partial<SetRecord>): Writer {

@@ -40,7 +40,7 @@ export function isLaunchHeld(state: State, { volumes }: Service, index: number):
   const writer = volumes.get(index);
   if (awaitsInventory(state, writer)) return true;
   if (!isWriter(writer)) return false;
-  if (writer.set.isGone === true || rivalsOf(state, writer).length > 0) return true;
+  if (writer.set.isGone === true || writer.set.isRolledBack === true || rivalsOf(state, writer).length > 0) return true;
   return isTransferring(writer) && ["fencing", "stopping", "handover"].includes(writer.set.transfer!.stage);
 }
 

@@ -109,6 +109,14 @@ export class CopyCluster extends SimulatedCluster {
     this.run(0);
   }
 
+  /** Saves the contents of the host's volumes. The result returns them to that state, and empties those that were created since. */
+  saveDisk(agent: ScriptedAgent): () => void {
+    const ids = (): string[] => agent.total.volumes().map(({ traits }) => traits.volume!.id);
+    const image = new Map(ids().map((id) => [id, structuredClone(this.sets.get(id))]));
+    const empty = { state: undefined, writes: 0, snapshots: new Map() };
+    return () => ids().forEach((id) => Object.assign(this.sets.get(id) ?? {}, structuredClone({ ...empty, ...image.get(id) })));
+  }
+
   runUntil(isDone: () => boolean, limitMs: number = 5 * MINUTE): number {
     const start = this.now;
     while (!isDone()) {
@@ -236,7 +244,7 @@ export class CopyCluster extends SimulatedCluster {
     return true;
   }
 
-  #fetch(task: SimulatedTask, { source, lineage, generation, action, leaseSerial }): string | CopyProblem {
+  #fetch(task: SimulatedTask, { source, lineage, generation, action, leaseSerial, reached }): string | CopyProblem {
     const [set, writer] = [this.setOf(task), this.sets.get(source.volumeId)];
     if (!task.agent.isReachable || !this.agentOn(source.agentId).isReachable) return UNREACHABLE;
     if (
@@ -250,7 +258,7 @@ export class CopyCluster extends SimulatedCluster {
     if (action === "handover" && this.handoverFails === "before") return UNREACHABLE;
     const target = { agentId: task.agent.id, volumeId: task.resources.volumes()[0]!.traits.volume!.id };
     const purpose = action === "follow" ? "round" : action;
-    const request = { purpose, source, target, lineage, generation, leaseSerial, snapshots: historyOf(storedSet(set)!) };
+    const request = { purpose, source, target, lineage, generation, leaseSerial, reached, snapshots: historyOf(storedSet(set)!) };
     const isInUse = action === "handover" && this.tasksWith("write").some((each) => this.setOf(each) === writer && !this.halted.has(each));
     const snapshot = offer(writer, request, isInUse, this.now + this.skewMs);
     if (typeof snapshot !== "string") return snapshot;

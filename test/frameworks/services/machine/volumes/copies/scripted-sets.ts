@@ -1,6 +1,7 @@
 /** The volume sets of scripted agents. The decisions are the agents' own, from `src/core/copies`. The data of a set is a number. */
 import { admitReceiver, admitSeal, admitWrite } from "../../../../../../src/core/copies/admission.ts";
-import { beforeReceiving, surplusOf, withReplaced } from "../../../../../../src/core/copies/retention.ts";
+import { beforeReceiving, replacedAfterRollback, surplusOf, withReplaced } from "../../../../../../src/core/copies/retention.ts";
+import { positionOf } from "../../../../../../src/core/copies/rollback.ts";
 import { afterRound, checkOffer, parentFor, serviceFor } from "../../../../../../src/core/copies/serving.ts";
 import {
   ancestryAfter,
@@ -44,7 +45,13 @@ export function beginWriting(set: ScriptedSet, instruction, wall: number, seeded
     set.writes = set.snapshots.get(admission.snapshot)!;
     set.state = { ...writer, replaced, began: admission.snapshot, ancestry: ancestryAfter(state, generation, admission.snapshot) };
   } else if (admission.kind === "raise") {
-    set.state = { ...set.state, ...writer, began: undefined, leaseSerial: undefined, ancestry: ancestryAfter(set.state!, generation) };
+    set.state = {
+      ...set.state,
+      ...writer,
+      began: undefined,
+      leaseSerial: undefined,
+      ancestry: ancestryAfter(set.state!, generation, positionOf(storedSet(set)!)),
+    };
   } else set.state = { ...set.state, ...writer };
   prune(set, wall);
   if (dissolve === true) {
@@ -59,7 +66,8 @@ export function becomeCopy(set: ScriptedSet, instruction): CopyProblem | undefin
   if (refusal !== undefined) return refusal.problem;
   const { lineage, generation, name = set.state?.name, keep = set.state?.keep } = instruction;
   const handedOver = set.state?.generation === generation ? set.state.handedOver : undefined;
-  set.state = { ...set.state, lineage, generation, role: "copy", name, keep, handedOver };
+  const replaced = set.state && replacedAfterRollback(storedSet(set)!, instruction.rolledBackIn);
+  set.state = { ...set.state, lineage, generation, role: "copy", name, keep, handedOver, replaced };
   return undefined;
 }
 
@@ -89,7 +97,7 @@ export function offer(source: ScriptedSet, request, isInUse: boolean, wall: numb
       ancestry: ancestryOf(stored.state),
     };
   } else {
-    source.state = afterRound(stored.state, request, snapshot, parentFor(stored, request));
+    source.state = afterRound(stored, request, snapshot, parentFor(stored, request));
     prune(source, wall);
   }
   return snapshot;
