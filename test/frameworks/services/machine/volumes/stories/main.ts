@@ -86,7 +86,7 @@ function describe(world): string {
     return `${agent.id}${condition}${agent.isDraining ? "(drained)" : ""}: ${sets.join("+")}`;
   });
   const [view, { queries }] = [world.service(), world.machine];
-  const { host, copies = [], transfer, doubt } = view?.copies?.[0] ?? {};
+  const { host, copies = [], transfer, doubt } = view?.copies?.find(({ index }) => index === world.index) ?? {};
   const kept = queries.removals("/web").flatMap(({ version }) => queries.removal("/web", version).volumes.map((volume) => volume.host));
   const running = world.tasksWith("write").map(({ agent }) => agent.id);
   const record = `record: ${host}, copies [${copies.map((copy) => `${copy.host} ${copy.state}`).join(", ")}], kept [${kept.join(", ")}]`;

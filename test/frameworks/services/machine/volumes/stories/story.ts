@@ -9,6 +9,8 @@ import { Violation, World } from "./world.ts";
 type Step = readonly [action: string, choice: number, seconds: number];
 
 export interface Story extends Setup {
+  /** etcd is backed up before the service is applied. */
+  readonly hasEarlyBackup?: boolean;
   readonly steps: readonly Step[];
 }
 
@@ -16,6 +18,7 @@ interface Scene {
   readonly world: World;
   readonly user: User;
   restore?: () => void;
+  restoreMachines?: Map<unknown, (withMemory: boolean) => void>;
 }
 
 const hostOf = (world: World, choice: number) => world.agents[choice % 4]!;
@@ -31,6 +34,11 @@ const command = (act: (user: User, choice: number) => unknown) => (scene: Scene,
 const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choice: number) => unknown]> = {
   "back up etcd": [0, (scene) => (scene.restore = scene.world.backUp())],
   "restore etcd": [0, restoreEtcd],
+  "apply again": [0, ({ world, user }) => user.attempt(() => applyAgain(world, user))],
+  "turn to an index": [0, ({ world }, choice) => (world.index = choice % world.indexes.length)],
+  "save the machines": [0, (scene) => (scene.restoreMachines = new Map(scene.world.agents.map((agent) => [agent, scene.world.saveMachine(agent)])))],
+  "restore the writer's machine": [0, (scene, choice) => restoreMachine(scene, writerOf(scene.world), choice)],
+  "restore a copy's machine": [0, (scene, choice) => restoreMachine(scene, copyOf(scene.world, choice), choice)],
   "switch off": [2, ({ world }, choice) => world.switchOff(hostOf(world, choice))],
   "switch off the writer": [5, ({ world }) => world.switchOff(writerOf(world))],
   "switch off a copy": [4, ({ world }, choice) => world.switchOff(copyOf(world, choice))],
@@ -102,12 +110,35 @@ export function storyOf(seed: number): Story {
   const steps = below(4) === 0 ? [...OUTLINES[below(OUTLINES.length)]!.flatMap(varied), ...some(below(4))] : free();
   const setup = { recoversAutomatically: below(4) === 0, hasBackups: below(4) === 0 };
   // The copy then has an hour of history that no later copy can have.
-  return { ...setup, steps: below(3) === 0 ? [step("wait an hour", 0), ...steps] : steps };
+  if (below(3) === 0) steps.unshift(step("wait an hour", 0));
+
+  /** Inserts the steps somewhere from that position on, and returns the position after them. */
+  const insert = (from: number, ...added: Step[]): number => {
+    const position = from + below(steps.length - from + 1);
+    steps.splice(position, 0, ...added);
+    return position + added.length;
+  };
+  const positionOf = (name: string): number => steps.findIndex(([action]) => action === name);
+  const hasEarlyBackup = below(5) === 0 && positionOf("restore etcd") >= 0;
+  if (hasEarlyBackup) {
+    steps.splice(positionOf("back up etcd"), 1);
+    // No task then shows the earlier data, and with both hosts off no disk does.
+    steps.splice(positionOf("restore etcd"), 0, ...[step("switch off the writer"), step("switch off a copy")].slice(0, below(3)));
+    insert(insert(positionOf("restore etcd") + 1, step("apply again", 12), step("apply again")), step("follow an advice"));
+  }
+  if (below(4) === 0) {
+    const saved = insert(0, step("save the machines", 12));
+    const hosts = pick([["the writer's"], ["the writer's"], ["a copy's"], ["a copy's", "the writer's"]], below(4))!;
+    insert(insert(saved, ...hosts.map((whose) => step(`restore ${whose} machine`))), step("follow an advice"), ...some(below(3)));
+  }
+  const hasSecondIndex = below(6) === 0;
+  for (let turns = hasSecondIndex ? 3 : 0; turns > 0; turns--) insert(0, step("turn to an index", 0));
+  return { ...setup, hasEarlyBackup, hasSecondIndex, steps };
 }
 
 /** Returns what has gone wrong, if anything. */
 export function play(story: Story, marks?: Map<string, number>, log?: (step: string, world: World, user: User) => void): string | undefined {
-  const world = new World(marks);
+  const world = new World(marks, story.hasSecondIndex === true ? 2 : 1);
   const user = new User(world, story);
   const scene: Scene = { world, user };
   const run = (name: string, act: () => unknown, seconds: number): void => {
@@ -119,6 +150,7 @@ export function play(story: Story, marks?: Map<string, number>, log?: (step: str
     }
   };
   try {
+    if (story.hasEarlyBackup === true) scene.restore = world.backUp();
     run("apply", () => user.define(), 3);
     for (const [action, choice, seconds] of story.steps)
       run(`${action} (${choice}), ${seconds} s`, () => ACTIONS[action]![1](scene, choice), seconds);
@@ -137,7 +169,9 @@ export function reduce(story: Story, fault: string): Story {
   const isRed = (candidate: Story): boolean => play(candidate)?.split("\n")[0] === fault.split("\n")[0];
   const candidates = [
     ...story.steps.map((_, position) => ({ ...story, steps: story.steps.toSpliced(position, 1) })),
-    ...(["recoversAutomatically", "hasBackups"] as const).filter((key) => story[key]).map((key) => ({ ...story, [key]: false })),
+    ...(["recoversAutomatically", "hasBackups", "hasSecondIndex", "hasEarlyBackup"] as const)
+      .filter((key) => story[key])
+      .map((key) => ({ ...story, [key]: false })),
   ];
   const smaller = candidates.find(isRed);
   return smaller === undefined ? story : reduce(smaller, fault);
@@ -147,10 +181,11 @@ export function reduce(story: Story, fault: string): Story {
 function finish({ world, user }: Scene, run: (name: string, act: () => unknown, seconds: number) => void): void {
   const isWell = (): boolean => {
     const view = world.machine.isReconciled ? world.service() : undefined;
+    if (view?.copies === undefined || view.counts.ready === 0 || view.counts.ready !== view.desired) return false;
     // A running instance and its copy can look well while the inventory still waits. That wait must end too.
-    if (view?.copies?.[0]?.doubt !== undefined) return false;
-    const [best] = view?.copies?.[0]?.copies ?? [];
-    return view?.counts.ready === 1 && view.copies?.[0]?.hostState === "up" && best?.state === "current" && best.isUnreachable !== true;
+    return view.copies.every(
+      ({ doubt, hostState, copies: [best] }) => doubt === undefined && hostState === "up" && best?.state === "current" && best.isUnreachable !== true,
+    );
   };
   const repair = (): void => {
     world.crashAfter(Infinity);
@@ -159,21 +194,20 @@ function finish({ world, user }: Scene, run: (name: string, act: () => unknown, 
     endDrains(world);
   };
   const adviseToContinue = (round: number): void => {
-    world.mayChangeLineage ||= world.service() === undefined;
-    if (world.service() === undefined) return user.define();
+    if (world.service() === undefined) return applyAgain(world, user);
     const advice = user.advice.filter((text) => !/data (purge|restore kept)/.test(text));
     const harmless = advice.filter((text) => !text.includes("data wipe"));
-    user.follow(pick(harmless.length > 0 && round < 6 ? harmless : advice, round));
+    user.follow(pick(harmless.length > 0 && round < 6 * world.indexes.length ? harmless : advice, round));
   };
   run("end all faults", repair, 6);
   for (let round = 0; !isWell(); round++) {
-    if (round === 12) throw new Violation("I74", "the advice does not lead to a ready instance with a current copy");
+    if (round === 12 * world.indexes.length) throw new Violation("I74", "the advice does not lead to a ready instance with a current copy");
     run("wait", () => {}, round < 2 ? 6 : 40);
     if (round >= 2 && !isWell()) run("follow the advice", () => user.attempt(() => adviseToContinue(round)), 3);
   }
-  const lineage = world.recorded!.set!.lineage;
+  const lineages = world.machine.command(world.now, (state) => Array.from(state.services.get("/web")!.volumes.values(), ({ set }) => set!.lineage));
   const isShown = (id: string) => (state) => state.copies.writers.has(id.slice(0, -2)) || state.volumes.releases.has(id.slice(0, -2));
-  const hidden = world.volumes.filter(({ id, set }) => set.state?.lineage === lineage && !world.machine.command(world.now, isShown(id)));
+  const hidden = world.volumes.filter(({ id, set }) => lineages.includes(set.state?.lineage) && !world.machine.command(world.now, isShown(id)));
   if (hidden.length > 0) throw new Violation("I72", "a volume of the instance's data is neither used nor shown");
 }
 
@@ -181,8 +215,19 @@ function restoreEtcd({ world, restore }: Scene): void {
   if (restore === undefined) return;
   world.mark("a restore of etcd");
   restore();
-  // An index of which the backup knows no data gets empty volumes (I65).
-  world.mayChangeLineage ||= world.recorded?.set === undefined;
+  world.noteRestoreOfEtcd();
+}
+
+function applyAgain(world: World, user: User): void {
+  if (world.service() !== undefined) return;
+  world.mayChangeLineage = true;
+  user.define();
+}
+
+function restoreMachine({ world, restoreMachines }: Scene, agent, choice: number): void {
+  if (restoreMachines === undefined || world.lost.has(agent)) return;
+  restoreMachines.get(agent)!(choice % 3 === 0);
+  if (choice < 15) world.switchOn(agent);
 }
 
 /** The hosts in contact lose power, and the others return. */

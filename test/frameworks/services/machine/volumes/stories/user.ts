@@ -11,6 +11,7 @@ import { HOURLY, Violation, type World } from "./world.ts";
 export interface Setup {
   readonly recoversAutomatically: boolean;
   readonly hasBackups: boolean;
+  readonly hasSecondIndex?: boolean;
 }
 
 const BACKUP = { repository: "s3:https://s3.example/bucket", secrets: { password: "key", accessKeyId: "key", secretAccessKey: "key" } };
@@ -32,6 +33,7 @@ export class User {
     const lease = recoversAutomatically && { onHostLoss: "recover", leaseSeconds: 20 };
     if (hasBackups) this.#world.command((state) => putSecret(state, "", "key", Buffer.from("key")));
     this.#world.define({
+      instances: this.#world.indexes.length,
       durability: { copies: 1, everySeconds: 10, keep: { hourly: HOURLY, daily: 1 }, ...lease, ...(hasBackups && { backup: BACKUP }) },
     });
   }
@@ -48,11 +50,15 @@ export class User {
   }
 
   get #view() {
-    return this.#world.service()?.copies?.[0];
+    return this.#world.service()?.copies?.find(({ index }) => index === this.#world.index);
+  }
+
+  get #volume() {
+    return this.#view && this.#world.machine.queries.volumes("/web").find(({ index }) => index === this.#world.index);
   }
 
   move(to?: string): void {
-    this.#world.move({ to });
+    this.#world.move({ index: this.#world.index, to });
   }
 
   /** It makes the statement only after it has switched the host off. */
@@ -60,21 +66,21 @@ export class User {
     const view = this.#view;
     if (view === undefined || view.hostState === "up") return;
     this.#switchOff([view.host]);
-    this.#world.recover({ isHostOff: true });
+    this.#world.recover({ index: this.#world.index, isHostOff: true });
   }
 
   rewind(choice: number): void {
-    const snapshot = this.#view && pick(this.#world.view().snapshots!, choice);
-    if (snapshot !== undefined && this.#rewindsLeft-- > 0) this.#world.recover({ from: snapshot.id });
+    const snapshot = this.#view && pick(this.#world.view(this.#world.index).snapshots!, choice);
+    if (snapshot !== undefined && this.#rewindsLeft-- > 0) this.#world.recover({ index: this.#world.index, from: snapshot.id });
   }
 
   stage(): void {
-    this.#world.recover({ as: "/staging" });
+    this.#world.recover({ index: this.#world.index, as: "/staging" });
   }
 
   wipe(keeps: boolean): void {
     const world = this.#world;
-    const [volume] = this.#view === undefined ? [] : world.machine.queries.volumes("/web");
+    const volume = this.#volume;
     if (volume === undefined) return;
     const ids = idsOf(world.recorded);
     this.#change((state) => volumeCommands.wipe(state, "/web", volume.persistenceId, { keeps }), keeps ? [] : ids);
@@ -82,8 +88,9 @@ export class User {
 
   /** With `force`, it first switches off a host that is out of contact. */
   switchBack(version: string | undefined, force: boolean): void {
-    const view = this.#view;
     if (version === undefined) return;
+    this.#world.index = this.#kept(version)[0]?.index ?? 0;
+    const view = this.#view;
     if (force && view !== undefined && view.hostState !== "up") this.#switchOff([view.host]);
     const [kept] = this.#kept(version);
     this.#change((state) => volumeCommands.switchVolumes(state, "/web", version, { force }));
@@ -91,38 +98,40 @@ export class User {
   }
 
   purge(version: string | undefined): void {
-    if (version !== undefined) this.#change((state) => volumeCommands.purge(state, "/web", version), this.#kept(version).flatMap(idsOf));
+    if (version !== undefined) this.#change((state) => volumeCommands.purge(state, "/web", version), this.#kept(version).flatMap(idsOf), true);
   }
 
   purgeCopy(host: string | undefined): void {
     const copy = this.#world.recorded?.set?.copies.find((each) => each.host === host);
-    if (copy !== undefined) this.#change((state) => purgeCopy(state, "/web", 0, host!), idsOf(copy));
+    if (copy !== undefined) this.#change((state) => purgeCopy(state, "/web", this.#world.index, host!), idsOf(copy));
   }
 
   /** The volumes expire after the retention. */
   remove(): void {
-    if (this.#view !== undefined) this.#change((state) => commands.remove(state, "/web", { force: true }), idsOf(this.#world.recorded));
+    if (this.#view === undefined) return;
+    const ids = this.#world.machine.command(this.#world.now, (state) => [...state.services.get("/web")!.volumes.values()].flatMap(idsOf));
+    this.#change((state) => commands.remove(state, "/web", { force: true }), ids, true);
   }
 
   restoreRemoved(version: string | undefined): void {
     if (version === undefined) return;
-    const [kept] = this.#kept(version);
-    this.#change((state) => volumeCommands.restore(state, "/web", version, {}));
-    for (const id of idsOf(kept)) this.#world.requested.delete(id);
-    if (kept?.set?.replacedBy !== undefined) this.#world.stateLoss(kept.set.lineage);
+    const kept = this.#kept(version);
+    this.#change((state) => volumeCommands.restore(state, "/web", version, {}), [], true);
+    for (const id of kept.flatMap(idsOf)) this.#world.requested.delete(id);
+    for (const { set } of kept) if (set?.replacedBy !== undefined) this.#world.stateLoss(set.lineage);
   }
 
   importFiles(): void {
-    const [volume] = this.#view === undefined ? [] : this.#world.machine.queries.volumes("/web");
+    const volume = this.#volume;
     if (volume !== undefined) this.#world.command((state) => volumeCommands.beginImport(state, "/web", volume.persistenceId));
   }
 
   backUp(): void {
-    this.#world.command((state) => requestBackup(state, "/web", 0));
+    this.#world.command((state) => requestBackup(state, "/web", this.#world.index));
   }
 
   restoreBackup(): void {
-    if (this.#world.backedUp !== undefined) this.#change((state) => restoreBackup(state, "/web", 0, "latest", {}));
+    if (this.#world.backedUp !== undefined) this.#change((state) => restoreBackup(state, "/web", this.#world.index, "latest", {}));
   }
 
   /** A script for release 0.5.0 makes no statement about silent hosts. */
@@ -151,14 +160,15 @@ export class User {
     const [, command, rest = ""] = /mesarch data (accept|restore \w+|wipe|purge) \/web(.*)/.exec(sentence ?? "") ?? [];
     if (command === undefined) return;
     const world = this.#world;
+    world.index = Number(/(?:^|--index) (\d)\b/.exec(rest)?.[1] ?? world.index);
     const isHostOff = rest.includes("--host-is-off");
     const named = /switch (.*?) off/.exec(sentence!)?.[1]?.match(/agent\d/g) ?? [];
     if (isHostOff) this.#switchOff(named.length > 0 ? named : world.agents.flatMap(({ id, isReachable }) => (isReachable ? [] : [id])));
     world.mark(`the advice to run data ${command}`);
     if (command === "accept") return this.#accept(isHostOff, sentence!.includes("without any later writes"));
-    if (command === "restore copy") return void world.recover({ isHostOff });
+    if (command === "restore copy") return void world.recover({ index: world.index, isHostOff });
     if (command === "restore kept") return this.switchBack(/\S+Z/.exec(rest)![0], false);
-    if (command === "restore backup") return this.#change((state) => cancelRestore(state, "/web", 0, {}));
+    if (command === "restore backup") return this.#change((state) => cancelRestore(state, "/web", this.#world.index, {}));
     if (command === "purge" && rest.includes("--copy")) return this.purgeCopy(/--copy (\S+)/.exec(rest)![1]);
     if (command === "purge") return this.#purgeDiverged();
     if (command !== "wipe") return;
@@ -169,7 +179,7 @@ export class User {
   #accept(isHostOff: boolean, namesLoss: boolean): void {
     const lineage = this.#world.recorded?.set?.lineage;
     const accept = (state) => {
-      const accepted = volumeCommands.accept(state, "/web", 0, { isHostOff });
+      const accepted = volumeCommands.accept(state, "/web", this.#world.index, { isHostOff });
       if (namesLoss) this.#world.stateLoss(lineage);
       return accepted;
     };
@@ -198,10 +208,10 @@ export class User {
   }
 
   /** Runs a command that may give the index other data, or destroy these volumes. It has effect even if its reply is lost. */
-  #change(run, destroyed: readonly string[] = []): void {
+  #change(run, destroyed: readonly string[] = [], isForAll: boolean = false): void {
     this.#world.command((state) => {
       run(state);
-      this.#world.mayChangeLineage = true;
+      this.#world.noteChoice(isForAll);
       for (const id of destroyed) this.#world.requested.add(id);
     });
   }

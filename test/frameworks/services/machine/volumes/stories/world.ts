@@ -24,6 +24,17 @@ interface Volume {
   readonly set: ScriptedSet;
 }
 
+interface IndexFacts {
+  lineage?: string;
+  /** Set by the commands that give the index other data. */
+  mayChangeLineage: boolean;
+  /** The instances that were launched on data which the user had asked for, in that order. */
+  readonly requestedLaunches: SimulatedTask[];
+  /** Its volumes of which the restored backup knows nothing, until the user chooses data for it. */
+  forgotten: Volume[];
+  servesEmpty?: boolean;
+}
+
 export class World extends CopyCluster {
   readonly tree = new Writes();
   /** The hosts without power, and those of them that never return. */
@@ -34,26 +45,27 @@ export class World extends CopyCluster {
   /** By lineage: its latest write, and the generation after which a loss of writes has been stated. */
   readonly latest = new Map<string, number>();
   readonly #statedAfter = new Map<string, number>();
-  /** Set by the commands that give an index other data. */
-  mayChangeLineage = true;
+  readonly indexes: IndexFacts[];
+  /** The index that the user and the faults are concerned with. */
+  index = 0;
   /** The data of the latest backup of the volume. */
   backedUp: number | undefined;
   /** How often each situation has occurred. */
   readonly marks: Map<string, number>;
   readonly #started = new Set<SimulatedTask>();
-  /** The instances that were launched on data which the user had asked for, in that order. */
-  readonly #requestedLaunches: SimulatedTask[] = [];
+  readonly #returnedAt = new Map<ScriptedAgent, number>();
   readonly #cutSince = new Map<ScriptedAgent, number>();
-  #lineage: string | undefined;
+  #wasMachineRestored = false;
   #volumes: Volume[] = [];
   #totals: unknown[] = [];
   /** What the last check found, and no user has given up. */
   #promised: { data: number[]; hours: string[] } = { data: [], hours: [] };
 
-  constructor(marks: Map<string, number> = new Map()) {
+  constructor(marks: Map<string, number> = new Map(), instances: number = 1) {
     super(4, SETTINGS, { watchHosts: true });
     this.marks = marks;
-    this.onStep = () => this.#noteStatedLoss();
+    this.indexes = Array.from({ length: instances }, () => ({ mayChangeLineage: true, requestedLaunches: [], forgotten: [] }));
+    this.onStep = () => this.#records.forEach(({ set }) => this.#noteStatedLoss(set));
   }
 
   mark(name: string): void {
@@ -62,7 +74,58 @@ export class World extends CopyCluster {
 
   /** The record of the index. Only the checks read it: the user knows what the commands show. */
   get recorded() {
-    return this.machine.command(this.now, (state) => state.services.get("/web")?.volumes.get(0));
+    return this.#records.get(this.index);
+  }
+
+  get #records() {
+    return this.machine.command(this.now, (state) => state.services.get("/web")?.volumes) ?? new Map();
+  }
+
+  /** For all indexes. */
+  set mayChangeLineage(value: boolean) {
+    for (const facts of this.indexes) facts.mayChangeLineage = value;
+  }
+
+  /** The user has chosen data for the index, or for all of them. */
+  noteChoice(isForAll: boolean): void {
+    for (const facts of isForAll ? this.indexes : [this.indexes[this.index]!]) Object.assign(facts, { mayChangeLineage: true, forgotten: [] });
+  }
+
+  /** An index of which the backup knows no data gets empty volumes (I65). */
+  noteRestoreOfEtcd(): void {
+    const isRecorded = ({ id, set }: Volume): boolean =>
+      this.machine.command(
+        this.now,
+        ({ copies, volumes }) => copies.byLineage.get(set.state!.lineage).size > 0 || volumes.releases.has(id.slice(0, -2)),
+      );
+    for (const [index, facts] of this.indexes.entries()) {
+      const record = this.#records.get(index);
+      facts.mayChangeLineage ||= record?.set === undefined;
+      const own = this.volumes.filter(({ set }) => set.state?.name?.startsWith(`/web ${index}`));
+      Object.assign(facts, { forgotten: record === undefined ? own.filter((volume) => !isRecorded(volume)) : [], servesEmpty: false });
+    }
+  }
+
+  /** The result returns the host to this moment. It keeps running if `withMemory` is set, and its tasks are still the same. */
+  saveMachine(agent: ScriptedAgent): (withMemory: boolean) => void {
+    const tasks = (): string =>
+      this.liveTasks()
+        .flatMap((task) => (task.agent === agent ? [task.id, task.status.state] : []))
+        .join();
+    const [restoreDisk, savedTasks] = [this.saveDisk(agent), tasks()];
+    return (withMemory) => {
+      if (!withMemory || tasks() !== savedTasks) this.switchOff(agent);
+      restoreDisk();
+      this.#wasMachineRestored = true;
+      this.mark(this.off.has(agent) ? "a restored machine" : "a machine restored with its memory");
+      // Nothing can notice the loss of writes that no other disk has.
+      for (const [lineage, latest] of this.latest) {
+        const left = this.volumes.flatMap(({ set }) => (set.state?.lineage === lineage ? dataOf(set) : []));
+        this.latest.set(lineage, Math.max(0, ...left.filter((data) => this.tree.contains(latest, data))));
+      }
+      for (const facts of this.indexes) facts.forgotten = facts.forgotten.filter(({ set }) => set.state !== undefined);
+      this.#promised = this.#inventory((volume) => !this.requested.has(volume.id));
+    };
   }
 
   /** The user has been told that the next generation of this data may lack writes. */
@@ -86,6 +149,7 @@ export class World extends CopyCluster {
     if (this.lost.has(agent)) return;
     this.off.delete(agent);
     this.#cutSince.delete(agent);
+    if (!agent.isReachable) this.#returnedAt.set(agent, this.now);
     this.setReachable(agent, true);
   }
 
@@ -139,7 +203,8 @@ export class World extends CopyCluster {
   override onLaunch(task: SimulatedTask): void {
     super.onLaunch(task);
     if (!this.isInstance(task) || task.env["MARATHON_APP_ID"] !== "/web") return;
-    if (this.mayChangeLineage || instructionIn(task).lineage === this.#lineage) this.#requestedLaunches.push(task);
+    const facts = this.indexes[indexOf(task)]!;
+    if (facts.mayChangeLineage || instructionIn(task).lineage === facts.lineage) facts.requestedLaunches.push(task);
   }
 
   override settle(): void {
@@ -151,6 +216,7 @@ export class World extends CopyCluster {
   protected override step(): void {
     this.#endLeases();
     super.step();
+    this.indexes.forEach((facts, index) => this.#checkTraffic(facts, index));
     for (const task of this.liveTasks()) if (isBackupTaskId(task.id) && task.status.state === TaskState.TASK_RUNNING) this.#runRestic(task);
   }
 
@@ -176,22 +242,37 @@ export class World extends CopyCluster {
       if (!isStated && !wasPurged) throw new Violation("I69", "an instance starts on old data, and no loss was stated");
       this.mark(isStated ? "a start after a stated loss" : "a start on older data, because the user had destroyed the newest");
     }
-    if (task.env["MARATHON_APP_ID"] !== "/web" || lineage === this.#lineage) return;
-    if (this.#wasOvertaken(task)) return this.mark("exemption from I65: a launch from before a wipe starts late");
-    if (!this.mayChangeLineage) throw new Violation("I65", "an instance starts on other data without a request");
-    this.#lineage = lineage;
-    this.mayChangeLineage = lineage !== this.recorded?.set?.lineage;
+    const facts = this.indexes[indexOf(task)]!;
+    if (task.env["MARATHON_APP_ID"] !== "/web" || lineage === facts.lineage) return;
+    if (this.#wasOvertaken(task, facts)) return this.mark("exemption from I65: a launch from before a wipe starts late");
+    if (!facts.mayChangeLineage) throw new Violation("I65", "an instance starts on other data without a request");
+    facts.lineage = lineage;
+    facts.mayChangeLineage = lineage !== this.#records.get(indexOf(task))?.set?.lineage;
+  }
+
+  /** An empty volume gets no traffic beside earlier data. If that data appears later, the status must show it (21.14). */
+  #checkTraffic(facts: IndexFacts, index: number): void {
+    if (facts.forgotten.length === 0 || !this.machine.isReconciled || !this.#records.has(index)) return;
+    if (!this.instances().some((instance) => instance.index === index && instance.isReady)) return;
+    const isFound = ({ id, agent }: Volume): boolean =>
+      agent.isReachable && this.now >= (this.#returnedAt.get(agent) ?? 0) + 2 * SECOND && this.#volumes.some((each) => each.id === id);
+    if (facts.forgotten.some(isFound)) {
+      if (facts.servesEmpty !== true) throw new Violation("I65", "an empty volume gets traffic, although a host in contact has the data");
+      const isShown = this.service().notices!.some(({ code, indexes }) => code === "volume_found" && indexes.includes(index));
+      if (!isShown) throw new Violation("I65", "an empty volume serves, and nothing names the data that was found");
+      this.mark("data that is found beside a serving volume");
+    }
+    facts.servesEmpty = true;
   }
 
   /** Nothing can recall a launch from a host that is out of contact (21.7). The index must still continue with the later data. */
-  #wasOvertaken(task: SimulatedTask): boolean {
-    const position = this.#requestedLaunches.indexOf(task);
-    return position >= 0 && this.#requestedLaunches.slice(position + 1).some((later) => this.#started.has(later));
+  #wasOvertaken(task: SimulatedTask, { requestedLaunches }: IndexFacts): boolean {
+    const position = requestedLaunches.indexOf(task);
+    return position >= 0 && requestedLaunches.slice(position + 1).some((later) => this.#started.has(later));
   }
 
   /** A recovery shows its lost interval as soon as it has begun its generation. */
-  #noteStatedLoss(): void {
-    const set = this.recorded?.set;
+  #noteStatedLoss(set): void {
     if (set?.transfer?.stage !== "starting" || set.transfer.lost === undefined || set.from === undefined) return;
     if (!this.#statedAfter.has(set.lineage)) this.#statedAfter.set(set.lineage, set.generation - 1);
   }
@@ -242,6 +323,10 @@ export class World extends CopyCluster {
 
   /** Finds what the deletion of snapshots has lost, too. */
   #checkDisks(): void {
+    if (this.#records.values().some(({ set }) => set?.isRolledBack)) {
+      if (!this.#wasMachineRestored) throw new Violation("I74", "an index is held as rolled back, although no machine was restored");
+      this.mark("a writer that is held as rolled back");
+    }
     const given = [...this.requested].flatMap((id) => (this.sets.has(id) ? [{ id, set: this.sets.get(id)! }] : []));
     const all = [...this.volumes, ...given];
     if (!this.#promised.data.every((data) => this.has(all, data))) throw new Violation("I72", "the last snapshot with some writes is deleted");
@@ -257,6 +342,10 @@ export class World extends CopyCluster {
     const copies = sets.filter(({ state }) => state!.role === "copy" && state!.source !== undefined);
     return { data: sets.flatMap(dataOf), hours: copies.flatMap(hoursOf) };
   }
+}
+
+function indexOf(task: SimulatedTask): number {
+  return Number.parseInt(instructionIn(task).name.split(" ")[1], 10);
 }
 
 function dataOf(set: ScriptedSet | undefined): number[] {
