@@ -7,7 +7,7 @@ export const EXEMPTIONS = [
   "I47: a request after a restore covers a writer that the backup has as a copy",
   "I49: the agent has not yet checked its repaired disk",
   "I52: a new term does not serve discovery yet",
-  "I65: an empty volume replaces one that the backup lacks, and that no instance has reported",
+  "I65: an empty volume replaces one that the backup lacks, and that no host in contact has",
   "I68: a restore revives an unsealed writer whose successors were all destroyed",
   "I69: a restore revives an unsealed writer whose successors were all destroyed",
   "I70: the clock has jumped on the host that took the snapshot",

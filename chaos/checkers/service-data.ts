@@ -8,6 +8,9 @@ import { volumeOf } from "./volumes.ts";
 
 type Served = EventOf<"volumeServed">;
 
+/** An agent that has just returned needs this long to be asked for its volumes, and to answer. */
+const LISTING_MS = 2_000;
+
 /** Tested: volumes that were set aside, and volumes that followed another in their index. */
 export function serviceData(evidence: Evidence): readonly Verdict[] {
   const tally = new Tally("I65");
@@ -33,7 +36,7 @@ function checkKept(tally: Tally, evidence: Evidence, kept: EventOf<"volumeKept">
 /**
  * `next` is the first use of a volume, and `uses` are the earlier ones in its index. For example, the index has used v, a backup is made,
  * and a wipe gives it w. After a restore, it must use v again, because the wipe is lost. If the backup is older than v, it gets a new volume,
- * which must wait for an acceptance if an instance on w has been reported.
+ * which must wait for an acceptance if a host in contact has w, or an instance on w has been reported.
  */
 function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, uses: readonly Served[], next: Served): void {
   const { service, index, volume } = next.value;
@@ -68,11 +71,13 @@ function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, use
   }
 
   const last = uses.at(-1)!;
-  const laterRequests = [...acceptances, ...evidence.of("restoreAccepted").filter(isInEffect)];
   const wipes = requests.filter(({ value }) => uses.some((use) => value.volumes.includes(use.value.volume)));
-  if (!isLost(last) || [...laterRequests, ...wipes].some(({ seq }) => seq > last.seq)) return;
+  if (!isLost(last) || [...acceptances, ...wipes].some(({ seq }) => seq > last.seq)) return;
+  const isUnrecorded = known.every((use) => familyOf(use) !== familyOf(last));
+  if (isUnrecorded && wasInContact(evidence, last.value.volume, next)) return report(last, "although a host in contact has that one");
+  if (evidence.of("restoreAccepted").some((event) => isInEffect(event) && event.seq > last.seq)) return;
   if (wasReported(evidence, last.value.volume, gaps.at(-1)!.until, volume)) report(last, "although an instance on that one was reported");
-  else tally.exempted("I65: an empty volume replaces one that the backup lacks, and that no instance has reported");
+  else tally.exempted("I65: an empty volume replaces one that the backup lacks, and that no host in contact has");
 }
 
 /** From the first write that a backup lacks, until the framework loads that backup. */
@@ -82,6 +87,16 @@ function lostPeriods(evidence: Evidence): { readonly from: number; readonly unti
     const { restore, firstCommit = restore } = lost;
     return { from: Math.min(firstCommit.t, restore.t), until: lost.servicesLoadedAt };
   });
+}
+
+/** Whether the volume exists, and its agent has answered one leader both before the use, in the framework's current term, and after it. */
+function wasInContact(evidence: Evidence, volume: string, use: Served): boolean {
+  if (evidence.of("volumeRemoved").some(({ value }) => volumeOf(evidence, value.writers[0]!) === volume)) return false;
+  const agent = evidence.of("witnessStart").find(({ value }) => volumeOf(evidence, value.task) === volume)?.value.agent;
+  const term = evidence.of("frameworkTerm").findLast(({ t, value }) => value.framework === "services" && t <= use.t);
+  const contacts = evidence.of("agentContact").filter(({ t, value }) => value.agent === agent && t >= (term?.t ?? Infinity));
+  const before = contacts.findLast(({ t }) => t + LISTING_MS <= use.t);
+  return before !== undefined && contacts.some(({ t, epoch }) => t >= use.t && epoch === before.epoch);
 }
 
 /** Whether the restored framework had learned of an instance on the volume, running or ended, before it launched one on the replacement. */

@@ -82,6 +82,16 @@ test("I65: after a restore, the replacement of a volume that the backup lacks is
   accepted(t, served(launched(reported().observe("restoreAccepted", ACTOR, { framework: "services" })), "w"), "I65");
 });
 
+test("I65: after a restore, an empty volume gets no traffic while a host in contact has the earlier one", (t) => {
+  const restored = (): Story => acrossRestore(calm(), (history) => served(history.running("a").row("a", { volumes: ["v"] }), "v"));
+  const contact = (history: Story): Story => history.observe("agentContact", "master/m1", { agent: "s1" }, { epoch: history.epoch });
+  const inContact = (history: Story): Story => contact(served(contact(history).after(3_000), "w"));
+  rejected(t, inContact(restored()), "I65", /a host in contact has/);
+  rejected(t, inContact(restored().observe("restoreAccepted", ACTOR, { framework: "services" })), "I65", /a host in contact has/);
+  accepted(t, inContact(acceptedByOwner(restored())), "I65");
+  excused(t, contact(served(restored(), "w")), /I65: an empty volume/);
+});
+
 test("I65: an index that has returned to an earlier volume may leave it after a wipe of that one", (t) => {
   const returned = (): Story => served(served(first().restored(1), "w"), "v");
   accepted(t, served(released(returned()), "x"), "I65");

@@ -6,6 +6,8 @@
  *   h2 lists     a writer of generation 2    ->   adopt h2, once h4 has answered
  *   h3 lists     a copy of generation 2
  *   h4           is silent, and may have generation 3, or another lineage
+ *
+ * This folder is frozen. Change it only for two writers, data that is destroyed unasked, or wrong data that is called healthy (CONTRIBUTING.md).
  */
 import { endOfGeneration } from "../../../../../core/copies/ancestry.ts";
 import { compareSnapshots, type SnapshotId } from "../../../../../core/model/volumes/copy-tasks.ts";

@@ -104,12 +104,27 @@ test("21.15 a power cut holds nothing, and a restored copy catches up", (t) => {
   t.deepEqual([cluster.dataOf(), cluster.service().counts.ready, cluster.view().copies[0].state], [cluster.writes, 1, "current"]);
 });
 
-test("21.15 the other services on a restored host start, and one that refills its volumes needs no choice", (t) => {
-  const { cluster, writerHost, restoreWriter, copy, snapshot } = saved({ refillsVolumes: true });
+test("21.15 a restored writer stops no other instance of its service, and no other service on its host", (t) => {
+  const { cluster, writerHost, restoreWriter } = saved({ instances: 2 });
   cluster.apply({ id: "other", constraints: [["hostname", "IS", writerHost.id]] });
+  cluster.run(5 * SECOND);
+  const bystanders = [...cluster.liveTasks("/other"), ...cluster.liveTasks("/web").filter(({ agent }) => agent !== writerHost)];
+  restoreWriter();
+  cluster.run(30 * SECOND);
+  t.deepEqual([cluster.view().isRolledBack, bystanders.map(({ killedAt }) => killedAt)], [true, [undefined, undefined]]);
+  t.regex(
+    serviceProblems(cluster.service(), cluster.now)
+      .map(({ cause }) => cause)
+      .join(),
+    /instance 0 is stopped/,
+  );
+});
+
+test("21.15 a service that refills its volumes needs no choice", (t) => {
+  const { cluster, writerHost, restoreWriter, copy, snapshot } = saved({ refillsVolumes: true });
   reboot(cluster, writerHost, restoreWriter);
   cluster.run(30 * SECOND);
-  t.deepEqual([cluster.service().counts.ready, cluster.service("/other").counts.ready, copy.snapshots.has(snapshot)], [1, 1, true]);
+  t.deepEqual([cluster.service().counts.ready, copy.snapshots.has(snapshot)], [1, true]);
 });
 
 test("21.15 an automatic recovery fetches nothing from a restored writer that returns before its lease has ended", (t) => {

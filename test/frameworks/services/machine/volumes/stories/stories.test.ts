@@ -9,7 +9,13 @@ import { play, storyOf } from "./story.ts";
 test("I65, I67, I69, I72, I74, I82: sixty stories keep the promises about data, and reach the situations that endanger them", (t) => {
   const marks = new Map();
   for (let seed = 1; seed <= 60; seed++) t.is(play(storyOf(seed), marks), undefined, `npm run sim:volumes -- --seed ${seed}`);
-  const expected = ["a restore of etcd", "a start after a stated loss", "a copy destroyed with proof", "the advice to run data accept"];
+  const expected = [
+    "a restore of etcd",
+    "a start after a stated loss",
+    "a copy destroyed with proof",
+    "the advice to run data accept",
+    "a writer that is held as rolled back",
+  ];
   t.deepEqual(
     expected.filter((mark) => !marks.has(mark)),
     [],
