@@ -218,3 +218,22 @@ test("an invalid instruction, one without volumes, and one for an executor are r
   for (const task of tasks) t.like(task, { state: "TASK_ERROR", report: undefined });
   t.is(a.record, undefined);
 });
+
+test("21.15 a writer remembers its last reader, and refuses every task and round if it is behind the instruction", async (t) => {
+  await using world = new MemoryHosts();
+  const { a, b, writer, follower } = await copiedPair(world);
+  const read = { action: "read", volumeId: a.set.volumeId, paths: ["data"] };
+  const { lastRead, snapshot } = (await a.finish(await a.run(read))).report;
+  t.is(lastRead, snapshot);
+  await a.finish(writer);
+  await b.finish(follower);
+  const [reached, before] = [`${lastRead}0`, b.stored];
+  const refused = [
+    await a.run({ ...read, reached }),
+    await a.run({ action: "write", reached }),
+    await b.run({ action: "follow", source: a.set, everySeconds: 60, reached }),
+  ];
+  for (const { report } of refused) t.like(report.problem, { code: "outdated", isRolledBack: true });
+  t.deepEqual(b.stored, before);
+  t.is((await a.run({ action: "write", reached: lastRead })).state, "TASK_RUNNING");
+});

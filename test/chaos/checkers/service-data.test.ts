@@ -83,9 +83,9 @@ test("I65: after a restore, the replacement of a volume that the backup lacks is
 });
 
 test("I65: after a restore, an empty volume gets no traffic while a host in contact has the earlier one", (t) => {
-  const restored = (): Story => acrossRestore(calm(), (history) => served(history.running("a").row("a", { volumes: ["v"] }), "v"));
+  const restored = (): Story => acrossRestore(calm(), (history) => served(history.running("a").row("a", { volumes: ["v"] }), "v").exits("a"));
   const contact = (history: Story): Story => history.observe("agentContact", "master/m1", { agent: "s1" }, { epoch: history.epoch });
-  const inContact = (history: Story): Story => contact(served(contact(history).after(3_000), "w"));
+  const inContact = (history: Story): Story => contact(served(contact(history).after(2_000), "w"));
   rejected(t, inContact(restored()), "I65", /a host in contact has/);
   rejected(t, inContact(restored().observe("restoreAccepted", ACTOR, { framework: "services" })), "I65", /a host in contact has/);
   accepted(t, inContact(acceptedByOwner(restored())), "I65");

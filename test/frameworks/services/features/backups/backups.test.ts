@@ -3,6 +3,7 @@ import test from "ava";
 import { EXIT_STATUS_LABEL, labelOf } from "../../../../../src/core/model/labels.ts";
 import { HOST_RESTIC_LABEL } from "../../../../../src/core/model/images/restic.ts";
 import { ownerOfTask } from "../../../../../src/core/model/access/task-owner.ts";
+import { copyLabel } from "../../../../../src/core/model/volumes/copy-labels.ts";
 import { UploadIndex } from "../../../../../src/core/registry/tables/upload-index.ts";
 import { runToEnd } from "../../../../../src/frameworks/common/steps.ts";
 import { surveyUses } from "../../../../../src/frameworks/services/features/images/uses.ts";
@@ -489,4 +490,26 @@ test("the files of guests may have any owner, so restic restores and saves them 
   t.is(cluster.finish("restore").info.container!.type, ContainerInfo_Type.DOCKER);
   t.is(cluster.finish("backup").info.container!.type, ContainerInfo_Type.DOCKER);
   t.is(cluster.service("/app").counts.running, 1);
+});
+
+test("21.15 a volume that returns to the time before its last backup is neither started nor backed up, until that backup is restored", (t) => {
+  const cluster = BackupCluster.backedUp();
+  const { writerHost } = cluster;
+  const restoreDisk = cluster.saveDisk(writerHost);
+  cluster.command((state) => requestBackup(state, "/web", 0));
+  cluster.run(5 * SECOND);
+  const [task] = cluster.restic("backup");
+  const report = { address: "host:5051", snapshots: [], lastRead: `${instructionIn(task).generation}-${Math.floor(cluster.now)}` };
+  cluster.report(task, { state: TaskState.TASK_FINISHED, labels: { labels: [copyLabel(report)] } });
+  cluster.run(0);
+  cluster.powerOff(writerHost);
+  restoreDisk();
+  cluster.setReachable(writerHost, true);
+  cluster.run(11 * MINUTE);
+  t.deepEqual([cluster.dataOf(), cluster.restic("backup")], [undefined, []]);
+  t.regex(cluster.service().health.reason, /earlier state.* mesarch data backups/);
+  cluster.command((state) => restoreBackup(state, "/web", 0, "latest", {}));
+  cluster.finish("restore");
+  cluster.run(10 * SECOND);
+  t.deepEqual([cluster.service().counts.ready, cluster.machine.queries.removals().length], [1, 1]);
 });
