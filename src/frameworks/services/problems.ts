@@ -88,7 +88,9 @@ function problemOf({ id }: ServiceView, details: Details): Problem {
 }
 
 /** The next step of the problem has that advice. */
-function withoutRecoveryAdvice({ id, health }: ServiceView): string {
+function withoutRecoveryAdvice({ id, health, copies = [] }: ServiceView): string {
+  // Only the choice that loses more writes would be left.
+  if (copies.some(({ isRolledBack }) => isRolledBack)) return health.reason;
   const [first, ...others] = health.reason.split(". ");
   return [first, ...others.filter((sentence) => !sentence.includes(command("data restore copy", id)))].join(". ");
 }

@@ -24,7 +24,7 @@ function reboot(cluster, host, meanwhile = () => {}) {
 
 function assertHeld(t, cluster) {
   t.deepEqual([cluster.dataOf(), cluster.view().isRolledBack], [undefined, true]);
-  t.regex(serviceProblems(cluster.service(), cluster.now)[0].cause, /has returned to an earlier state/);
+  t.regex(serviceProblems(cluster.service(), cluster.now)[0].cause, /has returned to an earlier state.* data restore copy .* data accept/);
 }
 
 const FAULTS = {
