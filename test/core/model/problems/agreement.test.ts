@@ -25,6 +25,7 @@ import { routingProblems } from "../../../../src/frameworks/services/features/ro
 import { declarations } from "../../../../src/telemetry/metrics/instruments.ts";
 import { prometheusName } from "../../../../src/telemetry/metrics/prometheus.ts";
 import { Rig } from "../../../frameworks/services/features/notifications/alerts/rig.ts";
+import { FailedLinks } from "../../../../src/wire/gen/mesarch/v1/links.ts";
 import { CopyCluster } from "../../../frameworks/services/machine/volumes/copies/copy-cluster.ts";
 import { SimulatedCluster } from "../../../frameworks/services/driver.ts";
 import { memoryIo } from "../../../support/fakes/memory-io.ts";
@@ -67,6 +68,16 @@ const SCENES = {
       backup: () => ({ master: "h1", state: "failing", problem: "the copy command failed" }),
     },
     alarm: "an agent has lost its tasks",
+  },
+  "a master and a member of etcd behind a failed link": {
+    kinds: ["link"],
+    cluster: () => new SimulatedCluster(1),
+    leader: {
+      members: MEMBERS.slice(0, 2),
+      links: FailedLinks.fromPartial({
+        links: [{ from: "10.0.0.1", fromName: "h1", to: "10.0.0.2", toName: "h2", failures: [{ kind: "etcd", port: 6052, symptom: "silent" }] }],
+      }),
+    },
   },
   "a database on a lost host": { kinds: ["service", "host", "copy"], cluster: strandedDatabase },
   "a recovered database": { kinds: ["host", "recovery"], cluster: () => after(recoveredDatabase(), (cluster) => cluster.run(20_000)) },

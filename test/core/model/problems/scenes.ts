@@ -18,7 +18,7 @@ export const disk = (path: string, usedPercent: number, more: object = {}) => ({
 export const member = (host: string, downMs?: number) => ({ endpoint: `https://${host}:6052`, healthy: downMs === undefined, error: "", downMs });
 
 /** The leader h1 of a cluster that `setup` has created, with the standbys in `peers`. */
-export function leaderReport(s: Scenario = new Scenario(), { peers = [], members = [member("10.0.0.1")], usedBytes = 1, ...own }: any = {}) {
+export function leaderReport(s: Scenario = new Scenario(), { peers = [], members = [member("10.0.0.1")], usedBytes = 1, links, ...own }: any = {}) {
   const candidates = peers.map(({ master, address }) => ({ record: { master, address } }));
   const loop = { machine: { state: s.state }, epoch: s.state.epoch, committer: { revision: 1, stuckMs: () => 0 } };
   const report = new MasterReport({
@@ -29,6 +29,7 @@ export function leaderReport(s: Scenario = new Scenario(), { peers = [], members
     leadership: () => loop,
     reach: () => ({ agents: 0 }),
     etcdMembers: () => members,
+    failedLinks: () => links,
   } as never);
   for (const peer of peers) report.peer({ foldedRevision: 1, ...peer });
   report.storeSize({ usedBytes, quotaBytes: 100 });

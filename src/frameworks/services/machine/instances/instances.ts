@@ -214,7 +214,7 @@ export function publishListing(state: State, instance: Instance): void {
   }
   // Such an instance is not listed, but may be in the routing table.
   const servesLocally = instance.isReady && instance.isCutOff === true;
-  if (servesLocally !== (published.servesLocally ?? false)) backendsChanged(state, instance.record.serviceId);
+  if (servesLocally !== (published.servesLocally ?? false)) backendsChanged(state, instance.service.record.id);
   published.servesLocally = servesLocally;
   if (published.isListed === isListed(instance)) return;
   published.isListed = !published.isListed;
