@@ -16,7 +16,7 @@ export interface Listener extends LinkPort {
 }
 
 /** In a larger cluster, agents take turns, so that about this many test the host of a master in each round. */
-const TESTERS_OF_A_MASTER = 16;
+export const TESTERS_OF_A_MASTER = 16;
 const MAX_SCANNED = 64;
 /** A failed link can take a daemon off the lists before it is noticed itself. */
 const REMEMBERED_MS = 60_000;

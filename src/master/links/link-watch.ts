@@ -26,7 +26,7 @@ import type {
 } from "../../wire/gen/mesarch/v1/links.ts";
 import type { AgentRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { cutOffHosts, type Link, LinkTable } from "./link-table.ts";
-import { LinkTargets, type Listener } from "./link-targets.ts";
+import { LinkTargets, type Listener, TESTERS_OF_A_MASTER } from "./link-targets.ts";
 
 export interface LinkProbes {
   readonly probe: ProbePort;
@@ -148,17 +148,19 @@ export class LinkWatch {
       .map((host) => ({ host, agentId: this.#targets.agentIdAt(host) ?? "" }));
   }
 
-  /** The agent on a master's host tests the other agents. */
+  /** The agent on a master's host tests the ports of the other agents and masters. */
   #ownTargets(): LinkTarget[] {
-    const { host: own, listeners, failingMembers, clock } = this.#deps;
+    const { host: own, listeners, failingMembers, unheardMasters, clock } = this.#deps;
     if (isLoopback(own)) return [];
     const targets = this.#targets;
     targets.update(listeners(), new Set(this.#failed().flatMap(({ from, to }) => [from, to])), clock.now());
-    const agents = [...this.#absentHosts(), ...(targets.agentIdAt(own) === undefined ? targets.peersAfter("", own) : [])];
+    const hasAgent = targets.agentIdAt(own) !== undefined;
+    const agents = [...this.#absentHosts(), ...(hasAgent ? [] : targets.peersAfter("", own))];
     const members = failingMembers();
     const hosts = [...new Set([...targets.masterHosts, ...members, ...agents])].filter((host) => host !== own);
     return hosts.slice(0, MAX_TARGETS).map((host) => {
-      const kinds: PortKind[] = ["master", "http", "etcdPeer"];
+      const kinds: PortKind[] = ["http", "etcdPeer"];
+      if (!hasAgent || targets.hostCount > TESTERS_OF_A_MASTER || unheardMasters().includes(host)) kinds.push("master");
       if (members.includes(host)) kinds.push("etcd");
       if (agents.includes(host)) kinds.push("agent");
       return targets.at(host, kinds);

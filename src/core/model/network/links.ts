@@ -4,7 +4,7 @@ import { MAX_PATHS } from "./cluster-network.ts";
 
 /** The agent's HTTP endpoint that tests its links, and returns a `LinkResult` for each. */
 export const LINKS_ENDPOINT = "/network/links";
-export const ROUND_MS = 10_000;
+export const ROUND_MS = 12_000;
 /** An agent's peers, and the hosts of the masters. */
 export const MAX_TARGETS = 2 * MAX_PATHS;
 export const CUT_OFF_PROBLEM = "most of its peers cannot reach it in the tunnel; see mesarch status";
