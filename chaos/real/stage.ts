@@ -63,7 +63,7 @@ async function set(order: RunOrder, report: string, belongings: Belongings): Pro
     ? (["injection", "disk", "powerLoss", "freeze", "readOnly", "ownBoot", "fakeTime", "descriptors", "memory", "cpu"] as const)
     : undefined;
   const abilities = await probe(belongings, names);
-  for (const name of ["firewall", "loss", "rate"] as const) if (order.loopback) abilities.push({ name, what: name, problem: UNTRIED });
+  for (const name of ["firewall", "loss", "large", "rate"] as const) if (order.loopback) abilities.push({ name, what: name, problem: UNTRIED });
   const previous = order.kind === "chaos" ? order.previous : undefined;
   abilities.push({ name: "previous", ...PREVIOUS, problem: previous === undefined ? "--previous was not given" : undefined });
   const inNamespaces = abilities.find(({ name }) => name === "firewall")?.problem === undefined;

@@ -1,13 +1,13 @@
 /** Links between nodes, broken by packet filters within the nodes' own namespaces. */
-import { find, MissingTool, run } from "../host/tools.ts";
+import { commandOf, run } from "../host/tools.ts";
 import type { Node } from "./network.ts";
 
 /** What happens to what `to` would get of `from`. */
 export interface Cut {
   readonly from: Node;
   readonly to: Node;
-  /** Share of packets lost, above 0; 1 is silence. `reset`: connections are refused and ended. */
-  readonly loss: number | "reset";
+  /** Share of packets lost, above 0; 1 is silence. `reset`: connections are refused and ended. `large`: only large packets are lost. */
+  readonly loss: number | "reset" | "large";
 }
 
 export interface FirewallOptions {
@@ -20,6 +20,7 @@ export interface FirewallOptions {
 /** Of a slow link: what is sent in one go, and how long anything waits at most. */
 const BURST = "16kb";
 const QUEUE = "500ms";
+const LARGE_BYTES = 1_400;
 
 export class Firewall {
   readonly #options: FirewallOptions;
@@ -34,6 +35,7 @@ export class Firewall {
 
   /** Returns what mends these again. */
   async cut(cuts: readonly Cut[]): Promise<() => Promise<void>> {
+    for (const sender of new Set(cuts.filter(({ loss }) => loss === "large").map(({ from }) => from))) await this.#prepareSender(sender);
     const key = {};
     this.#cuts.set(key, cuts);
     const concerned = new Set(cuts.map(({ to }) => to));
@@ -71,6 +73,12 @@ export class Firewall {
     this.#dark.clear();
   }
 
+  /** Without segmentation offload, filters see the real sizes of packets. The kernel setting is the one that `mesarch setup` makes. */
+  async #prepareSender(node: Node): Promise<void> {
+    await this.#inside(node, "ip", ["link", "set", this.#options.interfaceOf(node), "gso_max_segs", "1"]);
+    await this.#inside(node, "bash", ["-c", "echo 1 > /proc/sys/net/ipv4/tcp_mtu_probing"]);
+  }
+
   async #link(node: Node, state: "up" | "down"): Promise<void> {
     await this.#inside(node, "ip", ["link", "set", this.#options.interfaceOf(node), state]);
   }
@@ -85,6 +93,7 @@ export class Firewall {
     const lines = cuts.map(({ from, loss }) => {
       const packets = `ip saddr ${this.#options.addressOf(from)}`;
       if (loss === "reset") return `    ${packets} meta l4proto tcp reject with tcp reset`;
+      if (loss === "large") return `    ${packets} meta length > ${LARGE_BYTES} drop`;
       return loss >= 1 ? `    ${packets} drop` : `    ${packets} numgen random mod 1000 < ${Math.round(loss * 1_000)} drop`;
     });
     return [
@@ -100,10 +109,8 @@ export class Firewall {
     ].join("\n");
   }
 
-  async #inside(node: Node, tool: "nft" | "tc" | "ip", args: readonly string[], input?: string): Promise<void> {
-    const path = find(tool);
-    if (path === undefined) throw new MissingTool(tool);
-    await run("nsenter", [`--net=/run/netns/${this.#options.namespaceOf(node)}`, path, ...args], input === undefined ? {} : { input });
+  async #inside(node: Node, tool: "nft" | "tc" | "ip" | "bash", args: readonly string[], input?: string): Promise<void> {
+    await run("nsenter", [`--net=/run/netns/${this.#options.namespaceOf(node)}`, ...commandOf(tool), ...args], input === undefined ? {} : { input });
   }
 }
 

@@ -15,6 +15,7 @@ import { find, findFakeTime, MissingTool, run } from "./tools.ts";
 const attempts = {
   firewall: { what: "network namespaces with packet filters between them", attempt: tryFirewall },
   loss: { what: "packets lost at random", attempt: tryLoss },
+  large: { what: "links that lose only large packets", attempt: (belongings) => tryLoss(belongings, "large") },
   rate: { what: "links with a bounded rate", attempt: tryRate },
   injection: { what: "system calls of running processes made slow, wrong or deadly", attempt: tryInjection },
   disk: { what: "disks of their own, on loop devices", attempt: tryDisk },
@@ -79,10 +80,10 @@ async function tryFirewall(belongings: Belongings): Promise<void> {
   }
 }
 
-async function tryLoss(belongings: Belongings): Promise<void> {
+async function tryLoss(belongings: Belongings, loss: number | "large" = 0.2): Promise<void> {
   const plan = trial(["m1"]);
   await makeNamespaces(plan, belongings);
-  const mend = await namespaces(plan).firewall!.cut([{ from: "m1", to: "m1", loss: 0.2 }]);
+  const mend = await namespaces(plan).firewall!.cut([{ from: "m1", to: "m1", loss }]);
   await mend();
 }
 

@@ -1,7 +1,7 @@
 /** Programs of this machine that faults need, and where Debian has them. None is installed by us. */
 import { execFile, spawn } from "node:child_process";
 import { accessSync, constants } from "node:fs";
-import { delimiter, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { SYSTEM_PATH } from "../../../src/util/programs/environment.ts";
 
@@ -33,7 +33,7 @@ export type Tool = keyof typeof packages;
 /** The system's own first, which the path of a plain account leaves out: npm's packages have programs of the same names. */
 const DIRECTORIES = ["/usr/sbin", "/usr/bin", "/sbin", "/bin", "/usr/local/sbin", ...(process.env["PATH"] ?? "").split(delimiter)];
 
-/** The directories into which scripts/install/test-tools.sh unpacks runc and containerd. */
+/** The directories into which scripts/install/test-tools.sh unpacks runc, containerd and nft. */
 const UNPACKED = ["usr/bin", "usr/sbin"].map((directory) => join(import.meta.dirname, "../../../.tools", directory));
 
 const LIBFAKETIME = ["/usr/lib/x86_64-linux-gnu", "/usr/lib/aarch64-linux-gnu", "/usr/lib", "/usr/local/lib"].map((directory) => join(directory, "faketime/libfaketime.so.1"));
@@ -51,9 +51,20 @@ export function pathWithUnpackedTools(): string {
 }
 
 export function find(tool: Tool): string | undefined {
-  return DIRECTORIES.filter((directory) => directory !== "" && !directory.endsWith("/node_modules/.bin"))
+  return [...DIRECTORIES, ...UNPACKED].filter((directory) => directory !== "" && !directory.endsWith("/node_modules/.bin"))
     .map((directory) => join(directory, tool))
     .find(isExecutable);
+}
+
+/** Returns the start of a command line that runs the tool. An unpacked one needs the libraries that were unpacked with it. */
+export function commandOf(tool: Tool): string[] {
+  const path = find(tool);
+  if (path === undefined) throw new MissingTool(tool);
+  // A run executes a copy of this file, and finds the checkout's tools through its PATH.
+  const prefix = dirname(dirname(path));
+  if (!prefix.endsWith("/.tools/usr")) return [path];
+  const libraries = ["x86_64", "aarch64"].map((machine) => join(prefix, `lib/${machine}-linux-gnu`));
+  return ["env", `LD_LIBRARY_PATH=${libraries.join(delimiter)}`, path];
 }
 
 /** The library that changes the wall clock of one process; Debian's package is libfaketime. */

@@ -9,6 +9,8 @@ import { etcdLeader, type FaultKind, leader, someAgent, standby, type Struck, ty
 import { ETCD_ELECTION_MS, MASTER_LOST_MS } from "./processes.ts";
 
 const WHILE = [3_000, 12_000] as const;
+/** Long enough for a handover, or for TCP to fall back to smaller segments. */
+const LASTING = [20_000, 30_000] as const;
 const FLAP_MS = [200, 1_500] as const;
 const SLOW_RATE = "512kbit";
 
@@ -94,6 +96,20 @@ async function cutAgent(world: World, chance: Chance): Promise<Struck> {
   return cut(world, between(someAgent(world, chance).node, nodes(world).masters));
 }
 
+/** As after `mesarch setup`, a master shares its host with an etcd member and an agent: those with its number. */
+function cutTwoHosts(world: World, chance: Chance): Promise<Struck> {
+  const { etcd, masters, agents } = nodes(world);
+  const hostOf = ({ node }: MasterNode): Node[] => [...etcd, ...masters, ...agents].filter((each) => each.slice(1) === node.slice(1));
+  const far = hostOf(standby(world, chance));
+  return cut(world, hostOf(leader(world)).flatMap((node) => between(node, far)));
+}
+
+async function loseLargePackets(world: World): Promise<Struck> {
+  const host = [leader(world).node, (await etcdLeader(world)).node];
+  const others = nodes(world).all.filter((node) => !host.includes(node));
+  return cut(world, host.flatMap((node) => between(node, others, "large")));
+}
+
 const firewall = { needs: ["firewall"] } as const;
 const bounded = { answersAfter: "strike", boundMs: MASTER_LOST_MS } as const;
 
@@ -110,6 +126,9 @@ export function linkFaults(agentPingTimeoutMs: number): readonly FaultKind[] {
     { ...firewall, ...bounded, name: "one-way-leader-peers", about: "the links between the leader and the other masters work in one direction", lastsMs: WHILE, strike: (world, chance) => cut(world, oneWay(leader(world).node, nodes(world).masters, chance.happens(0.5))) },
     { ...firewall, ...bounded, name: "reset-leader", about: "connections to the leader are reset", lastsMs: [500, 3_000], strike: (world) => cut(world, between(leader(world).node, nodes(world).all, "reset")) },
     { ...firewall, name: "flap-leader", about: "the leader's links to everybody come and go", lastsMs: [6_000, 15_000], answersAfter: "undo", strike: (world, chance) => flap(world, between(leader(world).node, nodes(world).all), chance) },
+    { ...firewall, name: "cut-leader-from-one-agent", about: "only the leader cannot reach one agent", lastsMs: LASTING, answersAfter: "strike", strike: (world, chance) => cut(world, between(leader(world).node, [someAgent(world, chance).node])) },
+    { ...firewall, name: "cut-two-hosts", about: "the hosts of the leader and of a standby cannot reach each other", lastsMs: LASTING, answersAfter: "strike", strike: cutTwoHosts },
+    { needs: ["firewall", "large"], name: "lose-large-packets", about: "the host of the leader and of etcd's leader loses large packets", lastsMs: LASTING, answersAfter: "strike", strike: loseLargePackets },
     { ...firewall, name: "cut-standby-from-etcd", about: "a standby reaches no etcd member", lastsMs: WHILE, answersAfter: "strike", strike: (world, chance) => cut(world, between(standby(world, chance).node, nodes(world).etcd)) },
     { ...firewall, name: "cut-agent", about: "an agent reaches no master", lastsMs: [2_000, agentPingTimeoutMs * 0.6], answersAfter: "strike", strike: cutAgent },
     { ...firewall, name: "cut-agent-for-long", about: "an agent reaches no master for longer than its silence is borne", lastsMs: beyond, answersAfter: "strike", strike: cutAgent },
