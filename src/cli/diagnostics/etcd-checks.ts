@@ -23,6 +23,7 @@ const REMOVE_HOST =
   "If its host is lost for good, find its name with mesarch host members, and run mesarch host remove NAME, both on another master's host.";
 const RESTORE =
   "If most members have lost their data, run mesarch snapshot restore FILE --new-etcd on one master's host: see docs/recover/cluster-state.md.";
+const CHECK_LINK = "It is running. Check its disk, its certificate, and the firewall and the MTU between this host and its host.";
 const FREE_SPACE = "Run mesarch host compact-etcd on a master's host. See docs/recover/troubleshooting.md, etcd is full.";
 
 export function checkEtcdMembers(members: readonly MemberReport[], hasClientCertificate: boolean, links?: FailedLinks): Finding[] {
@@ -43,10 +44,12 @@ export function checkEtcdMembers(members: readonly MemberReport[], hasClientCert
 function checkMembership(members: readonly MemberReport[], links: FailedLinks | undefined): readonly Finding[] {
   // Removing a member needs a quorum.
   const ifLost = members.some(({ status }) => status?.serves) ? REMOVE_HOST : RESTORE;
+  const leader = unreachableLeader(members);
   const problems = members.flatMap(({ address, status, error = "" }) => {
     if (status?.serves !== true && explainsAbsence(links, "etcd", hostOfEndpoint(address))) {
       return failure("etcd-members", `${address} is behind a failed link`, "Repair that link: see docs/recover/failed-links.md.");
     }
+    if (address === leader) return failure("etcd-members", `${error}, although it leads the other members`, CHECK_LINK);
     if (status === undefined) return failure("etcd-members", error, `Start the member, and check etcd-endpoints and the certificates. ${ifLost}`);
     return status.serves || status.isLearner ? [] : failure("etcd-members", `${address} has no leader`, `Start a majority of the members. ${ifLost}`);
   });
@@ -68,6 +71,13 @@ function checkMembership(members: readonly MemberReport[], links: FailedLinks | 
   const versions = new Set(members.flatMap(({ status }) => status?.version ?? []));
   if (versions.size > 1) problems.push(warning("etcd-members", `the members run ${[...versions].join(" and ")}`, "Finish the upgrade of etcd."));
   return orElse(problems, ok("etcd-members", `${counted(members.length, "member")} of version ${[...versions].join("")}`));
+}
+
+/** If all other voters follow a leader, the one member that does not answer is that leader. */
+function unreachableLeader(members: readonly MemberReport[]): string | undefined {
+  const [other, ...more] = members.filter(({ status }) => status?.serves !== true || status.isLeader);
+  const areAllListed = members.length >= 3 && members.every(({ voters = members.length }) => voters === members.length);
+  return areAllListed && more.length === 0 && other?.status === undefined ? other?.address : undefined;
 }
 
 function checkSpace({ address, status, alarms, metrics }: MemberReport): Finding {

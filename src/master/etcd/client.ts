@@ -196,6 +196,8 @@ export class EtcdClient {
 
   /** The state of each member, as of its last pulse. */
   get members(): EtcdMember[] {
+    // Its heartbeats still reach the other members, so it is not down.
+    const stalledLeader = this.commitStall?.leader;
     return this.#endpoints.map(({ address, healthy, isStalled, status, trouble, servedAt }) => ({
       endpoint: address,
       healthy,
@@ -204,7 +206,7 @@ export class EtcdClient {
       usedBytes: status?.inUseBytes ?? 0,
       error: healthy ? "" : isStalled ? STALLED : (trouble?.message ?? ""),
       ...(isStalled && { isStalled }),
-      ...(!healthy && !isSetAside(status, this.#cluster) && { downMs: Math.round(performance.now() - servedAt) }),
+      ...(!healthy && address !== stalledLeader && !isSetAside(status, this.#cluster) && { downMs: Math.round(performance.now() - servedAt) }),
     }));
   }
 

@@ -21,7 +21,7 @@ export function certificateError(details: string): string | undefined {
 /** Connection errors of Node and gRPC, with their meaning. */
 const CONNECTION_ERRORS: readonly (readonly [said: RegExp, meaning: string])[] = [
   ...CERTIFICATE_ERRORS,
-  [/no answer within|deadline.exceeded/i, "does not answer"],
+  [/no answer within|deadline.exceeded|closed before call started/i, "does not answer"],
   [/ECONNREFUSED/, "refuses connections"],
   [/Protocol error/, "uses another protocol (is this a gRPC port?)"],
   [/wrong version number/, "does not use TLS"],

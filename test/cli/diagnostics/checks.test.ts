@@ -47,11 +47,12 @@ const syncs = (fast) =>
   ]);
 const status = { clusterId: "1", version: "3.6.1", serves: true, isLearner: false, inUseBytes: GIB, quotaBytes: 8 * GIB };
 const member = (n, more) => ({ address: `https://h${n}:2379`, status, voters: 3, alarms: [], metrics: syncs(995), ...more });
-const withFirst = (more) => [member(1, more), member(2), member(3)];
+const withFirst = (more) => [member(1, more), member(2, { status: { ...status, isLeader: true } }), member(3)];
 
 for (const [name, members, ...patterns] of [
   ["a healthy etcd", withFirst()],
   ["an etcd member that is down", withFirst({ status: undefined, error: "h1 refuses" }), /^failure etcd-members: h1 refuses/],
+  ["a leader of etcd that only the members reach", [member(1), member(2, { status: undefined, error: "h2" }), member(3)], /h2, although it leads/],
   ["an etcd member of another cluster", withFirst({ status: { ...status, clusterId: "2" } }), /^warning etcd-members: .*h1.* belongs to/],
   ["two etcd members", [member(1, { voters: 2 }), member(2)], /2 voting members, and survives the loss of 0/],
   ["missing etcd endpoints", [member(1)], /lists 1 of 3 members/],
