@@ -80,7 +80,12 @@ async function attempt<T>(
   const { standby, moveOn } = chooseInstance(address);
   const forwarding = standby !== undefined && { "mesarch-forward-to": address.url };
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
-  const init = { method, body, headers: { ...authHeaders(), ...headers, ...forwarding }, signal: signal ? AbortSignal.any([signal, timeout]) : timeout };
+  const init = {
+    method,
+    body,
+    headers: { ...authHeaders(), ...headers, ...forwarding },
+    signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
+  };
   const unknownOutcome = method === undefined ? "" : " Check whether the request took effect before you repeat it.";
   let response: Response;
   try {

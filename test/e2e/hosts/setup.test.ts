@@ -148,7 +148,7 @@ step("setup turns MTU probing on, and a host of an earlier release gets it when 
   const [kernel, file] = ["/proc/sys/net/ipv4/tcp_mtu_probing", "/etc/sysctl.d/60-mesarch.conf"];
   const isOn = async (): Promise<boolean> => /^1\n.*\nnet.ipv4.tcp_mtu_probing = 1/.test(await h1.sh(`cat ${kernel} ${file} || true`));
   t.true(await isOn());
-  const agent = "loop=$(cat /run/mesarch/agent.pid); kill -KILL $(grep -ls \"^PPid:.$loop$\" /proc/[0-9]*/status | cut -d/ -f3)";
+  const agent = 'loop=$(cat /run/mesarch/agent.pid); kill -KILL $(grep -ls "^PPid:.$loop$" /proc/[0-9]*/status | cut -d/ -f3)';
   for (const restart of [agent, "mesarch host start etcd"]) {
     await h1.sh(`echo 0 > ${kernel}; rm ${file}; ${restart}`);
     await eventually("the setting", isOn);
