@@ -35,7 +35,8 @@ export class Firewall {
 
   /** Returns what mends these again. */
   async cut(cuts: readonly Cut[]): Promise<() => Promise<void>> {
-    for (const sender of new Set(cuts.filter(({ loss }) => loss === "large").map(({ from }) => from))) await this.#prepareSender(sender);
+    const senders = new Set(cuts.filter(({ loss }) => loss === "large").map(({ from }) => from));
+    await Promise.all(Array.from(senders, (node) => this.#prepareSender(node)));
     const key = {};
     this.#cuts.set(key, cuts);
     const concerned = new Set(cuts.map(({ to }) => to));
