@@ -204,18 +204,19 @@ test.serial("6.12: the daemon of a principal that is not trusted stops with the 
   await eventually("the message", async () => daemon.stderr.items.join("\n").includes("--trusted-frameworks"));
 });
 
-onHost("apply names a service that escapes its owner's quota, and the quota limits one in the team's role", async (t) => {
+onHost("apply names a service that escapes its owner's quota, and a team with a token for one role cannot escape", async (t) => {
   await secured.login("framework", "team", "--role=eng");
-  await secured.admin("quota", "set", "eng", "--limit=cpus:0.1");
-  const escaping = await apply("team", { ...SLEEPER, id: "team", instances: 0 });
-  t.is(escaping.code, 0);
-  t.regex(escaping.err, /warning: \/team runs in the role \*, outside the quota of the role eng\. Set role: eng/);
-  for (const result of [
-    await apply("eve", { ...SLEEPER, id: "no-team", instances: 0 }),
-    await apply("team", { ...SLEEPER, id: "team", role: "eng" }),
-  ]) {
-    t.is(result.code, 0);
-    t.notRegex(result.err, /outside the quota/);
+  for (const role of ["eng", "eve"]) await secured.admin("quota", "set", role, "--limit=cpus:0.1", "--force");
+  const escaping = await apply("eve", { ...SLEEPER, id: "escaping", instances: 0 });
+  t.is(escaping.code, 0, escaping.err);
+  t.regex(escaping.err, /warning: \/escaping runs in the role \*, outside the quota of the role eve\. Set role: eve/);
+  const refused = await apply("team", { ...SLEEPER, id: "team" });
+  t.is(refused.code, 4);
+  t.regex(refused.err, /in these roles \(\*\)/);
+  const withoutQuota = await apply("bob", { ...SLEEPER, id: "unlimited", instances: 0 });
+  for (const { code, err } of [withoutQuota, await apply("team", { ...SLEEPER, id: "team", role: "eng" })]) {
+    t.is(code, 0, err);
+    t.notRegex(err, /outside the quota/);
   }
   t.like(await service("team", "scale", "team", "2", "--detach"), { code: 0 });
   await eventually("the wait for the quota", async () => /waiting.*quota/.test((await service("team", "status", "team")).out));
