@@ -34,7 +34,7 @@ test("5.3 after a leader has hung, the sessions for a task's crash and for a kil
 
   await eventually("all agents are confirmed", async () => (await cluster.operator.status()).agentsConfirmed === IDLE_AGENTS + 2);
   const opened = standby.log.filter(({ msg }) => msg.startsWith("opening an agent's session")).map(({ address }) => address);
-  t.deepEqual(new Set(opened.slice(0, 2)), new Set([first.address, second.address]));
+  t.deepEqual(opened.slice(0, 2).sort(), [first.address, second.address].sort());
   await eventually("the knock is withdrawn", () => lastKnock().hasNews === false);
   t.deepEqual(await cluster.witnesses.disturbed([bystander]), []);
   t.deepEqual(scheduler.disorder(), []);
