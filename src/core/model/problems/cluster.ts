@@ -101,7 +101,8 @@ export function hostOfEndpoint(endpoint: string): string {
 function lostHosts({ faults, agentsSilent = 0, agentsUnreachable }: StatusFacts): Problem[] {
   const unlisted = faults?.unlistedHosts ?? agentsSilent + agentsUnreachable;
   const absent = faults?.lostHosts.filter(
-    (host) => host.isSilent || host.hasExpiredCertificate === true || host.diskFailure !== undefined || !explainsAbsence(faults.links, "agent", host.name),
+    (host) =>
+      host.isSilent || host.hasExpiredCertificate === true || host.diskFailure !== undefined || !explainsAbsence(faults.links, "agent", host.name),
   );
   const lost = (absent ?? []).map(({ name, isSilent, diskFailure, hasExpiredCertificate }) => {
     if (hasExpiredCertificate === true) return expiredAgentProblem(name);
