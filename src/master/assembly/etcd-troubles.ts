@@ -34,7 +34,7 @@ export class EtcdTroubles {
     const since = this.#clock.now() - LATELY_MS;
     const lately = this.#members.map((address) => ({ address, trouble: this.#last.get(address) })).filter(({ trouble }) => trouble !== undefined && trouble.at >= since);
     if (lately.some(({ trouble }) => trouble!.said.includes(CORRUPT))) return "etcd refuses all writes because of corrupt data: run mesarch doctor on a master's host";
-    if (stall !== undefined && lately.length > 0) return describeStall(stall);
+    if (stall !== undefined && lately.length > 0) return describeStall(leaderHost(stall));
     if (lately.length * 2 <= this.#members.length) return "";
     const what = lately.some(({ trouble }) => trouble!.hasNoLeader) ? "etcd has no quorum (a majority of its members must be running)" : "too few etcd members can be reached";
     return `${what}: ${this.members("answers")}`;
@@ -47,9 +47,12 @@ export class EtcdTroubles {
 }
 
 /** A transfer of leadership would need the same log entries to arrive, so only a restart helps. */
-function describeStall({ leader }: CommitStall): string {
-  const host = leader === undefined ? "the host of etcd's leader" : `${new URL(leader).hostname}, the host of etcd's leader`;
+function describeStall(host: string): string {
   return `etcd answers but commits nothing: run mesarch host restart etcd on ${host}. That host may be losing large packets, or its disk may hang`;
+}
+
+function leaderHost({ leader }: CommitStall): string {
+  return leader === undefined ? "the host of etcd's leader" : `${new URL(leader).hostname}, the host of etcd's leader`;
 }
 
 /** In words that stay the same from one attempt to the next. */
