@@ -13,7 +13,7 @@ export async function ownMachine(advertisedHost: string, port: number, workDirec
   const ip = await ownIp(advertisedHost);
   const mac = interfaceAddresses().find(({ address }) => address === ip)?.mac;
   const ids = await Promise.all(ID_FILES.map((path) => readFile(path, "utf8").catch(() => "")));
-  // The path tells two copies on one host apart.
+  // The path distinguishes two copies on one host.
   const hash = createHash("sha256").update(JSON.stringify([...ids, mac, workDirectory]));
   return { name: hostname(), address: hostPort(ip, port), fingerprint: hash.digest("hex").slice(0, 16) };
 }

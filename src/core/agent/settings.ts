@@ -21,7 +21,7 @@ export interface AgentSettings {
   /** Names the time since the host started (8.4). */
   readonly bootId: string;
   readonly incarnation: Incarnation;
-  /** These three let the leader tell this agent from a clone (8.22). */
+  /** These three let the leader distinguish this agent from a clone (8.22). */
   readonly machine?: MachineIdentity | undefined;
   readonly history?: ProcessHistory | undefined;
   readonly isReclaiming?: boolean | undefined;
