@@ -95,7 +95,14 @@ test("21.8 the first backup follows the first readiness, and reads the writer wi
   const [writer] = cluster.tasksWith("write");
   const { lineage, generation } = instructionIn(writer);
   t.is(task.agent, writer.agent);
-  t.deepEqual(instructionIn(task), { action: "read", lineage, generation, volumeId: volumeOf(writer), paths: ["/volumes/data"] });
+  t.deepEqual(instructionIn(task), {
+    action: "read",
+    lineage,
+    generation,
+    reached: `${generation}-0`,
+    volumeId: volumeOf(writer),
+    paths: ["/volumes/data"],
+  });
   const secrets = task.info.command.environment.variables.filter(({ secret }) => secret !== undefined);
   t.deepEqual(secrets.map(({ name }) => name).sort(), ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "RESTIC_PASSWORD"]);
   t.like(cluster.backups, { state: "current", problem: undefined });

@@ -126,10 +126,13 @@ export function reviewRefusal(state: State, { service, record }: Instance, statu
   }
 }
 
-/** In two cases the agent refuses every launch, although the set has the newest data. */
+/** In these cases the agent would refuse every launch. */
 function repairRefusal(state: State, writer: Writer, { state: found, snapshots }: CopyReport): void {
   const { generation, from = "latest", transfer } = writer.set;
   if (!isVerified(state, writer)) return;
+  // The generation had begun on this set, but a restore of etcd or release 0.6.0 has left no `reached`.
+  const hasLostGeneration = found!.generation < generation && found!.role !== "writer" && writer.set.from === undefined;
+  if (hasLostGeneration) return noteRollback(state, writer);
   // The owner has chosen a state in which the set was an empty copy, so the other choice is offered again.
   const isEmptyCopy = found!.role === "copy" && snapshots.length === 0;
   if (isEmptyCopy && writer.set.rolledBackIn !== undefined && writer.set.copies.some((copy) => copy.snapshots.length > 0))

@@ -96,6 +96,17 @@ test("21.15 a writer is held if it returns to the time when it was the copy", (t
   assertHeld(t, cluster);
 });
 
+test("21.15 such a writer is also held if no copy has its generation, and etcd is restored too", (t) => {
+  const { cluster, writerHost, copyHost, restoreCopy } = saved();
+  cluster.roundProblem = { code: "failed", message: "no round succeeds" };
+  cluster.powerOff(writerHost);
+  cluster.recover({ isHostOff: true });
+  cluster.run(15 * SECOND);
+  cluster.setReachable(writerHost, true);
+  reboot(cluster, copyHost, () => (restoreCopy(), cluster.backUp()()));
+  t.deepEqual([cluster.dataOf(), cluster.view().isRolledBack], [undefined, true]);
+});
+
 test("21.15 a power cut holds nothing, and a restored copy catches up", (t) => {
   const { cluster, writerHost, copyHost, restoreCopy } = saved();
   reboot(cluster, copyHost, restoreCopy);
