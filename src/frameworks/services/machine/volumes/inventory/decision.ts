@@ -152,7 +152,7 @@ export function chooseWriter({ record, sets, agents }: Facts): WriterChoice {
   const silent = agents.filter(({ hasListed, isGone }) => !hasListed && !isGone);
   // No generation begins before the instance of the previous one has ended, so a gone host had no later writes to this data.
   const lost = isInUse(found) ? [] : agents.filter(({ isNamed, isGone }) => isNamed && isGone);
-  // Nothing starts elsewhere without a recovery, which is made for exactly the case that the recorded host is away.
+  // Nothing starts elsewhere without a recovery, which exists for a recorded host that is out of contact.
   const needsOnlyOwn = writer === "recorded" && record.agent.isAway && [...silent, ...lost].every(({ agentId }) => agentId === record.agent.agentId);
   return needsOnlyOwn ? { writer, silent: [], lost: [] } : { writer, silent: silent.slice(0, MAX_SILENT), lost };
 }

@@ -136,6 +136,21 @@ test("I65 rejects the start of the latest launch on other data without a request
   t.regex(play({ steps }, undefined, forgetRequest), /^I65/);
 });
 
+test("I65 accepts a return to earlier data if etcd and both machines are set back to the time before a wipe", (t) => {
+  const steps = [
+    ["save the machines", 2, 12],
+    ["back up etcd", 2, 0],
+    ["wipe", 0, 12],
+    ["restore a copy's machine", 16, 3],
+    ["restore the writer's machine", 2, 12],
+    ["restore etcd", 14, 15],
+    ["crash the instance", 5, 12],
+  ];
+  const marks = new Map();
+  t.is(play({ steps }, marks), undefined);
+  t.is(marks.get("exemption from I65: etcd and every disk with the data were set back"), 1);
+});
+
 test("each planted bug of the stories still applies", (t) => {
   for (const { name, also = [], ...first } of PLANTED_BUGS) {
     for (const { file, find } of [first, ...also]) t.is(readFileSync(join(root, file), "utf8").split(find).length, 2, name);

@@ -245,7 +245,8 @@ export class World extends CopyCluster {
     const facts = this.indexes[indexOf(task)]!;
     if (task.env["MARATHON_APP_ID"] !== "/web" || lineage === facts.lineage) return;
     if (this.#wasOvertaken(task, facts)) return this.mark("exemption from I65: a launch from before a wipe starts late");
-    if (!facts.mayChangeLineage) throw new Violation("I65", "an instance starts on other data without a request");
+    if (!facts.mayChangeLineage && this.#isErased(facts.lineage)) this.mark("exemption from I65: etcd and every disk with the data were set back");
+    else if (!facts.mayChangeLineage) throw new Violation("I65", "an instance starts on other data without a request");
     facts.lineage = lineage;
     facts.mayChangeLineage = lineage !== this.#records.get(indexOf(task))?.set?.lineage;
   }
@@ -263,6 +264,12 @@ export class World extends CopyCluster {
       this.mark("data that is found beside a serving volume");
     }
     facts.servesEmpty = true;
+  }
+
+  /** Whether restored machines and a restore of etcd have left no trace of the lineage (21.15). */
+  #isErased(lineage: string = ""): boolean {
+    const isRecorded = this.machine.command(this.now, ({ copies }) => copies.byLineage.get(lineage).size > 0);
+    return this.#wasMachineRestored && !isRecorded && this.volumes.every(({ set }) => set.state?.lineage !== lineage);
   }
 
   /** Nothing can recall a launch from a host that is out of contact (21.7). The index must still continue with the later data. */
