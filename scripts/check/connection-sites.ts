@@ -54,7 +54,7 @@ export const CONNECTION_SITES: ConnectionSites = {
     "src/sdk/transport/http-pipeline.ts": 2,
     "src/sdk/transport/own-credentials.ts": 1,
     "src/security/api-instances.ts": 2,
-    "src/security/enrolment.ts": 3,
+    "src/security/enrolment.ts": 4,
     "src/security/trusted-as-agent.ts": 1,
     "src/util/net/ports.ts": 2,
   },

@@ -77,6 +77,7 @@ export function otherSteps(bugs: string | undefined): Step[] {
       paths: [`src/${SERVICES}/volumes`, `test/${SERVICES}/volumes/stories`],
     },
     { name: "room-bugs", command: npm("sim:room-bugs"), paths: [`src/${SERVICES}/room`, `test/${SERVICES}/room`] },
+    { name: "clock-bugs", command: npm("sim:clock-bugs"), paths: ["src/frameworks/common", "test/frameworks/clock-bugs.ts"] },
     { name: "chaos-bugs", command: npm("chaos:bugs", ...filter), paths: ["chaos/real", "chaos/checkers"] },
     {
       name: "soak",

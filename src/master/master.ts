@@ -64,6 +64,8 @@ export interface MasterDeps {
   /** Why the store does not work, for people; empty if nothing is known to be wrong. */
   readonly storeTrouble?: (() => string) | undefined;
   readonly etcdMembers?: (() => EtcdMember[]) | undefined;
+  /** The principals of the agents that were recently refused for an expired certificate. */
+  readonly expiredAgents?: (() => string[]) | undefined;
   /** Default: no operator may crash or hang this process. */
   readonly drills?: DrillFaults | undefined;
   /** What operators are told of this process by Mesos' API. */
@@ -154,6 +156,7 @@ export class Master implements AsyncDisposable {
       reach: () => ({ agents: this.#agentsReached(), clients: this.views.watching }),
       storeTrouble: deps.storeTrouble,
       etcdMembers: deps.etcdMembers,
+      expiredAgents: deps.expiredAgents,
       failedLinks: () => this.#links?.failedLinks(),
       exportFailure: () => telemetry.exportFailure(),
     });

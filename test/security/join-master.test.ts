@@ -71,7 +71,8 @@ test("a master's certificate, an external issuer's JWT and an anonymous caller d
 test("only an agent may check its host name", async (t) => {
   const { authority } = await openMaster(t);
   t.deepEqual(await authority.checkHostName({ kind: "agent", principal: "a" }), []);
-  for (const caller of [{ kind: "framework", principal: "a" }, { principal: "" }]) await t.throwsAsync(authority.checkHostName(caller), { code: "refused" });
+  for (const caller of [{ kind: "framework", principal: "a" }, { principal: "" }])
+    await t.throwsAsync(authority.checkHostName(caller), { code: "refused" });
 });
 
 test("only an admin creates a master's token, for a day at most, and only where masters can join", async (t) => {

@@ -10,7 +10,7 @@ import { Groups } from "../../util/base/groups.ts";
 import type { HostPort } from "../../core/model/network/host-port.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
 import { recordHandshake } from "./handshake.ts";
-import { noteIfExpired } from "./expired-agents.ts";
+import { noteIfExpired } from "../../util/net/expired-agents.ts";
 
 const HANDSHAKE = 0x16;
 const HANDSHAKE_MS = 10_000;

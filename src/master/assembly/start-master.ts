@@ -33,6 +33,7 @@ import { useAuthority } from "./use-authority.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import { masterReadiness } from "../reporting/readiness.ts";
 import { TcpHostProber } from "../../api/host/tcp-host-prober.ts";
+import { expiredAgents } from "../../util/net/expired-agents.ts";
 import { openLinkProbes } from "./link-probes.ts";
 
 export interface MasterProcessOptions {
@@ -150,7 +151,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   const linkProbes = openLinkProbes(() => etcdTls, security?.material && agentTlsOptions(security.material));
   master = new Master(
     { ...options.master, address, http, uiUrl, clientWarnings },
-    { store, peers, hostProber: new TcpHostProber(), linkProbes, clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(store.commitStall()), etcdMembers: () => store.members(), mesos, seal: security?.seal },
+    { store, peers, hostProber: new TcpHostProber(), linkProbes, clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(store.commitStall()), etcdMembers: () => store.members(), expiredAgents, mesos, seal: security?.seal },
   );
   const running = master;
   security?.useRevocations?.(() => running.revocations.current);

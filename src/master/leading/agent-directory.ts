@@ -1,7 +1,8 @@
 /** Answers the session queue's questions about agents from the leader's tables (5.3). */
 import type { AgentDirectory, AgentNeed } from "../../api/master/leadership.ts";
-import { denial, type Policy } from "../../core/authorization/policy.ts";
+import { registrationDenial } from "../../core/master/agents/admission.ts";
 import { lacks } from "../../core/master/state/lineage.ts";
+import type { MasterState } from "../../core/master/state/state.ts";
 import type { Caller } from "../../core/model/access/caller.ts";
 import { UNRESERVED } from "../../core/model/resources/resource-entries.ts";
 import { totalOf } from "../../core/registry/agent-total.ts";
@@ -10,11 +11,8 @@ import { isFrameworkRemoved } from "../../core/registry/task-view.ts";
 import type { Greeting } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { AgentRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 
-export function agentDirectory(tables: Tables, policy: Policy): AgentDirectory {
-  const mayClaim = (caller: Caller, agentId: string): boolean => {
-    const owner = tables.agents.get(agentId)?.principal || caller.principal;
-    return denial(policy, caller, "registerAgent", { owner }) === undefined;
-  };
+export function agentDirectory(tables: Tables, policy: MasterState["policy"]): AgentDirectory {
+  const mayClaim = (caller: Caller, agentId: string): boolean => registrationDenial({ tables, policy }, { caller }, agentId) === undefined;
   return {
     mayClaim,
     idOfGreeting: (greeting) => tables.agents.idOf(greeting),

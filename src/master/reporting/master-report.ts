@@ -39,7 +39,6 @@ import type { Others } from "../election/reach.ts";
 import type { KnownCandidate, Watchtower } from "../election/watchtower.ts";
 import { describeMissing, MasterRoll } from "./master-roll.ts";
 import { StandbyLag } from "./standby-lag.ts";
-import { expiredAgents } from "../../api/transport/expired-agents.ts";
 
 /** An alarm is shown to operators for this long after it was last raised. */
 const ALARM_SHOWN_MS = 10 * 60_000;
@@ -65,6 +64,8 @@ export interface MasterReportOptions {
   readonly storeTrouble?: (() => string) | undefined;
   readonly etcdMembers?: (() => EtcdMember[]) | undefined;
   readonly failedLinks?: (() => Faults["links"]) | undefined;
+  /** The principals of the agents that were recently refused for an expired certificate. */
+  readonly expiredAgents?: (() => string[]) | undefined;
   /** Why this master's exports to OpenTelemetry fail. */
   readonly exportFailure?: (() => string | undefined) | undefined;
 }
@@ -332,7 +333,7 @@ export class MasterReport {
     const failed = this.#failedDisks();
     const shrinkage =
       options.expectsSpareMaster === true ? this.#roll.shrinkage(options.memberCounts?.(), missing, this.#options.clock.now()) : undefined;
-    const lostHosts = withExpiredCertificates(this.#options.follower.tables, faults.lostHosts, expiredAgents());
+    const lostHosts = withExpiredCertificates(this.#options.follower.tables, faults.lostHosts, this.#options.expiredAgents?.() ?? []);
     return withDisks(
       {
         ...faults,

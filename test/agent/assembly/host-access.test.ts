@@ -51,8 +51,8 @@ function agentWithLeaders({ isOlder = false } = {}) {
       hostAccess: () => access,
     });
     const link = await dialer.dial("", onBatch);
-    link.send(AgentMessage.fromPartial({ body: { $case: "greeting", value: { protocol: 1 } } }));
-    link.send(AgentMessage.fromPartial({ session: 1, body: { $case: "report", value: {} } }));
+    void link.send(AgentMessage.fromPartial({ body: { $case: "greeting", value: { protocol: 1 } } }));
+    void link.send(AgentMessage.fromPartial({ session: 1, body: { $case: "report", value: {} } }));
     const [message] = MasterBatch.fromPartial({ messages: [{ body: { $case: "confirm", value: {} } }] }).messages;
     return { change, confirm: () => sessions.say({ kind: "agent", session: 1, message }) };
   };

@@ -268,12 +268,16 @@ function admit(admission: Admission, agent: IdentifiedAgent, tasks: Comparison, 
 }
 
 /** Returns why the stream's caller may not register as this agent. */
-export function registrationDenial(state: MasterState, stream: AgentStream, agentId: string): string | undefined {
+export function registrationDenial(
+  state: Pick<MasterState, "tables" | "policy">,
+  stream: Pick<AgentStream, "caller">,
+  agentId: string,
+): string | undefined {
   return denial(state.policy, stream.caller, "registerAgent", { owner: ownerOf(state, stream, agentId) });
 }
 
 /** An agent that registered without authentication belongs to the first principal that knows its nonce. */
-function ownerOf({ tables }: MasterState, { caller }: AgentStream, agentId: string): string {
+function ownerOf({ tables }: Pick<MasterState, "tables">, { caller }: Pick<AgentStream, "caller">, agentId: string): string {
   return tables.agents.get(agentId)?.principal || caller.principal;
 }
 

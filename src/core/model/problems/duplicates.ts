@@ -14,7 +14,7 @@ export function duplicateProblem({ host, agentId, refused, recorded, hasTasks }:
     cause: `the machine at ${refused} is refused as a duplicate of ${host}, which has registered from ${recorded}${tasks}`,
     remedy:
       `If the refused machine is a clone, run \`${NEW_HOST_COMMAND}\` on it. ` +
-      `If it is the real ${host}, switch the other one off, and run \`mesarch host reclaim\` on the refused one. ` +
+      `If it is the real ${host}, switch the other one off, and run \`mesarch host reclaim\` on the refused host. ` +
       "docs/recover/machine-snapshots.md has the steps. If you have deleted it, remove it from this list.",
     commands: [command("agent forget-duplicates", agentId)],
   };

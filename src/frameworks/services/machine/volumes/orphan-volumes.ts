@@ -7,7 +7,7 @@ import { ownedOrphans } from "../instances/orphan-traffic.ts";
 import { dropEndedOrphan, saveOrphan } from "../instances/orphans.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
-import { unrecordedVolumes } from "./inventory/empty-volumes.ts";
+import { unrecordedVolumes } from "./inventory/unrecorded-volumes.ts";
 import { recordLoss } from "./losses.ts";
 
 const MAX_WARNINGS = 50;

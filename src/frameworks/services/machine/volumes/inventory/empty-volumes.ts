@@ -11,13 +11,13 @@ import { reviewInstance } from "../../instances/instances.ts";
 import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { NOT_VERIFIED } from "../copies/set-records.ts";
-import { indexOfSet, launchedAt, setNameOf } from "../copies/sets.ts";
+import { launchedAt, setNameOf } from "../copies/sets.ts";
 import { recordLoss } from "../losses.ts";
-import { persistenceId, tokenOf } from "../volume-resources.ts";
+import { persistenceId } from "../volume-resources.ts";
 import { saveVolume } from "../volumes.ts";
 import { isAboutToAnswer, latestOfOthers } from "./facts.ts";
 import { hostOf } from "./found-sets.ts";
-import type { FoundVolume } from "./inventory-state.ts";
+import { unrecordedVolumes } from "./unrecorded-volumes.ts";
 
 /** 50,000 agents have been asked by then. One that never finishes its answer must not keep every service from getting volumes. */
 const MAX_WAIT_MS = 30_000;
@@ -53,15 +53,6 @@ export function reviewEmptyVolume(state: State, service: Service, volume: Volume
   } else if (state.orphans.restore !== undefined && instances.some(({ isReady }) => isReady)) {
     saveVolume(state, service, { ...volume, emptyStart: "served" });
   }
-}
-
-/** The listed volumes that may have data of this index, and that no record has. A plain volume does not show its index. */
-export function unrecordedVolumes(state: State, { serviceId, owner, index }: Pick<VolumeRecord, "serviceId" | "owner" | "index">): FoundVolume[] {
-  return state.copies.inventory.volumesOf(serviceId).filter((found) => {
-    if (found.owner !== owner || state.volumes.releases.has(tokenOf(found.volumeId))) return false;
-    if (found.lineage !== undefined && state.copies.byLineage.get(found.lineage).size > 0) return false;
-    return found.name === undefined || indexOfSet(found.name) === index;
-  });
 }
 
 /** Whether earlier data was found only when this volume had begun to serve. */
