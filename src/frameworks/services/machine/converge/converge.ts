@@ -41,7 +41,7 @@ import { followDependencies } from "../rollout/rollout-failures.ts";
 import { fallbackIndexesOf, isHalted, modeOf } from "../rules/rollout-rules.ts";
 import { isStopped, needsStep } from "../rules/rollout-view.ts";
 import { type Member, type Mode, type Plan, planRollout } from "../rules/rollout.ts";
-import { awaitsWriters, isUpdateHeld, replacesInPlace, reviewHomes } from "./home-waits.ts";
+import { awaitsRoom, awaitsWriters, isUpdateHeld, replacesInPlace, reviewHomes, successorOf } from "./home-waits.ts";
 
 type InstanceMember = Member & ({ readonly instance: Instance } | { readonly ended: EndedRecord });
 
@@ -116,7 +116,8 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
     if (reason === "updated" && isUndecided(state, service, member.index)) continue;
     if (reason === "updated" && member.isLaunched && isUpdateHeld(state, service, member.index)) continue;
     if ("ended" in member) dropEnded(state, service, member.ended);
-    else stopInstance(state, member.instance, reason);
+    else if (reason !== "updated" || !awaitsRoom(state, member.instance)) stopInstance(state, member.instance, reason);
+    else if (successorOf(member.instance) === undefined) launches.push({ index: member.index, runVersion });
   }
   let [wakeAt, launched] = [Infinity, 0];
   const lastNewIndex = app.startOrder === "SEQUENTIAL" ? firstUnreadyIndex(service) : Infinity;

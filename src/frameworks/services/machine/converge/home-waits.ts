@@ -1,11 +1,12 @@
 /** Adapts the rollout of a service to its homes; see rules/homes.ts. */
+import { isStateful } from "../../definitions/app.ts";
 import { hostPathsOf } from "../../definitions/host-paths.ts";
 import { recordInstanceEvent } from "../history/history.ts";
 import { recordHomes } from "../instances/home-records.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { forgetInstance } from "../instances/instances.ts";
 import { isArriving } from "../placement/rebalance-rules.ts";
-import { needsRoomOfPredecessor } from "../room/home-room.ts";
+import { fitsInPlace, needsRoomOfPredecessor } from "../room/home-room.ts";
 import { needsSoleUse, waitsForHome } from "../rules/homes.ts";
 import { backoffKey, currentVersion, type Service, type State } from "../state.ts";
 import { obstacleAt, requiredHome } from "../tasks/required-homes.ts";
@@ -64,6 +65,21 @@ export function isUpdateHeld(state: State, service: Service, index: number): boo
   if (home === undefined || obstacleAt(state, service, home, runVersion) === undefined) return false;
   recheck(state, service);
   return true;
+}
+
+/** An instance that must stop first keeps serving until its home has the room for a larger successor. `soleUseRule` keeps that one waiting. */
+export function awaitsRoom(state: State, old: Instance): boolean {
+  const { service, record } = old;
+  const { app, runVersion } = currentVersion(service);
+  if (!old.isReady || !needsSoleUse(service) || isStateful(app) || app.volumesFrom !== undefined) return false;
+  if (requiredHome(state, service, record.index, runVersion)?.agentId !== record.launch!.agentId) return false;
+  const successor = successorOf(old);
+  return successor?.record.launch === undefined && !fitsInPlace(state, old, app, successor);
+}
+
+export function successorOf({ service, record: { index } }: Instance): Instance | undefined {
+  const { runVersion } = currentVersion(service);
+  return service.instances.values().find(({ record }) => record.index === index && record.runVersion === runVersion);
 }
 
 /** After a restore of etcd, only the running tasks show where the data is. */

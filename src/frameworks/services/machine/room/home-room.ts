@@ -1,6 +1,6 @@
 /** Finds room for an instance on its home. Nothing is reserved there, so it takes that of its predecessor, and then makes more (21.13). */
 import type { Offer } from "../../../../sdk/index.ts";
-import { roleOf } from "../../definitions/app.ts";
+import { type App, roleOf } from "../../definitions/app.ts";
 import { wantedHostPorts } from "../../launch/launch.ts";
 import { instancesAt } from "../instances/home-records.ts";
 import type { Instance } from "../instances/instance-state.ts";
@@ -8,8 +8,9 @@ import { type Amounts, amountsOf, isNothing, lackOf, offeredOf, sumOf } from "..
 import { unclaimedIn } from "../placement/room-rule.ts";
 import type { Service, State } from "../state.ts";
 import { obstacleAt } from "../tasks/required-homes.ts";
-import { openNeed } from "./needs.ts";
-import { homeOf } from "../rules/homes.ts";
+import { claimRoom, openNeed, withdrawClaim } from "./needs.ts";
+import type { Need } from "./room-state.ts";
+import { homeOf, needsSoleUse } from "../rules/homes.ts";
 
 /** One offer may have only a part of what is free. */
 const LACK_MS = 3_000;
@@ -49,18 +50,44 @@ export function noteLacksAtHome(state: State, offer: Offer): void {
     if (instance?.homeWait === undefined || roleOf(instance.app) !== offer.allocationInfo?.role) continue;
     const wanted = wantedBy(instance);
     instance.homeWait.lack = lackOf(wanted, offeredOf(wanted, unclaimedIn(offer)));
-    need.lack = lackOf(instance.homeWait.lack, roomOfPredecessors(state, instance));
+    const inherited = roomOfPredecessors(state, instance);
+    need.lack = lackOf(instance.homeWait.lack, inherited);
     need.offeredAt = state.now;
+    const growth = needsSoleUse(instance.service) && !isNothing(inherited) ? lackOf(wanted, inherited) : {};
+    secureGrowth(state, need, growth);
   }
+}
+
+/** An instance that must not start beside its predecessor can neither claim nor take the further room that it needs, so this does both. */
+function secureGrowth(state: State, need: Need, growth: Amounts): void {
+  if (isNothing(growth)) return withdrawClaim(state, need);
+  if (!isNothing(need.lack)) return claimRoom(state, need, growth);
+  withdrawClaim(state, need);
+  const { service, cause, key, agentId, host } = need;
+  const isWanted = (): boolean => state.room.needs.get(key) === need && need.isWanted();
+  const kept = (): Amounts => (isWanted() ? growth : {});
+  openNeed(state, { service, cause, key: `growth ${key}`, agentId, host, isWanted, kept, isOwnRoom: true });
 }
 
 /** Whether the waiting instance does not fit beside the one that it replaces, but would fit in its place. */
 export function needsRoomOfPredecessor(state: State, instance: Instance): boolean {
   const { lack } = instance.homeWait!;
-  const since = Math.max(instance.readinessSince, state.subscribedAt ?? Infinity);
+  const since = waitingSince(state, instance);
   if (state.now < since + (lack === undefined ? NO_OFFER_MS : LACK_MS) || instance.record.holderTaskId !== undefined) return false;
   const missing = lack ?? wantedBy(instance);
   return !isNothing(missing) && isNothing(lackOf(missing, roomOfPredecessors(state, instance)));
+}
+
+/** Whether an instance of `app` is known to fit in the place of `old`. If it needs more, only an offer to the waiting `successor` shows that. */
+export function fitsInPlace(state: State, old: Instance, app: App, successor: Instance | undefined): boolean {
+  // A full agent is not offered, but it may have a free port.
+  const isFull = successor !== undefined && state.now >= waitingSince(state, successor) + NO_OFFER_MS;
+  const missing = successor?.homeWait?.lack ?? (isFull ? amountsOf(app) : wantedBy({ app }));
+  return isNothing(lackOf(missing, amountsOf(old.app, old.record.launch!.hostPorts)));
+}
+
+function waitingSince(state: State, { readinessSince }: Instance): number {
+  return Math.max(readinessSince, state.subscribedAt ?? Infinity);
 }
 
 function wantedBy({ app }: Pick<Instance, "app">): Amounts {

@@ -9,7 +9,7 @@ export interface Claimant {
   readonly service: Service;
   /** `loss`: a host is lost. `drain`: an operator drains one. `restart`: the instance waits on its volume. `request`: any other change by its owner. */
   readonly cause: "loss" | "drain" | "restart" | "request";
-  /** It only keeps the room that its own instance has just left, which takes nothing from another owner. */
+  /** It only keeps the room that its own instance has just left, or that was free for its successor. That stops nothing of another owner. */
   readonly isOwnRoom?: true;
   /** For a loss: when it began. */
   readonly lostAt?: number | undefined;

@@ -6,6 +6,8 @@ import type { HostPathView, Notice, ServiceChange, Waiting } from "../../views.t
 import { describeLeft } from "../instances/home-records.ts";
 import type { HomeRecord } from "../records.ts";
 import { firstIndexOf, homeOf, isSingle, tyingPaths, waitsForHome, wouldWait } from "../rules/homes.ts";
+import { capacityOf } from "../rules/rollout.ts";
+import { stopsFirst } from "../volumes/guests/holders.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { type HomeObstacle, obstacleAt, requiredHome } from "../tasks/required-homes.ts";
 import { sameContent } from "../../../../sdk/index.ts";
@@ -59,7 +61,17 @@ function describePolicy(app: App, home: HomeRecord | undefined): string | undefi
   if (isStep(app) || paths.length + data.length === 0) return undefined;
   if (paths.length === 0) return `${listOf(data)} holds no data on a local disk, so an instance may be replaced on any host`;
   const subject = isSingle(app) ? `stays on ${home?.host ?? "its host"}` : "each instance stays on its host";
-  return `${subject}, where it writes to ${listOf(paths)}. If that host is lost or drained, ${outcomeOf(app, home)}`;
+  return `${subject}, where it writes to ${listOf(paths)}. If that host is lost or drained, ${outcomeOf(app, home)}${updateNote(app, home)}`;
+}
+
+/** For a database whose `upgradeStrategy` would start the new instance beside the old one. */
+function updateNote(app: App, home: HomeRecord | undefined): string {
+  const overlaps = app.instances > 0 && capacityOf(app.instances, app.upgradeStrategy, isStateful(app) || stopsFirst(app)).maxTotal > app.instances;
+  const mayBeDatabase = app.hostPathPolicy === "wait" || home?.paths.some(({ isVolume }) => isVolume !== false) === true;
+  if (!overlaps || !mayBeDatabase) return "";
+  return app.hostPathPolicy === "replace"
+    ? ". In an update, two instances use those files at once. For a database, set upgradeStrategy: { maxSurge: 0, maxUnavailable: 1 }"
+    : ". An update stops the old instance first, whatever its upgradeStrategy";
 }
 
 function outcomeOf(app: App, home: HomeRecord | undefined): string {

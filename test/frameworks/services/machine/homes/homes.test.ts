@@ -214,6 +214,56 @@ test("an update that would not fit in the old instance's place stops neither tha
   t.regex(cluster.service().health.reason, /^waiting for \/srv\/logs on \S+: not enough cpus/);
 });
 
+test("I90: a database keeps serving until its host has room for a larger version", (t) => {
+  for (const fields of [DATABASE, { ...DATABASE, instances: 2, upgradeStrategy: { maxSurge: 0, maxUnavailable: 1 } }]) {
+    const cluster = HomeCluster.running(fields, SMALL);
+    const [before, places] = [cluster.liveTasks("/web").map(({ id }) => id), cluster.places()];
+    cluster.deploy({ id: "other", cpus: 1.5, constraints: [["hostname", "IS", cluster.home.hostname]] });
+    cluster.deploy({ ...fields, cpus: 20 });
+    cluster.deploy(fields);
+    t.is(cluster.service().status, "running");
+    cluster.deploy({ ...fields, ...V2, cpus: 1 });
+    cluster.takeOver();
+    cluster.run(6 * MINUTE);
+    t.deepEqual([cluster.liveTasks("/web").map(({ id }) => id), cluster.places()], [before, places]);
+    t.regex(cluster.service().health.reason, /waiting for \/srv\/db on \S+: not enough cpus/);
+    perform(cluster, (state) => remove(state, "/other", {}));
+    t.deepEqual([versions(cluster), cluster.places(), cluster.mostWriters], [before.map(() => "2"), places, 1]);
+  }
+});
+
+test("I90: a larger version of a database does not start beside the old one, even if both would fit", (t) => {
+  const cluster = HomeCluster.running(DATABASE);
+  cluster.apply({ ...DATABASE, ...V2, cpus: 0.3 });
+  cluster.run(10_000);
+  t.deepEqual([versions(cluster), cluster.places(), cluster.mostWriters], [["2"], ["home"], 1]);
+});
+
+test("the masters preempt batch tasks for a database that grows, and no more than it needs", (t) => {
+  const cluster = HomeCluster.running({ ...DATABASE, cpus: 0.5 }, SMALL.slice(0, 1));
+  cluster.apply({ id: "other", cpus: 0.4, instances: 3, priority: "batch" }, { owner: { principal: "bob" } });
+  cluster.run(MINUTE);
+  t.is(cluster.places("/other").length, 3);
+  cluster.deploy({ ...DATABASE, ...V2, cpus: 1 });
+  const launches = [...cluster.tasks.values()].filter(({ env }) => env["MARATHON_APP_ID"] === "/other").length;
+  t.deepEqual([versions(cluster), cluster.places("/other").length, launches, cluster.mostWriters], [["2"], 2, 3, 1]);
+});
+
+test("the owner is told if an update overrides upgradeStrategy, or runs two databases on one directory", (t) => {
+  const replaced = { ...DATABASE, hostPathPolicy: "replace" };
+  for (const [fields, ending, writers] of [
+    [{ ...DATABASE, instances: 2 }, /stops the old instance first, whatever its upgradeStrategy$/, 1],
+    [replaced, /two instances use those files at once.*maxSurge: 0, maxUnavailable: 1 }$/, 2],
+    [{ ...replaced, upgradeStrategy: { maxSurge: 0, maxUnavailable: 1 } }, /stay behind$/, 1],
+    [LOGGER, /hostPathPolicy: wait$/, 2],
+  ] as const) {
+    const cluster = HomeCluster.running(fields);
+    t.regex(cluster.notice("host_path"), ending);
+    cluster.deploy({ ...fields, ...V2 });
+    t.is(cluster.mostWriters, writers);
+  }
+});
+
 test("I90: an instance that can run elsewhere gives way to a database that has grown", (t) => {
   const cluster = HomeCluster.running(
     {

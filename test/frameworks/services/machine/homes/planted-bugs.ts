@@ -22,6 +22,7 @@ export const HOME_BUGS: readonly HomeBug[] = [
   bug("a directory stays behind in silence", "leaves a host that is gone", "instances/home-records.ts", "all.length === 0", "true"),
   bug("a safe drain stops a database", "keeps its task", "placement/drain-capacity.ts", "this.waitsForHome && ", "false && "),
   bug("an update stops a database that cannot restart", "keeps its task", "converge/converge.ts", "member.isLaunched && ", "false && "),
+  bug("a database stops for a version that does not fit", "keeps serving", "converge/converge.ts", "!awaitsRoom(state, member.instance)", "true"),
   bug("a database starts beside one that was given up", "changed or removed", "placement/home-rules.ts", "instance.homeWait?.notBefore ?? 0", "0"),
   bug("a network share counts as local", "network shares", "instances/home-records.ts", "reported ?? ", ""),
   bug("a writer moves for a better spread", "better spread", "placement/rebalance-rules.ts", "if (hasHome(service)) return true;", ""),
