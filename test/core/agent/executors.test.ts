@@ -1,4 +1,5 @@
 import test from "ava";
+import { KNOCK_DELAY_MS } from "../../../src/core/agent/knock.ts";
 import { JournalRecord } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import { type Call, Call_Type as CallType } from "../../../src/wire/gen/mesos/v1/executor/executor.ts";
 import {
@@ -564,6 +565,24 @@ test("a cancelled group ends as a whole, and then its executor ends", (t) => {
   t.deepEqual(world.take(), ["forgotten 2", "collect 2"]);
   world.run(3, exited(143, true));
   t.true(world.machine.state.tasks.get(launchId(9))!.ended);
+});
+
+test("5.3 an agent that has dropped an executor's message knocks until it is confirmed", (t) => {
+  const { world, link, executor } = withExecutor();
+  const knocks = () => world.knocks.splice(0).map(({ message }) => message.body.value.hasNews);
+  world.run(9, RUNNING);
+  link.acknowledge(world.update());
+  executor.subscribe();
+  const standby = world.link();
+  link.close();
+  t.deepEqual(knocks(), []);
+  const call = { type: CallType.MESSAGE, frameworkId: { value: "framework-1" }, executorId: { value: "e" }, message: { data: new Uint8Array(1) } };
+  world.step({ kind: "executorCall", token: 1, call });
+  t.deepEqual(knocks(), [true]);
+  standby.lead(6);
+  standby.confirm();
+  world.pass(KNOCK_DELAY_MS);
+  t.deepEqual(knocks(), [false]);
 });
 
 test("messages are forwarded in both directions, and dropped if the executor is not subscribed", (t) => {

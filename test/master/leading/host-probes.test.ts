@@ -1,4 +1,5 @@
 import test from "ava";
+import { defaultSessionQueue } from "../../../src/api/master/session-queue.ts";
 import { delay } from "../../../src/util/async/abort.ts";
 import { AgentClient, confirmedAgent, Masters } from "../masters.ts";
 
@@ -46,4 +47,20 @@ test("5.8 a hung agent causes neither a verdict nor a handover", async (t) => {
   await using masters = await cluster(["m1", "m2"]);
   t.deepEqual(silences(masters), []);
   t.deepEqual(masters.leaders(), ["m1"]);
+});
+
+test("5.3 the agent on the previous leader's host does not wait behind idle agents", async (t) => {
+  await using masters = new Masters();
+  await masters.start(["m1", "m2", "m3"], { sessionQueue: { ...defaultSessionQueue, window: 1, reportTimeoutMs: 60_000 } });
+  const streams = new Map();
+  for (const host of ["a", "b", "m1"]) {
+    await confirmedAgent(masters, host);
+    const greeting = { protocol: 1, agentId: "", incarnation: { starts: 1, nonce: `n-${host}` }, clusterId: "", address: `${host}:1` };
+    streams.set(host, new AgentClient(masters.node("m2")));
+    streams.get(host).say({ session: 0, body: { $case: "greeting", value: greeting } });
+  }
+  masters.freeze("m1");
+  await masters.run(1_000);
+  const opened = [...streams.keys()].filter((host) => streams.get(host).said("lead"));
+  t.deepEqual(opened, ["a", "m1"]);
 });

@@ -29,23 +29,28 @@ export function noteChange(state: MasterState, agentId: string, now: number): vo
 /** Deadline `hostEvents`. */
 export function due(state: MasterState, tx: Tx): void {
   const { hosts, subscriptions } = state;
-  // The list is not complete before the search has ended, which sets this deadline again.
-  if (hosts.search !== "done") return sendEarlyChanges(state, tx);
   for (const watcher of hosts.watchers) if (!subscriptions.byId.has(watcher)) hosts.watchers.delete(watcher);
   if (hosts.changed.size > 0) send(state, tx, [...hosts.watchers], [...hosts.changed], false);
   hosts.changed.clear();
+  // The list is not complete before the search has ended, which sets this deadline again.
+  if (hosts.search !== "done") return sendEarlyVerdicts(state, tx);
   if (hosts.newWatchers.size > 0)
     send(state, tx, [...hosts.newWatchers], [...hosts.unconfirmed.union(hosts.silences).union(hosts.diskReports)], true);
   for (const watcher of hosts.newWatchers) hosts.watchers.add(watcher);
   hosts.newWatchers.clear();
 }
 
-/** In a large cluster the search waits for seconds (5.3), so the verdicts of that time precede the list. */
-function sendEarlyChanges(state: MasterState, tx: Tx): void {
-  const { changed, newWatchers } = state.hosts;
-  if (changed.size === 0 || newWatchers.size === 0) return;
-  send(state, tx, [...newWatchers], [...changed], false);
-  changed.clear();
+/**
+ * In a large cluster the search waits for seconds (5.3), so the verdicts of that time precede the list. Their receivers get every
+ * later change, because the list does not name a host that has recovered.
+ */
+function sendEarlyVerdicts(state: MasterState, tx: Tx): void {
+  const { watchers, newWatchers, silences, diskReports } = state.hosts;
+  const uninformed = [...newWatchers.difference(watchers)];
+  if (!state.hasWaitingStreams || uninformed.length === 0) return;
+  // An empty event is sent too: after 10 s without any, the SDK assumes that all hosts respond.
+  send(state, tx, uninformed, [...new Set(silences.keys()).union(diskReports)], false);
+  for (const watcher of uninformed) watchers.add(watcher);
 }
 
 /** Each event has the states at the time of its own step, so a long list never overwrites a newer change. */

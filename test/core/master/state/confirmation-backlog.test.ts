@@ -61,6 +61,43 @@ test("5.3 5.8 a dead host is reported once its turn has come, and a host that st
   t.deepEqual(world.reports(framework).slice(1), ["h0 SILENT", "h1 UNCONFIRMED", "complete", "h1 SILENT"]);
 });
 
+/** A new leader has reported its only host as silent, while streams still wait. */
+function withEarlyVerdict() {
+  const world = new World();
+  const { s, agents } = world;
+  s.failover();
+  s.step({ kind: "streamsWaiting", on: true });
+  const framework = s.subscribe({ ...AWARE, name: "watcher" }, { watchHosts: true });
+  world.set(agents[0], "unanswered");
+  agents[0].connect();
+  world.run(2_000);
+  return { world, s, framework, agent: agents[0] };
+}
+
+test("5.3 10.11 a framework learns that a silent host has returned between the last session's opening and the list", (t) => {
+  const { world, s, framework, agent } = withEarlyVerdict();
+  s.step({ kind: "streamsWaiting", on: false });
+  world.heal(agent);
+  agent.report();
+  world.run(2_000);
+  t.deepEqual(world.reports(framework), ["h0 SILENT", "h0 RESPONDING", "complete"]);
+});
+
+test("5.3 10.11 a framework that subscribes while streams wait gets the earlier verdicts", (t) => {
+  const { world, s, framework } = withEarlyVerdict();
+  const later = s.subscribe({ ...AWARE, name: "later" }, { watchHosts: true });
+  world.run(100);
+  t.deepEqual([world.reports(framework), world.reports(later)], [["h0 SILENT"], ["h0 SILENT"]]);
+});
+
+test("5.3 10.11 a leader without verdicts shows that it reports hosts, so that a framework keeps those of the previous leader", (t) => {
+  const { s } = afterFailover();
+  s.subscribe({ ...AWARE, name: "watcher" }, { watchHosts: true });
+  s.advance(1_000);
+  const events = s.said("event").flatMap(({ event }) => event.hosts ?? []);
+  t.deepEqual(events, [{ hosts: [] }]);
+});
+
 test("5.3 5.5 while streams wait, an agent that has not responded yet gets a second window, but no third", (t) => {
   const { s, agent } = afterFailover();
   s.advance(s.settings.agentPingTimeoutMs + 1);
