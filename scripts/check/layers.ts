@@ -265,7 +265,7 @@ export const restrictions: readonly ModuleRestriction[] = [
   {
     name: "grpc",
     modules: ["@grpc/grpc-js"],
-    paths: ["api/grpc", "sdk", "master/etcd", "agent/images", "security", "wire/channel", "wire/call-timeout", "wire/tls-connector", "wire/gen"],
+    paths: ["api/grpc", "sdk", "master/etcd", "agent/images", "security", "wire/channel", "wire/call-timeout", "wire/grpc-internals", "wire/gen"],
   },
   { name: "certificates", modules: ["@peculiar/x509", "reflect-metadata", "jose"], paths: ["security"] },
   // The SDK uses only OpenTelemetry's API, as user programs do.
@@ -343,7 +343,7 @@ export const restrictions: readonly ModuleRestriction[] = [
     paths: [
       "wire/channel",
       "wire/connect-timeouts",
-      "wire/tls-connector",
+      "wire/grpc-internals",
       "master/etcd/endpoint",
       "util/net",
       "security",

@@ -5,7 +5,7 @@ import { CallCredentials, ChannelCredentials, Metadata } from "@grpc/grpc-js";
 import { certificateError } from "../util/base/connection-errors.ts";
 import { memoized } from "../util/base/memoized.ts";
 import type { Kind } from "../core/model/access/caller.ts";
-import { type ConnectorArguments, withoutIpServername } from "../wire/tls-connector.ts";
+import { type ConnectorArguments, createConnector, withConnector, withoutIpServername } from "../wire/grpc-internals.ts";
 import type { AgentTlsProvider, PeerCertificate, TlsMaterial, MasterTlsProvider } from "../core/interfaces/server-security.ts";
 import { expectServer, grantOf } from "./certificate-grants.ts";
 
@@ -44,7 +44,7 @@ export function identityCredentials({ material, server, isOptional = () => false
       const isPlain = mayBePlain && (isPlainNext || !hasIdentity);
       isPlainNext = false;
       try {
-        const connection = await withoutIpServername((isPlain ? plain : newest())._createSecureConnector(...args)).connect(socket);
+        const connection = await withoutIpServername(createConnector(isPlain ? plain : newest(), args)).connect(socket);
         if (!isPlain) lastCause = undefined;
         return connection;
       } catch (error) {
@@ -57,11 +57,11 @@ export function identityCredentials({ material, server, isOptional = () => false
         throw error;
       }
     };
-    return Object.assign(newest()._createSecureConnector(...args), { connect });
+    return Object.assign(createConnector(newest(), args), { connect });
   };
   // This base object never connects, so it gets an empty CA list: loading the host's CAs would be slow.
   const base = ChannelCredentials.createSsl(Buffer.alloc(0), null, null, check);
-  return Object.create(base, { _createSecureConnector: { value: create } }) as ChannelCredentials;
+  return withConnector(base, create);
 }
 
 /** Authenticates to masters with an Authorization header instead of a certificate. The header is sent only over TLS. */

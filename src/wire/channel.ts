@@ -4,6 +4,7 @@ import { type ChannelCredentials, type ChannelOptions, Client, connectivityState
 import { parseHostPort } from "../core/model/network/host-port.ts";
 import { limits } from "../core/model/bounds/limits.ts";
 import { limitFirstByte, tcpTimeouts } from "./connect-timeouts.ts";
+import { type Connector, type ConnectorArguments, createConnector, withConnector } from "./grpc-internals.ts";
 import { takeIdentityOnly } from "./uncompressed.ts";
 import { startTimeout } from "../util/async/timeout.ts";
 
@@ -83,24 +84,13 @@ export function connected(client: Client, signal: AbortSignal): Promise<void> {
   return promise.finally(() => signal.removeEventListener("abort", stop));
 }
 
-/** Secures the connections of a channel. grpc-js keeps it to itself, asks it before each attempt, and hands it each socket. */
-interface Connector {
-  waitForReady(): Promise<void>;
-  connect(socket: Socket): Promise<unknown>;
-  destroy(): void;
-}
-
-interface Secures {
-  _createSecureConnector(...of: unknown[]): Connector;
-}
-
 /**
  * gRPC sets no deadline to an attempt, and cannot give one up. The system repeats what got no answer after seconds, later
  * minutes: so a bare connection goes ahead of each, and one on which nothing is said is ended.
  */
 function impatient(address: string, given: ChannelCredentials): ChannelCredentials {
-  const create = (...of: unknown[]): Connector => {
-    const connector = (given as unknown as Secures)._createSecureConnector(...of);
+  const create = (...args: ConnectorArguments): Connector => {
+    const connector = createConnector(given, args);
     const waitForReady = connector.waitForReady.bind(connector);
     const secure = connector.connect.bind(connector);
     const destroy = connector.destroy.bind(connector);
@@ -125,7 +115,7 @@ function impatient(address: string, given: ChannelCredentials): ChannelCredentia
     };
     return connector;
   };
-  return Object.create(given, { _createSecureConnector: { value: create } }) as ChannelCredentials;
+  return withConnector(given, create);
 }
 
 /** "refused": the host answers and nothing listens there. "unreachable": the system says why not. "silent": no answer in time. */

@@ -1,7 +1,8 @@
 /**
  * Messages are never compressed, by either end of a wire: a few bytes could become 16 MiB, for each message of each stream
- * (13.12). grpc-js has no option for that, so this leans on what it keeps to itself; a test shows that it still does.
+ * (13.12). grpc-js has no option for that.
  */
+import { appendFilter, incomingEncodingOf } from "./grpc-internals.ts";
 
 const REFUSED = { code: 12, details: "compressed messages are not supported: send them uncompressed (grpc-encoding: identity)" };
 
@@ -11,13 +12,8 @@ interface ServerCall {
 
 /** An interceptor of servers: ends calls that come with another encoding before anything of them is read. */
 export function identityOnly<Call extends ServerCall>(_method: unknown, call: Call): Call {
-  const { incomingEncoding = "identity" } = call as { incomingEncoding?: string };
-  if (incomingEncoding !== "identity") call.sendStatus({ ...REFUSED, metadata: null });
+  if (incomingEncodingOf(call) !== "identity") call.sendStatus({ ...REFUSED, metadata: null });
   return call;
-}
-
-interface Filters {
-  readonly internalChannel: { readonly filterStackFactory: { readonly factories: { createFilter(): object }[] } };
 }
 
 interface Frame {
@@ -47,6 +43,6 @@ const filter = {
 
 /** Makes a client's channel take uncompressed messages only. */
 export function takeIdentityOnly<Client extends { getChannel(): object }>(client: Client): Client {
-  (client.getChannel() as Filters).internalChannel.filterStackFactory.factories.push({ createFilter: () => filter });
+  appendFilter(client.getChannel(), filter);
   return client;
 }

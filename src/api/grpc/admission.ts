@@ -8,7 +8,7 @@ import { pools } from "../../core/model/bounds/pools.ts";
 import { callerOrUnauthenticated, requireCaller } from "./authentication.ts";
 import { methodLimits } from "./limits.ts";
 import { toStatus } from "./status.ts";
-import { type Http2Session, type ServerHttp2Stream, transportCallOf } from "./transport-call.ts";
+import { type Http2Session, type ServerHttp2Stream, transportCallOf } from "../../wire/grpc-internals.ts";
 
 /** A client has this long to receive the status and close its half of the stream. */
 const LINGER_MS = 1_000;

@@ -18,7 +18,8 @@ import type { Handshake, PeerCertificate, PresentedCredentials, ServerSecurity }
 import type { AccessError } from "../../core/model/access/access.ts";
 import { handshakeOf } from "../transport/handshake.ts";
 import type { SecurePort } from "../transport/secure-port.ts";
-import { endWithError, type EndingStream, http2StreamOf } from "./end-stream.ts";
+import { http2StreamOf } from "../../wire/grpc-internals.ts";
+import { endWithError, type EndingStream } from "./end-stream.ts";
 import { toStatus } from "./status.ts";
 import { withAddress } from "../../core/model/bounds/consumer.ts";
 

@@ -1,6 +1,7 @@
 /** Ends a server's stream with an error, also where the other side does not read. */
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { limits } from "../../core/model/bounds/limits.ts";
+import { http2StreamOf } from "../../wire/grpc-internals.ts";
 import { toStatus } from "./status.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
 
@@ -20,17 +21,4 @@ export function endWithError(stream: EndingStream, thrown: unknown, clock: Clock
   const cancel = startTimeout(limits.streamPatienceMs, () => http2StreamOf(stream)?.close(REFUSED_STREAM), clock);
   stream.once("close", cancel);
   stream.emit("error", toStatus(thrown));
-}
-
-interface ServerCall {
-  readonly stream?: { close(code: number): void; readonly session?: { readonly socket: object; close(): void } };
-  /** What an interceptor stands before. */
-  readonly nextCall?: ServerCall;
-}
-
-/** grpc-js gives no access to the HTTP/2 stream of a server's call. `stream`: what a handler gets, or `{ call }` in an interceptor. */
-export function http2StreamOf(stream: object): ServerCall["stream"] {
-  let { call } = stream as { readonly call?: ServerCall };
-  while (call?.nextCall !== undefined) call = call.nextCall;
-  return call?.stream;
 }

@@ -11,7 +11,8 @@ import { authenticationInterceptor } from "./authentication.ts";
 import { serverOptions } from "./limits.ts";
 import { systemClock } from "../../util/async/clock.ts";
 import { DecodeTurns } from "../transport/decode-turns.ts";
-import { balanceConnections, type Listener } from "../transport/balance-connections.ts";
+import { balanceConnections } from "../transport/balance-connections.ts";
+import { listenersOf } from "../../wire/grpc-internals.ts";
 import { identityOnly } from "../../wire/uncompressed.ts";
 import { admission } from "./admission.ts";
 import { flowControl } from "./read-later.ts";
@@ -82,8 +83,7 @@ function inUse(listen: string, error: Error): MesarchError {
 
 /** Without files of its own left a master reaches neither store nor peers. */
 function boundConnections(server: Server): void {
-  const { http2Servers } = server as unknown as { readonly http2Servers?: ReadonlyMap<Listener, unknown> };
-  for (const listener of http2Servers?.keys() ?? []) balanceConnections(listener, mostConnections());
+  for (const listener of listenersOf(server)) balanceConnections(listener, mostConnections());
 }
 
 function mostConnections(): number {

@@ -4,12 +4,12 @@ import type { Socket } from "node:net";
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import { hostOf } from "../../core/model/network/host-port.ts";
 import type { TenantConnections } from "../../util/net/connect.ts";
-import type { ConnectorArguments } from "../../wire/tls-connector.ts";
+import { type ConnectorArguments, createConnector, withConnector } from "../../wire/grpc-internals.ts";
 
 /** gRPC opens its sockets itself and resolves the name again. So the address is checked before an attempt, and before its first byte. */
 export function outsideContainers(credentials: ChannelCredentials, connections: Pick<TenantConnections, "isIsolated">): ChannelCredentials {
   const create = (...args: ConnectorArguments): object => {
-    const connector = credentials._createSecureConnector(...args);
+    const connector = createConnector(credentials, args);
     const [waitForReady, connect] = [connector.waitForReady.bind(connector), connector.connect.bind(connector)];
     const refusal = (): Error => new Error(`${args[0].path} is the address of a container, not of an agent`);
     connector.waitForReady = async () => {
@@ -24,5 +24,5 @@ export function outsideContainers(credentials: ChannelCredentials, connections: 
     };
     return connector;
   };
-  return Object.create(credentials, { _createSecureConnector: { value: create } }) as ChannelCredentials;
+  return withConnector(credentials, create);
 }

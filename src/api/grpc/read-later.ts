@@ -15,7 +15,7 @@ import { callerOrUnauthenticated } from "./authentication.ts";
 import { methodLimits } from "./limits.ts";
 import { MessageFrames } from "./message-frames.ts";
 import { toStatus } from "./status.ts";
-import { transportCallOf } from "./transport-call.ts";
+import { transportCallOf } from "../../wire/grpc-internals.ts";
 
 interface Call {
   readonly metadata: Metadata;

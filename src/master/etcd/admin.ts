@@ -1,10 +1,11 @@
 /** The administrative calls of etcd: membership, snapshots and disk space. Each goes to one member and is sent once. */
 import type { CallOptions } from "@grpc/grpc-js";
-import type { Etcd3, IAlarmMember, ICallable, IHashKVResponse, IMember } from "etcd3";
+import type { Etcd3, IAlarmMember, IHashKVResponse, IMember } from "etcd3";
 import { describeConnectionError, withoutGrpcText } from "../../util/base/connection-errors.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { StoreCompacted } from "../../core/interfaces/store-errors.ts";
 import { openEtcd } from "./endpoint.ts";
+import { grpcStreamOf, poolOf } from "./etcd3-internals.ts";
 import { storeError } from "./faults.ts";
 import type { EtcdOptions, EtcdTls } from "./options.ts";
 import { askStatus, type MemberStatus } from "./status.ts";
@@ -140,7 +141,7 @@ export class EtcdAdmin implements Disposable {
   async checksum(): Promise<{ readonly memberId: string; readonly revision: number; readonly checksum: string }> {
     await this.#check(false);
     // etcd3's own method misspells the name of this call.
-    const { client } = this.#etcd.maintenance as unknown as { readonly client: ICallable<unknown> };
+    const client = poolOf(this.#etcd.maintenance);
     const { header, hash } = await client.exec<IHashKVResponse>("Maintenance", "HashKV", { revision: 0 }, callTimeout(CHECKSUM_TIMEOUT_MS));
     return { memberId: header.member_id, revision: Number(header.revision), checksum: `${header.revision}/${hash}` };
   }
@@ -160,7 +161,7 @@ export class EtcdAdmin implements Disposable {
 
   /** Yields the member's database, followed by its SHA-256 digest. */
   async *snapshot(signal: AbortSignal): AsyncGenerator<{ readonly bytes: Buffer; readonly remaining: number }> {
-    const stream = (await this.#etcd.maintenance.snapshot()) as unknown as SnapshotStream;
+    const stream: SnapshotStream = grpcStreamOf(await this.#etcd.maintenance.snapshot());
     const cancel = (): void => stream.cancel();
     let stopTimeout = startTimeout(SNAPSHOT_IDLE_MS, cancel);
     signal.addEventListener("abort", cancel);
@@ -197,7 +198,6 @@ export function adminFailure(error: unknown): string {
 
 const NO_QUORUM = "has no quorum";
 
-/** etcd3 declares less of this stream than grpc-js provides. */
 type SnapshotStream = AsyncIterable<{ readonly blob: Buffer; readonly remaining_bytes: string }> & { cancel(): void };
 
 function deadline(): CallOptions {

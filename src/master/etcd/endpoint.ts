@@ -1,12 +1,13 @@
 import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
-import { InterceptingCall, status as grpcStatus, type CallOptions, type ChannelCredentials, type Interceptor } from "@grpc/grpc-js";
+import { InterceptingCall, status as grpcStatus, type CallOptions, type Interceptor } from "@grpc/grpc-js";
 import { noop } from "cockatiel";
 import { Etcd3, type IOptions, type IResponseHeader } from "etcd3";
 import { systemClock, untilTick } from "../../util/async/clock.ts";
 import { channelOptions } from "../../wire/channel.ts";
-import { acceptingIps } from "../../wire/tls-connector.ts";
+import { acceptingIps } from "../../wire/grpc-internals.ts";
 import { type StoreError, StoreUnavailable } from "../../core/interfaces/store-errors.ts";
+import { wrapCredentials } from "./etcd3-internals.ts";
 import { storeError } from "./faults.ts";
 import type { EtcdConfig, EtcdTls } from "./options.ts";
 import { MemberProgress } from "./progress.ts";
@@ -226,15 +227,10 @@ export class Endpoint {
   }
 }
 
-/** What etcd3 keeps private. It has no option for ready-made credentials. */
-interface PoolOwner {
-  readonly pool: { readonly hosts: readonly { channelCredentials: ChannelCredentials }[] };
-}
-
 /** Returns a client of one member. It connects when it is first used. */
 export function openEtcd(address: string, tls: EtcdTls | undefined, onSocket?: (socket: Socket) => void): Etcd3 {
   const etcd = new Etcd3(clientOptions(address, tls));
-  for (const host of (etcd as unknown as PoolOwner).pool.hosts) host.channelCredentials = acceptingIps(host.channelCredentials, onSocket);
+  wrapCredentials(etcd, (credentials) => acceptingIps(credentials, onSocket));
   return etcd;
 }
 

@@ -1,8 +1,9 @@
 /** Reads one page of a range. etcd3's own call would build two objects and four 64-bit numbers as text for each row. */
 import type { CallOptions } from "@grpc/grpc-js";
-import type { Etcd3, ICallable, IRangeRequest, IResponseHeader } from "etcd3";
+import type { Etcd3, IRangeRequest, IResponseHeader } from "etcd3";
 import { decodeEtcdKeyValue, type EtcdKeyValue } from "../../wire/etcd-key-value.ts";
 import { Reader } from "../../wire/protobuf/reader.ts";
+import { poolOf, rangeMethodOf } from "./etcd3-internals.ts";
 import { decodeHeader, delimited, varint } from "./status-response.ts";
 
 export interface Page {
@@ -13,16 +14,10 @@ export interface Page {
   count: number;
 }
 
-/** The method that grpc-js generates for etcd3's client. */
-interface KvMethods {
-  readonly range: { readonly path: string; readonly requestSerialize: (request: IRangeRequest) => Buffer };
-}
-
 /** Rejects as etcd3's calls do. */
 export function readPage(etcd: Etcd3, request: IRangeRequest, options: CallOptions): Promise<Page> {
-  const { client: pool } = etcd.kv as unknown as { readonly client: ICallable<unknown> };
-  return pool.withConnection("KV", ({ client, metadata }) => {
-    const { path, requestSerialize } = (client as unknown as KvMethods).range;
+  return poolOf(etcd.kv).withConnection("KV", ({ client, metadata }) => {
+    const { path, requestSerialize } = rangeMethodOf(client);
     const { promise, resolve, reject } = Promise.withResolvers<Page>();
     const settle = (error: Error | null, page?: Page): void => (error === null ? resolve(page!) : reject(error));
     client.makeUnaryRequest(path, requestSerialize, decodePage, request, metadata, options, settle);

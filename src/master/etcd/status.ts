@@ -1,6 +1,7 @@
 /** What a member says of itself. */
 import type { CallOptions } from "@grpc/grpc-js";
-import type { Etcd3, ICallable } from "etcd3";
+import type { Etcd3 } from "etcd3";
+import { poolOf } from "./etcd3-internals.ts";
 import { decodeStatusResponse, type StatusResponse } from "./status-response.ts";
 
 const NO_REQUEST = Buffer.alloc(0);
@@ -28,9 +29,8 @@ export interface MemberStatus {
 
 /** Rejects as etcd3's calls do. */
 export function askStatus(etcd: Etcd3, options: CallOptions): Promise<MemberStatus> {
-  // etcd3 keeps its connections private, and its own call would drop the quota.
-  const { client: pool } = etcd.maintenance as unknown as { readonly client: ICallable<unknown> };
-  return pool.withConnection("Maintenance", ({ client, metadata }) => {
+  // etcd3's own call would drop the quota.
+  return poolOf(etcd.maintenance).withConnection("Maintenance", ({ client, metadata }) => {
     const { promise, resolve, reject } = Promise.withResolvers<MemberStatus>();
     const decode = (bytes: Buffer): MemberStatus => memberStatus(decodeStatusResponse(bytes));
     const settle = (error: Error | null, status?: MemberStatus): void => (error === null ? resolve(status!) : reject(error));

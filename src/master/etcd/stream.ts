@@ -1,8 +1,8 @@
 import type { IDuplexStream, IEvent, IWatchRequest, IWatchResponse } from "etcd3";
-import type { Readable } from "node:stream";
 import { onAbort } from "../../util/async/abort.ts";
 import { StoreUnavailable } from "../../core/interfaces/store-errors.ts";
 import type { EtcdClient } from "./client.ts";
+import { grpcStreamOf } from "./etcd3-internals.ts";
 import { storeError } from "./faults.ts";
 import type { KeyRange } from "./keys.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
@@ -50,7 +50,7 @@ export async function watchOnce(
     let events: IEvent[] = [];
     let ended = false;
     let taken: Promise<void> = Promise.resolve();
-    const flow = stream as unknown as Readable;
+    const flow = grpcStreamOf(stream);
     const stopListening = [endpoint.countStream()];
     const end = (settle: () => void): void => {
       if (ended) return;
