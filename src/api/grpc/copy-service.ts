@@ -53,8 +53,8 @@ async function fetchSnapshot(
     await abortable(new Promise((resolve) => call.write(part, resolve)), deadline.signal);
   };
   const send = async (answer: FetchAnswer, data: AsyncIterable<Uint8Array>): Promise<void> => {
-    const { set } = answer;
-    await write({ answer: { ...answer, set: set && { ...set, snapshots: [...set.snapshots] } }, data: new Uint8Array() });
+    const set = answer.set && { ...answer.set, snapshots: [...answer.set.snapshots], ancestry: [...(answer.set.ancestry ?? [])] };
+    await write({ answer: { ...answer, set }, data: new Uint8Array() });
     for await (const chunk of data) {
       for (let at = 0; at === 0 || at < chunk.length; at += PART_BYTES) await write({ data: chunk.subarray(at, at + PART_BYTES) });
     }

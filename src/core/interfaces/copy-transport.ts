@@ -41,7 +41,7 @@ export interface SourceSet {
   readonly snapshots: readonly SnapshotId[];
   /** For a writer: the snapshot with which its generation began. Release 0.4.0 does not send it. */
   readonly began?: SnapshotId | undefined;
-  /** For a writer: where its data comes from (21.12). Releases up to 0.5.0 do not send it. */
+  /** For a writer: where its data comes from (21.12). Releases up to 0.6.0 do not send it. */
   readonly ancestry?: readonly SnapshotId[] | undefined;
   /** Only for a set that grows with its files: the bytes that it takes (21.11). */
   readonly growingBytes?: number | undefined;

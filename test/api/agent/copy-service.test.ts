@@ -5,6 +5,7 @@ import { AgentAccess } from "../../../src/api/agent/agent-access.ts";
 import { openAgentDoor } from "../../../src/api/grpc/agent-operator-door.ts";
 import { GrpcCopyTransport } from "../../../src/api/grpc/copy-client.ts";
 import type { Policy } from "../../../src/core/authorization/policy.ts";
+import { endOfGeneration } from "../../../src/core/copies/ancestry.ts";
 import type { CopySource, FetchAnswer, FetchRequest, RenewRequest } from "../../../src/core/interfaces/copy-transport.ts";
 import type { ServerSecurity, TlsMaterial } from "../../../src/core/interfaces/server-security.ts";
 import type { AccessError } from "../../../src/core/model/access/access.ts";
@@ -18,9 +19,19 @@ import { issueCertificate, newAuthority } from "../../support/issue-certificate.
 
 const NEVER = new AbortController().signal;
 const MEBIBYTE = 1024 * 1024;
-const ANSWER: FetchAnswer = {
-  set: { state: { lineage: "l", generation: 1_700_000_000_000, role: "writer" }, snapshots: ["1-2"], began: "1-1" },
+/** It has every field, because the wire silently drops one that copies.proto lacks. */
+const ANSWER: Required<FetchAnswer> = {
+  set: {
+    state: { lineage: "l", generation: 1_700_000_000_000, role: "writer" },
+    snapshots: ["1-2"],
+    began: "1-1",
+    ancestry: ["1-1", endOfGeneration(1_700_000_000_000)],
+    growingBytes: 5_000,
+  },
+  problem: { code: "outdated", message: "behind", isRolledBack: true },
   snapshot: "1-2",
+  parent: "1-1",
+  waitsFor: "host",
 };
 const certificateOf = (kind: Kind): Promise<TlsMaterial> => issueCertificate({ kind, principal: kind });
 const agentCertificate = await certificateOf("agent");
@@ -50,7 +61,7 @@ async function serve(t: ExecutionContext, { certificate, policy = {}, data = asy
   t.teardown(() => server[Symbol.asyncDispose]());
   const set = { agentId: "a", address: `127.0.0.1:${server.port}`, volumeId: "v" };
   const common = { source: set, target: set, ownership: { role: "db", principal: "", owner: "" }, lineage: "l", generation: 1_700_000_000_000 };
-  const fetch: FetchRequest = { ...common, purpose: "round", snapshots: [] };
+  const fetch: FetchRequest = { ...common, purpose: "round", snapshots: [], reached: "1-1", needsAll: true, project: "shop" };
   return { received, fetch, renew: { ...common, leaseSerial: 1_700_000_000_001, token: "t" } };
 }
 

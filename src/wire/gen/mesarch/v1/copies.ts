@@ -95,6 +95,7 @@ export interface SnapshotAnswer_VolumeSet {
     | undefined;
   /** Only for a set that grows with its files: the bytes that it takes. */
   growingBytes?: number | undefined;
+  ancestry: string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -628,7 +629,13 @@ export const SnapshotAnswer_State: MessageFns<SnapshotAnswer_State> = {
 };
 
 function createBaseSnapshotAnswer_VolumeSet(): SnapshotAnswer_VolumeSet {
-  return { state: undefined, snapshots: [], began: undefined, growingBytes: undefined };
+  return {
+    state: undefined,
+    snapshots: [],
+    began: undefined,
+    growingBytes: undefined,
+    ancestry: [],
+  };
 }
 
 export const SnapshotAnswer_VolumeSet: MessageFns<SnapshotAnswer_VolumeSet> = {
@@ -644,6 +651,9 @@ export const SnapshotAnswer_VolumeSet: MessageFns<SnapshotAnswer_VolumeSet> = {
     }
     if (message.growingBytes !== undefined) {
       writer.uint32(33).double(message.growingBytes);
+    }
+    for (const v of message.ancestry) {
+      writer.uint32(42).string(v!);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -677,6 +687,11 @@ export const SnapshotAnswer_VolumeSet: MessageFns<SnapshotAnswer_VolumeSet> = {
             message.growingBytes = reader.double();
             continue;
           }
+          case 5: {
+            if (tag !== 42) break;
+            message.ancestry = appended(message.ancestry, reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -698,6 +713,7 @@ export const SnapshotAnswer_VolumeSet: MessageFns<SnapshotAnswer_VolumeSet> = {
     message.snapshots = object.snapshots?.map((e) => e) || [];
     message.began = object.began ?? undefined;
     message.growingBytes = object.growingBytes ?? undefined;
+    message.ancestry = object.ancestry?.map((e) => e) || [];
     return message;
   },
 };
