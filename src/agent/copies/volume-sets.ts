@@ -1,5 +1,6 @@
 /** The volume sets of this agent: orders the changes to each, and deletes the snapshots that nothing needs (21.3). */
 import { CHECK_MS, expendableOf, isShort, nextSpaceCheckMs, surplusOf } from "../../core/copies/retention.ts";
+import { beforeDropping } from "../../core/copies/rollback.ts";
 import { nextSnapshotId, type SetRecord, type VolumeSet } from "../../core/copies/set-record.ts";
 import type { SetKey, SnapshotStore } from "../../core/interfaces/snapshot-store.ts";
 import type { SnapshotId } from "../../core/model/volumes/copy-tasks.ts";
@@ -117,6 +118,8 @@ export class VolumeSets {
       const set = this.get(key);
       const [next] = expendableOf(set, space).toSorted((a, b) => this.#rank(set, a) - this.#rank(set, b));
       if (next === undefined) return;
+      const record = beforeDropping(set, next);
+      if (record !== undefined) await this.recordRound(key, record);
       if (!isShort(space)) {
         if (space.isFreeing === true || !(await this.drop(key, [next]))) return;
         continue;

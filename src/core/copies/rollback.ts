@@ -7,7 +7,7 @@
  * The writer's next snapshot would be later than 7-40, and lack its writes. So the comparison precedes every snapshot and every start.
  */
 import { compareSnapshots, generationOf, latestOf, type SnapshotId, snapshotId } from "../model/volumes/copy-tasks.ts";
-import { type Follower, historyOf, MAX_FOLLOWERS, type Refusal, type VolumeSet } from "./set-record.ts";
+import { type Follower, historyOf, MAX_FOLLOWERS, type Refusal, type SetRecord, type VolumeSet } from "./set-record.ts";
 
 /** Earlier releases reject a report with an unknown code, so this is a flag. */
 const ROLLED_BACK: Refusal = {
@@ -46,11 +46,19 @@ export function unrecordedOf(set: VolumeSet): SnapshotId | undefined {
   return newest === undefined || offered.includes(newest) || generationOf(newest) !== set.state.generation ? undefined : newest;
 }
 
+/** The record to store before a writer drops its newest snapshot for space, which would otherwise look like a restore. */
+export function beforeDropping(set: VolumeSet, snapshot: SnapshotId): SetRecord | undefined {
+  const { role, followers, unrecorded } = set.state;
+  const isNewest = snapshot === latestOf([...historyOf(set), ...offeredTo(followers), unrecorded]);
+  return role === "writer" && isNewest && snapshot !== unrecorded ? { ...set.state, unrecorded: snapshot } : undefined;
+}
+
 /** The image may be on another disk than its record. It lacks the last round, but has a snapshot that an earlier round has deleted. */
 export function isImageBehindRecord(set: VolumeSet): boolean {
   const offered = offeredTo(set.state.followers);
   const [last, history] = [latestOf(offered), historyOf(set)];
-  if (last === undefined || history.some((id) => compareSnapshots(id, last) >= 0)) return false;
+  const known = latestOf([...history, set.state.unrecorded]);
+  if (last === undefined || known === undefined || compareSnapshots(known, last) >= 0) return false;
   return history.some((id) => generationOf(id) === set.state.generation && !offered.includes(id));
 }
 

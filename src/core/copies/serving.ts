@@ -1,6 +1,6 @@
 /** Decides what a set gives to another agent, and what that agent accepts (21.1, 21.3, 21.4). */
 import type { FetchAnswer, FetchRequest } from "../interfaces/copy-transport.ts";
-import { compareSnapshots, generationOf, type SetAddress, type SnapshotId } from "../model/volumes/copy-tasks.ts";
+import { compareSnapshots, generationOf, latestOf, type SetAddress, type SnapshotId } from "../model/volumes/copy-tasks.ts";
 import { requireWriter } from "./admission.ts";
 import { requireReached, requireTaken, unrecordedOf } from "./rollback.ts";
 import { type Follower, historyOf, MAX_FOLLOWERS, outdated, type Refusal, type SetRecord, type VolumeSet } from "./set-record.ts";
@@ -41,7 +41,7 @@ export function parentFor(set: VolumeSet, { snapshots, needsAll = false }: Pick<
 /** The record of a writer that offers `snapshot` to a copy. `set` may have that snapshot already. */
 export function afterRound(set: VolumeSet, request: FetchRequest, snapshot: SnapshotId, parent: SnapshotId | undefined): SetRecord {
   const { state } = set;
-  const unrecorded = unrecordedOf({ ...set, snapshots: set.snapshots.filter((id) => id !== snapshot) });
+  const unrecorded = latestOf([state.unrecorded, unrecordedOf({ ...set, snapshots: set.snapshots.filter((id) => id !== snapshot) })]);
   const snapshots = parent === undefined ? [snapshot] : [parent, snapshot];
   const follower: Follower = { id: followerId(request.target), snapshots, ...(request.caller !== undefined && { principal: request.caller }) };
   const followers = [...(state.followers ?? []).filter(({ id }) => id !== follower.id), follower].slice(-MAX_FOLLOWERS);

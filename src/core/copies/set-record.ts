@@ -45,7 +45,7 @@ export interface SetRecord extends SetState {
   readonly followers?: readonly Follower[] | undefined;
   /** For a writer: the highest serial to which it has sent a snapshot in this generation. */
   readonly leaseSerial?: number | undefined;
-  /** For a writer: the last snapshot whose round it had forgotten, and that of its last `read` task (21.15). */
+  /** For a writer: the last snapshot whose round it had forgotten or that it has dropped for space, and that of its last `read` task (21.15). */
   readonly unrecorded?: SnapshotId | undefined;
   readonly lastRead?: SnapshotId | undefined;
 

@@ -1,5 +1,6 @@
 /** How an agent uses the room of its sets (21.11). */
 import test from "ava";
+import { LINEAGE } from "./copy-leader.ts";
 import { copiedPair, HOUR, MemoryHosts } from "./memory-hosts.ts";
 
 const MINUTE = 60_000;
@@ -62,4 +63,37 @@ test("a writer without snapshots is killed once its read-only image can be mount
   await world.pass(MINUTE);
   t.false(a.isRunning(writer));
   t.regex(writer.report!.problem!.message, /became read-only/);
+});
+
+test("a writer that drops its last round for space while it sends an older snapshot is not taken for restored (21.15)", async (t) => {
+  await using world = new MemoryHosts();
+  const { a, b, follower } = await copiedPair(world);
+  const [c, snapshot, sending] = [await world.add("c"), follower.report!.snapshot!, Promise.withResolvers<void>()];
+  a.beforeCall = (call) => (call === "send" ? sending.promise : undefined);
+  await c.run({ action: "write", lineage: "staging", seed: { source: a.set, lineage: LINEAGE, snapshot } });
+  a.beforeCall = () => {};
+  await world.pass(2 * MINUTE);
+  const { freeBytes } = a.snapshots;
+  Object.defineProperty(a.snapshots, "freeBytes", { get: () => (a.stored.length > 1 ? 0 : freeBytes) });
+  await world.pass(MINUTE - 1);
+  t.deepEqual(a.stored, [snapshot]);
+  Object.defineProperty(a.snapshots, "freeBytes", { value: freeBytes });
+  sending.resolve();
+  a.files.set("value", "2");
+  await world.pass(MINUTE);
+  t.deepEqual([follower.report!.problem, b.valueIn(follower.report!.snapshot)], [undefined, "2"]);
+});
+
+test("a writer beyond its budget is not taken for restored if a crash has lost the record of its last round (21.15)", async (t) => {
+  await using world = new MemoryHosts();
+  const { a, b, follower } = await copiedPair(world);
+  const { record } = a;
+  await world.pass(MINUTE);
+  await a.stop();
+  a.snapshots.sets[0]!.state = record!;
+  a.budgetBytes = 1;
+  await a.start();
+  a.files.set("value", "2");
+  await world.pass(MINUTE);
+  t.deepEqual([follower.report!.problem, b.valueIn(follower.report!.snapshot)], [undefined, "2"]);
 });
