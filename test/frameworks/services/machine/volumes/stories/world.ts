@@ -55,7 +55,8 @@ export class World extends CopyCluster {
   readonly #started = new Set<SimulatedTask>();
   readonly #returnedAt = new Map<ScriptedAgent, number>();
   readonly #cutSince = new Map<ScriptedAgent, number>();
-  #wasMachineRestored = false;
+  /** The lineages that a machine had when it was restored. */
+  readonly #restoredLineages = new Set<string | undefined>();
   #volumes: Volume[] = [];
   #totals: unknown[] = [];
   /** What the last check found, and no user has given up. */
@@ -115,11 +116,13 @@ export class World extends CopyCluster {
     const [restoreDisk, savedTasks] = [this.saveDisk(agent), tasks()];
     return (withMemory) => {
       if (!withMemory || tasks() !== savedTasks) this.switchOff(agent);
+      const own = this.volumes.filter((volume) => volume.agent === agent);
+      const affected = [...this.latest].filter(([, latest]) => this.has(own, latest));
+      for (const { set } of own) this.#restoredLineages.add(set.state?.lineage);
       restoreDisk();
-      this.#wasMachineRestored = true;
       this.mark(this.off.has(agent) ? "a restored machine" : "a machine restored with its memory");
       // Nothing can notice the loss of writes that no other disk has.
-      for (const [lineage, latest] of this.latest) {
+      for (const [lineage, latest] of affected) {
         const left = this.volumes.flatMap(({ set }) => (set.state?.lineage === lineage ? dataOf(set) : []));
         this.latest.set(lineage, Math.max(0, ...left.filter((data) => this.tree.contains(latest, data))));
       }
@@ -269,7 +272,7 @@ export class World extends CopyCluster {
   /** Whether restored machines and a restore of etcd have left no trace of the lineage (21.15). */
   #isErased(lineage: string = ""): boolean {
     const isRecorded = this.machine.command(this.now, ({ copies }) => copies.byLineage.get(lineage).size > 0);
-    return this.#wasMachineRestored && !isRecorded && this.volumes.every(({ set }) => set.state?.lineage !== lineage);
+    return this.#restoredLineages.has(lineage) && !isRecorded && this.volumes.every(({ set }) => set.state?.lineage !== lineage);
   }
 
   /** Nothing can recall a launch from a host that is out of contact (21.7). The index must still continue with the later data. */
@@ -330,8 +333,9 @@ export class World extends CopyCluster {
 
   /** Finds what the deletion of snapshots has lost, too. */
   #checkDisks(): void {
-    if (this.#records.values().some(({ set }) => set?.isRolledBack)) {
-      if (!this.#wasMachineRestored) throw new Violation("I74", "an index is held as rolled back, although no machine was restored");
+    for (const { set } of this.#records.values().filter((record) => record.set?.isRolledBack)) {
+      if (!this.#restoredLineages.has(set.lineage))
+        throw new Violation("I74", "an index is held as rolled back, although none of its machines was restored");
       this.mark("a writer that is held as rolled back");
     }
     const given = [...this.requested].flatMap((id) => (this.sets.has(id) ? [{ id, set: this.sets.get(id)! }] : []));
