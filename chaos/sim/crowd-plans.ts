@@ -11,11 +11,11 @@ export function withCrowd({ broken: _broken, told: _told, ...drawn }: Plan): Pla
   const chance = new Chance(drawn.seed, "crowd");
   const faults: Fault[] = [];
   const actions: Action[] = [];
-  // The registry takes two identical clones of one agent for one machine, so each agent is cloned at most once.
+  // Each agent is cloned twice before the next one is.
   let cloned = 0;
   for (let at = QUIET_MS; at + EPISODE_MS <= healAt(drawn); at += EPISODE_MS) {
     faults.push({ at, name: chance.pick(FAILOVERS), target: LEADER, forMs: OUTAGE_MS });
-    if (cloned < AGENTS && chance.happens(0.5)) faults.push({ at: at + 1, name: "cloneMachine", target: cloned++, forMs: OUTAGE_MS });
+    if (chance.happens(0.5)) faults.push({ at: at + 1, name: "cloneMachine", target: Math.floor(cloned++ / 2), forMs: OUTAGE_MS });
     const kills = chance.integer(0, 5);
     for (let count = 0; count < kills; count += 1) actions.push({ at: at + chance.integer(-20, 500), framework: 0, name: "kill" });
   }

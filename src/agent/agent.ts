@@ -41,6 +41,7 @@ import type { TaskVolumes } from "../core/interfaces/task-volumes.ts";
 import type { Volumes } from "../core/interfaces/volumes.ts";
 import type { AgentMessage, HostFault } from "../wire/gen/mesarch/v1/agents.ts";
 import type { TaskAccepted } from "../wire/gen/mesarch/v1/checkpoint.ts";
+import type { MachineIdentity } from "../wire/gen/mesarch/v1/registry.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import { runLogFields } from "./reporting/run-log-fields.ts";
 import { Copies, type CopyPorts } from "./copies/copies.ts";
@@ -108,6 +109,8 @@ export interface AgentPorts {
   readonly disks?: { readonly disks: readonly DiskSpace[]; measureNow(): readonly DiskSpace[] } | undefined;
   /** Default: the agent does not check its disks. */
   readonly diskProbe?: DiskProbe | undefined;
+  /** Describes this host for a report (8.22). */
+  readonly ownMachine?: (() => MachineIdentity) | undefined;
   /** Returns how many disk checks of this process are durable (8.22). */
   readonly diskChecks?: (() => number) | undefined;
   /** Returns why the host cannot start tasks now. It counts only with `diskProbe`. */
@@ -531,10 +534,15 @@ export class Agent implements Component {
     return { ...message, body: { $case: "greeting", value: { ...message.body.value, supportsNetwork: true } } };
   }
 
+  #withOwnMachine(message: AgentMessage): AgentMessage {
+    if (message.body?.$case !== "report") return message;
+    return { ...message, body: { $case: "report", value: { ...message.body.value, machine: this.#ports.ownMachine?.() } } };
+  }
+
   #do(output: Output): void {
     switch (output.kind) {
       case "say":
-        return this.#links.send(output.link, this.#withNetwork(this.#withDoubt(output.message)));
+        return this.#links.send(output.link, this.#withNetwork(this.#withDoubt(this.#withOwnMachine(output.message))));
       case "network":
         return this.#ports.network?.receive(output.update, (value) =>
           this.#links.send(output.link, { session: output.session, body: { $case: "networkClaim", value } }),

@@ -199,7 +199,6 @@ export class AgentHost {
         ip: "10.0.0.1",
         bootId: `${this.name}.${this.#boots}`,
         incarnation,
-        machine: this.machine,
         history,
       },
       this.#told,
@@ -207,6 +206,7 @@ export class AgentHost {
         checkpoint,
         containers,
         diskProbe: this.#world.checksDisks === true ? this.disks.probe(process) : undefined,
+        ownMachine: () => this.machine,
         // The checks are counted when a pong needs them, which saves a timer.
         diskChecks: () => (own.diskChecks = Math.floor((time.now - startedAt) / DISK_CHECK_MS)),
         ...this.#volumes.open(process),

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { workPaths } from "../../agent/checkpoint/paths.ts";
 import { DuplicateAgentError } from "../../agent/checkpoint/refusal-file.ts";
 import { explain } from "../exit-codes.ts";
-import { isInstalled } from "../host/layout.ts";
+import { isManaged } from "../host/layout.ts";
 import { leaveFirstPlace } from "../../agent/containers/host/first-process.ts";
 import { agentOptions, checkAgent, type AgentConfig } from "../config/agent-options.ts";
 import { ConfigError } from "../config/compile.ts";
@@ -40,7 +40,7 @@ export const define: Define = (command, io) => {
       using signals = daemonSignals(io);
       const { config } = command.opts<{ config?: string }>();
       await (await daemon()).runAgent(compiled.values, signals, config).catch((error: unknown) => {
-        if (!(error instanceof DuplicateAgentError) || !isInstalled("agent", config)) throw error;
+        if (!(error instanceof DuplicateAgentError) || !isManaged("agent", config)) throw error;
         // The host's supervisor restarts the agent after any exit code but 0.
         io.stderr.write(`${explain(error, [error.message])}\n`);
       });

@@ -1,5 +1,4 @@
 /** Runs an agent process from its configuration until it is stopped, is removed from the cluster, or fails. */
-import { existsSync } from "node:fs";
 import type { AgentOptions } from "../../agent/assembly/agent-start-options.ts";
 import { type RunningAgent, startAgent } from "../../agent/assembly/start-agent.ts";
 import { type WorkPaths, workPaths } from "../../agent/checkpoint/paths.ts";
@@ -26,7 +25,7 @@ import { advertisedIp } from "../../util/net/own-address.ts";
 import { readinessNotifier } from "./systemd-notify.ts";
 import { watchFiles } from "./watch-files.ts";
 import { readDaemonPorts } from "../host/daemon-ports.ts";
-import { hostPaths, isInstalled, writtenDirectories } from "../host/layout.ts";
+import { hostPaths, isInstalled, isManaged, writtenDirectories } from "../host/layout.ts";
 import { enableMtuProbing } from "../host/mtu-probing.ts";
 import { buildInfo, version } from "../version.ts";
 import { tuneHeap } from "../../util/heap/tune-heap.ts";
@@ -55,9 +54,8 @@ export async function runAgent(
   const reloadContext = { log, onHangup };
   using security = await agentSecurity(config, reloadContext);
   reportExposure("agent", config, log, telemetry);
-  const host = hostPaths("/");
   // An upgrade does not repeat setup or join, and the agent is the only daemon that runs as root.
-  if (configFile === host.config("agent") && existsSync(host.record)) await enableMtuProbing(host);
+  if (isManaged("agent", configFile)) await enableMtuProbing(hostPaths("/"));
   const daemonPorts = { what: "the ports of this host's daemons", read: () => readDaemonPorts(hostPaths("/")) };
   const options: AgentOptions = {
     security,

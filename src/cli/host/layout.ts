@@ -15,6 +15,7 @@
  *
  * Each file is replaced atomically, and each step compares the files with what it wants, so no step needs a log of its own.
  */
+import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { DAEMONS, UNIT_USERS } from "../daemons/systemd-units.ts";
 
@@ -85,4 +86,9 @@ export function writtenDirectories(): string[] {
 /** Whether a daemon with this configuration file is the host's own, as opposed to one of several that were started by hand. */
 export function isInstalled(daemon: HostDaemon, configFile: string | undefined): boolean {
   return configFile !== undefined && resolve(configFile) === hostPaths("/").config(daemon);
+}
+
+/** Whether setup or join has installed the daemon. A manual setup may use the same configuration file, with a supervisor of its own. */
+export function isManaged(daemon: HostDaemon, configFile: string | undefined, paths: HostPaths = hostPaths("/")): boolean {
+  return configFile === paths.config(daemon) && existsSync(paths.record);
 }

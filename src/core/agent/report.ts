@@ -53,7 +53,6 @@ function reportWith(state: AgentState, leader: Leader, listed: boolean, held: He
     held,
     actedOn: state.actedOn,
     bootId: settings.bootId,
-    machine: settings.machine,
     ...(!state.confirmedOnce && { history: settings.history, isReclaiming: settings.isReclaiming }),
     shortcomings: settings.shortcomings?.join("; ") || undefined,
     limits: settings.limits,

@@ -1,5 +1,5 @@
 import type { ProcessHistory } from "../../wire/gen/mesarch/v1/agents.ts";
-import type { Incarnation, MachineIdentity } from "../../wire/gen/mesarch/v1/registry.ts";
+import type { Incarnation } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { AgentInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { hostPort } from "../model/network/host-port.ts";
 import type { Resources } from "../model/resources/resources.ts";
@@ -21,8 +21,7 @@ export interface AgentSettings {
   /** Names the time since the host started (8.4). */
   readonly bootId: string;
   readonly incarnation: Incarnation;
-  /** These three let the leader distinguish this agent from a clone (8.22). */
-  readonly machine?: MachineIdentity | undefined;
+  /** These two let the leader distinguish this agent from a clone (8.22). */
   readonly history?: ProcessHistory | undefined;
   readonly isReclaiming?: boolean | undefined;
   /** Executors get tokens with which they prove who they are. */

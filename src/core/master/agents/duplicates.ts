@@ -53,7 +53,7 @@ function mayBePredecessor(row: AgentRecord, report: Report): boolean {
 function record(tx: Tx, agentId: string, row: AgentRecord, report: Report): void {
   const machine = machineOf(report);
   const hasTasks = mayRunTasks(report);
-  const isRecorded = duplicatesOf(row).some((each) => each.isListed && each.hasTasks === hasTasks && isOn(each, machine));
+  const isRecorded = duplicatesOf(row).some((each) => each.isListed && each.hasTasks === hasTasks && isOn(row, each, machine));
   const others = otherDuplicates(row, machine);
   if (isRecorded || others.length >= MAX_DUPLICATES) return;
   tx.put({ table: "agents", id: agentId, record: { ...row, duplicates: listOf([...others, { machine, hasTasks, isListed: true }]) } });
@@ -76,18 +76,20 @@ export function duplicatesAfter(row: AgentRecord, report: Report): AgentRecord["
 export function forgetMachine({ tables: { agents } }: MasterState, tx: Tx, report: Report): void {
   const machine = machineOf(report);
   const searched = agents.duplicated.values().take(MAX_SEARCHED);
-  const id = searched.find((each) => duplicatesOf(agents.get(each)!).some((duplicate) => isOn(duplicate, machine)));
+  const id = searched.find((each) => duplicatesOf(agents.get(each)!).some((duplicate) => isOn(agents.get(each)!, duplicate, machine)));
   if (id === undefined) return;
   const row = agents.get(id)!;
   tx.put({ table: "agents", id, record: { ...row, duplicates: listOf(otherDuplicates(row, machine)) } });
 }
 
 function otherDuplicates(row: AgentRecord, machine: MachineIdentity): Duplicate[] {
-  return duplicatesOf(row).filter((each) => !isOn(each, machine));
+  return duplicatesOf(row).filter((each) => !isOn(row, each, machine));
 }
 
-function isOn(duplicate: Duplicate, machine: MachineIdentity): boolean {
-  return duplicate.machine !== undefined && isSameMachine(duplicate.machine, machine);
+/** Clones that have kept the original's fingerprint differ only in their addresses. */
+function isOn(row: AgentRecord, { machine: refused }: Duplicate, machine: MachineIdentity): boolean {
+  if (refused === undefined) return false;
+  return refused.fingerprint === row.machine?.fingerprint ? refused.address === machine.address : isSameMachine(refused, machine);
 }
 
 function duplicatesOf(row: AgentRecord): readonly Duplicate[] {

@@ -35,9 +35,9 @@ export function decideSuccession(facts: SuccessionFacts): Succession {
   return "succeedsAfterWait";
 }
 
-/** Fingerprints come first, because an address can pass from one machine to another. */
+/** A clone may have the same fingerprint, so an exact match comes first. Addresses come last, because they pass between machines. */
 function recognize({ machine, recordedMachine, refusedMachines }: SuccessionFacts): "recorded" | "refused" | "unknown" {
-  for (const matches of [hasSameFingerprint, hasSameAddress]) {
+  for (const matches of [isIdentical, hasSameFingerprint, hasSameAddress]) {
     if (matches(machine, recordedMachine)) return "recorded";
     if (refusedMachines.some((refused) => matches(machine, refused))) return "refused";
   }
@@ -54,6 +54,10 @@ function isOutdated({ recorded, recordedDiskChecks, starts, history }: Successio
 
 export function isSameMachine(a: MachineIdentity, b: MachineIdentity): boolean {
   return hasSameFingerprint(a, b) || hasSameAddress(a, b);
+}
+
+function isIdentical(a: MachineIdentity, b: MachineIdentity): boolean {
+  return hasSameFingerprint(a, b) && hasSameAddress(a, b);
 }
 
 function hasSameFingerprint(a: MachineIdentity, b: MachineIdentity): boolean {

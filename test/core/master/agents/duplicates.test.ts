@@ -81,6 +81,20 @@ test("8.22 a refused clone stays refused after a failover, and the original keep
   t.is(s.taskRow("t1").state, TaskState.TASK_RUNNING);
 });
 
+test("8.22 each clone with the original's fingerprint is listed, and stays refused while the original is off", (t) => {
+  const { original, start, problems } = world();
+  const clones = ["first:6051", "second:6051"].map((address) => ({ machine: { ...HOME, address } }));
+  for (const clone of clones) {
+    start(6, clone);
+    original.pong();
+  }
+  t.like(problems(), [{ subject: "host1: first:6051 (home)" }, { subject: "host1: second:6051 (home)" }]);
+
+  original.disconnect();
+  for (const clone of clones) t.is(outcomeOf(start(7, clone)), "refused");
+  t.is(outcomeOf(start(6, { machine: { ...HOME, address: "new:6051" } })), "admitted");
+});
+
 test("8.22 a refused clone of release 0.6.0 is recognized by its address", (t) => {
   const { original, start } = world({});
   start(6, { address: "other:6051" });
