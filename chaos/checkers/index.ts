@@ -186,7 +186,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I89",
   "I87",
   "I88",
-  "I90",
+  "I91",
   ...Array.from({ length: 9 }, (_, index) => `I${index + 67}`),
 ]);
 

@@ -88,6 +88,6 @@ export const meanings: Readonly<Record<string, string>> = {
   I61: "Claims are met, and holds end",
   I85: "A failed disk is listed in time, and until it works",
   I87: "A standby soon replaces an instance that was lost with its host",
-  I90: "A clone of an agent is refused and listed, and the original is not",
+  I91: "A clone of an agent is refused and listed, and the original is not",
   I88: "The gaps in the history of leaders agree with what a client experienced",
 };

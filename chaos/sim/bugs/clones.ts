@@ -2,7 +2,7 @@
 import type { PlantedBug } from "./planted-bug.ts";
 
 const SUCCESSION = "src/core/master/agents/succession.ts";
-const search = { breaks: ["I90"], flag: "--clones", seeds: 5 } as const;
+const search = { breaks: ["I91"], flag: "--clones", seeds: 5 } as const;
 
 export const cloneBugs: readonly PlantedBug[] = [
   {

@@ -16,7 +16,7 @@ export const sessionBugs: readonly PlantedBug[] = [
     file: "src/api/master/session-queue.ts",
     find: "return this.#deps.directory.mayClaim(caller, agentId) ? this.#unopenedStreamsOf(agentId) : [];",
     replace: "return [];",
-    breaks: ["I90"],
+    breaks: ["I91"],
     flag: "--crowds",
     seeds: 10,
   },
