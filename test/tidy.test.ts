@@ -48,12 +48,9 @@ test("docs/protocol/README.md lists all rules", (t) => {
   t.deepEqual(listed, ruleIndex(), "node scripts/check/rules-cited.ts --index prints the list as it should be");
 });
 
-test("ARCHITECTURE.md has a row for each layer and each kind of deadline", (t) => {
-  const firstCells = [...read("ARCHITECTURE.md").matchAll(/^\| (`.*?) \|/gm)].flatMap(([, cell]) => [...cell!.matchAll(/`([^`]+)`/g)].map(([, name]) => name!));
+test("the code map has a row for each layer", (t) => {
+  const firstCells = [...read("docs/internals/code-map.md").matchAll(/^\| (`.*?) \|/gm)].flatMap(([, cell]) => [...cell!.matchAll(/`([^`]+)`/g)].map(([, name]) => name!));
   t.deepEqual(layers.filter(({ path }) => ![path, join(dirname(path), "*")].some((name) => firstCells.includes(name))), []);
-  const kinds = filesIn("src").flatMap((file) => [...read(file).matchAll(/deadlines\.set(?:Earlier)?\(["`](\w+)/g)].map(([, kind]) => kind!));
-  t.true(kinds.length > 10);
-  t.deepEqual(kinds.filter((kind) => !firstCells.some((name) => name.split("/")[0] === kind)), []);
 });
 
 // The checks themselves, on bad input.

@@ -1,5 +1,5 @@
 /**
- * The layers of `src` and their allowed imports. `.dependency-cruiser.mjs` and `npm run check` enforce this table, and ARCHITECTURE.md
+ * The layers of `src` and their allowed imports. `.dependency-cruiser.mjs` and `npm run check` enforce this table, and docs/internals/code-map.md
  * explains it. A layer may import only layers that are listed before it, so the table cannot contain a cycle.
  */
 

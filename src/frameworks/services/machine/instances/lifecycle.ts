@@ -1,4 +1,4 @@
-/** Names the state of an instance, and what follows from each state. ARCHITECTURE.md has the diagram. */
+/** Names the state of an instance, and what follows from each state. docs/internals/lifecycles.md has the diagram. */
 import type { Instance } from "./instance-state.ts";
 
 /**

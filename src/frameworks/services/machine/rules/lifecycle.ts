@@ -1,4 +1,4 @@
-/** The named states of a volume. ARCHITECTURE.md has their diagram. */
+/** The named states of a volume. docs/internals/lifecycles.md has their diagram. */
 import type { VolumeRecord } from "../records.ts";
 
 export type VolumeStage =

@@ -1,4 +1,4 @@
-/** Brings the copies of one service one step closer to its definition. ARCHITECTURE.md has the diagrams. */
+/** Brings the copies of one service one step closer to its definition. docs/internals/lifecycles.md has the diagrams. */
 import type { SchedulerEvent } from "../../../../../sdk/index.ts";
 import type { Service, State } from "../../state.ts";
 import { reviewEmptyVolume } from "../inventory/empty-volumes.ts";

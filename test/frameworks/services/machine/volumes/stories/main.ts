@@ -1,4 +1,4 @@
-/** `npm run sim:volumes`: plays random stories about one volume and its copies. chaos/README.md describes them. */
+/** `npm run sim:volumes`: plays random stories about one volume and its copies. docs/internals/simulation.md describes them. */
 import { spawnSync } from "node:child_process";
 import { setImmediate } from "node:timers/promises";
 import { parseArgs } from "node:util";
