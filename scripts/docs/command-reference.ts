@@ -8,6 +8,11 @@ import { defineProgram } from "../../src/cli/program.ts";
 
 type Table = (header: readonly string[], rows: readonly (readonly string[])[]) => string;
 
+interface OptionGroup {
+  readonly name: string;
+  readonly options: readonly Option[];
+}
+
 /** The top-level commands with all their subcommands, in the order of the help. The program defines only one of them in each run. */
 export const topCommands: readonly Command[] = await Promise.all(
   [...commands.map(({ name }) => name), "help"].map(async (name) =>
@@ -20,6 +25,20 @@ const CONNECTION_FLAGS = Object.keys(connectionOptions).map((key) => `--${key}`)
 const sharedOptions: readonly Option[] = topCommands[0]!.parent!.options.filter(({ long = "" }) => long !== "--version");
 /** The default of these options is the name of the host that writes the page. */
 const NAMED_LIKE_HOST = /^mesarch (master --name|agent --hostname)$/;
+
+/** Options that several commands have together. The page describes each group once, as the named command defines it. */
+const optionGroups: readonly OptionGroup[] = [
+  optionGroup("etcd", "snapshot save", /^--etcd-/),
+  optionGroup("configuration", "master", /^--(config|show-config)$/),
+  optionGroup("logs", "master", /^--log-(level|file)$/),
+  optionGroup("rollout", "service scale", /^--(wait|detach)$/),
+  optionGroup("`--root`", "setup", /^--root$/),
+];
+
+function optionGroup(name: string, path: string, flags: RegExp): OptionGroup {
+  const command = topCommands.flatMap((top) => [top, ...top.commands]).find((each) => nameOf(each) === `mesarch ${path}`)!;
+  return { name, options: command.options.filter(({ long = "", hidden }) => !hidden && flags.test(long)) };
+}
 
 export function commandOverview(table: Table): string {
   const groups = Map.groupBy(topCommands, (command) => command.helpGroup().replace(/:$/, ""));
@@ -36,6 +55,13 @@ export function sharedOptionTable(table: Table): string {
   );
 }
 
+export function optionGroupTable(table: Table): string {
+  const rows = optionGroups.flatMap(({ name, options }) =>
+    options.map((option, index) => [index === 0 ? name : "", `\`${option.flags}\``, prose(option.description)]),
+  );
+  return table(["group", "option", "meaning"], rows);
+}
+
 export function commandReference(table: Table): string {
   return topCommands.flatMap((command) => section(command, table)).join("\n\n");
 }
@@ -45,10 +71,13 @@ function section(command: Command, table: Table): string[] {
   const help = command.createHelp();
   const children = help.visibleCommands(command);
   const options = command.options.filter(({ hidden }) => !hidden);
-  const shared = options.filter(isShared).map(({ long = "" }) => long);
+  const groups = optionGroups.filter((group) => group.options.every((option) => isAmong(options, option)));
+  const described = [...sharedOptions, ...groups.flatMap((group) => group.options)];
+  const sharedFlags = options.filter((option) => isAmong(sharedOptions, option)).map(({ long = "" }) => long);
+  const shared = [...groups.map(({ name }) => name), ...sharedNames(sharedFlags)];
   const rows = [
     ...help.visibleArguments(command).map((argument) => [`\`${argument.name()}\``, prose(help.argumentDescription(argument))]),
-    ...options.filter((option) => !isShared(option)).map((option) => [`\`${option.flags}\``, optionText(command, option)]),
+    ...options.filter((option) => !isAmong(described, option)).map((option) => [`\`${option.flags}\``, optionText(command, option)]),
   ];
   const aliases = command.aliases().map((alias) => ` Its short name is \`${alias}\`.`);
   const notes = textAfterHelp(command);
@@ -57,20 +86,20 @@ function section(command: Command, table: Table): string[] {
     `\`${nameOf(command)} ${command.usage()}\`: ${prose(command.description())}.${aliases.join("")}`,
     ...(children.length > 0 ? [`Subcommands: ${children.map(link).join(", ")}.`] : []),
     ...(rows.length > 0 ? [table(["option", "meaning"], rows)] : []),
-    ...(shared.length > 0 ? [`[Shared options](#shared-options): ${sharedText(shared)}.`] : []),
+    ...(shared.length > 0 ? [`[Shared options](#shared-options): ${shared.join(", ")}.`] : []),
     ...(notes === "" ? [] : [`\`\`\`text\n${notes}\n\`\`\``]),
     ...children.flatMap((child) => section(child, table)),
   ];
 }
 
-function isShared({ flags, description }: Option): boolean {
-  return sharedOptions.some((each) => each.flags === flags && each.description === description);
+function isAmong(options: readonly Option[], { flags, description }: Option): boolean {
+  return options.some((each) => each.flags === flags && each.description === description);
 }
 
-function sharedText(flags: readonly string[]): string {
+function sharedNames(flags: readonly string[]): string[] {
   const hasConnection = CONNECTION_FLAGS.every((flag) => flags.includes(flag));
   const others = flags.filter((flag) => !hasConnection || !CONNECTION_FLAGS.includes(flag));
-  return [...(hasConnection ? ["connection"] : []), ...others.map((flag) => `\`${flag}\``)].join(", ");
+  return [...(hasConnection ? ["connection"] : []), ...others.map((flag) => `\`${flag}\``)];
 }
 
 function optionText(command: Command, option: Option): string {

@@ -17,7 +17,7 @@ import { KINDS } from "../../src/core/model/access/caller.ts";
 import { agentMetrics, daemonMetrics, type Declaration, frameworkMetrics, ingressMetrics, masterMetrics, taskStates } from "../../src/telemetry/metrics/instruments.ts";
 import { prometheusName } from "../../src/telemetry/metrics/prometheus.ts";
 import { spanKinds } from "../../src/telemetry/traces/spans.ts";
-import { commandOverview, commandReference, sharedOptionTable } from "./command-reference.ts";
+import { commandOverview, commandReference, optionGroupTable, sharedOptionTable } from "./command-reference.ts";
 import { COMPOSE_DIFFERENCES } from "./compose-differences.ts";
 import { attributeMeanings, spanMeanings } from "./meanings.ts";
 
@@ -33,6 +33,7 @@ const tables: Readonly<Record<string, () => string>> = {
   "client options": () => optionTable(clientOptions),
   commands: () => commandOverview(table),
   "shared options": () => sharedOptionTable(table),
+  "option groups": () => optionGroupTable(table),
   "every command": () => commandReference(table),
   "master metrics": () => metricTable(masterMetrics),
   "framework metrics": () => metricTable(frameworkMetrics),
