@@ -1,6 +1,6 @@
 /**
- * The layers of `src` and their allowed imports. `.dependency-cruiser.mjs` and `npm run check` enforce this table, and docs/internals/code-map.md
- * explains it. A layer may import only layers that are listed before it, so the table cannot contain a cycle.
+ * The layers of `src` and their allowed imports. `.dependency-cruiser.mjs` and `npm run check` enforce this table, and
+ * docs/internals/code-map.md explains it. A layer may import only layers that are listed before it, so the table cannot contain a cycle.
  */
 
 export interface Layer {
