@@ -23,12 +23,16 @@ export interface LinkTesterDeps {
 /** The pause varies, so that the tests do not keep missing a link that flaps at their rate. */
 const RETEST_MS = { min: 2_000, spread: 3_000 };
 const MEMORY_MS = 45_000;
+/** How long an agent retests a host at which agents take turns. Without a limit, one closed port would attract every agent in time. */
+const TURN_MS = 2 * ROUND_MS;
 /** An agent that has just joined or started needs some time for its tunnel, and its peers for their routes. */
 const TUNNEL_SETUP_MS = 15_000;
 
 interface HostHistory {
   /** When the host became a target, or when its agent was last found stopped. */
   startedAt: number;
+  /** When a round last included the host. */
+  turnAt: number;
   /** By kind: the ports that have failed lately. */
   readonly ports: Map<string, { failedAt: number; passedAt: number }>;
 }
@@ -52,15 +56,18 @@ export class LinkTester {
       const isRound = clock.now() >= roundAt;
       if (isRound) roundAt = clock.now() + ROUND_MS - RETEST_MS.spread * (random.uniform() - 0.5);
       const urgent = urgentHosts?.();
-      const isUrgent = (host: string): boolean => this.#hosts.get(host)!.ports.size > 0 || urgent?.includes(host) === true;
-      const due = this.#targets().filter(({ host, share = 1 }) => isUrgent(host) || (isRound && random.uniform() < share));
+      const targets = this.#targets();
+      const inTurn = targets.filter(({ share = 1 }) => isRound && random.uniform() < share);
+      for (const { host } of inTurn) this.#hosts.get(host)!.turnAt = clock.now();
+      const due = targets.filter((target) => inTurn.includes(target) || this.#needsRetest(target) || urgent?.includes(target.host) === true);
       const results = await abortable(Promise.all(due.map((target) => this.#test(target))), signal).catch((): LinkResult[] => []);
       if (!signal.aborted)
         onRound(
           newRound(random),
           results.filter(({ failures }) => failures.length > 0),
         );
-      return urgent !== undefined || this.#hosts.keys().some(isUrgent) ? retestMs() : Math.max(RETEST_MS.min, roundAt - clock.now());
+      const hasRetests = urgent !== undefined || targets.some((target) => this.#needsRetest(target));
+      return hasRetests ? retestMs() : Math.max(RETEST_MS.min, roundAt - clock.now());
     });
   }
 
@@ -70,10 +77,15 @@ export class LinkTester {
     return this.#shared;
   }
 
+  #needsRetest({ host, share = 1 }: LinkTarget): boolean {
+    const history = this.#hosts.get(host);
+    return history !== undefined && history.ports.size > 0 && (share === 1 || this.#deps.clock.now() - history.turnAt < TURN_MS);
+  }
+
   /** Also forgets other hosts, and old failures. */
   #targets(): readonly LinkTarget[] {
     const [targets, now] = [this.#deps.targets(), this.#deps.clock.now()];
-    this.#hosts = new Map(targets.map(({ host }) => [host, this.#hosts.get(host) ?? { startedAt: now, ports: new Map() }]));
+    this.#hosts = new Map(targets.map(({ host }) => [host, this.#hosts.get(host) ?? { startedAt: now, turnAt: -Infinity, ports: new Map() }]));
     for (const { ports } of this.#hosts.values()) for (const [kind, { failedAt }] of ports) if (now - failedAt >= MEMORY_MS) ports.delete(kind);
     return targets;
   }

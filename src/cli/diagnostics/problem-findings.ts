@@ -5,7 +5,7 @@ import { type Check, type Finding, warning } from "./finding.ts";
 
 export function clusterFinding(problem: Problem): Finding {
   if (problem.kind === "cluster" && problem.subject === "libmesos") return findingOf(problem, "clients");
-  if (problem.kind === "link") return findingOf(problem, "links");
+  if (problem.kind === "link") return findingOf(problem, problem.isMinor === true ? "firewall" : "links");
   return findingOf(problem, problem.kind === "host" ? "agents" : problem.kind === "disk" ? "disk-space" : "cluster");
 }
 

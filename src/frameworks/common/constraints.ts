@@ -66,6 +66,10 @@ export function isHostField(field: string): boolean {
   return field === "hostname" || field === "@hostname";
 }
 
+export function isPinnedTo({ field, operator, value }: Constraint, host: string): boolean {
+  return isHostField(field) && value === host && ["IS", "EQUALS", "CLUSTER", "LIKE"].includes(operator);
+}
+
 /** Returns undefined if the agent does not have this field. */
 export function fieldOf(offer: AgentTraits, field: string): string | undefined {
   if (isHostField(field)) return offer.hostname;

@@ -6,7 +6,7 @@
  *
  * So a host that is lost or reboots adds at most the tests around its return, and a report that stops coming needs no retraction.
  */
-import { areMostPeers, failsOn, MAX_TARGETS } from "../../core/model/network/links.ts";
+import { areMostPeers, failsOn, isMinor, MAX_TARGETS } from "../../core/model/network/links.ts";
 import type { FailedLink, LinkObservation, PortFailure } from "../../wire/gen/mesarch/v1/links.ts";
 
 const NEEDED = { rounds: 3, spanMs: 15_000 };
@@ -40,14 +40,24 @@ export class LinkTable {
     return this.#entries.size >= MAX_LINKS;
   }
 
-  /** One host cannot fill the table. */
-  hasRoomFor(from: string, to: string): boolean {
+  /** Whether this is one of the `count` oldest failed links to that host. Minor ones come last. */
+  isAmongFirst(from: string, to: string, count: number): boolean {
+    const own = this.#entries.get(`${from} ${to}`);
+    if (own === undefined) return false;
+    const rank = ({ failures }: Entry): number => Number(isMinor({ failures: Array.from(failures.values(), ({ failure }) => failure) }));
+    const inbound = [...this.#entries.values()].filter((entry) => entry.to === to);
+    return inbound.sort((a, b) => rank(a) - rank(b)).indexOf(own) < count;
+  }
+
+  /** Neither one host nor minor failures can fill the table. */
+  hasRoomFor({ from, to, failures }: Pick<Link, "from" | "to" | "failures">): boolean {
     if (this.#entries.has(`${from} ${to}`)) return true;
+    if (this.#entries.size >= MAX_LINKS / 2 && isMinor({ failures })) return false;
     return !this.isFull && this.#entries.values().reduce((count, entry) => count + Number(entry.from === from), 0) < MAX_TARGETS;
   }
 
   add({ from, to, round, failures, running, stopped }: LinkObservation, now: number): void {
-    if (!this.hasRoomFor(from, to)) return;
+    if (!this.hasRoomFor({ from, to, failures })) return;
     const earlier = this.#entries.get(`${from} ${to}`);
     const continues = earlier !== undefined && (currentFailures(earlier, now).length > 0 || failures.some(({ isIntermittent }) => isIntermittent));
     const entry = continues ? earlier : newEntry(from, to, now);

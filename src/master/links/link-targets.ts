@@ -68,14 +68,18 @@ export class LinkTargets {
     return { host, subnet, ports: isLoopback(host) ? [] : ports.filter(({ kind }) => kinds?.includes(kind) ?? true) };
   }
 
-  ofAgent(id: string, agent: AgentRecord): LinkTarget[] {
+  /** `keepsTesting` tells whether the agent tests that host of a master in every round. */
+  ofAgent(id: string, agent: AgentRecord, keepsTesting: (host: string) => boolean): LinkTarget[] {
     const own = hostOf(agent.address);
     if (isLoopback(own)) return [];
     const kinds = subnetOf(agent) === 0 ? USED_BY_AGENTS : [...USED_BY_AGENTS, "tunnel" as const];
     const peers = this.peersAfter(id, own);
     const share = Math.min(1, TESTERS_OF_A_MASTER / this.hostCount);
     const masters = this.masterHosts.filter((host) => host !== own && !peers.includes(host));
-    const targets = [...peers.map((host) => this.at(host, kinds)), ...masters.map((host) => ({ ...this.at(host, kinds), share }))];
+    const targets = [
+      ...peers.map((host) => this.at(host, kinds)),
+      ...masters.map((host) => ({ ...this.at(host, kinds), share: keepsTesting(host) ? 1 : share })),
+    ];
     return targets.filter(({ ports }) => ports.length > 0).slice(0, MAX_TARGETS);
   }
 

@@ -11,7 +11,7 @@ import { LinkTester, newRound } from "../../api/link-tester.ts";
 import type { ProbePort } from "../../core/interfaces/link-prober.ts";
 import { MAX_PATHS } from "../../core/model/network/cluster-network.ts";
 import { hostOf, isLoopback } from "../../core/model/network/host-port.ts";
-import { isSymptom, MAX_TARGETS, type PortKind, type PortOutcome, ROUND_MS } from "../../core/model/network/links.ts";
+import { isMinor, isSymptom, MAX_TARGETS, type PortKind, type PortOutcome, ROUND_MS } from "../../core/model/network/links.ts";
 import type { Tables } from "../../core/registry/tables.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import type { Random } from "../../util/base/random.ts";
@@ -98,10 +98,12 @@ export class LinkWatch {
     const { agents, agentsIn } = this.#deps.tables();
     const agent = agents.get(agentId);
     if (agent === undefined || agent.standing?.$case === "goneAt" || (agent.principal ?? "") !== principal) return undefined;
-    const observations = this.#observations(hostOf(agent.address), round, results);
+    const from = hostOf(agent.address);
+    const observations = this.#observations(from, round, results);
     const taken = observations.filter((each) => this.#verify(each));
     const refreshMs = Math.max(ROUND_MS / 2, agentsIn * REFRESH_MS_PER_AGENT);
-    return { targets: this.#targets.ofAgent(agentId, agent), refreshMs, isFull: observations.length > 0 && taken.length === 0 };
+    const targets = this.#targets.ofAgent(agentId, agent, (to) => this.#table.isAmongFirst(from, to, TESTERS_OF_A_MASTER));
+    return { targets, refreshMs, isFull: observations.length > 0 && taken.length === 0 };
   }
 
   onHeartbeat(links: LinkObservations | undefined): void {
@@ -128,6 +130,7 @@ export class LinkWatch {
     const shown = (links: readonly Link[]): FailedLinks["links"] =>
       links
         .filter(({ from, to, failures }) => failures.some(({ isIntermittent }) => isIntermittent) || !(isLost(from) || isLost(to)))
+        .sort((a, b) => Number(isMinor(a)) - Number(isMinor(b)))
         .slice(0, MAX_LISTED)
         .map((link) => ({ ...link, fromName: targets.nameOf(link.from), toName: targets.nameOf(link.to) }));
     const unlisted = Math.max(0, listed.length - MAX_LISTED);
@@ -213,8 +216,8 @@ export class LinkWatch {
 
   /** Records the observation if its host turns out to be running. Returns false if there is no room for it. */
   #verify(observation: LinkObservation): boolean {
-    const { from, to } = observation;
-    if (!this.#table.hasRoomFor(from, to) || (!this.#checks.has(to) && this.#checks.size >= MAX_CHECKED_HOSTS)) return false;
+    const { to } = observation;
+    if (!this.#table.hasRoomFor(observation) || (!this.#checks.has(to) && this.#checks.size >= MAX_CHECKED_HOSTS)) return false;
     const check = this.#checks.get(to) ?? this.#checkDaemons(to).finally(() => this.#checks.delete(to));
     this.#checks.set(to, check);
     void check.then((daemons) => this.#record({ ...observation, ...daemons }));

@@ -47,6 +47,8 @@ const MAX_ALARMS = 100;
 const OUTAGE_SECONDS = 2;
 /** A restart or a defragmentation of a member takes less. The masters' roll uses the same time. */
 const MEMBER_DOWN_MS = 10_000;
+/** A new leader has confirmed one of its connected agents by then. */
+const CONFIRMING_MS = 10_000;
 const HANDOVER_PAUSE_MS = 60_000;
 /** Longer than the pause between two attempts of an agent to connect. */
 const CONNECTING_MS = 1_500;
@@ -309,7 +311,9 @@ export class MasterReport {
     if (backups.length > 0) status.backups = { masters: backups };
     status.missingMasters = this.#missingMasters();
     const links = this.#options.failedLinks?.();
-    status.faults = this.#completeFaults({ ...given.faults!, ...(links && { links }) }, status.missingMasters);
+    const isConfirming = given.ledForMs < CONFIRMING_MS && this.reach().agents > 0;
+    const ofMachine = given.faults!.warnings.filter(({ kind }) => kind !== "noAgents" || !isConfirming);
+    status.faults = this.#completeFaults({ ...given.faults!, warnings: ofMachine, ...(links && { links }) }, status.missingMasters);
     const problems = [...(affectsExitCode(links) ? linkProblems(links) : []), ...measuredProblems(status)];
     const measured = problems.map((problem) => ({ message: problem.cause, remedy: nextStep(problem), kind: problem.kind }));
     const warnings = [...status.faults.warnings, ...measured];

@@ -103,6 +103,38 @@ test("29.1 a host makes and receives no more tests in a larger cluster", async (
   t.true((await busiest(200)) < 1.25 * (await busiest(50)));
 });
 
+for (const [name, fault] of [
+  ["a stopped daemon", (_from, to, kind) => to === "h2" && kind === "master" && "refused"],
+  ["a closed port", where((_from, to) => to === "h2", "agent")],
+]) {
+  test(`29.1 ${name} on the host of a master does not attract the tests of ever more agents`, async (t) => {
+    const lab = await failing(fault, { hosts: 200 });
+    await lab.run(200);
+    lab.probes = [];
+    await lab.run(6);
+    const testers = new Set(lab.probes.flatMap(([from, to]) => (to === "h2" ? from : []))).size;
+    t.true(testers > 8 && testers < 90, `${testers} testers`);
+  });
+}
+
+test("29.1 the link of one agent to a master stays listed while agents take turns", async (t) => {
+  const lab = await failing(oneWay("h40", "h2", "master"), { hosts: 64 });
+  await lab.run(200);
+  for (let sample = 0; sample < 30; sample += 1) {
+    t.regex(lab.causes.join(), /^the link between h2 and h40 fails/);
+    await lab.run(10);
+  }
+});
+
+test("29.2 a port that is closed between all agents hides no other fault", async (t) => {
+  const closed = where((from) => !["h1", "h2", "h3"].includes(from), "agent");
+  const lab = await failing(closed, { hosts: 60 });
+  lab.fault = (...args) => closed(...args) || around("h25", "tunnel")(...args);
+  await lab.run(55);
+  t.regex(lab.causes.join("\n"), /^the links of h25 with .*UDP 6051.*\nthe links between .* on TCP 6051 \(agent\)$/);
+  t.deepEqual([lab.cutOff, affectsExitCode(lab.links)], [["h25"], true]);
+});
+
 test("29.2 an agent that reports nonsense is the only host that gets a problem", async (t) => {
   const lab = await LinkLab.start({ hosts: 5, old: ["h5"] });
   const failures = [

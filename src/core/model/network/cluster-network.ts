@@ -7,6 +7,8 @@ export const CLUSTER_NETWORK = "cluster";
 export const DEFAULT_VXLAN_PORT = 6051;
 /** Offers have this attribute if the network is enabled and their agent cannot provide it. */
 export const NO_NETWORK_ATTRIBUTE = "mesarch.no_cluster_network";
+/** Its value if containers can join the network, but most other hosts cannot reach them (29.4). Otherwise the value is "true". */
+export const CUT_OFF_VALUE = "cut_off";
 export const RANGE_FULL = "the range has no free subnet";
 /** The agent's HTTP endpoint that returns a list of `PathResult`. */
 export const PATHS_ENDPOINT = "/network/paths";

@@ -45,6 +45,11 @@ export function failsOn({ failures }: Failing, ...kinds: readonly PortKind[]): b
   return failures.some(({ kind }) => kinds.includes(kind as PortKind));
 }
 
+/** Whether only ports are closed that the firewalls of earlier manuals close between hosts. Such a cluster runs its tasks. */
+export function isMinor({ failures }: Failing): boolean {
+  return failures.every(({ kind, symptom }) => (kind === "agent" || kind === "http") && symptom !== "large");
+}
+
 /** Outside the tunnel, that affects every port. */
 export function losesLargeSegments({ failures }: Failing): boolean {
   return failures.some(({ kind, symptom }) => kind !== "tunnel" && symptom === "large");

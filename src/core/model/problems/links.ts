@@ -7,7 +7,7 @@
  *   another link, in either direction   its two hosts
  */
 import type * as Wire from "../../../wire/gen/mesarch/v1/links.ts";
-import { areMostPeers, failsOn, losesLargeSegments, PORT_KINDS, type PortKind, type Symptom, SYMPTOMS } from "../network/links.ts";
+import { areMostPeers, failsOn, isMinor, losesLargeSegments, PORT_KINDS, type PortKind, type Symptom, SYMPTOMS } from "../network/links.ts";
 import { command, type Known, type Problem } from "./problem.ts";
 
 type FailedLinks = Known<Wire.FailedLinks>;
@@ -25,7 +25,11 @@ export function linkProblems(failed: FailedLinks | undefined): Problem[] {
   const others = links.filter(({ from, to }) => !faulty.includes(from) && !faulty.includes(to));
   const pairs = [...Map.groupBy(others, ({ from, to }) => [from, to].sort().join(" ")).values()];
   if (2 * faulty.length > hosts || unlisted > 0 || faulty.length + pairs.length > MAX_PROBLEMS) {
-    return [problemOf(links, "network", "Many links between hosts fail", `the links between ${listOf(ends.values())} fail`)];
+    // A port that is closed everywhere must not hide another fault. Minor links come last, so the unlisted ones are minor too.
+    const minor = links.filter(isMinor);
+    const serious = minor.length === 0 ? [] : linkProblems({ ...failed, links: links.filter((link) => !isMinor(link)), unlisted: 0 });
+    const areSeparate = serious.length > 0 && serious[0]!.subject !== "network";
+    return areSeparate ? [...serious, networkProblem(minor)] : [networkProblem(links)];
   }
   const ofHost = (host: string): Problem => {
     const [name, peers] = [ends.get(host)!, endsOf(linksOf(host))];
@@ -42,9 +46,9 @@ export function linkProblems(failed: FailedLinks | undefined): Problem[] {
   return [...faulty.map(ofHost), ...pairs.map(ofPair)];
 }
 
-/** The firewalls that earlier manuals described block the agents' port between agents, and scripts rely on the exit code of `mesarch status`. */
+/** Scripts rely on the exit code of `mesarch status`, so an upgrade behind an unchanged firewall must not change it. */
 export function affectsExitCode(failed: FailedLinks | undefined): boolean {
-  return failed?.links.some(({ failures }) => failures.some(({ kind, symptom }) => kind !== "agent" || symptom === "large")) === true;
+  return failed !== undefined && !failed.links.every(isMinor);
 }
 
 /** The ports on which a failure makes a running daemon look absent: when others connect to its host, and when its host connects to others. */
@@ -82,6 +86,10 @@ export function describeFailures(links: readonly FailedLink[]): string {
   return parts.sort().join("; ");
 }
 
+function networkProblem(links: readonly FailedLink[]): Problem {
+  return problemOf(links, "network", "Many links between hosts fail", `the links between ${listOf(endsOf(links).values())} fail`);
+}
+
 function problemOf(links: readonly FailedLink[], subject: string, title: string, summary: string): Problem {
   const isLarge = links.some(({ failures }) => failures.some(({ symptom }) => symptom === "large"));
   const step = isLarge
@@ -95,6 +103,7 @@ function problemOf(links: readonly FailedLink[], subject: string, title: string,
     cause: `${summary}: ${describeFailures(links)}`,
     remedy: `The hosts are running. ${step} docs/recover/failed-links.md has the steps.`,
     commands: [command("doctor")],
+    ...(links.every(isMinor) && { isMinor: true }),
   };
 }
 

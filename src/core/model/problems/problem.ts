@@ -68,6 +68,8 @@ export interface Problem {
   readonly workload?: Workload | undefined;
   /** For a host: it is not lost, but gets no new tasks. */
   readonly isImpaired?: true | undefined;
+  /** For a link: only ports are closed that earlier manuals omitted, so it changes no exit code. */
+  readonly isMinor?: true | undefined;
   /** For the volumes of a service: their instance. */
   readonly index?: number | undefined;
   /** Set if the problem is the health of its workload. */

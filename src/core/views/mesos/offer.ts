@@ -6,9 +6,10 @@ import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { type Attribute, type ExecutorID, type Offer, type URL, Value_Type } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { executorIdOf, type Tables } from "../../registry/tables.ts";
 import type { LiveOffer } from "../live-facts.ts";
-import { NO_NETWORK_ATTRIBUTE } from "../../model/network/cluster-network.ts";
+import { CUT_OFF_VALUE, NO_NETWORK_ATTRIBUTE } from "../../model/network/cluster-network.ts";
 
 const NO_NETWORK: Attribute = { name: NO_NETWORK_ATTRIBUTE, type: Value_Type.TEXT, text: { value: "true" } };
+const CUT_OFF = { ...NO_NETWORK, text: { value: CUT_OFF_VALUE } };
 
 /** `form.allocationRole` is set on the offer as well as on its resources. */
 export function offerMessage(tables: Tables, { id, frameworkId, agentId, resources }: LiveOffer, form: MesosForm): Offer {
@@ -32,7 +33,8 @@ export function offerMessage(tables: Tables, { id, frameworkId, agentId, resourc
 }
 
 export function offeredAttributes(agent: AgentRecord | undefined): Attribute[] {
-  return agent?.network?.isCutOff === true ? [...(agent.info?.attributes ?? []), NO_NETWORK] : lastingAttributes(agent);
+  const attributes = lastingAttributes(agent);
+  return agent?.network?.isCutOff === true && agent.network.problem === "" ? [...attributes, CUT_OFF] : attributes;
 }
 
 /** A failed link does not count here, because a framework may stop its tasks on an agent that no longer has what they need (29.4). */

@@ -1,7 +1,7 @@
 /** The placement rules that services and cron share. */
-import { CLUSTER_NETWORK, NO_NETWORK_ATTRIBUTE } from "../../../core/model/network/cluster-network.ts";
+import { CLUSTER_NETWORK, CUT_OFF_VALUE, NO_NETWORK_ATTRIBUTE } from "../../../core/model/network/cluster-network.ts";
 import { type AgentTraits, timeWindowOf } from "../../../sdk/index.ts";
-import { type Constraint, type ConstraintChecker, fieldOf } from "../constraints.ts";
+import { type Constraint, type ConstraintChecker, fieldOf, isPinnedTo } from "../constraints.ts";
 import { constraintRule, type Siblings } from "./constraint-rule.ts";
 import type { PlacementRule } from "./rule.ts";
 
@@ -15,18 +15,25 @@ export interface PlacementContext {
 interface Requirements {
   readonly constraints: readonly Constraint[];
   readonly networks?: readonly { readonly name?: string | undefined }[] | undefined;
+  /** Something other than a constraint ties the task to one host. */
+  readonly isPinned?: boolean | undefined;
 }
 
 /**
  * The rules that apply to every task, and need no offer. An agent is refused for the first rule that it breaks, so a framework appends
  * its own rules with the most lasting obstacle first.
  */
-export function agentRules(context: PlacementContext, { constraints, networks }: Requirements, siblings?: Siblings): PlacementRule<AgentTraits>[] {
+export function agentRules(
+  context: PlacementContext,
+  { constraints, networks, isPinned }: Requirements,
+  siblings?: Siblings,
+): PlacementRule<AgentTraits>[] {
   const rules: PlacementRule<AgentTraits>[] = [];
   if (constraints.length > 0) rules.push(constraintRule(context.constraints, constraints, siblings));
   // As in Marathon, a constraint on the region or zone allows remote regions.
   if (!constraints.some(({ field }) => field === "@region" || field === "@zone")) rules.push(localRegionRule(context));
-  return rules.concat(networkRules(networks));
+  const isOnlyHost = (host: string): boolean => isPinned === true || constraints.some((constraint) => isPinnedTo(constraint, host));
+  return rules.concat(networkRules(networks, isOnlyHost));
 }
 
 /** As in the allocator, an agent is local if it or the master has no region. */
@@ -44,16 +51,15 @@ function localRegionRule(context: PlacementContext): PlacementRule<AgentTraits> 
   };
 }
 
-const CLUSTER_NETWORK_RULE: PlacementRule<AgentTraits> = {
-  obstacle({ attributes }) {
-    const isMissing = attributes.some(({ name }) => name === NO_NETWORK_ATTRIBUTE);
-    return isMissing ? { code: "placement", subject: "it lacks the cluster network; see `mesarch network list`" } : undefined;
-  },
-  claim: () => ({ conditions: [[{ attribute: NO_NETWORK_ATTRIBUTE, exists: false }]] }),
-};
-
-export function networkRules(networks: Requirements["networks"]): PlacementRule<AgentTraits>[] {
-  return networks?.some(({ name }) => name === CLUSTER_NETWORK) ? [CLUSTER_NETWORK_RULE] : [];
+/** A task still starts on its only host while that is cut off, because the clients on that host reach it (29.4). */
+export function networkRules(networks: Requirements["networks"], isOnlyHost?: (host: string) => boolean): PlacementRule<AgentTraits>[] {
+  if (networks?.some(({ name }) => name === CLUSTER_NETWORK) !== true) return [];
+  const obstacle: PlacementRule<AgentTraits>["obstacle"] = ({ attributes, hostname = "" }) => {
+    const mark = attributes.find(({ name }) => name === NO_NETWORK_ATTRIBUTE);
+    if (mark === undefined || (mark.text?.value === CUT_OFF_VALUE && isOnlyHost?.(hostname) === true)) return undefined;
+    return { code: "placement", subject: "it lacks the cluster network; see `mesarch network list`" };
+  };
+  return [{ obstacle, claim: () => ({ conditions: [[{ attribute: NO_NETWORK_ATTRIBUTE, exists: false }]] }) }];
 }
 
 /** Excludes an agent from `leadMs` before its window until the end. A window without a duration lasts until it is removed. */

@@ -1,5 +1,5 @@
 /** Reads the state of the cluster that decides where a task can run: agents, their use, maintenance and quota. */
-import { NO_NETWORK_ATTRIBUTE } from "../../../core/model/network/cluster-network.ts";
+import { CUT_OFF_VALUE, NO_NETWORK_ATTRIBUTE } from "../../../core/model/network/cluster-network.ts";
 import { workDiskFailureOf } from "../../../core/model/problems/hosts.ts";
 import { Resources } from "../../../core/model/resources/resources.ts";
 import { type AgentView, type Clock, type Offer, type OperatorClient, type QuotaView, type Resource, Value_Type } from "../../../sdk/index.ts";
@@ -38,6 +38,7 @@ const TIMEOUT_MS = 3_000;
 /** A snapshot is reused for this long, so that callers who poll cost the leader at most 200 agents per second. */
 const REUSE_MS = { base: 100, perAgent: 5, afterFailure: 5_000 };
 const NO_NETWORK = { name: NO_NETWORK_ATTRIBUTE, type: Value_Type.TEXT, text: { value: "true" } };
+const CUT_OFF = { ...NO_NETWORK, text: { value: CUT_OFF_VALUE } };
 
 /** Quota and maintenance windows are left out if they cannot be read, for example because an ACL hides them. */
 export async function readSnapshot(source: Source, signal?: AbortSignal): Promise<ClusterSnapshot> {
@@ -67,7 +68,7 @@ export function agentSnapshot(view: AgentView, unavailability?: Offer["unavailab
     frameworkId: undefined,
     agentId: { value: view.id },
     hostname,
-    attributes: view.network?.problem ? [...attributes, NO_NETWORK] : attributes,
+    attributes: view.network?.problem ? [...attributes, view.network.isCutOff === true ? CUT_OFF : NO_NETWORK] : attributes,
     domain,
     unavailability,
     executorIds: [],

@@ -5,6 +5,7 @@ import { libprocessWarning, sharedPathWarning } from "../../../../src/core/model
 import { clusterProblems } from "../../../../src/core/model/problems/cluster.ts";
 import { command, problemSeries } from "../../../../src/core/model/problems/problem.ts";
 import { Findings } from "../../../../src/frameworks/services/features/notifications/alerts/problem.ts";
+import { FailedLinks } from "../../../../src/wire/gen/mesarch/v1/links.ts";
 import { Scenario } from "../../master/kit/scenario.ts";
 import { confirmedAgent } from "../../master/kit/scenes.ts";
 import { disk, leaderReport, member } from "./scenes.ts";
@@ -95,4 +96,25 @@ test("the last tenth of a large disk is no problem, and its last hundredth is no
       .report.problems()
       .flatMap(({ kind, title }) => (kind === "disk" ? [title] : []));
   t.deepEqual([titlesAt(91, 180), titlesAt(99, 40), titlesAt(99, 0.5)], [[], ["The disk / on h1 is almost full"], ["The disk / on h1 is full"]]);
+});
+
+test("a port that the manual of 0.6.0 left closed is listed, but changes the exit code of neither status nor doctor", (t) => {
+  const effectsOf = (kind, symptom = "silent") => {
+    const links = FailedLinks.fromPartial({ hosts: 3, links: [{ from: "h1", to: "h2", failures: [{ kind, symptom }] }] });
+    const status = leaderReport(new Scenario(), { links }).status();
+    const findings = clusterProblems(status).map(clusterFinding);
+    return [findings.length, status.warnings.length, findings.filter(affectsExitCode).length];
+  };
+  for (const effects of [effectsOf("agent"), effectsOf("http")]) t.deepEqual(effects, [1, 0, 0]);
+  for (const effects of [effectsOf("etcd"), effectsOf("agent", "large")]) t.deepEqual(effects, [1, 1, 1]);
+});
+
+test("a new leader that has yet to confirm its connected agents does not say that none is connected", (t) => {
+  const s = new Scenario();
+  confirmedAgent(s, "h1");
+  s.failover();
+  const warningsOf = (facts) => leaderReport(s, facts).status().warnings.join();
+  t.is(warningsOf({ agents: 1 }), "");
+  t.regex(warningsOf({ agents: 0 }), /^no agent is connected/);
+  t.regex(warningsOf({ agents: 1, ledForMs: 10_000 }), /^no agent is connected/);
 });

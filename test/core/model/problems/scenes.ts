@@ -18,7 +18,10 @@ export const disk = (path: string, usedPercent: number, more: object = {}) => ({
 export const member = (host: string, downMs?: number) => ({ endpoint: `https://${host}:6052`, healthy: downMs === undefined, error: "", downMs });
 
 /** The leader h1 of a cluster that `setup` has created, with the standbys in `peers`. */
-export function leaderReport(s: Scenario = new Scenario(), { peers = [], members = [member("10.0.0.1")], usedBytes = 1, links, ...own }: any = {}) {
+export function leaderReport(
+  s: Scenario = new Scenario(),
+  { peers = [], members = [member("10.0.0.1")], usedBytes = 1, links, agents = 0, ledForMs = 0, ...own }: any = {},
+) {
   const candidates = peers.map(({ master, address }) => ({ record: { master, address } }));
   const loop = { machine: { state: s.state }, epoch: s.state.epoch, committer: { revision: 1, stuckMs: () => 0 } };
   const report = new MasterReport({
@@ -27,14 +30,15 @@ export function leaderReport(s: Scenario = new Scenario(), { peers = [], members
     follower: { tables: s.tables, foreignKeys: new Set() },
     watchtower: { candidates, doubts: [], lastHeardMs: () => 0 },
     leadership: () => loop,
-    reach: () => ({ agents: 0 }),
+    reach: () => ({ agents }),
     etcdMembers: () => members,
     failedLinks: () => links,
   } as never);
   for (const peer of peers) report.peer({ foldedRevision: 1, ...peer });
   report.storeSize({ usedBytes, quotaBytes: 100 });
   const status = (overview: boolean = true, caller = { principal: "" }) =>
-    report.complete({ answer: { $case: "status", value: statusOf(s.tables, s.state, overview) } } as never, caller).answer!.value as any;
+    report.complete({ answer: { $case: "status", value: { ...statusOf(s.tables, s.state, overview), ledForMs } } } as never, caller).answer!
+      .value as any;
   return { report, status };
 }
 

@@ -1,5 +1,5 @@
 /** Decides which instances a service can give up for maintenance. */
-import { type Constraint, isHostField } from "../../../common/constraints.ts";
+import { type Constraint, isPinnedTo } from "../../../common/constraints.ts";
 import { isStateful } from "../../definitions/app.ts";
 import { Counter } from "../indexes.ts";
 import type { Instance } from "../instances/instance-state.ts";
@@ -54,8 +54,4 @@ export function countReady({ record, instances }: Service, matches: (instance: I
 export function isNeededOn(service: Service, volume: Location): boolean {
   const capacity = new DrainCapacity(service);
   return capacity.isImmovable(volume) || capacity.ready < capacity.minReady;
-}
-
-export function isPinnedTo({ field, operator, value }: Constraint, host: string): boolean {
-  return isHostField(field) && value === host && ["IS", "EQUALS", "CLUSTER", "LIKE"].includes(operator);
 }

@@ -33,7 +33,7 @@ export function rulesOf(state: State, { app, principal, siblings, isPinned, purp
   const isGuest = app.volumesFrom !== undefined;
   return [
     ...(isGuest && purpose !== "trial" ? [holderRule(state, app, principal)] : []),
-    ...agentRules(state.placement, app, siblings),
+    ...agentRules(state.placement, { constraints: app.constraints, networks: app.networks, isPinned: isPinned === true || isGuest }, siblings),
     ...(isPinned === true || isGuest ? [] : [availabilityRule(state)]),
     ...(isStateful(app) ? [diskRule(state, app), guestConstraintRule(state, app.id, principal)] : []),
     ...(isStateful(app) && purpose !== "copy" ? [guestRoomRule(state, app, principal)] : []),
