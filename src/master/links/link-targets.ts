@@ -68,7 +68,7 @@ export class LinkTargets {
     return { host, subnet, ports: isLoopback(host) ? [] : ports.filter(({ kind }) => kinds?.includes(kind) ?? true) };
   }
 
-  /** `keepsTesting` tells whether the agent tests that host of a master in every round. */
+  /** `keepsTesting` returns whether the agent tests that host of a master in every round. */
   ofAgent(id: string, agent: AgentRecord, keepsTesting: (host: string) => boolean): LinkTarget[] {
     const own = hostOf(agent.address);
     if (isLoopback(own)) return [];

@@ -109,7 +109,7 @@ test("a port that the manual of 0.6.0 left closed is listed, but changes the exi
   for (const effects of [effectsOf("etcd"), effectsOf("agent", "large")]) t.deepEqual(effects, [1, 1, 1]);
 });
 
-test("a new leader that has yet to confirm its connected agents does not say that none is connected", (t) => {
+test("a new leader does not warn of missing agents while it confirms the connected ones", (t) => {
   const s = new Scenario();
   confirmedAgent(s, "h1");
   s.failover();
