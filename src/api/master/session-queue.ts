@@ -9,8 +9,8 @@
  *
  *   the stream                                         its session opens
  *   has knocked, or the leader wants its agent         first, while fewer than 256 handshakes are in progress
- *   belongs to an agent with unused reservations       next, while fewer than 64 are
- *   is idle                                            last, while fewer than 64 are
+ *   belongs to an agent with unused reservations       next, while fewer than 96 are
+ *   is idle                                            last, while fewer than 96 are
  *   has the id of a stream that opens or reports       together with that one, so that a clone meets its original (8.6)
  *
  * Within each rank, principals take turns. The queue decides only the order: every session is fenced and settled in the same way.
@@ -28,13 +28,16 @@ export interface SessionQueueSettings {
   readonly window: number;
   /** The same for urgent sessions. It matters when most agents have news. */
   readonly urgentWindow: number;
-  /** An agent that has not reported by then leaves the window, so dead and distant hosts delay no others. Its session stays open. */
+  /**
+   * An agent that has not reported by then leaves the window, so that dead hosts cannot block it. Its session stays open. The time must
+   * cover several turns of a busy leader. Otherwise unread reports leave the window too, and urgent messages queue behind them.
+   */
   readonly reportTimeoutMs: number;
   /** The pause between two refills of the window. */
   readonly refillMs: number;
 }
 
-export const defaultSessionQueue: SessionQueueSettings = Object.freeze({ window: 64, urgentWindow: 256, reportTimeoutMs: 20, refillMs: 2 });
+export const defaultSessionQueue: SessionQueueSettings = Object.freeze({ window: 96, urgentWindow: 256, reportTimeoutMs: 100, refillMs: 2 });
 
 export interface SessionQueueDeps<Stream extends GreetedStream> {
   readonly settings: SessionQueueSettings;
