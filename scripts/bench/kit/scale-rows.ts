@@ -72,6 +72,11 @@ export async function addPauses({ findings }: Run, phase: string, leader: Master
 
 /** Compares the long tasks as the frameworks, the agents and the leader count them. A few short tasks are running too. */
 export async function addTaskCounts({ scene, findings }: Run, { short, reader }: Clients): Promise<void> {
+  const now = Date.now();
+  await scene.until(
+    () => scene.agents.hasCountedSince(now),
+    () => "waiting for the agents' counts",
+  );
   const { running, lost } = scene.long;
   const onLeader = (await scene.cluster.operator.status()).tasks["TASK_RUNNING"] ?? 0;
   const onAgents = scene.agents.counts.running;

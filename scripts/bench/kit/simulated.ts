@@ -49,6 +49,11 @@ export class Simulated {
     return simulated;
   }
 
+  /** Whether the counts of every process are newer than this wall-clock time. */
+  hasCountedSince(time: number): boolean {
+    return this.#latest.values().every(({ at }) => at > time);
+  }
+
   crash(tasks: readonly LongTask[]): void {
     for (const child of this.#children) child.send({ crash: tasks.map(({ agentId, taskId }) => [agentId, taskId]) });
   }
