@@ -57,8 +57,8 @@ type Reason = AgentNeed | "knock" | "wanted";
 type Rank = "urgent" | "reserved" | "idle";
 
 const RANKS: Readonly<Record<Reason, Rank>> = { knock: "urgent", wanted: "urgent", pending: "urgent", reserved: "reserved", idle: "idle" };
-/** One refill ranks this many of the streams that are older than the leadership (13.8). */
-export const RANKED_PER_REFILL = 1_000;
+/** One refill ranks this many of the streams that are older than the leadership (13.8). Ranking parses an agent's resources. */
+export const RANKED_PER_REFILL = 200;
 
 export class SessionQueue<Stream extends GreetedStream> {
   readonly #deps: SessionQueueDeps<Stream>;
