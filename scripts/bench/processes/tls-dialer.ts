@@ -15,7 +15,7 @@ import type { MasterBatch } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { ClusterServiceService } from "../../../src/wire/gen/mesarch/v1/cluster.ts";
 import { LightConnection, LightLink, opening, RECONNECT_MS } from "./light-link.ts";
 
-/** The sweep of a whole process's lost connections takes as long as with shared connections. */
+/** The lost streams of a process end at the same rate as with shared connections. */
 const CLOSE_INTERVAL_MS = 1;
 
 export class TlsDialer implements MasterDialer, Disposable {
@@ -29,10 +29,10 @@ export class TlsDialer implements MasterDialer, Disposable {
   }
 
   async dial(address: string, onBatch: (batch: MasterBatch) => void, signal: AbortSignal): Promise<MasterLink> {
-    if (!this.#waits.has(address)) this.#waits.set(address, this.#waitForMaster(address));
-    await abortable(this.#waits.get(address)!, signal);
+    if (this.#waits.has(address)) await abortable(this.#waits.get(address)!, signal);
     await opening.acquire();
-    await probe(address, RECONNECT_MS);
+    const isDown = (await probe(address, RECONNECT_MS)) === "refused";
+    if (isDown && !this.#waits.has(address)) this.#waits.set(address, this.#waitForMaster(address));
     const socket = connect({ ...this.#tls, ...parseHostPort(address), ALPNProtocols: ["h2"] }).setNoDelay();
     const connection = new LightConnection(address, socket, CLOSE_INTERVAL_MS);
     try {
