@@ -57,8 +57,10 @@ type Reason = AgentNeed | "knock" | "wanted";
 type Rank = "urgent" | "reserved" | "idle";
 
 const RANKS: Readonly<Record<Reason, Rank>> = { knock: "urgent", wanted: "urgent", pending: "urgent", reserved: "reserved", idle: "idle" };
-/** One refill ranks this many of the streams that are older than the leadership (13.8). Ranking parses an agent's resources. */
-export const RANKED_PER_REFILL = 200;
+/** A refill ranks at most this many of the streams that are older than the leadership (13.8). */
+export const RANKED_PER_REFILL = 1_000;
+/** Ranking parses an agent's resources. So the refills after the first rank fewer, and leave time for the urgent sessions. */
+const RANKED_PER_LATER_REFILL = 200;
 
 export class SessionQueue<Stream extends GreetedStream> {
   readonly #deps: SessionQueueDeps<Stream>;
@@ -123,7 +125,8 @@ export class SessionQueue<Stream extends GreetedStream> {
   }
 
   #rankOlderStreams(): void {
-    for (let count = 0; count < RANKED_PER_REFILL && this.#unranked !== undefined; count += 1) {
+    const limit = this.#hasBacklog ? RANKED_PER_LATER_REFILL : RANKED_PER_REFILL;
+    for (let count = 0; count < limit && this.#unranked !== undefined; count += 1) {
       const next = this.#unranked.next();
       if (next.done === true) this.#unranked = undefined;
       else this.#rank(next.value);

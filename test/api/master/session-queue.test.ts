@@ -13,7 +13,7 @@ const { window, urgentWindow, reportTimeoutMs, refillMs } = defaultSessionQueue;
 const host = (principal) => ({ kind: "agent", principal });
 
 /** A standby with the streams of many idle agents. The registry has the agent `a`, which runs task t1 and has no stream yet. */
-function standby(idle = 3 * window) {
+function standby(idle = 2 * window) {
   const scene = running();
   const clock = new ManualClock();
   const sessions = new AgentSessions(new Numbers(), {}, undefined, clock);
