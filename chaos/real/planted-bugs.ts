@@ -39,7 +39,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "an etcd member counts as working while it accepts connections",
     file: "src/master/etcd/client.ts",
-    find: "...(!healthy && !isSetAside(status, this.#cluster) &&",
+    find: "...(!healthy && address !== stalledLeader && !isSetAside(status, this.#cluster) &&",
     replace: "...(trouble instanceof StoreUnavailable && !trouble.inDoubt &&",
     breaks: ["I85"],
     run: ["--nemesis", "hang-etcd-disk", "--time", "20", "--seed", "1", "--masters", "1", "--agents", "2"],
