@@ -2,6 +2,7 @@
 import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { limits } from "../../src/core/model/bounds/limits.ts";
 import type { Benchmark, BenchmarkContext, Findings, Line } from "./kit/benchmark.ts";
 import type { MasterProcess } from "./kit/cluster.ts";
 import { makeIdentities } from "./kit/identities.ts";
@@ -120,12 +121,12 @@ async function build(run: Run): Promise<void> {
   await addPauses(run, "build", await scene.cluster.leader());
 }
 
-/** Waits until the short tasks' framework has been offered the whole cluster, and has launched some tasks. */
+/** Waits until the short tasks' framework has received its offers, and has launched some tasks. */
 async function warmUp({ scene }: Run, { short }: Clients): Promise<void> {
   // The first call starts the timing of steps, which would have slowed the launches of the long tasks.
   await Promise.all(scene.cluster.masters.map(stepOf));
   await scene.until(
-    () => short.finished >= WARM_UP_LAUNCHES && short.framework.offers + short.framework.launched >= scene.agents.count,
+    () => short.finished >= WARM_UP_LAUNCHES && short.framework.offers + short.framework.launched >= Math.min(scene.agents.count, limits.offersPerFramework),
     () => `warming up with ${short.framework.offers} offers`,
   );
 }
