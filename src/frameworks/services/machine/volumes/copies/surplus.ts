@@ -8,21 +8,22 @@ import { thinned } from "../../../../../core/copies/retention.ts";
 import { compareSnapshots, generationOf, type Retention, type SnapshotId, takenAtOf } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
-import { byHistory, isGood, isSound, newestOf } from "./sets.ts";
+import { byHistory, byNewest, isGood, isSound, newestOf } from "./sets.ts";
 
 const HOUR_MS = 3_600_000;
 
 /** Why a copy that is not the best one stays. */
 export type KeptFor = "history" | "writes";
 
-/** Whether the writer is in contact and has all of the copy's data, and another copy in contact has its history. */
+/** Whether the writer is in contact and has all of the copy's data, and another copy in contact has its history and its writes. */
 export function isContained(state: State, service: Service, writer: Writer, copy: CopyRecord): boolean {
   if (!isSound(state, service, writer) || copy.isUnlisted === true) return false;
   // The reports of an earlier generation's task may still be on their way.
   if (copy.task !== undefined && copy.task.generation !== writer.set.generation) return false;
   if (copy.snapshots.length === 0) return true;
   const keepers = writer.set.copies.filter((other) => other.token !== copy.token && isGood(state, writer, other));
-  return keepers.some((keeper) => keptFor(state, service, writer, copy, keeper) === undefined);
+  // The writer may have returned to an earlier state since its last round (21.15), so the other copy must have those writes too.
+  return keepers.some((keeper) => byNewest(keeper, copy) <= 0 && keptFor(state, service, writer, copy, keeper) === undefined);
 }
 
 /** Returns undefined if the writer and `keeper` make the copy unnecessary. */

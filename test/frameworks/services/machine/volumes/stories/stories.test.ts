@@ -151,6 +151,17 @@ test("I65 accepts a return to earlier data if etcd and both machines are set bac
   t.is(marks.get("exemption from I65: etcd and every disk with the data were set back"), 1);
 });
 
+test("21.12 a stand-in with the newest data stays if the old copy returns to a restored writer", (t) => {
+  const steps = [
+    ["save the machines", 7, 12],
+    ["back up etcd", 13, 0],
+    ["cut off", 17, 45],
+    ["restore etcd", 9, 12],
+    ["restore the writer's machine", 13, 1],
+  ];
+  t.is(play({ hasSecondIndex: true, steps }), undefined);
+});
+
 test("each planted bug of the stories still applies", (t) => {
   for (const { name, also = [], ...first } of PLANTED_BUGS) {
     for (const { file, find } of [first, ...also]) t.is(readFileSync(join(root, file), "utf8").split(find).length, 2, name);
