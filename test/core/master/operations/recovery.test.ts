@@ -289,7 +289,7 @@ test("15.8 an agent that is downgraded before it gets an operation is never sent
   const { s, agent, framework } = cluster();
   operate(framework, reserve([reserved("cpus", 1)], "r"));
   agent.disconnect();
-  const old = new AgentDouble(s, { protocol: 4 });
+  const old = new AgentDouble(s, { protocol: 4, address: s.tables.agents.get(agent.id).address });
   Object.assign(old, { id: agent.id, nonce: agent.state.identity.registrationNonce, incarnation: { starts: 9, nonce: "old" } });
   old.connect();
   t.deepEqual([old.confirmed, old.of("operation"), takeFeedback(framework), reservationsOf(s, agent)], [true, [], ["r DROPPED"], ""]);
