@@ -22,7 +22,7 @@ export async function readMtuProbing(): Promise<MtuProbing> {
   const [kernel, file] = await Promise.all([KERNEL_FILE, SYSCTL_FILE].map((path) => readFile(path, "utf8").catch(() => undefined)));
   return {
     isOn: kernel === undefined ? undefined : Number(kernel) > 0,
-    isWanted: file === undefined ? undefined : /^\s*net\.ipv4\.tcp_mtu_probing\s*=\s*[12]/m.test(file),
+    isWanted: file === undefined ? undefined : /^[ \t]*net\.ipv4\.tcp_mtu_probing[ \t]*=[ \t]*[12]/m.test(file),
   };
 }
 
