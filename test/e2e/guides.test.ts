@@ -215,16 +215,21 @@ guide("monitor/usage.md", async (page) => {
 });
 
 guide("cluster/quota.md", async (page) => {
-  await page.run("mesarch quota set eng --guarantee 'cpus:8;mem:16GiB' --limit 'cpus:32;mem:64GiB'", /eng is updated/, {
-    values: { set: "set --force" },
-  });
+  await page.run("mesarch quota set eng --limit 'cpus:32;mem:64GiB'", /eng is updated/);
+  await page.run("mesarch quota set eng --guarantee 'cpus:8;mem:16GiB'", /eng is updated/, { values: { set: "set --force" } });
   await page.run("mesarch quota set eng/batch --limit 'cpus:16'", /eng\/batch is updated/);
   await page.run("mesarch weight set eng 2", /has weight 2/);
   await page.run("mesarch quota list", /^eng +cpus:8;mem:\S+ +cpus:32;/m);
   await page.run("mesarch weight list", /^eng +2/m);
   await page.run("mesarch role list", /^eng\/batch .* cpus:16$/m);
   await sh("mesarch quota remove eng/batch; mesarch quota remove eng");
-  return ["mesarch agent --resources 'cpus:8;mem:32GiB' --revocable-resources 'cpus:4'", "mesarch framework offers batch"];
+  return [
+    // The first two need a secured cluster.
+    "mesarch token create framework team --role eng > team.token",
+    "mesarch login --masters h1.example < team.token",
+    "mesarch agent --resources 'cpus:8;mem:32GiB' --revocable-resources 'cpus:4'",
+    "mesarch framework offers batch",
+  ];
 });
 
 guide("cluster/maintenance.md", async (page) => {
