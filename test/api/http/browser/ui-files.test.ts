@@ -138,7 +138,7 @@ test.serial("where callers are authenticated, only a trusted framework is listed
     row.record.info.webuiUrl = `https://${name}`;
     tables.apply(row);
   }
-  const urls = (trusted: [string, string][]) => bundledFrameworkUrls(tables, { trustedFrameworks: new Map(trusted) }, true, () => []);
+  const urls = (trusted: [string, string][]) => bundledFrameworkUrls(tables, { trustedFrameworks: new Map(trusted) }, true);
   t.deepEqual([urls([]), urls([["cron", "another"]]), urls([["cron", "cron"]])], [[], [], ["https://cron"]]);
 });
 
