@@ -34,7 +34,9 @@ test("8.22 a master that waits on a clone reports readiness, so that systemd doe
   write(paths.record, RECORD);
   write(workPaths(paths.state("agent")).duplicate, "refused\n");
   write(join(paths.root, "systemd-notify"), '#!/bin/sh\necho "$*" > "$NOTIFY_SOCKET"\n');
-  Object.assign(process.env, { PATH: paths.root, NOTIFY_SOCKET: socket });
+  const { PATH } = process.env;
+  t.teardown(() => void Object.assign(process.env, { PATH }));
+  Object.assign(process.env, { PATH: `${paths.root}:${PATH}`, NOTIFY_SOCKET: socket });
 
   const message = Promise.withResolvers<string>();
   const io = { stderr: { write: message.resolve } } as unknown as Io;
