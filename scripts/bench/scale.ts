@@ -126,7 +126,9 @@ async function warmUp({ scene }: Run, { short }: Clients): Promise<void> {
   // The first call starts the timing of steps, which would have slowed the launches of the long tasks.
   await Promise.all(scene.cluster.masters.map(stepOf));
   await scene.until(
-    () => short.finished >= WARM_UP_LAUNCHES && short.framework.offers + short.framework.launched >= Math.min(scene.agents.count, limits.offersPerFramework),
+    () =>
+      short.finished >= WARM_UP_LAUNCHES &&
+      short.framework.offers + short.framework.launched >= Math.min(scene.agents.count, limits.offersPerFramework),
     () => `warming up with ${short.framework.offers} offers`,
   );
 }

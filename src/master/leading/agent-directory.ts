@@ -1,6 +1,6 @@
 /** Answers the session queue's questions about agents from the leader's tables (5.3). */
 import type { AgentDirectory, AgentNeed } from "../../api/master/leadership.ts";
-import { registrationDenial } from "../../core/master/agents/admission.ts";
+import { registrationDenial } from "../../core/master/state/agent-owner.ts";
 import { lacks } from "../../core/master/state/lineage.ts";
 import type { MasterState } from "../../core/master/state/state.ts";
 import type { Caller } from "../../core/model/access/caller.ts";

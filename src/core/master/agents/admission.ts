@@ -12,13 +12,13 @@
  */
 import { Refusal_Kind as Kind, type Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import { denial } from "../../authorization/policy.ts";
 import { describeMachine, machineOf } from "../../model/agent-machine.ts";
 import { totalOf } from "../../registry/agent-total.ts";
 import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import * as adoption from "../operations/adoption.ts";
 import { MAX_AGENT_ROW_BYTES } from "../operations/commit.ts";
 import { tell } from "../outbound/to-agent.ts";
+import { ownerOf, registrationDenial } from "../state/agent-owner.ts";
 import { formatError, raiseFormat } from "../state/format.ts";
 import { mayWriteAgent } from "../state/newcomers.ts";
 import * as setBack from "../state/set-back.ts";
@@ -265,20 +265,6 @@ function admit(admission: Admission, agent: IdentifiedAgent, tasks: Comparison, 
     const finalRow = buildRow({ ...admission, tx: lastTx }, { ...agent, storedRow }, adoptsJournal);
     confirm(state, lastTx, stream, storedRow, finalRow, instructions);
   });
-}
-
-/** Returns why the stream's caller may not register as this agent. */
-export function registrationDenial(
-  state: Pick<MasterState, "tables" | "policy">,
-  stream: Pick<AgentStream, "caller">,
-  agentId: string,
-): string | undefined {
-  return denial(state.policy, stream.caller, "registerAgent", { owner: ownerOf(state, stream, agentId) });
-}
-
-/** An agent that registered without authentication belongs to the first principal that knows its nonce. */
-function ownerOf({ tables }: Pick<MasterState, "tables">, { caller }: Pick<AgentStream, "caller">, agentId: string): string {
-  return tables.agents.get(agentId)?.principal || caller.principal;
 }
 
 function requestList({ state, tx, stream }: Admission, withInfos: boolean): void {
