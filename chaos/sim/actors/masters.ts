@@ -48,7 +48,7 @@ const FAILED_DISK = { directory: "/var/log/mesarch", failure: "returns I/O error
 
 export class MasterNode {
   readonly name: string;
-  /** What the check of its disks reports, to this process and those that follow it (2.22). */
+  /** The result of its disk check, for this process and later ones (2.22). */
   isDiskFailed = false;
   readonly #world: MastersWorld;
   #process: SimProcess | undefined;

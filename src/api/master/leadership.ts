@@ -35,7 +35,7 @@ export interface LeadershipAccess {
 /** `pending`: the registry has work for the agent. `reserved`: some of its reserved resources are unused. */
 export type AgentNeed = "pending" | "reserved" | "idle";
 
-/** What the registry knows about agents whose sessions are not open yet (5.3). The id of an unknown agent is empty. */
+/** The registry's facts about agents whose sessions are not open yet (5.3). The id of an unknown agent is empty. */
 export interface AgentDirectory {
   readonly idOfGreeting: (greeting: Greeting) => string;
   readonly idOfReport: (report: Report) => string;

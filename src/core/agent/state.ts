@@ -197,7 +197,7 @@ export interface AgentState {
   leader: Leader | undefined;
   /** A session of this process was confirmed in the present generation: reports are digests from now on (9.3). */
   confirmedOnce: boolean;
-  /** Whether all masters were last told that this agent has news (5.3). */
+  /** Whether this agent has sent all masters a knock that it has not withdrawn (5.3). */
   isKnocking: boolean;
   /** Whether the host has a fault or a failed disk (8.17). */
   hasFault: boolean;

@@ -48,7 +48,7 @@ export interface ServiceView {
   readonly leftOutEdits?: readonly LeftOutEdits[] | undefined;
   /** Up to three hosts whose loss would leave it without room. Absent if there are none, and in the responses of releases up to 0.5.0. */
   readonly shortages?: readonly { readonly host: string; readonly message: string }[];
-  /** For each index that stays on a host for its host paths. Absent if there is none, and in the responses of releases up to 0.6.0. */
+  /** Lists each index that stays on a host for its host paths. Absent if there is none, and in the responses of releases up to 0.6.0. */
   readonly hostPaths?: readonly HostPathView[];
   /** Only for a guest, and for a holder that has some. */
   readonly sharing?: SharingView | undefined;
@@ -81,7 +81,7 @@ export interface HostPathView {
   readonly agentId: string;
   readonly host: string;
   readonly paths: readonly string[];
-  /** What the instance does if that host is lost or drained. */
+  /** The instance's behaviour if that host is lost or drained. */
   readonly policy: "wait" | "replace";
   /** Set for a week after the index has changed its host. */
   readonly leftBehind?: LeftBehind | undefined;

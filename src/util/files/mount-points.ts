@@ -12,7 +12,7 @@ export async function readMountPoints(): Promise<string[]> {
   return [...new Set((await readMounts()).map(({ point }) => point))];
 }
 
-/** Of several mounts at one point, the last is visible. Rejects like `readMountPoints`. */
+/** If a mount point has several mounts, the last is visible. Rejects like `readMountPoints`. */
 export async function readMounts(): Promise<MountEntry[]> {
   const lines = (await readFile("/proc/self/mountinfo", "utf8")).trimEnd().split("\n");
   const unescape = (field: string): string => field.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));

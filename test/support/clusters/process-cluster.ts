@@ -30,7 +30,7 @@ export interface ProcessClusterOptions {
   readonly agentWrapper?: (workDirectory: string) => readonly string[];
   /** The `--resources` of each agent, or by its name. */
   readonly resources?: string | Readonly<Record<string, string>>;
-  /** What the first masters and agents run instead of this checkout's program. */
+  /** The program that the first masters and agents run instead of this checkout's. */
   readonly program?: readonly string[];
   /** Of masters and agents. */
   readonly env?: Readonly<Record<string, string>>;

@@ -130,7 +130,7 @@ export function silenceDue(state: MasterState, tx: Tx, agentId: string): void {
   beginSilence(state, tx, agentId, "overdue", `${timeoutReason(state)}; it is not marked unreachable yet, because ${obstacle}`);
 }
 
-/** An agent cannot be heard before its session opens. So while streams wait, one that was never heard gets a second window (5.3). */
+/** An agent cannot report before its session opens. So while streams wait, one without any contact gets a second window (5.3). */
 function mayAwaitSession({ hasWaitingStreams, agents, listening, settings }: MasterState, agentId: string, now: number): boolean {
   return hasWaitingStreams && agents.lastHeard(agentId) === 0 && listening.at(now) < 2 * settings.agentPingTimeoutMs;
 }

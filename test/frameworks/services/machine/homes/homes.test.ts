@@ -249,7 +249,7 @@ test("the masters preempt batch tasks for a database that grows, and no more tha
   t.deepEqual([versions(cluster), cluster.places("/other").length, launches, cluster.mostWriters], [["2"], 2, 3, 1]);
 });
 
-test("the owner is told if an update overrides upgradeStrategy, or runs two databases on one directory", (t) => {
+test("the owner gets a notice if an update overrides upgradeStrategy, or runs two databases on one directory", (t) => {
   const replaced = { ...DATABASE, hostPathPolicy: "replace" };
   for (const [fields, ending, writers] of [
     [{ ...DATABASE, instances: 2 }, /stops the old instance first, whatever its upgradeStrategy$/, 1],
