@@ -90,12 +90,15 @@ async function measureSize(name: string, context: BenchmarkContext, agents: numb
     const run = { scene, findings, figures };
     try {
       await build(run);
+      const timedOutAtStart = scene.timedOutAgents();
       const short = await scene.shortTasks();
       using reader = new PageReader(scene.cluster.operator);
       short.run(LAUNCHES_PER_SECOND);
       await warmUp(run, { short, reader });
       await measureParts(run, { short, reader }, context);
       await addTaskCounts(run, { short, reader });
+      const timedOut = scene.timedOutAgents() - timedOutAtStart;
+      findings.add({ name: "scale: agents that timed out", value: String(timedOut), goal: "0", met: timedOut === 0 }, { timed_out_agents: timedOut });
     } catch (error) {
       context.progress(scene.logTails());
       throw error;

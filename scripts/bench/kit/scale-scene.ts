@@ -215,6 +215,11 @@ export class ScaleScene implements AsyncDisposable {
     return this.#logLines(/:"leading"/).map((line) => /"cause":"(\w+)"/.exec(line)?.[1] ?? "unknown");
   }
 
+  /** How often an agent has exceeded the ping timeout. Preloaded agents do that at the start, if their processes begin late. */
+  timedOutAgents(): number {
+    return this.#logLines(/:"an agent (?:was marked unreachable|has exceeded the ping timeout)/).length;
+  }
+
   /** The masters' last warnings, errors and changes of leader. */
   incidents(): string {
     return this.#logLines(/:"(?:leading|leadership ended|warn|error)"/i)
