@@ -162,7 +162,13 @@ async function failOver(run: Run, clients: Clients, fault: keyof typeof FAULTS):
   const { signal, title, prefix } = FAULTS[fault];
   const events = new TaskEvents(scene.long);
   await Promise.all(scene.cluster.masters.map((master) => stepOf(master).then(() => runtimeOf(master))));
-  const failover = await scene.failOver(signal, () => events.start(scene.agents));
+  // A framework holds a limited number of offers, so it cannot get one of each agent in a larger cluster.
+  const awaitedOffers = scene.agents.count <= limits.offersPerFramework ? scene.agents.count : 0;
+  let offeredAt: ReadonlyMap<string, number> = new Map();
+  const failover = await scene.failOver(signal, () => {
+    offeredAt = clients.short.framework.timeFirstOffers();
+    events.start(scene.agents);
+  });
   const { killedAt, electedMs, confirmedMs, recordedMs, bytes, seconds } = failover;
   const first = (timings: readonly Timing[]): number | undefined => {
     const found = timings.find(({ startedAt }) => startedAt > killedAt);
@@ -171,6 +177,10 @@ async function failOver(run: Run, clients: Clients, fault: keyof typeof FAULTS):
   await scene.until(
     () => events.pending === 0 && first(clients.short.launches) !== undefined && first(clients.reader.reads) !== undefined,
     () => `waiting for ${events.pending} events of tasks, the first launch and the first page`,
+  );
+  await scene.until(
+    () => offeredAt.size >= awaitedOffers,
+    () => `${offeredAt.size} of ${awaitedOffers} agents offered`,
   );
 
   const addTime = (what: string, key: string, ms: number, value = `${Math.round(ms)} ms`): void => {
@@ -185,6 +195,7 @@ async function failOver(run: Run, clients: Clients, fault: keyof typeof FAULTS):
   addTime("a page is read", "first_read", first(clients.reader.reads)!);
   addTime("a new task runs", "first_launch", first(clients.short.launches)!);
   addTime("all agents are confirmed", "confirmed", confirmedMs);
+  if (awaitedOffers > 0) addTime("all agents are offered", "offered", Math.max(...offeredAt.values()) - killedAt);
   figures[`${title}, the new leader's memory, MB`] = residentMb(failover.successor.child.pid);
   const costs = `successor ${round(seconds.successor)} s, standby ${round(seconds.standby)} s, simulated agents ${round(seconds.agents)} s`;
   findings.add(

@@ -61,6 +61,15 @@ export class HoldingFramework implements AsyncDisposable {
     return this.#offers.size;
   }
 
+  /** The returned map gains each agent with its next offer, and the time of that offer. This replaces `onOffer`. */
+  timeFirstOffers(): ReadonlyMap<string, number> {
+    const times = new Map<string, number>();
+    this.onOffer = ({ agentId }) => {
+      if (agentId !== undefined && !times.has(agentId.value)) times.set(agentId.value, performance.now());
+    };
+    return times;
+  }
+
   /** Fills the oldest offer with tasks, and returns their ids. */
   launch(command: string): string[] {
     const offer = (this.#oldest ??= this.#offers.values()).next().value;
