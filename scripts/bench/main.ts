@@ -52,7 +52,7 @@ import { services } from "./services.ts";
 import { starts } from "./starts.ts";
 import { stores } from "./stores.ts";
 import { table } from "./kit/table.ts";
-import { telemetry } from "./telemetry.ts";
+import { livesTraced, telemetry } from "./telemetry.ts";
 import { ui } from "./ui.ts";
 import { priorities } from "./priorities.ts";
 
@@ -71,6 +71,7 @@ const benchmarks: Readonly<Record<string, Entry>> = {
   double: { run: double, profile: "cpu" },
   launches: { run: launches, profile: "cpu" },
   lives: { run: lives, profile: "cpu" },
+  "lives-traced": { run: livesTraced, profile: "cpu", optional: true },
   everyday: { run: everyday, profile: "cpu" },
   processes: { run: processes, profile: "cpu" },
   idle: { run: idle, profile: "cpu" },
@@ -105,7 +106,22 @@ const benchmarks: Readonly<Record<string, Entry>> = {
 };
 
 /** The benchmarks that have figures for `--against`. */
-const COMPARABLE = ["crash", "handover", "launches", "lives", "everyday", "processes", "idle", "reregister", "memory", "growth", "scale", "scale-secured", "host-at-rest"];
+const COMPARABLE = [
+  "crash",
+  "handover",
+  "launches",
+  "lives",
+  "lives-traced",
+  "everyday",
+  "processes",
+  "idle",
+  "reregister",
+  "memory",
+  "growth",
+  "scale",
+  "scale-secured",
+  "host-at-rest",
+];
 
 /** Enough to see where the time goes. */
 const PROFILED_ROUNDS = 3;
@@ -130,15 +146,25 @@ const names = values.only?.split(",") ?? available.filter((name) => benchmarks[n
 const unknown = names.filter((name) => !available.includes(name));
 const rounds = values.rounds === undefined ? undefined : Number(values.rounds);
 const agents = values.agents?.split(",").map(Number);
-if (values.help === true || unknown.length > 0 || ![rounds ?? 1, Number(values.repeat), ...(agents ?? [])].every((count) => Number.isInteger(count) && count > 0)) {
+if (
+  values.help === true ||
+  unknown.length > 0 ||
+  ![rounds ?? 1, Number(values.repeat), ...(agents ?? [])].every((count) => Number.isInteger(count) && count > 0)
+) {
   if (unknown.length > 0) console.error(`no such benchmark: ${unknown.join(", ")}`);
-  console.error("usage: npm run bench -- [--only NAME[,NAME]] [--rounds N] [--quick] [--parts NAME[,NAME]] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]");
+  console.error(
+    "usage: npm run bench -- [--only NAME[,NAME]] [--rounds N] [--quick] [--parts NAME[,NAME]] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]",
+  );
   console.error(`benchmarks: ${available.join(", ")}`);
   process.exit(values.help === true ? 0 : 2);
 }
 
 // Whatever was started is ended, and removed, on exit.
-for (const [signal, status] of [["SIGINT", 130], ["SIGTERM", 143]] as const) process.once(signal, () => process.exit(status));
+for (const [signal, status] of [
+  ["SIGINT", 130],
+  ["SIGTERM", 143],
+] as const)
+  process.once(signal, () => process.exit(status));
 
 const startedAt = performance.now();
 const say = (text: string): void => console.error(`${((performance.now() - startedAt) / 1_000).toFixed(1).padStart(7)} s  ${text}`);
@@ -188,7 +214,16 @@ async function withOtherLoad(name: string, run: () => Promise<Findings>): Promis
 /** Runs a benchmark. With `--profile`, one that misses a goal runs once more, with its masters under a profiler. */
 async function measure(name: string): Promise<Findings> {
   const { run, profile } = benchmarks[name]!;
-  const context: BenchmarkContext = { build, rounds, isQuick: values.quick, parts: values.parts?.split(","), agents, masterArgs, hasEtcdDefaults: values["etcd-defaults"], progress: (text) => say(`${name}  ${text}`) };
+  const context: BenchmarkContext = {
+    build,
+    rounds,
+    isQuick: values.quick,
+    parts: values.parts?.split(","),
+    agents,
+    masterArgs,
+    hasEtcdDefaults: values["etcd-defaults"],
+    progress: (text) => say(`${name}  ${text}`),
+  };
   if (baseline !== undefined) {
     const ofBaseline: BenchmarkContext = { ...context, measuredBuild: baseline, progress: (text) => say(`${name}, baseline  ${text}`) };
     return compare(name, Number(values.repeat), (isBaseline) => run(isBaseline ? ofBaseline : context), values.quick);
@@ -200,7 +235,11 @@ async function measure(name: string): Promise<Findings> {
   try {
     for (const line of missed) say(`${line.name}: ${line.value}`);
     say(`${name}  a goal is missed: once more, to see where the ${profile === "cpu" ? "time" : "memory"} goes`);
-    await run({ ...context, rounds: Math.min(rounds ?? PROFILED_ROUNDS, PROFILED_ROUNDS), masterArgs: [...masterArgs, ...profiling(profile, directory)] });
+    await run({
+      ...context,
+      rounds: Math.min(rounds ?? PROFILED_ROUNDS, PROFILED_ROUNDS),
+      masterArgs: [...masterArgs, ...profiling(profile, directory)],
+    });
     return { ...found, lines: [...found.lines, ...hottest(profile, directory, build)] };
   } catch (error) {
     return { ...found, lines: [...found.lines, { name: "  profile", value: `failed: ${String(error)}` }] };
