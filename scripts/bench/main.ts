@@ -1,13 +1,14 @@
 /**
  * Measures what mesarch promises, on this machine, with real etcd members and master processes.
  *
- *     npm run bench -- [--only crash,launches] [--rounds N] [--quick] [--parts NAME[,NAME]] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]
+ *     npm run bench -- [--only crash,launches] [--rounds N] [--quick] [--parts NAME[,NAME]] [--agents N[,N]] [--json FILE] [--chart FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]
  *
  * `--agents` sets the cluster sizes of `growth`, `reregister` and `scale`, and the size of `priorities`.
  * `--quick` shortens `host-loss` to one round, and half a minute with busy cores. It shortens `copies` to one pair of 2 s,
  * and `traffic` to the comparison of proxies. `scale` and `growth` begin with running tasks, and `--against` runs each checkout once.
  * `--parts` selects parts of `host-loss`: new-task, ordinary, leader, framework, both, busy. Those of `scale` are steady, crash, restart,
  * hang and private-ports.
+ * `--chart` draws the failovers of `scale` by cluster size, as an SVG image.
  * `--against` measures the masters and agents of another, built checkout in turn with these, and prints ratios.
  * `--etcd-defaults` starts etcd without `--max-txn-ops`. With `--against`, both sides get the same etcd flags.
  * `MESARCH_BENCH_MASTER_ARGS`: options for Node, such as `--cpu-prof`, to look into a master.
@@ -22,6 +23,7 @@ import { allocation } from "./allocation.ts";
 import type { Benchmark, BenchmarkContext, Findings } from "./kit/benchmark.ts";
 import { compiledTree, compiledTreeOf } from "./kit/build.ts";
 import { compare } from "./kit/compare.ts";
+import { failoverChart, type Report } from "./kit/failover-chart.ts";
 import { crash } from "./crash.ts";
 import { cron } from "./cron.ts";
 import { crowded } from "./crowded.ts";
@@ -134,6 +136,7 @@ const { values } = parseArgs({
     parts: { type: "string" },
     agents: { type: "string" },
     json: { type: "string" },
+    chart: { type: "string" },
     profile: { type: "boolean" },
     "etcd-defaults": { type: "boolean", default: false },
     against: { type: "string" },
@@ -145,6 +148,7 @@ const available = values.against === undefined ? Object.keys(benchmarks) : COMPA
 const names = values.only?.split(",") ?? available.filter((name) => benchmarks[name]!.optional !== true);
 const unknown = names.filter((name) => !available.includes(name));
 const rounds = values.rounds === undefined ? undefined : Number(values.rounds);
+const parts = values.parts?.split(",");
 const agents = values.agents?.split(",").map(Number);
 if (
   values.help === true ||
@@ -153,10 +157,15 @@ if (
 ) {
   if (unknown.length > 0) console.error(`no such benchmark: ${unknown.join(", ")}`);
   console.error(
-    "usage: npm run bench -- [--only NAME[,NAME]] [--rounds N] [--quick] [--parts NAME[,NAME]] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]",
+    "usage: npm run bench -- [--only NAME[,NAME]] [--rounds N] [--quick] [--parts NAME[,NAME]] [--agents N[,N]] [--json FILE] [--chart FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]",
   );
   console.error(`benchmarks: ${available.join(", ")}`);
   process.exit(values.help === true ? 0 : 2);
+}
+const hasChartData = names.includes("scale") && new Set(agents).size > 1 && (parts?.includes("crash") ?? true) && values.against === undefined;
+if (values.chart !== undefined && !hasChartData) {
+  console.error("--chart needs --only scale with its part crash, two or more sizes in --agents, and no --against");
+  process.exit(2);
 }
 
 // Whatever was started is ended, and removed, on exit.
@@ -187,10 +196,9 @@ for (const name of names) {
 
 console.log(table(machine, findings));
 if (failures.length > 0) console.log(`failed:\n${failures.join("\n")}`);
-if (values.json !== undefined) {
-  const report = Object.assign({ machine }, ...findings.map((each) => each.report)) as object;
-  writeFileSync(values.json, `${JSON.stringify(report, undefined, 2)}\n`);
-}
+const report = Object.assign({ machine }, ...findings.map((each) => each.report)) as Report;
+if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(report, undefined, 2)}\n`);
+if (values.chart !== undefined && failures.length === 0) writeFileSync(values.chart, failoverChart(report));
 process.exit(failures.length > 0 ? 1 : 0);
 
 /** Loads a benchmark late, because the tests' isolated hosts check for namespaces when they are loaded. */
@@ -218,7 +226,7 @@ async function measure(name: string): Promise<Findings> {
     build,
     rounds,
     isQuick: values.quick,
-    parts: values.parts?.split(","),
+    parts,
     agents,
     masterArgs,
     hasEtcdDefaults: values["etcd-defaults"],
