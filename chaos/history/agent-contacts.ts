@@ -8,11 +8,15 @@ type OpenStream = AgentSessions["open"];
 /**
  * Wraps `AgentSessions.open`. A contact is a pong, or the first report of a session. An agent repeats its other messages
  * even if it receives nothing, so they do not show that the link works in both directions.
+ * A clone uses the id of its original, so its messages count only once the leader has admitted it (8.22).
  */
-export function recordingContacts(open: OpenStream, onContact: (agent: string, epoch: string, address: string) => void): OpenStream {
+export function recordingContacts(
+  open: OpenStream,
+  onContact: (agent: string, epoch: string) => void,
+  isClone: (address: string) => boolean = () => false,
+): OpenStream {
   return (sink, caller) => {
     let agent = "";
-    let address = "";
     /** The fence of the current session. */
     let current: BatchFence | undefined;
     let reportedSession: number | undefined;
@@ -31,11 +35,11 @@ export function recordingContacts(open: OpenStream, onContact: (agent: string, e
     };
 
     const inspect = ({ session, body }: AgentMessage): void => {
-      if (body?.$case === "greeting") ({ agentId: agent, address } = body.value);
+      if (body?.$case === "greeting") agent = isClone(body.value.address) ? "" : body.value.agentId;
       if (current?.epoch === undefined || session !== current.session) return;
       const isFirstReport = body?.$case === "report" && reportedSession !== session;
       if (isFirstReport) reportedSession = session;
-      if (agent !== "" && (isFirstReport || body?.$case === "pong")) onContact(agent, epochText(current.epoch), address);
+      if (agent !== "" && (isFirstReport || body?.$case === "pong")) onContact(agent, epochText(current.epoch));
     };
 
     const handle = open(watchedSink, caller);

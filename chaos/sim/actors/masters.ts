@@ -111,9 +111,10 @@ export class MasterNode {
     this.#master = master;
     const complain = (message: string): void => write({ actor: `master/${this.name}`, kind: "observe", op: "complaint", value: { of: this.name, message } });
     const watched = watchingKnocks(master.agents.open.bind(master.agents), () => time.now, complain);
-    const openAgentStream = recordingContacts(watched, (agent, epoch, address) => {
-      if (!server.mistaken && !address.startsWith(CLONE_PREFIX)) write({ actor: `master/${this.name}`, kind: "observe", op: "agentContact", value: { agent }, epoch });
-    });
+    const recordContact = (agent: string, epoch: string): void => {
+      if (!server.mistaken) write({ actor: `master/${this.name}`, kind: "observe", op: "agentContact", value: { agent }, epoch });
+    };
+    const openAgentStream = recordingContacts(watched, recordContact, (address) => address.startsWith(CLONE_PREFIX));
     network.listen(doorOf(this.address, "agents"), process, (wire) => serveAgent(openAgentStream, wire));
     network.listen(doorOf(this.address, "schedulers"), process, (wire) => serveScheduler(master, wire));
     network.listen(doorOf(this.address, "streams"), process, (wire) => serveStreams(master, wire));

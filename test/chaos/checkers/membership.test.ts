@@ -159,3 +159,11 @@ test("I23: one task with two rows is found", (t) => {
   rejected(t, story().commit({ table: "task", id: "L-again", task: { ...row!, state: "TASK_STAGING", latest: "TASK_STAGING" } }), "I23", /t1 has two rows: L-t1 and L-again/);
   accepted(t, story().row("t1", { latest: "TASK_FINISHED" }), "I23");
 });
+
+test("I91: a clone must be refused and listed, and its original must not be refused", (t) => {
+  const judged = (outcome: string, isListed: boolean) => calm().observe("cloneJudged", "nemesis", { agent: "s1", outcome, isListed });
+  accepted(t, judged("refused", true), "I91");
+  rejected(t, judged("refused", false), "I91", /is not listed/);
+  rejected(t, judged("admitted", true), "I91", /a clone has replaced s1/);
+  rejected(t, calm().observe("agentTakenForClone", "agent/h-s1", { agent: "s1" }), "I91", /s1 was refused/);
+});
