@@ -136,19 +136,79 @@ test("I65 rejects the start of the latest launch on other data without a request
   t.regex(play({ steps }, undefined, forgetRequest), /^I65/);
 });
 
+/** Calls each function after the steps whose names begin with its key, to imitate a fault of the product. */
+function playWithFaults(steps, faults) {
+  return play({ steps }, undefined, (step, world) => {
+    for (const [name, fault] of Object.entries(faults)) if (step.startsWith(name)) fault(world);
+  });
+}
+
+const ERASED_WIPE = [
+  ["save the machines", 2, 12],
+  ["back up etcd", 2, 0],
+  ["wipe", 0, 12],
+  ["restore a copy's machine", 16, 3],
+  ["restore the writer's machine", 2, 12],
+  ["restore etcd", 14, 15],
+  ["crash the instance", 5, 12],
+];
+
 test("I65 accepts a return to earlier data if etcd and both machines are set back to the time before a wipe", (t) => {
+  const marks = new Map();
+  t.is(play({ steps: ERASED_WIPE }, marks), undefined);
+  t.is(marks.get("exemption from I65: etcd and every disk with the data were set back"), 1);
+});
+
+test("I65 rejects that return if the later data was not erased by the restores, or a disk still has it", (t) => {
+  const faults = {
+    "the record is lost without a restore": (world) => (world.noteRestoreOfEtcd = () => {}),
+    "no restored machine had the data"(world) {
+      world.indexes[0].lineage = "other";
+      world.latest.set("other", 0);
+    },
+    "the inventory overlooks a set"(world) {
+      const set = { state: { lineage: world.indexes[0].lineage, role: "sealed" }, writes: 0, snapshots: new Map() };
+      Object.defineProperty(world, "volumes", { value: [...world.volumes, { id: "overlooked", agent: world.agents[3], set }] });
+    },
+  };
+  for (const [name, fault] of Object.entries(faults))
+    t.is(playWithFaults(ERASED_WIPE, { "restore the writer's": fault }), "I65: an instance starts on other data without a request", name);
+});
+
+const OLD_DATA = "I69: an instance starts on old data, and no loss was stated";
+const writerSet = (world) => world.volumes.find(({ set }) => set.state?.role === "writer").set;
+const loseLastWrite = (world) => writerSet(world).writes--;
+
+test("I69 accepts the loss of writes that only a restored machine had, but of no earlier write", (t) => {
   const steps = [
-    ["save the machines", 2, 12],
-    ["back up etcd", 2, 0],
-    ["wipe", 0, 12],
-    ["restore a copy's machine", 16, 3],
-    ["restore the writer's machine", 2, 12],
-    ["restore etcd", 14, 15],
-    ["crash the instance", 5, 12],
+    ["switch off a copy", 0, 3],
+    ["save the machines", 0, 3],
+    ["restore the writer's machine", 16, 0],
   ];
   const marks = new Map();
   t.is(play({ steps }, marks), undefined);
-  t.is(marks.get("exemption from I65: etcd and every disk with the data were set back"), 1);
+  t.is(marks.get("exemption from I69: only a restored machine had the latest writes"), 1);
+  t.is(playWithFaults(steps, { restore: loseLastWrite }), OLD_DATA);
+});
+
+test("I69 rejects the loss of a write if only the copy's machine was restored", (t) => {
+  const steps = [
+    ["save the machines", 0, 12],
+    ["switch off the writer", 0, 0],
+    ["restore a copy's machine", 1, 0],
+  ];
+  t.is(playWithFaults(steps, { restore: loseLastWrite }), OLD_DATA);
+});
+
+test("I69 rejects the start of a restored writer whose copy has later writes", (t) => {
+  const steps = [
+    ["save the machines", 0, 45],
+    ["restore the writer's machine", 16, 0],
+  ];
+  let before;
+  const save = (world) => (before = structuredClone(writerSet(world)));
+  const hideRollback = (world) => Object.assign(writerSet(world), { state: before.state, snapshots: before.snapshots });
+  t.is(playWithFaults(steps, { save, restore: hideRollback }), OLD_DATA);
 });
 
 test("21.12 a stand-in with the newest data stays if the old copy returns to a restored writer", (t) => {
@@ -160,6 +220,21 @@ test("21.12 a stand-in with the newest data stays if the old copy returns to a r
     ["restore the writer's machine", 13, 1],
   ];
   t.is(play({ hasSecondIndex: true, steps }), undefined);
+});
+
+test("21.15 a switch back ends a recovery from a copy that a restored machine has lost since the inventory", (t) => {
+  const steps = [
+    ["back up etcd", 0, 0],
+    ["save the machines", 18, 12],
+    ["wipe", 2, 12],
+    ["lose a disk", 8, 1],
+    ["restore etcd", 3, 45],
+    ["restore the writer's machine", 8, 150],
+    ["follow an advice", 0, 12],
+  ];
+  // The rule states this limit: no advice names the way out.
+  t.regex(play({ hasBackups: true, steps }), /^I74: the advice does not lead/);
+  t.is(play({ hasBackups: true, steps: [...steps, ["switch back", 10, 12]] }), undefined);
 });
 
 test("each planted bug of the stories still applies", (t) => {

@@ -57,6 +57,8 @@ export class World extends CopyCluster {
   readonly #cutSince = new Map<ScriptedAgent, number>();
   /** The lineages that a machine had when it was restored. */
   readonly #restoredLineages = new Set<string | undefined>();
+  /** The lineages that such a restore has removed from a volume, and those that a restored backup of etcd lacked. */
+  readonly #erased = { fromDisk: new Set<string>(), fromEtcd: new Set<string>() };
   #volumes: Volume[] = [];
   #totals: unknown[] = [];
   /** What the last check found, and no user has given up. */
@@ -99,6 +101,7 @@ export class World extends CopyCluster {
         this.now,
         ({ copies, volumes }) => copies.byLineage.get(set.state!.lineage).size > 0 || volumes.releases.has(id.slice(0, -2)),
       );
+    for (const lineage of this.latest.keys()) if (!this.#isRecorded(lineage)) this.#erased.fromEtcd.add(lineage);
     for (const [index, facts] of this.indexes.entries()) {
       const record = this.#records.get(index);
       facts.mayChangeLineage ||= record?.set === undefined;
@@ -118,13 +121,18 @@ export class World extends CopyCluster {
       if (!withMemory || tasks() !== savedTasks) this.switchOff(agent);
       const own = this.volumes.filter((volume) => volume.agent === agent);
       const affected = [...this.latest].filter(([, latest]) => this.has(own, latest));
-      for (const { set } of own) this.#restoredLineages.add(set.state?.lineage);
+      const lineages = new Map(own.flatMap(({ set }) => (set.state === undefined ? [] : [[set, set.state.lineage] as const])));
       restoreDisk();
+      for (const [set, lineage] of lineages) {
+        this.#restoredLineages.add(lineage);
+        if (set.state?.lineage !== lineage) this.#erased.fromDisk.add(lineage);
+      }
       this.mark(this.off.has(agent) ? "a restored machine" : "a machine restored with its memory");
       // Nothing can notice the loss of writes that no other disk has.
       for (const [lineage, latest] of affected) {
         const left = this.volumes.flatMap(({ set }) => (set.state?.lineage === lineage ? dataOf(set) : []));
         this.latest.set(lineage, Math.max(0, ...left.filter((data) => this.tree.contains(latest, data))));
+        if (this.latest.get(lineage) !== latest) this.mark("exemption from I69: only a restored machine had the latest writes");
       }
       for (const facts of this.indexes) facts.forgotten = facts.forgotten.filter(({ set }) => set.state !== undefined);
       this.#promised = this.#inventory((volume) => !this.requested.has(volume.id));
@@ -271,8 +279,12 @@ export class World extends CopyCluster {
 
   /** Whether restored machines and a restore of etcd have left no trace of the lineage (21.15). */
   #isErased(lineage: string = ""): boolean {
-    const isRecorded = this.machine.command(this.now, ({ copies }) => copies.byLineage.get(lineage).size > 0);
-    return this.#restoredLineages.has(lineage) && !isRecorded && this.volumes.every(({ set }) => set.state?.lineage !== lineage);
+    const hasTrace = this.#isRecorded(lineage) || this.volumes.some(({ set }) => set.state?.lineage === lineage);
+    return this.#erased.fromDisk.has(lineage) && this.#erased.fromEtcd.has(lineage) && !hasTrace;
+  }
+
+  #isRecorded(lineage: string = ""): boolean {
+    return this.machine.command(this.now, ({ copies }) => copies.byLineage.get(lineage).size > 0);
   }
 
   /** Nothing can recall a launch from a host that is out of contact (21.7). The index must still continue with the later data. */
