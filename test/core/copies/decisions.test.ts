@@ -172,3 +172,8 @@ test("an instruction with any field replaced is read or refused, and arbitrary t
     runs(300),
   );
 });
+
+test("11.3 a jump ahead of any size costs a copy only its oldest hour", (t) => {
+  const at = (hour) => `1-${hour * 3_600_000}`;
+  for (const hour of [4, 100, 100_000]) t.deepEqual([...thinned([1, 2, 3, hour].map(at), { hourly: 3, daily: 0 })], [2, 3, hour].map(at));
+});
