@@ -27,7 +27,7 @@ const LINKED = ["node_modules", ".tools"];
  * in which case the bug must be updated. The directory `tree` is removed afterwards.
  */
 export async function withPlanted<T>(
-  bug: SourceBug,
+  bug: Omit<SourceBug, "breaks">,
   parts: readonly string[],
   run: (tree: string) => Promise<T>,
   tree: string = mkdtempSync(join(tmpdir(), "mesarch-planted-")),

@@ -78,6 +78,7 @@ export function otherSteps(bugs: string | undefined): Step[] {
     },
     { name: "room-bugs", command: npm("sim:room-bugs"), paths: [`src/${SERVICES}/room`, `test/${SERVICES}/room`] },
     { name: "clock-bugs", command: npm("sim:clock-bugs"), paths: ["src/frameworks/common", "test/frameworks/clock-bugs.ts"] },
+    { name: "machine-bugs", command: npm("sim:machine-bugs"), paths: ["src/core/master/agents", "src/cli/host", "test/machine-bugs.ts"] },
     { name: "chaos-bugs", command: npm("chaos:bugs", ...filter), paths: ["chaos/real", "chaos/checkers"] },
     {
       name: "soak",

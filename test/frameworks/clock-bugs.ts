@@ -1,19 +1,11 @@
 /** Known mistakes that the tests of rule 11.3 must find: `node test/frameworks/clock-bugs.ts`. The last one needs restic. */
-import { spawnSync } from "node:child_process";
-import { type SourceBug, withPlanted } from "../../chaos/plant-bug.ts";
-
-interface ClockBug extends SourceBug {
-  /** A part of the title of the test that finds it. */
-  readonly title: string;
-  readonly testFile: string;
-}
+import { huntBugs, type UnitBug } from "../support/unit-bugs.ts";
 
 const SERVICES = "src/frameworks/services";
-const PARTS = ["src", "chaos", "scripts", "test", "package.json"];
-const IN_FRAMEWORKS = { breaks: ["11.3"], testFile: "test/frameworks/clock-jumps.test.ts" };
-const IN_AGENT = { breaks: ["11.3"], testFile: "test/agent/copies/rounds.test.ts" };
+const IN_FRAMEWORKS = { testFile: "test/frameworks/clock-jumps.test.ts" };
+const IN_AGENT = { testFile: "test/agent/copies/rounds.test.ts" };
 
-export const PLANTED_BUGS: readonly ClockBug[] = [
+export const PLANTED_BUGS: readonly UnitBug[] = [
   {
     ...IN_FRAMEWORKS,
     name: "a stored time of day is trusted despite its stamp",
@@ -79,6 +71,14 @@ export const PLANTED_BUGS: readonly ClockBug[] = [
     title: "an interval",
   },
   {
+    ...IN_FRAMEWORKS,
+    name: "cron retries at the stored time of day",
+    file: "src/frameworks/cron/machine/load.ts",
+    find: "readStamp(state.now.clockOffset, notBeforeStamp, notBefore) ?? ",
+    replace: "",
+    title: "the pause before a retry",
+  },
+  {
     ...IN_AGENT,
     name: "inherited snapshots expire by the time of day",
     file: "src/agent/copies/set-clock.ts",
@@ -95,7 +95,6 @@ export const PLANTED_BUGS: readonly ClockBug[] = [
     title: "keeps getting hourly",
   },
   {
-    breaks: ["11.3"],
     testFile: "test/e2e/data/backup-script.test.ts",
     name: "backups are deleted although their dates are out of order",
     file: `${SERVICES}/features/backups/backup-script.ts`,
@@ -105,12 +104,4 @@ export const PLANTED_BUGS: readonly ClockBug[] = [
   },
 ];
 
-if (import.meta.main) {
-  for (const bug of PLANTED_BUGS) {
-    const args = ["node_modules/ava/entrypoints/cli.js", "--tap", "--match", `*${bug.title}*`, bug.testFile];
-    const { stdout, stderr } = await withPlanted(bug, PARTS, async (cwd) => spawnSync(process.execPath, args, { cwd, encoding: "utf8" }));
-    const found = /^not ok .*\(11\.3\).*/m.exec(stdout)?.[0];
-    console.log(found === undefined ? `MISSED  ${bug.name}\n${stderr}` : `found   ${bug.name}: ${found}`);
-    if (found === undefined) process.exitCode = 1;
-  }
-}
+if (import.meta.main) await huntBugs(PLANTED_BUGS, process.argv[2]);

@@ -1,6 +1,8 @@
 import test from "ava";
+import { clusterProblems } from "../../../src/core/model/problems/cluster.ts";
 import { AgentTable } from "../../../src/core/registry/tables/agents.ts";
-import { nameClashes } from "../../../src/core/views/name-clashes.ts";
+import { nameClashes, ownNameClash } from "../../../src/core/views/name-clashes.ts";
+import { Status } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 
 for (const [what, bootId, address, isConnected, isClash] of [
@@ -21,3 +23,13 @@ for (const [what, bootId, address, isConnected, isClash] of [
     t.deepEqual([clashes(), agents.hostnames.has("h1")], [undefined, true]);
   });
 }
+
+test("a joining agent and the list of problems get the addresses of both machines with one name", (t) => {
+  const agents = new AgentTable();
+  const common = { info: { hostname: "h1" }, standing: { $case: "in", value: true } } as const;
+  for (const id of ["1", "2"]) agents.apply(id, AgentRecord.fromPartial({ ...common, principal: id, bootId: id, address: `10.0.0.${id}:5051` }));
+  const clash = ownNameClash({ agents } as never, "2")!;
+  t.deepEqual(clash, { name: "h1", addresses: ["10.0.0.1", "10.0.0.2"] });
+  const problems = clusterProblems(Status.fromPartial({ faults: { nameClashes: { clashes: [clash] } } }));
+  t.regex(problems.map(({ cause }) => cause).join(), /10.0.0.1, 10.0.0.2 have the same host name h1/);
+});

@@ -82,6 +82,17 @@ test("21.15 a restored writer does not start while its copy is out of contact, a
   t.deepEqual([cluster.view().copies[0].state, copy.snapshots.has(snapshot)], ["current", true]);
 });
 
+test("21.15 an acceptance spares the copy's data even if the restored writer has taken a later snapshot", (t) => {
+  const { cluster, writerHost, restoreWriter, copy, snapshot } = saved();
+  const writer = cluster.setOf(cluster.tasksWith("write")[0]);
+  reboot(cluster, writerHost, restoreWriter);
+  // As after a round of another copy. By its id, this snapshot seems to contain that of the first copy.
+  writer.snapshots.set(`${writer.state.generation}-${cluster.now}`, writer.writes);
+  cluster.act(accept, 0);
+  cluster.run(MINUTE);
+  t.deepEqual([cluster.view().copies[0].state, copy.snapshots.has(snapshot)], ["current", true]);
+});
+
 test("21.15 the index is held if the hosts of the writer and its copy are both restored", (t) => {
   const { cluster, writerHost, copyHost, restoreWriter, restoreCopy } = saved();
   reboot(cluster, writerHost, () => (restoreWriter(), reboot(cluster, copyHost, restoreCopy)));
