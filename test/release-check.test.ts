@@ -30,12 +30,12 @@ test("the check has the same seeds for a whole version, and each search has new 
 
 test("the paths of all steps exist, and each suite of scripts/interop is in one step", (t) => {
   const { steps, others } = parseReleaseCheck([], "1.0.0");
-  const paths = [...steps, ...others].flatMap((step) => step.paths).filter((path) => path !== "." && !path.startsWith(":!"));
+  const paths = [...steps, ...others].flatMap((step) => step.paths ?? []).filter((path) => path !== "." && !path.startsWith(":!"));
   t.deepEqual(
     paths.filter((path) => globSync(path, { cwd: root }).length === 0),
     [],
   );
-  const suites = commandsOf("1.0.0", "--only", "interop").flatMap((command) => command.split(" ").slice(1));
+  const suites = commandsOf("1.0.0", "--only", "interop").flatMap((command) => command.split(" --")[0].split(" ").slice(1));
   t.deepEqual(suites.map((suite) => `test/interop/${suite}.interop.ts`).sort(), globSync("test/interop/*.interop.ts", { cwd: root }).sort());
 });
 

@@ -4,6 +4,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 const DIGITS = 8;
+/** npm may rewrite the lock file while it installs from a git URL. The release check writes the other two between its builds. */
+const REWRITTEN = ["package-lock.json", "scripts/release/passed.tsv", "test/times.tsv"];
 
 /** Returns the abbreviated commit, with `.dirty` if tracked files differ from it, or undefined if the sources do not record one. */
 export function commitOf(root: string): string | undefined {
@@ -14,8 +16,7 @@ export function commitOf(root: string): string | undefined {
   if (!existsSync(join(root, ".git"))) return undefined;
   const git = (...args: string[]): string => execFileSync("git", args, { cwd: root, encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] });
   try {
-    // npm may rewrite the lock file while it installs from a git URL.
-    const changes = git("--no-optional-locks", "status", "--porcelain", "--untracked-files=no", "--", ":!package-lock.json");
+    const changes = git("--no-optional-locks", "status", "--porcelain", "--untracked-files=no", "--", ...REWRITTEN.map((file) => `:!${file}`));
     return git("rev-parse", "HEAD").slice(0, DIGITS) + (changes === "" ? "" : ".dirty");
   } catch {
     return undefined;

@@ -7,7 +7,7 @@ import type { Step } from "./steps.ts";
 
 export const PASSED_STEPS_FILE = "scripts/release/passed.tsv";
 /** The check itself writes these. */
-const OUTPUTS = [PASSED_STEPS_FILE, "test/times.tsv"];
+export const OUTPUTS: readonly string[] = [PASSED_STEPS_FILE, "test/times.tsv"];
 
 export class PassedSteps {
   readonly #checkout: string;

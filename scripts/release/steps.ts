@@ -20,18 +20,12 @@ const HARNESS = [...PRODUCT, "chaos", "test/support", ":!*.md"];
 const STORIES = [...HARNESS, "test/core", "test/frameworks"];
 /** The second tier runs the commands of guides, but reads none of these pages. */
 const UNUSED_PAGES = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "docs/internals", "docs/protocol", "docs/reference/performance.md"];
+const ALLOWED_SKIPS = ["--allowed-skips", ".ci/allowed-skips"];
 const SERVICES = "frameworks/services/machine";
 const HAPROXY_SUITES = ["bookworm", "trixie", "unstable", "experimental"];
 
 const npm = (script: string, ...args: readonly (string | number)[]): Step["command"] => ["npm", "run", "--silent", script, "--", ...args.map(String)];
-const tests = (...args: readonly string[]): Step["command"] => [
-  "scripts/test",
-  ...args,
-  "--allowed-skips",
-  ".ci/allowed-skips",
-  "--times",
-  "test/times.tsv",
-];
+const tests = (...args: readonly string[]): Step["command"] => ["scripts/test", ...args, ...ALLOWED_SKIPS, "--times", "test/times.tsv"];
 
 function simulationSteps(seed: number, seeds: number): Step[] {
   const base = ["--seed-base", seed];
@@ -58,6 +52,8 @@ export function checkSteps(seed: number, seeds: number, chaosSeconds: number): S
     { name: "chaos", command: ["unshare", "--mount", ...npm("chaos", "--time", chaosSeconds, "--seed", seed)], paths: HARNESS },
     { name: "tests", command: tests(), paths: EVERYTHING },
     { name: "slow-tests", command: tests("--rest"), paths: [...EVERYTHING, ...UNUSED_PAGES.map((page) => `:!${page}`)] },
+    // These tests read the table that the last two steps have renewed. No digest covers that table, so this step always runs.
+    { name: "times", command: ["scripts/test", "test/runner.test.ts", "test/runner-budget.test.ts"] },
   ];
 }
 
@@ -89,7 +85,11 @@ export function otherSteps(bugs: string | undefined): Step[] {
     interop("systems", "cassandra django django-image grpc hadoop patroni rails storm wildfly", "examples"),
     interop("compose", "compose docker-compose podman", "src/cli/compose", "src/agent/containers/oci"),
     interop("disks", "copies disks failed-disks", "src/agent/copies", "src/agent/health", "src/agent/space", "src/agent/volumes"),
-    interop("roll", "roll", "proto", "src/api/master", "src/core/agent", "src/core/master/agents"),
+    {
+      ...interop("roll", "roll", "proto", "src/api/master", "src/core/agent", "src/core/master/agents"),
+      // Without EARLIER_RELEASE its only test is skipped, which must not be recorded as a pass.
+      command: ["scripts/interop", "roll", ...ALLOWED_SKIPS],
+    },
     interop("telemetry", "collector traces", "src/telemetry", "examples/monitoring"),
     ...["3.5", "3.6"].map((version): Step => ({ name: `etcd-${version}`, command: ["scripts/test", "--etcd", version], paths: ["src/master/etcd"] })),
     ...HAPROXY_SUITES.map((suite): Step => ({

@@ -10,6 +10,7 @@ import { commitOf } from "../../scripts/build/commit.ts";
 import { licenseNotices, runtimePackages } from "../../scripts/build/licenses.ts";
 import { exampleConfig } from "../../scripts/package/example-config.ts";
 import { writeArchive } from "../../scripts/package/image.ts";
+import { OUTPUTS } from "../../scripts/release/passed-steps.ts";
 import { compile } from "../../src/cli/config/compile.ts";
 import { kebab } from "../../src/cli/config/declare.ts";
 import { readConfigFile } from "../../src/cli/config/file.ts";
@@ -68,6 +69,8 @@ test("a build records its commit, from a checkout or from git archive", (t) => {
   t.is(commitOf(checkout), undefined);
   const commit = sh("git init -q -b main; git add .; git -c user.name=a -c user.email=a@example.com commit -qm a; git rev-parse HEAD").slice(0, 8);
   t.is(commitOf(checkout), commit);
+  sh(`mkdir scripts/release test; touch ${OUTPUTS.join(" ")}; git add .`);
+  t.is(commitOf(checkout), commit, "the release check's own files leave its packages clean");
   sh(`git archive HEAD | tar -x -C ${exported}; echo >> scripts/build/.gitattributes`);
   t.deepEqual([commitOf(exported), commitOf(checkout)], [commit, `${commit}.dirty`]);
 });
