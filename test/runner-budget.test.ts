@@ -6,17 +6,30 @@ import { join } from "node:path";
 import test from "ava";
 import { root } from "../scripts/install/tools.ts";
 import { Budget } from "../scripts/runner/budget.ts";
-import { parseCosts } from "../scripts/runner/costs.ts";
+import { parseCosts, totalCost } from "../scripts/runner/costs.ts";
 import { parseOptions, planRun } from "../scripts/runner/plan.ts";
 import { recentChanges } from "../scripts/runner/recent-changes.ts";
 import { shuffled } from "../scripts/runner/selection.ts";
+import { isFirstTier } from "../scripts/runner/tiers.ts";
 
 const CORES = 2;
 /** What is left of 45 minutes after the setup and the checks. */
 const BUDGET_SECONDS = 41 * 60;
-const recorded = parseCosts(readFileSync(join(root, "test/times.tsv"), "utf8"));
+/** The processor time of each tier at the speed 1. */
+const TIER_SECONDS = { first: 1_090, second: 6_550 };
+const recorded = atFixedSpeed(parseCosts(readFileSync(join(root, "test/times.tsv"), "utf8")));
 const planFor = (paths = [], commit = "0") => planRun(parseOptions(["--all", "--budget", "1"]), recorded, { commit, paths });
 const filesOf = (jobs) => jobs.flatMap(({ files }) => files);
+
+/** Makes the table independent of the speed of the machine that has recorded each tier. */
+function atFixedSpeed(costs) {
+  const scaled = new Map();
+  for (const [tier, rows] of Map.groupBy(costs, ([file]) => (isFirstTier(file) ? "first" : "second"))) {
+    const factor = TIER_SECONDS[tier] / totalCost(rows.map(([, cost]) => cost)).busySeconds;
+    for (const [file, { seconds, busySeconds }] of rows) scaled.set(file, { seconds: seconds * factor, busySeconds: busySeconds * factor });
+  }
+  return scaled;
+}
 
 /** A job advances at `speed` times its recorded rate, and more slowly while the running jobs need more than the cores. */
 function simulate(jobs, speed, seconds = BUDGET_SECONDS) {
