@@ -169,8 +169,10 @@ function verify(state: State, service: Service, recorded: Writer, found: FoundSe
 function reachedAfterRestore(state: State, recorded: Writer, token: string): SnapshotId | undefined {
   const sets = listedSetsOf(state, recorded);
   const own = sets.find((set) => set.token === token);
+  if (own?.state.role === "copy") return own.snapshots.at(-1);
   if (own?.state.role !== "writer") return undefined;
-  const copied = sets.flatMap((set) => (set.state.role === "copy" ? set.snapshots : []));
+  // A recorded copy continues its rounds while the inventory waits, so its record can be newer than its agent's list.
+  const copied = [...sets.filter((set) => set.state.role === "copy"), ...recorded.set.copies].flatMap(({ snapshots }) => snapshots);
   return latestOf([token === recorded.token ? recorded.set.reached : undefined, ...copied.filter((id) => generationOf(id) === own.state.generation)]);
 }
 

@@ -222,7 +222,7 @@ test("21.12 a stand-in with the newest data stays if the old copy returns to a r
   t.is(play({ hasSecondIndex: true, steps }), undefined);
 });
 
-test("21.15 a switch back ends a recovery from a copy that a restored machine has lost since the inventory", (t) => {
+test("21.15 the advice ends a recovery from a copy that a restored machine has lost since the inventory", (t) => {
   const steps = [
     ["back up etcd", 0, 0],
     ["save the machines", 18, 12],
@@ -232,9 +232,21 @@ test("21.15 a switch back ends a recovery from a copy that a restored machine ha
     ["restore the writer's machine", 8, 150],
     ["follow an advice", 0, 12],
   ];
-  // The rule states this limit: no advice names the way out.
-  t.regex(play({ hasBackups: true, steps }), /^I74: the advice does not lead/);
-  t.is(play({ hasBackups: true, steps: [...steps, ["switch back", 10, 12]] }), undefined);
+  t.is(play({ hasBackups: true, steps }), undefined);
+});
+
+test("21.15 a restored writer is held if its copy has fetched a later snapshot while the inventory waited", (t) => {
+  const steps = [
+    ["back up etcd", 5, 0],
+    ["switch off", 14, 12],
+    ["restore etcd", 9, 0],
+    ["save the machines", 5, 12],
+    ["restore a copy's machine", 10, 12],
+  ];
+  const marks = new Map();
+  // That machine has the writer of the second index.
+  t.is(play({ hasSecondIndex: true, steps }, marks), undefined);
+  t.true(marks.has("a writer that is held as rolled back"));
 });
 
 test("each planted bug of the stories still applies", (t) => {
