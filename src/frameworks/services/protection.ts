@@ -3,7 +3,7 @@ import type { ProtectionReport, ProtectionWarning, VolumeProtection } from "../.
 import { systemClock } from "../../sdk/index.ts";
 import { pacer } from "../common/machine-runner.ts";
 import type { IndexBackupsView } from "./backup-views.ts";
-import type { CopyView } from "./copy-views.ts";
+import type { CopyView, IndexCopiesView } from "./copy-views.ts";
 import { copyRecommendation, wantsCopy } from "./definitions/durability.ts";
 import type { ServiceView } from "./views.ts";
 import { mebibytesText, usageText } from "./volume-views.ts";
@@ -17,7 +17,9 @@ const NO_COPY: CopyView = { host: undefined, state: "missing", takenAt: undefine
 export function protectionOf({ id, app, copies = [], volumeBackups = [], volumeUsage = [] }: Facts): VolumeProtection[] {
   const usages = Map.groupBy(volumeUsage, ({ index }) => index);
   const backups = new Map(volumeBackups.map((backup) => [backup.index, backup]));
-  return copies.map(({ index, host, hostState, copies: [best = NO_COPY], divergedOn = [] }) => {
+  return copies.map((view) => {
+    const { index, host } = view;
+    const best = view.copies[0] ?? NO_COPY;
     const copy = wantsCopy(app) ? best : undefined;
     const backup = backups.get(index);
     return {
@@ -30,9 +32,7 @@ export function protectionOf({ id, app, copies = [], volumeBackups = [], volumeU
         ?.map((usage) => `${usage.containerPath} holds ${usage.grows ? mebibytesText(usage.usedBytes) : usageText(usage)}`)
         .join(", "),
       backup: backup && { state: backup.state, takenAt: backup.lastSuccessAt },
-      warnings: [copy && copyWarning(copy), backup && backupWarning(backup), divergedWarning(id, divergedOn, hostState === "up")].filter(
-        (each) => each !== undefined,
-      ),
+      warnings: [copy && copyWarning(copy), backup && backupWarning(backup), divergedWarning(id, view)].filter((each) => each !== undefined),
     };
   });
 }
@@ -54,9 +54,11 @@ function backupWarning({ state, problem, damage }: IndexBackupsView): Protection
   return { code: "backup_failed", message: `${state === "missing" ? "it has no backup" : "its latest backup failed"}: ${problem}` };
 }
 
-function divergedWarning(id: string, hosts: readonly string[], isInContact: boolean): ProtectionWarning | undefined {
+function divergedWarning(id: string, { divergedOn: hosts = [], hostState, isRolledBack }: IndexCopiesView): ProtectionWarning | undefined {
   if (hosts.length === 0) return undefined;
-  const step = isInContact ? `To delete them, run mesarch data purge ${id}` : "Keep them while the instance's own host is out of contact";
+  let step = `To delete them, run mesarch data purge ${id}`;
+  if (isRolledBack === true) step = "Keep them, because the instance's own volume has returned to an earlier state";
+  if (hostState !== "up") step = "Keep them while the instance's own host is out of contact";
   const remedy = `See mesarch data copies ${id}. ${step}`;
   return { code: "diverged", message: `the volumes on ${hosts.join(", ")} may have writes that its recovery lacks. ${remedy}` };
 }

@@ -149,12 +149,15 @@ export function accept(state: State, id: string, index: number | undefined, { au
   for (const each of accepted) {
     if (staysHeld(each)) continue;
     const writer = service.volumes.get(each);
-    if (!isAboutHosts && awaitsChoice(state, writer)) acceptRollback(state, writer);
+    const isRolledBack = !isAboutHosts && awaitsChoice(state, writer);
+    if (isRolledBack) acceptRollback(state, writer);
+    recordEvent(state, service, { kind: "move", message: "the data of its volume was accepted", indexes: [each], author });
+    // The advice about a restored machine does not name a lost volume either.
+    if (isRolledBack && !isImporting(service, each)) continue;
     const volume = service.volumes.get(each);
     if (volume?.emptyStart !== undefined && !isAboutHosts) saveVolume(state, service, { ...volume, emptyStart: undefined });
     forgetLoss(state, service, each);
     if (isImporting(service, each)) saveVolume(state, service, { ...service.volumes.get(each)!, isImporting: undefined });
-    recordEvent(state, service, { kind: "move", message: "the data of its volume was accepted", indexes: [each], author });
   }
   for (const instance of service.instances.values()) if (instance.hold !== undefined) reviewInstance(state, instance);
   state.dirty.add(service);

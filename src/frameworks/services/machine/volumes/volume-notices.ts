@@ -38,7 +38,9 @@ function rollbackNotices(state: State, service: Service): Notice[] {
 
 function ownerNotices(state: State, service: Service): Notice[] {
   const { id } = service.record;
-  const { importing, lost } = Object.groupBy(indexesAwaitingOwner(service), (index) =>
+  // An acceptance would give up later writes, and only the notice about the restored machine says so.
+  const indexes = indexesAwaitingOwner(service).filter((index) => !awaitsChoice(state, service.volumes.get(index)));
+  const { importing, lost } = Object.groupBy(indexes, (index) =>
     isImporting(service, index) ? "importing" : isHeld(service, index) ? "lost" : "other",
   );
   const notices: Notice[] = [];

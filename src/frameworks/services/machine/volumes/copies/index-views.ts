@@ -155,6 +155,7 @@ export function rollbackAdvice(state: State, service: Service, writer: Writer): 
     const step = isWriterAway(state, writer) ? recoveryStep(writer) : `run mesarch data restore copy ${id} ${index}`;
     sentences.push(`To continue from its copy of ${time} on ${copy.host}, ${wait}${step}`);
   } else if (currentVersion(service).app.durability?.backup !== undefined) sentences.push(`For newer data, see mesarch data backups ${id}`);
+  if (divergedOf(state, service, index).length > 0) sentences.push("An earlier recovery has kept volumes that may be newer: see mesarch data kept");
   sentences.push(`To continue on ${host} without any later writes, run mesarch data accept ${id} ${index}`);
   return sentences.join(". ");
 }

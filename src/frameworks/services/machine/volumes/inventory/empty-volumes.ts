@@ -10,6 +10,7 @@ import type { Notice } from "../../../views.ts";
 import { reviewInstance } from "../../instances/instances.ts";
 import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
+import { awaitsChoice } from "../copies/rollbacks.ts";
 import { NOT_VERIFIED } from "../copies/set-records.ts";
 import { launchedAt, setNameOf } from "../copies/sets.ts";
 import { recordLoss } from "../losses.ts";
@@ -61,7 +62,7 @@ export function servesBesideData(state: State, volume: VolumeRecord | undefined)
 }
 
 export function lateDataNotices(state: State, service: Service): Notice[] {
-  const late = service.volumes.values().filter((volume) => servesBesideData(state, volume));
+  const late = service.volumes.values().filter((volume) => servesBesideData(state, volume) && !awaitsChoice(state, volume));
   return Array.from(late.take(MAX_NOTICES), (volume) => {
     const { serviceId, index, host } = volume;
     const message =

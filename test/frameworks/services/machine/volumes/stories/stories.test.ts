@@ -235,6 +235,48 @@ test("21.15 the advice ends a recovery from a copy that a restored machine has l
   t.is(play({ hasBackups: true, steps }), undefined);
 });
 
+test("21.15 no advice purges a kept volume while a restored writer lacks its data", (t) => {
+  const steps = [
+    ["save the machines", 2, 12],
+    ["switch off a copy", 1, 45],
+    ["switch off the writer", 6, 1],
+    ["recover", 12, 12],
+    ["switch all on", 9, 0],
+    ["restore the writer's machine", 5, 45],
+  ];
+  const check = (step, world, user) => {
+    if (!step.startsWith("restore")) return;
+    t.notRegex(user.advice.join(), /data purge/);
+    t.regex(world.service().notices[0].message, /kept volumes that may be newer/);
+  };
+  t.plan(3);
+  t.is(play({ steps }, undefined, check), undefined);
+});
+
+test("21.15 an empty volume on a restored machine needs one acceptance to start, and another to get traffic", (t) => {
+  const steps = [
+    ["save the machines", 0, 12],
+    ["restore etcd", 0, 15],
+    ["apply again", 14, 12],
+    ["restore the writer's machine", 7, 12],
+  ];
+  const check = (step, world, user) => {
+    if (!step.startsWith("restore the writer")) return;
+    for (const [expected, ready] of [
+      [/without any later writes/, 0],
+      [/To serve clients/, 1],
+    ]) {
+      const advice = user.advice.filter((text) => text.includes("data accept"));
+      t.true(advice.length > 0 && advice.every((text) => expected.test(text)), advice.join("\n"));
+      user.follow(advice[0]);
+      world.pass(45_000);
+      t.is(world.service().counts.ready, ready);
+    }
+  };
+  t.plan(5);
+  t.is(play({ hasEarlyBackup: true, steps }, undefined, check), undefined);
+});
+
 test("21.15 a restored writer is held if its copy has fetched a later snapshot while the inventory waited", (t) => {
   const steps = [
     ["back up etcd", 5, 0],
