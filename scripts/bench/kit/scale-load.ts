@@ -65,7 +65,7 @@ export class HoldingFramework implements AsyncDisposable {
   timeFirstOffers(): ReadonlyMap<string, number> {
     const times = new Map<string, number>();
     this.onOffer = ({ agentId }) => {
-      if (agentId !== undefined && !times.has(agentId.value)) times.set(agentId.value, performance.now());
+      if (agentId?.value !== undefined && !times.has(agentId.value)) times.set(agentId.value, performance.now());
     };
     return times;
   }
