@@ -24,6 +24,8 @@ const SHUTDOWN_MS = 2000;
 
 /** At most one complaint about a failing export in this many milliseconds. */
 const COMPLAINT_INTERVAL_MS = 60_000;
+/** The tracer's warnings that a span has reached a configured limit. The span is still exported, with a count of what was dropped. */
+const SPAN_LIMIT_WARNING = /^(Dropping extra attributes|No events allowed|Dropped \d+ (events|links) because)/;
 
 /** What a signal contributes, and how to end it. */
 interface Pipeline<T> {
@@ -106,7 +108,12 @@ async function startTracing(
   { resource, version, configuration, ...reporting }: Common,
   observed: Observed | undefined,
 ): Promise<Pipeline<Tracing> | undefined> {
-  const { collector, console } = await createExporters(spanExporters, { ...reporting, signal: "traces", names: configuration.traces, options: { ...observed } });
+  const { collector, console } = await createExporters(spanExporters, {
+    ...reporting,
+    signal: "traces",
+    names: configuration.traces,
+    options: { ...observed },
+  });
   if (collector === undefined && console === undefined) return undefined;
   const [{ BatchSpanProcessor }, { createSampler }, { createTracer }, { Receipts }, { Redelivery }] = await Promise.all([
     import("@opentelemetry/sdk-trace"),
@@ -141,7 +148,8 @@ async function startTracing(
       keepsFailovers: sampler({ name: "mesarch.failover", traceId: "", parent: undefined, isShared: true }),
       received: receipts && (() => receipts.received()),
     },
-    shutdown: async () => void (await Promise.all(processors.map((processor) => processor.shutdown())).catch((error: unknown) => stopAfterFailure(receipts, error))),
+    shutdown: async () =>
+      void (await Promise.all(processors.map((processor) => processor.shutdown())).catch((error: unknown) => stopAfterFailure(receipts, error))),
   };
 }
 
@@ -155,11 +163,20 @@ async function startMetrics(
   { resource, identified, version, configuration, ...reporting }: Common,
   metrics: readonly Metric[],
 ): Promise<Pipeline<MeterProvider> | undefined> {
-  const { collector, console } = await createExporters(metricExporters, { ...reporting, signal: "metrics", names: configuration.metrics, options: {} });
+  const { collector, console } = await createExporters(metricExporters, {
+    ...reporting,
+    signal: "metrics",
+    names: configuration.metrics,
+    options: {},
+  });
   if (collector === undefined && console === undefined) return undefined;
   const { exportMetrics } = await import("./metrics/metering.ts");
   const exporters = [collector && withTemporality(collector), console as PushMetricExporter | undefined].filter((each) => each !== undefined);
-  const timing = { interval: configuration.metricInterval, identified, hasLastExportFailed: () => collector !== undefined && reporting.failures.has("metrics") };
+  const timing = {
+    interval: configuration.metricInterval,
+    identified,
+    hasLastExportFailed: () => collector !== undefined && reporting.failures.has("metrics"),
+  };
   const provider = exportMetrics(metrics, { resource, scope: { name: "mesarch", version }, exporters, ...timing });
   return { value: provider, shutdown: () => provider.shutdown() };
 }
@@ -177,7 +194,10 @@ async function startLogs(
   const created = await createExporters(logExporters, { ...reporting, signal: "logs", names: configuration.logs, options: { ...observed } });
   const exporters = [created.collector, created.console as LogRecordExporter | undefined].filter((each) => each !== undefined);
   if (exporters.length === 0) return undefined;
-  const [{ BatchLogRecordProcessor, LoggerProvider }, { exportLine }] = await Promise.all([import("@opentelemetry/sdk-logs"), import("./logs/log-export.ts")]);
+  const [{ BatchLogRecordProcessor, LoggerProvider }, { exportLine }] = await Promise.all([
+    import("@opentelemetry/sdk-logs"),
+    import("./logs/log-export.ts"),
+  ]);
   const processors = exporters.map((exporter) => new BatchLogRecordProcessor({ exporter, ...configuration.logBatch, ...observed }));
   const provider = new LoggerProvider({ resource, logRecordLimits: configuration.logLimits, processors });
   const logger = provider.getLogger("mesarch", version);
@@ -205,9 +225,12 @@ function reportTrouble(log: Logger): () => void {
     suppressed = 0;
   };
   setGlobalErrorHandler(complain);
+  const warn = (message: string): void => {
+    if (!SPAN_LIMIT_WARNING.test(message)) complain(message);
+  };
   const tell = (message: string): void => log.info(`OpenTelemetry: ${message}`);
   diag.setLogger(
-    { error: complain, warn: complain, info: tell, debug: tell, verbose: tell },
+    { error: complain, warn, info: tell, debug: tell, verbose: tell },
     { logLevel: diagLogLevelFromString(process.env["OTEL_LOG_LEVEL"]?.trim() || "warn") ?? DiagLogLevel.WARN, suppressOverrideMessage: true },
   );
   return () => void (isSetUp = true);

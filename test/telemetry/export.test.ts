@@ -89,7 +89,10 @@ for (const protocol of ["http/protobuf", "grpc"]) {
     t.falsy(handover.parentSpanId);
     t.deepEqual([handover.startTimeUnixNano, handover.endTimeUnixNano], ["1000500000", "2000250000"]);
 
-    t.deepEqual(Object.keys(collector.resource).filter((name) => name.startsWith("process.command")), []);
+    t.deepEqual(
+      Object.keys(collector.resource).filter((name) => name.startsWith("process.command")),
+      [],
+    );
     t.like(collector.resource, {
       "service.name": "mesarch-master",
       "service.namespace": "test",
@@ -109,11 +112,18 @@ for (const protocol of ["http/json", "http/protobuf", "grpc"]) {
     await using collector = await Collector.start();
     setVariables({ OTEL_EXPORTER_OTLP_ENDPOINT: collector.url(protocol), OTEL_EXPORTER_OTLP_PROTOCOL: protocol, OTEL_LOGS_EXPORTER: "otlp" });
     const printed: string[] = [];
-    const log = createLogger({ service: "mesarch-master", role: "master", name: "m1", destination: { write: (line: string) => void printed.push(line) } });
+    const log = createLogger({
+      service: "mesarch-master",
+      role: "master",
+      name: "m1",
+      destination: { write: (line: string) => void printed.push(line) },
+    });
     const telemetry = await startTelemetry({ role: "master", version: "1.2.3", name: "m1", log });
     telemetry.clusterIs("test");
     const span = telemetry.startSpan("mesarch.accept");
-    log.child({ epoch: "0-1" }).warn("cannot launch", { traceparent: span.traceparent, error: new MesarchError("refused", "no", { cause: new Error("why") }) });
+    log
+      .child({ epoch: "0-1" })
+      .warn("cannot launch", { traceparent: span.traceparent, error: new MesarchError("refused", "no", { cause: new Error("why") }) });
     span.end();
     await telemetry[Symbol.asyncDispose]();
     const { spanId, traceId } = collector.span("mesarch.accept");
@@ -132,14 +142,25 @@ test.serial("variables count without the blanks, quotes and line ends that files
   await telemetry[Symbol.asyncDispose]();
   t.truthy(collector.span("mesarch.accept"));
   t.is(collector.resource["service.name"], "masters");
-  t.deepEqual(log.lines.filter(({ level }) => level === "warn"), []);
+  t.deepEqual(
+    log.lines.filter(({ level }) => level === "warn"),
+    [],
+  );
 });
 
 test.serial("a variable that a package cannot use is named", async (t) => {
-  const { telemetry, log } = await start({ OTEL_TRACES_EXPORTER: "otlp", OTEL_EXPORTER_OTLP_COMPRESSION: "brotli", OTEL_EXPORTER_OTLP_TIMEOUT: "-1" });
+  const { telemetry, log } = await start({
+    OTEL_TRACES_EXPORTER: "otlp",
+    OTEL_EXPORTER_OTLP_COMPRESSION: "brotli",
+    OTEL_EXPORTER_OTLP_TIMEOUT: "-1",
+  });
   await telemetry[Symbol.asyncDispose]();
   const warnings = log.lines.filter(({ level }) => level === "warn").map(({ message }) => message);
-  for (const name of ["OTEL_EXPORTER_OTLP_COMPRESSION", "OTEL_EXPORTER_OTLP_TIMEOUT"]) t.true(warnings.some((message) => message.includes(name)), warnings.join("\n"));
+  for (const name of ["OTEL_EXPORTER_OTLP_COMPRESSION", "OTEL_EXPORTER_OTLP_TIMEOUT"])
+    t.true(
+      warnings.some((message) => message.includes(name)),
+      warnings.join("\n"),
+    );
 });
 
 for (const [what, variables] of [
@@ -158,7 +179,11 @@ for (const [what, variables] of [
 
 test.serial("Prometheus finds the same page at a port of its own, if that is asked for", async (t) => {
   const [port] = await freePorts(1);
-  const { telemetry } = await start({ OTEL_METRICS_EXPORTER: "prometheus", OTEL_EXPORTER_PROMETHEUS_HOST: "127.0.0.1", OTEL_EXPORTER_PROMETHEUS_PORT: String(port) });
+  const { telemetry } = await start({
+    OTEL_METRICS_EXPORTER: "prometheus",
+    OTEL_EXPORTER_PROMETHEUS_HOST: "127.0.0.1",
+    OTEL_EXPORTER_PROMETHEUS_PORT: String(port),
+  });
   telemetry.instruments.launches.add(3);
   const get = (path: string): Promise<Response> => fetch(`http://127.0.0.1:${port}${path}`);
   t.regex(await (await get("/metrics")).text(), /^mesarch_launches_total 3$/m);
@@ -169,9 +194,14 @@ test.serial("a failover arrives as one trace rebuilt from kept times", async (t)
   await using collector = await Collector.start();
   const { telemetry } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: collector.url("http/protobuf") });
   const root = recordFailover(telemetry, {
-    id: "f1", cause: "crash", epoch: "0-42", master: "m2", startedAt: 10_000,
+    id: "f1",
+    cause: "crash",
+    epoch: "0-42",
+    master: "m2",
+    startedAt: 10_000,
     phases: { detected: 10_005, deposed: 10_010, elected: 10_020, loaded: 10_030, agents_confirmed: 10_090, first_launch: 10_060 },
-    carried: [foreign, undefined], tasksCarried: 2,
+    carried: [foreign, undefined],
+    tasksCarried: 2,
   });
   await telemetry[Symbol.asyncDispose]();
 
@@ -228,12 +258,15 @@ test.serial("metrics arrive with unit, attributes and buckets; an ended observat
   const commit = collector.metric("mesarch.registry.commit.duration");
   t.is(commit.unit, "s");
   t.like(commit.histogram!.dataPoints[0], { count: "1", sum: 0.005, attributes: { outcome: "committed" } });
-  t.deepEqual(collector.metric("mesarch.agents").sum!.dataPoints.map((point) => [point.asDouble, point.attributes]), [
-    [3, { state: "confirmed" }],
-    [1, { state: "unreachable" }],
-    [0, { state: "unconfirmed" }],
-    [0, { state: "disconnected" }],
-  ]);
+  t.deepEqual(
+    collector.metric("mesarch.agents").sum!.dataPoints.map((point) => [point.asDouble, point.attributes]),
+    [
+      [3, { state: "confirmed" }],
+      [1, { state: "unreachable" }],
+      [0, { state: "unconfirmed" }],
+      [0, { state: "disconnected" }],
+    ],
+  );
   t.throws(() => collector.metric("mesarch.epoch"));
   t.deepEqual(collector.spans, []);
 });
@@ -256,7 +289,10 @@ test.serial("a ratio drops ordinary traces, never failovers or handovers, and fo
   telemetry.startSpan("mesarch.handover", { parent: order.traceparent }).end();
   order.end();
   await telemetry[Symbol.asyncDispose]();
-  t.deepEqual(collector.spans.map((span) => span.name), ["mesarch.status", "mesarch.failover", "mesarch.handover", "mesarch.call STEP_DOWN"]);
+  t.deepEqual(
+    collector.spans.map((span) => span.name),
+    ["mesarch.status", "mesarch.failover", "mesarch.handover", "mesarch.call STEP_DOWN"],
+  );
 });
 
 test.serial("always_off is obeyed even for failovers", async (t) => {
@@ -315,5 +351,28 @@ for (const protocol of ["http/protobuf", "grpc"]) {
     t.is(log.lines.at(-1)?.message, "telemetry could not be flushed");
     for (const socket of sockets) socket.destroy();
     silent.close();
+  });
+}
+
+for (const events of ["0", "1"]) {
+  test.serial(`a span that exceeds its limits or is used after its end causes no warning, with an event limit of ${events}`, async (t) => {
+    await using collector = await Collector.start();
+    const { telemetry, log } = await start({
+      OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `${collector.url("http/protobuf")}v1/traces`,
+      OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT: "0",
+      OTEL_SPAN_EVENT_COUNT_LIMIT: events,
+      OTEL_SPAN_LINK_COUNT_LIMIT: "0",
+    });
+    const span = telemetry.startSpan("mesarch.update", { links: [foreign] });
+    for (let pass = 0; pass < 2; pass += 1) {
+      span.set({ "mesos.task.id": "t" });
+      span.event("durable", 1);
+      span.event("given", 2);
+      span.fail(new Error("no"));
+      span.end();
+    }
+    await telemetry[Symbol.asyncDispose]();
+    t.is(collector.spans.length, 1);
+    t.deepEqual(log.lines.slice(1), []);
   });
 }

@@ -4,14 +4,11 @@ import { ExportResultCode, type ExportResult } from "@opentelemetry/core";
 import type { ReadableSpan, SpanExporter } from "@opentelemetry/sdk-trace";
 import { isDataRefused } from "../export-failures.ts";
 
-export interface EndedSpan extends ReadableSpan {
-  /** Among all that ended, from 1. */
-  place: number;
-}
-
 /** Spans are exported in the order in which they end, one batch at a time. */
 export class Receipts implements SpanExporter {
   readonly #exporter: SpanExporter;
+  /** The position of each span among all that have ended, from 1. */
+  readonly #positions = new WeakMap<ReadableSpan, number>();
   #count = 0;
   #received = 0;
   #waiting: { readonly number: number; readonly resolve: () => void }[] = [];
@@ -27,16 +24,17 @@ export class Receipts implements SpanExporter {
     return new Promise((resolve) => this.#waiting.push({ number, resolve }));
   }
 
-  ended(span: EndedSpan): void {
-    span.place = this.#count += 1;
+  ended(span: ReadableSpan): void {
+    this.#count += 1;
+    this.#positions.set(span, this.#count);
   }
 
-  export(spans: EndedSpan[], done: (result: ExportResult) => void): void {
+  export(spans: ReadableSpan[], done: (result: ExportResult) => void): void {
     this.#exporter.export(spans, (result) => {
       const last = spans.at(-1);
       // Otherwise every later leader would send the refused spans again.
       const isFinal = result.code === ExportResultCode.SUCCESS || isDataRefused(result.error);
-      if (isFinal && last !== undefined) this.#receivedUntil(last.place);
+      if (isFinal && last !== undefined) this.#receivedUntil(this.#positions.get(last)!);
       done(result);
     });
   }

@@ -1,18 +1,13 @@
-/**
- * A tracer whose spans the OpenTelemetry processors and exporters can read. The standard tracer takes several times as long per span.
- * This one converts attributes, links and times only on export, so a span that is never sent costs little. Loaded only when spans
- * are exported.
- */
+/** Adapts the OpenTelemetry SDK's tracer to our `Span`, whose context is a traceparent. Loaded only when spans are exported. */
 
-import { SpanKind as OtelSpanKind, SpanStatusCode, type HrTime, type Link, type SpanContext, type SpanStatus } from "@opentelemetry/api";
-import { cleanSimpleAttributes, type InstrumentationScope, TraceState } from "@opentelemetry/core";
+import * as otel from "@opentelemetry/api";
+import { addHrTimes, type InstrumentationScope, millisToHrTime, TraceState } from "@opentelemetry/core";
 import type { Resource } from "@opentelemetry/resources";
-import { RandomIdGenerator, type ReadableSpan, type TimedEvent } from "@opentelemetry/sdk-trace";
+import { AlwaysOnSampler, RandomIdGenerator, type ReadableSpan, TracerProvider } from "@opentelemetry/sdk-trace";
 
 import { MesarchError, errorChain } from "../../util/base/errors.ts";
 import type { TelemetryConfiguration } from "../configuration.ts";
 import { silentSpan } from "../off.ts";
-import type { EndedSpan } from "./receipts.ts";
 import type { Sampler } from "./sampler.ts";
 import { type EventName, spanKind, type SpanName } from "./spans.ts";
 import type { Attributes, Span, SpanKind, SpanOptions } from "../telemetry.ts";
@@ -22,14 +17,15 @@ import { formatTraceparent, parseTraceparent, type TraceContext, traceFlagsOf } 
 const MAX_LINKS = 128;
 /** The number of recent spans whose children inherit their tracestate. */
 const MAX_TRACESTATES = 1_024;
-const DEFAULT_LIMITS = { attributeCountLimit: 128, attributeValueLengthLimit: Infinity, eventCountLimit: 128, linkCountLimit: MAX_LINKS };
+/** One nanosecond. Jaeger warns about a zero duration as if time had gone backwards. */
+const MIN_DURATION: otel.HrTime = [0, 1];
 
-const kinds: { readonly [K in SpanKind]: OtelSpanKind } = {
-  internal: OtelSpanKind.INTERNAL,
-  server: OtelSpanKind.SERVER,
-  client: OtelSpanKind.CLIENT,
-  producer: OtelSpanKind.PRODUCER,
-  consumer: OtelSpanKind.CONSUMER,
+const kinds: { readonly [K in SpanKind]: otel.SpanKind } = {
+  internal: otel.SpanKind.INTERNAL,
+  server: otel.SpanKind.SERVER,
+  client: otel.SpanKind.CLIENT,
+  producer: otel.SpanKind.PRODUCER,
+  consumer: otel.SpanKind.CONSUMER,
 };
 
 export interface TracerOptions {
@@ -38,15 +34,21 @@ export interface TracerOptions {
   readonly sampler: Sampler;
   readonly limits: TelemetryConfiguration["spanLimits"];
   /** Called when a sampled span ends. */
-  readonly onEnd: (span: EndedSpan) => void;
+  readonly onEnd: (span: ReadableSpan) => void;
 }
 
-/** The state that all spans of a tracer share. */
-type Common = Pick<TracerOptions, "resource" | "scope" | "onEnd"> & { readonly limits: typeof DEFAULT_LIMITS };
-
 /** Returns a function that starts spans. */
-export function createTracer({ sampler, limits, ...options }: TracerOptions): (name: SpanName, options?: SpanOptions) => Span {
-  const common: Common = { ...options, limits: { ...DEFAULT_LIMITS, ...limits } };
+export function createTracer({ resource, scope, sampler, limits, onEnd }: TracerOptions): (name: SpanName, options?: SpanOptions) => Span {
+  /** The context of the span being started. The SDK accepts given ids only from an id generator, which it calls synchronously. */
+  let starting: TraceContext;
+  const tracer = new TracerProvider({
+    resource,
+    spanLimits: limits,
+    idGenerator: { generateTraceId: () => starting.traceId, generateSpanId: () => starting.spanId },
+    // Only sampled spans reach the SDK, which would copy the attributes and links of the others before dropping them.
+    sampler: new AlwaysOnSampler(),
+    spanProcessors: [{ onStart: () => {}, onEnd, forceFlush: async () => {}, shutdown: async () => {} }],
+  }).getTracer(scope.name, scope.version);
   const random = new RandomIdGenerator();
   /** By span id, oldest first. Only spans that have a tracestate are here. */
   const tracestates = new Map<string, string>();
@@ -58,136 +60,61 @@ export function createTracer({ sampler, limits, ...options }: TracerOptions): (n
     const context = { traceId, spanId: identity?.spanId ?? random.generateSpanId(), sampled, isRandom: (parent ?? identity)?.isRandom };
     if (!sampled) return silentSpan({ identity: formatTraceparent(context) });
     const tracestate = parent && (given.tracestate || tracestates.get(parent.spanId));
-    if (tracestate === undefined) return new ExportedSpan(common, name, context, parent, given);
-    tracestates.set(context.spanId, tracestate);
+    if (tracestate !== undefined) tracestates.set(context.spanId, tracestate);
     if (tracestates.size > MAX_TRACESTATES) tracestates.delete(tracestates.keys().next().value!);
-    return new ExportedSpan(common, name, { ...context, tracestate }, parent, given);
+
+    starting = context;
+    const { startTime = Date.now(), attributes = {}, links = [] } = given;
+    const span = tracer.startSpan(
+      name,
+      { kind: kinds[spanKind(name)], startTime: millisToHrTime(startTime), attributes, links: toLinks(links) },
+      parent === undefined ? otel.ROOT_CONTEXT : otel.trace.setSpanContext(otel.ROOT_CONTEXT, remoteContext(parent, tracestate)),
+    );
+    // The SDK does not pass on the random flag.
+    span.spanContext().traceFlags = traceFlagsOf(context);
+    return new SampledSpan(span, context, startTime, given.startTime === undefined ? performance.now() : undefined);
   };
 }
 
-interface OwnContext extends TraceContext {
-  readonly tracestate?: string;
-}
-
-/** Can be read as an OpenTelemetry `ReadableSpan` once it has ended. */
-class ExportedSpan implements Span, ReadableSpan {
-  readonly name: SpanName;
-  readonly kind: OtelSpanKind;
-  readonly parentSpanContext: SpanContext | undefined;
-  status: SpanStatus = { code: SpanStatusCode.UNSET };
-  ended = false;
-  place = 0;
-  readonly #common: Common;
-  readonly #own: OwnContext;
-  readonly #context: SpanContext;
-  readonly #events: TimedEvent[] = [];
-  readonly #linked: SpanOptions["links"];
-  readonly #attributes: Attributes[];
+/** Ignores calls after the end, which the SDK would log. Times go to the SDK as `HrTime`, because it guesses the clock of a number. */
+class SampledSpan implements Span {
+  readonly #span: otel.Span;
+  readonly #context: TraceContext;
   /** The start in Unix milliseconds. `#startedAt` is the start on the monotonic clock, and is set only if no start time was given. */
   readonly #start: number;
   readonly #startedAt: number | undefined;
-  #end = 0;
   #traceparent: string | undefined;
-  #links: Link[] | undefined;
-  #cleaned: ReturnType<typeof cleanSimpleAttributes> | undefined;
 
-  constructor(common: Common, name: SpanName, context: OwnContext, parent: TraceContext | undefined, { startTime, attributes, links }: SpanOptions) {
-    this.#common = common;
-    this.name = name;
-    this.kind = kinds[spanKind(name)];
-    this.#own = context;
-    this.#context = contextOf(context);
-    this.parentSpanContext = parent && { ...contextOf(parent), isRemote: true };
-    this.#linked = links;
-    this.#attributes = attributes === undefined ? [] : [attributes];
-    this.#start = startTime ?? Date.now();
-    this.#startedAt = startTime === undefined ? performance.now() : undefined;
+  constructor(span: otel.Span, context: TraceContext, start: number, startedAt: number | undefined) {
+    this.#span = span;
+    this.#context = context;
+    this.#start = start;
+    this.#startedAt = startedAt;
   }
 
   get traceparent(): string {
-    return (this.#traceparent ??= formatTraceparent(this.#own));
+    return (this.#traceparent ??= formatTraceparent(this.#context));
   }
 
   set(attributes: Attributes): void {
-    if (!this.ended) this.#attributes.push(attributes);
+    if (this.#span.isRecording()) this.#span.setAttributes(attributes);
   }
 
   event(name: EventName, time: number): void {
-    if (!this.ended) this.#events.push({ name, time: toHrTime(time) });
+    if (this.#span.isRecording()) this.#span.addEvent(name, millisToHrTime(time));
   }
 
   end(attributes?: Attributes, endTime?: number): void {
-    if (this.ended) return;
+    if (!this.#span.isRecording()) return;
     if (attributes !== undefined) this.set(attributes);
-    const now = (): number => (this.#startedAt === undefined ? Date.now() : this.#start + performance.now() - this.#startedAt);
-    this.#end = Math.max(this.#start, endTime ?? now());
-    this.ended = true;
-    this.#common.onEnd(this);
+    const end = endTime ?? (this.#startedAt === undefined ? Date.now() : this.#start + performance.now() - this.#startedAt);
+    this.#span.end(end > this.#start ? millisToHrTime(end) : addHrTimes(millisToHrTime(this.#start), MIN_DURATION));
   }
 
   fail(error: unknown, endTime?: number): void {
-    if (this.ended) return;
-    this.status = { code: SpanStatusCode.ERROR, message: errorChain(error).join(": ") };
+    if (!this.#span.isRecording()) return;
+    this.#span.setStatus({ code: otel.SpanStatusCode.ERROR, message: errorChain(error).join(": ") });
     this.end({ "error.type": errorType(error) }, endTime);
-  }
-
-  spanContext(): SpanContext {
-    return this.#context;
-  }
-
-  get startTime(): HrTime {
-    return toHrTime(this.#start);
-  }
-
-  /** An instantaneous span lasts one nanosecond, because Jaeger warns about a zero duration as if time had gone backwards. */
-  get endTime(): HrTime {
-    const [seconds, nanoseconds] = toHrTime(this.#end);
-    return [seconds, nanoseconds + (this.#end === this.#start ? 1 : 0)];
-  }
-
-  get duration(): HrTime {
-    return this.#end === this.#start ? [0, 1] : toHrTime(this.#end - this.#start);
-  }
-
-  get attributes(): ReadableSpan["attributes"] {
-    return this.#clean().attributes ?? {};
-  }
-
-  get droppedAttributesCount(): number {
-    return this.#clean().droppedAttributesCount ?? 0;
-  }
-
-  get events(): TimedEvent[] {
-    return newest(this.#events, this.#common.limits.eventCountLimit);
-  }
-
-  get droppedEventsCount(): number {
-    return this.#events.length - this.events.length;
-  }
-
-  get links(): Link[] {
-    return newest(this.#allLinks(), this.#common.limits.linkCountLimit);
-  }
-
-  get droppedLinksCount(): number {
-    return this.#allLinks().length - this.links.length;
-  }
-
-  get resource(): Resource {
-    return this.#common.resource;
-  }
-
-  get instrumentationScope(): InstrumentationScope {
-    return this.#common.scope;
-  }
-
-  #allLinks(): Link[] {
-    return (this.#links ??= toLinks(this.#linked ?? []));
-  }
-
-  /** Drops undefined attributes and applies the limits. */
-  #clean(): ReturnType<typeof cleanSimpleAttributes> {
-    return (this.#cleaned ??= cleanSimpleAttributes(Object.assign({}, ...this.#attributes), this.#common.limits));
   }
 }
 
@@ -197,27 +124,17 @@ export function errorType(error: unknown): string {
   return error instanceof Error ? error.name : typeof error;
 }
 
-function contextOf(context: OwnContext): SpanContext {
-  const { traceId, spanId, tracestate } = context;
-  return { traceId, spanId, traceFlags: traceFlagsOf(context), ...(tracestate !== undefined && { traceState: new TraceState(tracestate) }) };
+function remoteContext(context: TraceContext, tracestate?: string): otel.SpanContext {
+  const remote = { traceId: context.traceId, spanId: context.spanId, traceFlags: traceFlagsOf(context), isRemote: true };
+  return tracestate === undefined ? remote : { ...remote, traceState: new TraceState(tracestate) };
 }
 
-function toLinks(traceparents: readonly (string | undefined)[]): Link[] {
-  const links: Link[] = [];
+function toLinks(traceparents: readonly (string | undefined)[]): otel.Link[] {
+  const links: otel.Link[] = [];
   for (const traceparent of traceparents) {
     if (links.length === MAX_LINKS) break;
     const context = parseTraceparent(traceparent);
-    if (context !== undefined) links.push({ context: { ...contextOf(context), isRemote: true } });
+    if (context !== undefined) links.push({ context: remoteContext(context) });
   }
   return links;
-}
-
-function newest<T>(list: T[], limit: number): T[] {
-  return list.length <= limit ? list : list.slice(list.length - limit);
-}
-
-/** Seconds and nanoseconds. */
-function toHrTime(ms: number): HrTime {
-  const seconds = Math.floor(ms / 1000);
-  return [seconds, Math.round((ms - seconds * 1000) * 1e6)];
 }

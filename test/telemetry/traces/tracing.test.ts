@@ -1,10 +1,10 @@
 /** Spans as exporters read them. */
 import { SpanStatusCode } from "@opentelemetry/api";
 import { resourceFromAttributes } from "@opentelemetry/resources";
+import type { ReadableSpan } from "@opentelemetry/sdk-trace";
 import test from "ava";
 import { endCall, failCall } from "../../../src/telemetry/telemetry.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
-import type { EndedSpan } from "../../../src/telemetry/traces/receipts.ts";
 import { createTracer, type TracerOptions } from "../../../src/telemetry/traces/tracing.ts";
 import { parseTraceparent } from "../../../src/telemetry/traces/traceparent.ts";
 
@@ -12,7 +12,7 @@ const parent = `00-${"a".repeat(32)}-${"b".repeat(16)}-01`;
 const other = `00-${"c".repeat(32)}-${"d".repeat(16)}-01`;
 
 function tracer(limits: TracerOptions["limits"] = {}, sampler: TracerOptions["sampler"] = () => true) {
-  const ended: EndedSpan[] = [];
+  const ended: ReadableSpan[] = [];
   const startSpan = createTracer({
     resource: resourceFromAttributes({}),
     scope: { name: "test" },
