@@ -203,7 +203,7 @@ function copyViews(state: State, service: Service, volume: VolumeRecord): CopyVi
     const isOld = state.now >= (oldAt(state, volume as Writer, copy) ?? 0);
     const shown = takenAt === undefined ? "missing" : isOld ? "old" : "current";
     const isUnreachable = !isCopyAvailable(state, copy);
-    const problem = shown === "current" && !isUnreachable ? copy.problem?.message : whyBehind(state, volume as Writer, copy);
+    const problem = shown === "current" && !isUnreachable ? copy.problem?.message : whyBehind(state, service, volume as Writer, copy);
     const image = imageViewOf(state, service, volume, copy);
     const progress = state.copies.watches.get(copy.token)?.progress;
     return { host: copy.host, state: shown, takenAt, progress, problem, ...(image && { image }), ...(isUnreachable && { isUnreachable }) };
@@ -232,7 +232,7 @@ function whyNoCopy(state: State, service: Service, volume: VolumeRecord): string
   return `no other host can take a copy: ${causes.join("; ")}. Add a host with enough disk that meets the constraints`;
 }
 
-function whyBehind(state: State, writer: Writer, copy: CopyRecord): string | undefined {
+function whyBehind(state: State, service: Service, writer: Writer, copy: CopyRecord): string | undefined {
   if (!isVerified(state, writer)) return inventoryAdvice(state, writer);
   const purge = `mesarch data purge ${writer.serviceId} --copy HOST --index ${writer.index}`;
   const isFull = writer.set.copies.length >= MAX_RECORDED_COPIES;
@@ -244,6 +244,8 @@ function whyBehind(state: State, writer: Writer, copy: CopyRecord): string | und
   if (!isCopyAvailable(state, copy)) return `${copy.host} is drained or deactivated${copy.task === undefined ? standIn : ""}`;
   if (isWriterAway(state, writer)) return writer.set.isGone === true ? `${writer.host} is gone` : absenceOf(state, writer);
   if (writer.set.isRolledBack === true) return `it is paused, because the volume on ${writer.host} has returned to an earlier state`;
+  if (writer.set.from !== undefined && !service.record.indexes.includes(writer.index))
+    return `it is paused until instance ${writer.index} starts. Add that instance with mesarch service scale`;
   return writer.isImporting === true ? "it is paused for an import" : (slotWaitOf(writer.host, copy) ?? copy.problem?.message);
 }
 

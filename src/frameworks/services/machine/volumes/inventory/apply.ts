@@ -1,5 +1,5 @@
 /** Changes the records of an index as decision.ts has decided, with one function for each outcome (21.7). */
-import { compareSnapshots, generationOf, latestOf, type SnapshotId } from "../../../../../core/model/volumes/copy-tasks.ts";
+import { compareSnapshots, generationOf, latestOf, type SnapshotId, snapshotId } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { sameContent } from "../../../../../util/base/same-content.ts";
 import { wantsCopy } from "../../../definitions/durability.ts";
 import { forgetInstance } from "../../instances/instances.ts";
@@ -165,15 +165,18 @@ function verify(state: State, service: Service, recorded: Writer, found: FoundSe
   return state.copies.writers.get(writer.token)!;
 }
 
-/** The newest snapshot that a listed set must have had (21.15). A set that is not listed may have been dissolved. */
+/** The newest snapshot that the chosen set must have had (21.15). */
 function reachedAfterRestore(state: State, recorded: Writer, token: string): SnapshotId | undefined {
   const sets = listedSetsOf(state, recorded);
   const own = sets.find((set) => set.token === token);
-  if (own?.state.role === "copy") return own.snapshots.at(-1);
-  if (own?.state.role !== "writer") return undefined;
+  const stored = token === recorded.token ? recorded.set.reached : undefined;
+  // A missing set counts as dissolved only if no other disk has its data.
+  if (own === undefined) return sets.length > 0 ? stored : undefined;
+  if (own.state.role !== "writer") return own.snapshots.at(-1);
+  const { generation } = own.state;
   // A recorded copy continues its rounds while the inventory waits, so its record can be newer than its agent's list.
   const copied = [...sets.filter((set) => set.state.role === "copy"), ...recorded.set.copies].flatMap(({ snapshots }) => snapshots);
-  return latestOf([token === recorded.token ? recorded.set.reached : undefined, ...copied.filter((id) => generationOf(id) === own.state.generation)]);
+  return latestOf([stored, snapshotId(generation, 0), ...copied.filter((id) => generationOf(id) === generation)]);
 }
 
 function promoteFound(state: State, service: Service, old: Writer, found: FoundSet, changes: Partial<SetRecord>): Writer {

@@ -167,7 +167,11 @@ test("I65 rejects that return if the later data was not erased by the restores, 
       world.latest.set("other", 0);
     },
     "the inventory overlooks a set"(world) {
-      const set = { state: { lineage: world.indexes[0].lineage, role: "sealed" }, writes: 0, snapshots: new Map() };
+      const set = {
+        state: { lineage: world.indexes[0].lineage, generation: world.indexes[0].since, role: "sealed" },
+        writes: 0,
+        snapshots: new Map(),
+      };
       Object.defineProperty(world, "volumes", { value: [...world.volumes, { id: "overlooked", agent: world.agents[3], set }] });
     },
   };
@@ -275,6 +279,67 @@ test("21.15 an empty volume on a restored machine needs one acceptance to start,
   };
   t.plan(5);
   t.is(play({ hasEarlyBackup: true, steps }, undefined, check), undefined);
+});
+
+test("21.15 a writer that an inventory has found is held if its machine is restored before its first round", (t) => {
+  const steps = [
+    ["save the machines", 14, 12],
+    ["switch off a copy", 11, 45],
+    ["back up etcd", 8, 0],
+    ["switch off the writer", 6, 1],
+    ["recover", 8, 12],
+    ["restore etcd", 0, 12],
+    ["swap the hosts", 6, 12],
+    ["restore the writer's machine", 7, 12],
+  ];
+  const marks = new Map();
+  t.is(play({ steps }, marks), undefined);
+  t.true(marks.has("a writer that is held as rolled back"));
+});
+
+test("21.15 after a restore of etcd, a writer without its set is held while kept volumes have its data", (t) => {
+  const steps = [
+    ["switch off the writer", 13, 1],
+    ["recover", 5, 1],
+    ["save the machines", 5, 12],
+    ["switch off the writer", 12, 1],
+    ["recover", 7, 12],
+    ["back up etcd", 13, 0],
+    ["restore a copy's machine", 15, 3],
+    ["restore the writer's machine", 2, 3],
+    ["restore etcd", 15, 0],
+  ];
+  const marks = new Map();
+  t.is(play({ steps }, marks), undefined);
+  t.true(marks.has("a writer that is held as rolled back"));
+});
+
+test("I74: the copy of an index without an instance says how its rounds continue", (t) => {
+  const steps = [
+    ["restore etcd", 10, 45],
+    ["apply again", 4, 12],
+    ["remove", 19, 12],
+    ["restore the service", 16, 12],
+    ["follow an advice", 2, 12],
+  ];
+  t.is(play({ hasEarlyBackup: true, hasSecondIndex: true, steps }), undefined);
+});
+
+test("I65 accepts the loss of a switch back if etcd and both machines return to a moment before it", (t) => {
+  const steps = [
+    ["wipe", 12, 3],
+    ["back up etcd", 17, 0],
+    ["save the machines", 5, 12],
+    ["follow an advice", 17, 1],
+    ["switch back", 1, 45],
+    ["follow an advice", 6, 12],
+    ["restore a copy's machine", 18, 1],
+    ["restore the writer's machine", 12, 1],
+    ["restore etcd", 11, 45],
+  ];
+  const marks = new Map();
+  t.is(play({ steps }, marks), undefined);
+  t.true(marks.has("exemption from I65: etcd and every disk with the data were set back"));
 });
 
 test("21.15 a restored writer is held if its copy has fetched a later snapshot while the inventory waited", (t) => {

@@ -195,6 +195,7 @@ function finish({ world, user }: Scene, run: (name: string, act: () => unknown, 
   };
   const adviseToContinue = (round: number): void => {
     if (world.service() === undefined) return applyAgain(world, user);
+    if (world.service().copies?.some(({ copies: [best] }) => best?.problem?.includes("mesarch service scale"))) return user.define();
     const advice = user.advice.filter((text) => !/data (purge|restore kept)/.test(text));
     const harmless = advice.filter((text) => !text.includes("data wipe"));
     user.follow(pick(harmless.length > 0 && round < 6 * world.indexes.length ? harmless : advice, round));

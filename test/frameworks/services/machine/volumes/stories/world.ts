@@ -26,6 +26,8 @@ interface Volume {
 
 interface IndexFacts {
   lineage?: string;
+  /** The generation with which the index has turned to that lineage. */
+  since?: number;
   /** Set by the commands that give the index other data. */
   mayChangeLineage: boolean;
   /** The instances that were launched on data which the user had asked for, in that order. */
@@ -57,7 +59,7 @@ export class World extends CopyCluster {
   readonly #cutSince = new Map<ScriptedAgent, number>();
   /** The lineages that a machine had when it was restored. */
   readonly #restoredLineages = new Set<string | undefined>();
-  /** The lineages that such a restore has removed from a volume, and those that a restored backup of etcd lacked. */
+  /** The lineages of which such a restore has removed a generation from a volume, and those whose choice a restored backup of etcd lacked. */
   readonly #erased = { fromDisk: new Set<string>(), fromEtcd: new Set<string>() };
   #volumes: Volume[] = [];
   #totals: unknown[] = [];
@@ -101,7 +103,7 @@ export class World extends CopyCluster {
         this.now,
         ({ copies, volumes }) => copies.byLineage.get(set.state!.lineage).size > 0 || volumes.releases.has(id.slice(0, -2)),
       );
-    for (const lineage of this.latest.keys()) if (!this.#isRecorded(lineage)) this.#erased.fromEtcd.add(lineage);
+    for (const facts of this.indexes) if (!this.#isRecorded(facts)) this.#erased.fromEtcd.add(facts.lineage);
     for (const [index, facts] of this.indexes.entries()) {
       const record = this.#records.get(index);
       facts.mayChangeLineage ||= record?.set === undefined;
@@ -121,11 +123,11 @@ export class World extends CopyCluster {
       if (!withMemory || tasks() !== savedTasks) this.switchOff(agent);
       const own = this.volumes.filter((volume) => volume.agent === agent);
       const affected = [...this.latest].filter(([, latest]) => this.has(own, latest));
-      const lineages = new Map(own.flatMap(({ set }) => (set.state === undefined ? [] : [[set, set.state.lineage] as const])));
+      const states = new Map(own.flatMap(({ set }) => (set.state === undefined ? [] : [[set, { ...set.state }] as const])));
       restoreDisk();
-      for (const [set, lineage] of lineages) {
+      for (const [set, { lineage, generation }] of states) {
         this.#restoredLineages.add(lineage);
-        if (set.state?.lineage !== lineage) this.#erased.fromDisk.add(lineage);
+        if (set.state?.lineage !== lineage || set.state.generation < generation) this.#erased.fromDisk.add(lineage);
       }
       this.mark(this.off.has(agent) ? "a restored machine" : "a machine restored with its memory");
       // Nothing can notice the loss of writes that no other disk has.
@@ -256,9 +258,9 @@ export class World extends CopyCluster {
     const facts = this.indexes[indexOf(task)]!;
     if (task.env["MARATHON_APP_ID"] !== "/web" || lineage === facts.lineage) return;
     if (this.#wasOvertaken(task, facts)) return this.mark("exemption from I65: a launch from before a wipe starts late");
-    if (!facts.mayChangeLineage && this.#isErased(facts.lineage)) this.mark("exemption from I65: etcd and every disk with the data were set back");
+    if (!facts.mayChangeLineage && this.#isErased(facts)) this.mark("exemption from I65: etcd and every disk with the data were set back");
     else if (!facts.mayChangeLineage) throw new Violation("I65", "an instance starts on other data without a request");
-    facts.lineage = lineage;
+    Object.assign(facts, { lineage, since: generation });
     facts.mayChangeLineage = lineage !== this.#records.get(indexOf(task))?.set?.lineage;
   }
 
@@ -277,14 +279,15 @@ export class World extends CopyCluster {
     facts.servesEmpty = true;
   }
 
-  /** Whether restored machines and a restore of etcd have left no trace of the lineage (21.15). */
-  #isErased(lineage: string = ""): boolean {
-    const hasTrace = this.#isRecorded(lineage) || this.volumes.some(({ set }) => set.state?.lineage === lineage);
+  /** Whether restored machines and a restore of etcd have left no trace that the index had turned to its lineage (21.15). */
+  #isErased(facts: IndexFacts): boolean {
+    const { lineage = "", since = 0 } = facts;
+    const hasTrace = this.#isRecorded(facts) || this.volumes.some(({ set }) => set.state?.lineage === lineage && set.state.generation >= since);
     return this.#erased.fromDisk.has(lineage) && this.#erased.fromEtcd.has(lineage) && !hasTrace;
   }
 
-  #isRecorded(lineage: string = ""): boolean {
-    return this.machine.command(this.now, ({ copies }) => copies.byLineage.get(lineage).size > 0);
+  #isRecorded({ lineage = "", since = 0 }: IndexFacts): boolean {
+    return this.machine.command(this.now, ({ copies }) => [...copies.byLineage.get(lineage)].some(({ set }) => set.generation >= since));
   }
 
   /** Nothing can recall a launch from a host that is out of contact (21.7). The index must still continue with the later data. */
