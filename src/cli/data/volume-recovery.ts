@@ -22,7 +22,7 @@ interface AcceptResponse {
   readonly accepted: readonly number[];
   /** After a restore of etcd, it explains why the index still waits. */
   readonly doubt?: string;
-  /** The acceptance was for silent hosts, and a lost volume needs another one. */
+  /** The acceptance was for silent hosts or a restored machine, and a lost volume needs another one. */
   readonly isHeld?: true;
 }
 
@@ -34,7 +34,8 @@ export function defineAccept(command: Command, io: Io): void {
       withClient(command, io, async (client) => {
         const { accepted, doubt, isHeld } = await acceptData(client, id, index === undefined ? undefined : parseIndex(index), hostIsOff);
         if (doubt !== undefined) client.note(`instance ${index} of ${id} still waits: ${doubt}`);
-        if (isHeld === true) client.note(`instance ${index} of ${id} still gets no traffic; see mesarch service status ${id}`);
+        const held = index === undefined ? "an instance" : `instance ${index}`;
+        if (isHeld === true) client.note(`${held} of ${id} still gets no traffic; see mesarch service status ${id}`);
         const none =
           index === undefined ? `no instance of ${id} is held; to end an import, name its index` : `no instance of ${id} was waiting for that`;
         const message = accepted.length === 0 ? none : `accepted the data of ${id}, instance ${accepted.join(", ")}`;

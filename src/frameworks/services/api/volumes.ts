@@ -48,10 +48,10 @@ export const volumeRoutes: Routes<ApiContext> = {
     const id = await changeable(context, user, name);
     const options = { author: user.principal || undefined, isHostOff: flag(request, "hostIsOff") };
     const accepted = await context.services.accept(id, index === null ? undefined : Number(index), options);
-    if (index === null) return json({ accepted });
+    const named = new Set(index === null ? accepted : [Number(index)]);
     const { copies = [], notices = [] } = context.services.queries.service(id) ?? {};
-    const doubt = copies.find((view) => view.index === Number(index))?.doubt;
-    const isHeld = notices.some(({ code, indexes }) => code === "volume_lost" && indexes.includes(Number(index)));
+    const doubt = index === null ? undefined : copies.find((view) => view.index === Number(index))?.doubt;
+    const isHeld = notices.some(({ code, indexes }) => code === "volume_lost" && indexes.some((each) => named.has(each)));
     return json({ accepted, doubt, isHeld: isHeld || undefined });
   },
 };

@@ -38,7 +38,7 @@ function rollbackNotices(state: State, service: Service): Notice[] {
 
 function ownerNotices(state: State, service: Service): Notice[] {
   const { id } = service.record;
-  // An acceptance would give up later writes, and only the notice about the restored machine says so.
+  // An acceptance would give up later writes, and only the notice about the restored machine warns of that.
   const indexes = indexesAwaitingOwner(service).filter((index) => !awaitsChoice(state, service.volumes.get(index)));
   const { importing, lost } = Object.groupBy(indexes, (index) =>
     isImporting(service, index) ? "importing" : isHeld(service, index) ? "lost" : "other",
@@ -78,7 +78,7 @@ function describeLoss(state: State, loss: VolumeRecord): string {
 function unusableNotices(state: State, service: Service): Notice[] {
   const { id } = service.record;
   const writers = service.volumes.values().filter(isWriter);
-  const refused = writers.filter((writer) => isVerified(state, writer) && writer.set.problem?.code === "outdated");
+  const refused = writers.filter((writer) => isVerified(state, writer) && writer.set.problem?.code === "outdated" && !awaitsChoice(state, writer));
   const empty = refused.filter(({ set }) => [set, ...set.copies].every(({ snapshots }) => snapshots.length === 0));
   const indexes = Array.from(empty, ({ index }) => index);
   if (indexes.length === 0) return [];

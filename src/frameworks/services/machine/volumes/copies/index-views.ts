@@ -148,6 +148,11 @@ export function recoveryAdvice(state: State, service: Service, volume: VolumeRec
 export function rollbackAdvice(state: State, service: Service, writer: Writer): string {
   const { serviceId: id, index, host, set } = writer;
   const sentences = [`instance ${index} is stopped, because ${rollbackOf(writer)}`];
+  if (state.settings.isRestored === true)
+    sentences.push(
+      "If only etcd was restored, and snapshots were switched off after its backup, that volume is complete, and accepting it loses nothing",
+    );
+  if (writer.isImporting === true) sentences.push("An import into that volume was not finished, so its files may be incomplete");
   const [copy] = shownCopies(state, writer).sort(byNewest);
   if (copy !== undefined && copy.snapshots.length > 0) {
     const time = new Date(timeOf(newestOf(copy)!, set, copy)).toISOString();

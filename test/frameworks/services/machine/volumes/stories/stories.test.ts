@@ -266,6 +266,7 @@ test("21.15 an empty volume on a restored machine needs one acceptance to start,
   ];
   const check = (step, world, user) => {
     if (!step.startsWith("restore the writer")) return;
+    t.regex(world.service().notices[0].message, /If only etcd was restored/);
     for (const [expected, ready] of [
       [/without any later writes/, 0],
       [/To serve clients/, 1],
@@ -277,7 +278,7 @@ test("21.15 an empty volume on a restored machine needs one acceptance to start,
       t.is(world.service().counts.ready, ready);
     }
   };
-  t.plan(5);
+  t.plan(6);
   t.is(play({ hasEarlyBackup: true, steps }, undefined, check), undefined);
 });
 
@@ -314,7 +315,7 @@ test("21.15 after a restore of etcd, a writer without its set is held while kept
   t.true(marks.has("a writer that is held as rolled back"));
 });
 
-test("I74: the copy of an index without an instance says how its rounds continue", (t) => {
+test("I74: the copy of an index without an instance explains how its rounds continue", (t) => {
   const steps = [
     ["restore etcd", 10, 45],
     ["apply again", 4, 12],
