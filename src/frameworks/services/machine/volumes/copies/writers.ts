@@ -120,10 +120,14 @@ export function reviewRefusal(state: State, { service, record }: Instance, statu
   }
   if (report.state?.lineage === writer.set.lineage && report.state.generation <= writer.set.generation) repairRefusal(state, writer, report);
   else if (report.state !== undefined) compareWithDisk(state, writer, report.state);
-  else if (writer.set.rolledBackIn !== undefined && report.problem?.code === "outdated") {
-    // The owner has chosen a state from before the volumes got snapshots, so they are converted again.
-    updateSet(state, writer, { from: undefined, address: undefined, snapshots: [] });
-  }
+  else if (report.problem?.code === "outdated") noteMissingSet(state, writer);
+}
+
+/** Volumes that had snapshots and now have no set are in an earlier state. Once the owner has chosen that state, they are converted again. */
+function noteMissingSet(state: State, writer: Writer): void {
+  const { rolledBackIn, from, snapshots } = writer.set;
+  if (rolledBackIn !== undefined) updateSet(state, writer, { from: undefined, address: undefined, snapshots: [] });
+  else if (from !== undefined && snapshots.length > 0) noteRollback(state, writer);
 }
 
 /** In these cases the agent would refuse every launch. */

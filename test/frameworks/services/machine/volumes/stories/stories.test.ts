@@ -343,6 +343,23 @@ test("I65 accepts the loss of a switch back if etcd and both machines return to 
   t.true(marks.has("exemption from I65: etcd and every disk with the data were set back"));
 });
 
+test("21.15 a switch back to a volume that a restored machine has lost is held, with advice", (t) => {
+  const steps = [
+    ["switch off the writer", 12, 12],
+    ["switch off a copy", 4, 0],
+    ["restore etcd", 16, 15],
+    ["follow an advice", 4, 45],
+    ["save the machines", 5, 12],
+    ["apply again", 18, 12],
+    ["restore a copy's machine", 19, 45],
+    ["follow an advice", 0, 12],
+    ["switch back", 15, 3],
+  ];
+  const marks = new Map();
+  t.is(play({ hasEarlyBackup: true, hasSecondIndex: true, steps }, marks), undefined);
+  t.true(marks.has("a writer that is held as rolled back"));
+});
+
 test("21.15 a restored writer is held if its copy has fetched a later snapshot while the inventory waited", (t) => {
   const steps = [
     ["back up etcd", 5, 0],
