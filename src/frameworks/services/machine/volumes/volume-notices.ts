@@ -78,7 +78,9 @@ function describeLoss(state: State, loss: VolumeRecord): string {
 function unusableNotices(state: State, service: Service): Notice[] {
   const { id } = service.record;
   const writers = service.volumes.values().filter(isWriter);
-  const refused = writers.filter((writer) => isVerified(state, writer) && writer.set.problem?.code === "outdated" && !awaitsChoice(state, writer));
+  const refused = writers.filter(
+    (writer): boolean => isVerified(state, writer) && writer.set.problem?.code === "outdated" && !awaitsChoice(state, writer),
+  );
   const empty = refused.filter(({ set }) => [set, ...set.copies].every(({ snapshots }) => snapshots.length === 0));
   const indexes = Array.from(empty, ({ index }) => index);
   if (indexes.length === 0) return [];
