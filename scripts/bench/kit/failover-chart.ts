@@ -6,7 +6,7 @@ export interface Report extends Readonly<Record<string, unknown>> {
   readonly machine: Machine;
 }
 
-/** The first two nearly coincide, so the second is dashed. Each colour has a contrast of at least 3:1 on both backgrounds. */
+/** Curves can coincide, so one is dashed. Each colour has a contrast of at least 3:1 on both backgrounds. */
 const SERIES = [
   { key: "crash_reported_ms", label: "a task's crash is reported", color: "#2f7de1", dashes: "none" },
   { key: "kill_done_ms", label: "a kill is done", color: "#159a78", dashes: "4 5" },
