@@ -57,7 +57,7 @@ export function reviewRollback(state: State, service: Service, writer: Writer): 
 export function acceptRollback(state: State, writer: Writer): void {
   const generation = numberAfter(state, writer.set.generation);
   const cleared = { isRolledBack: undefined, reached: undefined, fetchedSerial: undefined, problem: undefined };
-  updateSet(state, writer, { ...cleared, generation, from: "latest" });
+  updateSet(state, writer, { ...cleared, generation, acceptedIn: generation, from: "latest" });
 }
 
 export function rollbackOf({ host }: VolumeRecord): string {

@@ -53,6 +53,8 @@ export interface SetRecord extends Reported {
   readonly isRolledBack?: true | undefined;
   /** The last generation in which that has happened to this lineage. */
   readonly rolledBackIn?: number | undefined;
+  /** The generation that began when the owner accepted the earlier state. The acceptance covers no other generation. */
+  readonly acceptedIn?: number | undefined;
   /** For a kept volume: the generation that has replaced it. */
   readonly replacedBy?: number | undefined;
   readonly isSealed?: true | undefined;

@@ -125,9 +125,10 @@ export function reviewRefusal(state: State, { service, record }: Instance, statu
 
 /** Volumes that had snapshots and now have no set are in an earlier state. Once the owner has chosen that state, they are converted again. */
 function noteMissingSet(state: State, writer: Writer): void {
-  const { rolledBackIn, from, snapshots } = writer.set;
-  if (rolledBackIn !== undefined) updateSet(state, writer, { from: undefined, address: undefined, snapshots: [] });
-  else if (from !== undefined && snapshots.length > 0) noteRollback(state, writer);
+  const { generation, acceptedIn, rolledBackIn, from, snapshots } = writer.set;
+  const hadSet = snapshots.length > 0 || rolledBackIn !== undefined;
+  if (acceptedIn === generation) updateSet(state, writer, { from: undefined, address: undefined, snapshots: [] });
+  else if (from !== undefined && hadSet) noteRollback(state, writer);
 }
 
 /** In these cases the agent would refuse every launch. */

@@ -1,6 +1,6 @@
 /** Hosts that return to an earlier state, such as a snapshot of their machine. */
 import test from "ava";
-import { accept } from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
+import { accept, switchVolumes } from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
 import { serviceProblems } from "../../../../../../src/frameworks/services/problems.ts";
 import { CopyCluster, MINUTE, SECOND } from "./copy-cluster.ts";
 
@@ -116,6 +116,23 @@ test("21.15 such a writer is also held if no copy has its generation, and etcd i
   cluster.setReachable(writerHost, true);
   reboot(cluster, copyHost, () => (restoreCopy(), cluster.backUp()()));
   t.deepEqual([cluster.dataOf(), cluster.view().isRolledBack], [undefined, true]);
+});
+
+test("21.15 an acceptance does not cover a later restore that takes the set of the same volume", (t) => {
+  const { cluster, writerHost, restoreWriter } = saved();
+  reboot(cluster, writerHost, restoreWriter);
+  cluster.act(accept, 0);
+  const set = cluster.setOf(cluster.tasksWith("write")[0]);
+  reboot(cluster, writerHost, () => {
+    cluster.recover({ isHostOff: true });
+    cluster.run(15 * SECOND);
+  });
+  reboot(cluster, writerHost, () => Object.assign(set, { state: undefined, writes: 1, snapshots: new Map() }));
+  const [kept] = cluster.command((state) => [...state.volumes.removals.values()]);
+  cluster.act(switchVolumes, kept.record.version);
+  t.deepEqual([cluster.dataOf(), cluster.view().isRolledBack], [undefined, true]);
+  cluster.act(accept, 0);
+  t.deepEqual([cluster.view().host, cluster.service().counts.ready], [writerHost.id, 1]);
 });
 
 test("21.15 a power cut holds nothing, and a restored copy catches up", (t) => {
