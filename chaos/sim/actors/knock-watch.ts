@@ -38,6 +38,8 @@ export function watchingKnocks(open: AgentSessions["open"], now: () => number, c
   const onGreeting = (stream: WatchedStream, incarnation: string | undefined): void => {
     stream.isSpare = streams.values().some((other) => other.incarnation === incarnation);
     stream.incarnation = incarnation;
+    // A knock can overtake the greeting, without which no session can open.
+    stream.passedIn?.clear();
   };
 
   return (sink, caller) => {
