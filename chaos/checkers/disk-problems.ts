@@ -1,10 +1,10 @@
 /** I85: the list of problems names an agent or an etcd member whose disk has failed, and only for as long as that lasts. */
+import { REAL_DISK_FAULT } from "../history/disk-faults.ts";
 import type { Evidence } from "./evidence.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 
 export const LISTED_WITHIN_MS = 30_000;
 const UNLISTED_WITHIN_MS = 15_000;
-const DISK_FAULT = /^(hang|fail|read-only)-(agent|etcd|etcd-leader)-disk$/;
 const OTHER_WRITE_FAULTS = new Set(["read-only-journal", "lose-agent-power"]);
 
 /** Tested: disks of real processes that had failed for longer than the bound. */
@@ -12,7 +12,7 @@ export function diskProblems(evidence: Evidence): readonly Verdict[] {
   const tally = new Tally("I85");
   const lists = evidence.of("failedParts");
   for (const { name, target, from, to, event } of evidence.faults.all) {
-    if (!DISK_FAULT.test(name) || Math.min(to, evidence.horizon) - from < LISTED_WITHIN_MS) continue;
+    if (!REAL_DISK_FAULT.test(name) || Math.min(to, evidence.horizon) - from < LISTED_WITHIN_MS) continue;
     tally.tested();
     const part = target.replace("host/", "agent/");
     const isListedAt = (time: number): boolean => lists.findLast(({ t }) => t <= time)?.value.parts.includes(part) === true;
@@ -32,7 +32,7 @@ export function diskProblems(evidence: Evidence): readonly Verdict[] {
 /** A slow or full disk is no failure. A new leader may list a host again shortly after the repair. */
 function hadDiskFault({ faults }: Evidence, part: string, time: number): boolean {
   return faults.all.some(({ name, target, from, to }) => {
-    const isOfDisk = DISK_FAULT.test(name) || OTHER_WRITE_FAULTS.has(name);
+    const isOfDisk = REAL_DISK_FAULT.test(name) || OTHER_WRITE_FAULTS.has(name);
     return isOfDisk && target.replace("host/", "agent/") === part && from <= time && time <= to + UNLISTED_WITHIN_MS;
   });
 }

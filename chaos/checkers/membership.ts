@@ -1,6 +1,6 @@
 /** I22 and I23: how agents leave, and that coming back does no harm. */
 import type { TaskStateName } from "../../src/sdk/index.ts";
-import { isDiskFault } from "../history/disk-faults.ts";
+import { isDiskFault, REAL_DISK_FAULT } from "../history/disk-faults.ts";
 import { Contacts } from "./contacts.ts";
 import { mayBeDown } from "./drains.ts";
 import type { Evidence } from "./evidence.ts";
@@ -60,7 +60,8 @@ function leaving(evidence: Evidence, policy: Policy): Verdict {
 
 /** The responses of an agent that cannot write to its work directory do not count (5.9). Infinity if it could at that time. */
 function diskFailedSince(evidence: Evidence, agent: string, time: number): number {
-  const faults = evidence.faults.all.filter((fault) => isDiskFault(fault) && fault.target === `agent/${evidence.hostOf(agent)}`);
+  const targets = [`agent/${evidence.hostOf(agent)}`, `host/${evidence.hostOf(agent)}`];
+  const faults = evidence.faults.all.filter((fault) => (isDiskFault(fault) || REAL_DISK_FAULT.test(fault.name)) && targets.includes(fault.target));
   const failed = new Periods(faults.map(({ from, to }) => [from, to + DISK_CHECK_MS]));
   return failed.all.find(([from, to]) => from <= time && time < to)?.[0] ?? Infinity;
 }

@@ -1,4 +1,4 @@
-/** The names of the simulated faults of disks, which plans draw and checkers read. */
+/** The names of the faults of disks, which plans draw and checkers read. */
 
 /** These strike one host. `stallDisks` strikes all of them, as shared storage does. */
 export const hostDiskFaultNames = ["hangDisk", "failDisk", "readOnlyDisk"] as const;
@@ -8,6 +8,9 @@ export const secondDiskFaultNames = ["hangSecondDisk", "readOnlySecondDisk"] as 
 export type DiskFaultName = (typeof diskFaultNames)[number] | (typeof secondDiskFaultNames)[number];
 
 export const ARCHIVE = "/archive";
+
+/** The faults of runs with real processes. The other names here belong to the simulation. */
+export const REAL_DISK_FAULT: RegExp = /^(hang|fail|read-only)-(agent|etcd|etcd-leader)-disk$/;
 
 /** Whether it strikes the disk of a work directory. */
 export function isDiskFault({ name }: { readonly name: string }): boolean {

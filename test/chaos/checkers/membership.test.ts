@@ -108,6 +108,19 @@ test("I22: an update shows that its agent was heard", (t) => {
   rejected(t, story, "I22", /s1 is unreachable/, silent);
 });
 
+for (const [name, kind] of Object.entries({ hangDisk: "agent", "hang-agent-disk": "agent", "fail-agent-disk": "host" })) {
+  test(`I22: during ${name}, a responding agent may become unreachable, but only after a whole window`, (t) => {
+    const story = (agent, ms) => {
+      const failed = calm().after(80_000).fault(name, `${kind}/h-${agent}`);
+      if (name !== "hangDisk") failed.observe("failedParts", "operator/m1", { parts: [`agent/h-${agent}`] });
+      return failed.after(ms).running("t1").after(10_000).agent("s1", "unreachable");
+    };
+    accepted(t, story("s1", 70_000), "I22", silent);
+    rejected(t, story("s1", 50_000), "I22", /could hear it/, silent);
+    rejected(t, story("s2", 70_000), "I22", /could hear it/, silent);
+  });
+}
+
 test("I22: windows are what the masters were set to", (t) => {
   accepted(t, calm().after(10_000).cutOff("s1"), "I22", { policy: { unreachableAfterMs: 10_000 } });
 });
