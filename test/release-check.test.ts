@@ -109,3 +109,13 @@ test("the soak lets one later failover for each master delay compaction, and no 
   t.is(deadline(11, 15, 19), toMs(12));
   t.is(deadline(-4, 4, 8, 12, 16), toMs(19));
 });
+
+test("no program that needs its libraries is also unpacked without them, which would hide it on the check's PATH", (t) => {
+  const script = readFileSync(join(root, "scripts/install/test-tools.sh"), "utf8");
+  const withLibraries = [...script.matchAll(/ ([\w-]+):(?:usr\/)?s?bin\//g)].map(([, name]) => name);
+  t.true(withLibraries.includes("btrfs-progs"));
+  t.deepEqual(
+    withLibraries.filter((name) => new RegExp(`[ "]${name}[ "]`).test(script)),
+    [],
+  );
+});

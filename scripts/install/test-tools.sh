@@ -6,7 +6,7 @@ set -u
 cd "$(dirname "$0")/../.." || exit
 
 install_programs() {
-  containers="busybox-static btrfs-progs containerd runc docker-registry"
+  containers="busybox-static containerd runc docker-registry"
   networks="containernetworking-plugins iptables libip4tc2 libip6tc2 libxtables12 libmnl0 libnetfilter-conntrack3 libnfnetlink0 libnftnl11 nftables libnftables1 libjansson4 libedit2 libbsd0 libmd0"
   shells="zsh zsh-common fish fish-common libpcre2-32-0"
   libraries="musl musl-dev"
