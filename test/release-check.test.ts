@@ -39,6 +39,10 @@ test("the paths of all steps exist, and each suite of scripts/interop is in one 
   t.deepEqual(suites.map((suite) => `test/interop/${suite}.interop.ts`).sort(), globSync("test/interop/*.interop.ts", { cwd: root }).sort());
 });
 
+test("no step of scripts/interop accepts a skipped test", (t) => {
+  for (const command of commandsOf("1.0.0", "--only", "interop")) t.regex(command, / --allowed-skips \.ci\/allowed-skips$/);
+});
+
 test("a failed step fails the check, and the remaining steps still run", (t) => {
   const lines = [];
   const print = (line) => lines.push(line);

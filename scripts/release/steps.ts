@@ -62,7 +62,8 @@ export function otherSteps(bugs: string | undefined): Step[] {
   const filter = bugs === undefined ? [] : ["--only", bugs];
   const interop = (name: string, suites: string, ...paths: readonly string[]): Step => ({
     name: `interop-${name}`,
-    command: ["scripts/interop", ...suites.split(" ")],
+    // A test whose program is missing is skipped, which must not be recorded as a pass.
+    command: ["scripts/interop", ...suites.split(" "), ...ALLOWED_SKIPS],
     paths: [...paths, ...suites.split(" ").map((suite) => `test/interop/${suite}*`)],
   });
   return [
@@ -85,11 +86,7 @@ export function otherSteps(bugs: string | undefined): Step[] {
     interop("systems", "cassandra django django-image grpc hadoop patroni rails storm wildfly", "examples"),
     interop("compose", "compose docker-compose podman", "src/cli/compose", "src/agent/containers/oci"),
     interop("disks", "copies disks failed-disks", "src/agent/copies", "src/agent/health", "src/agent/space", "src/agent/volumes"),
-    {
-      ...interop("roll", "roll", "proto", "src/api/master", "src/core/agent", "src/core/master/agents"),
-      // Without EARLIER_RELEASE its only test is skipped, which must not be recorded as a pass.
-      command: ["scripts/interop", "roll", ...ALLOWED_SKIPS],
-    },
+    interop("roll", "roll", "proto", "src/api/master", "src/core/agent", "src/core/master/agents"),
     interop("telemetry", "collector traces", "src/telemetry", "examples/monitoring"),
     ...["3.5", "3.6"].map((version): Step => ({ name: `etcd-${version}`, command: ["scripts/test", "--etcd", version], paths: ["src/master/etcd"] })),
     ...HAPROXY_SUITES.map((suite): Step => ({
