@@ -9,7 +9,6 @@
  *     | etcd had no quorum to begin with  | none                 |
  */
 import type { OperatorClient } from "../sdk/operator/operator.ts";
-import { confirm } from "./confirm.ts";
 import type { Io } from "./io.ts";
 
 export interface Redundancy {
@@ -44,9 +43,7 @@ export async function readRedundancy(operator: OperatorClient, signal?: AbortSig
   return { masters: status?.masters ?? 0, members: members.length, healthyMembers: members.filter(({ healthy }) => healthy).length };
 }
 
-/** Prints the warning, if there is one. On a terminal it then rejects unless the user agrees, or has done so with `--yes`. */
-export async function confirmLoss(io: Io, warning: string | undefined, isConfirmed: boolean): Promise<void> {
-  if (warning === undefined) return;
-  io.stderr.write(`warning: ${warning}\n`);
-  if (!isConfirmed) await confirm(io, "Continue?");
+/** It never asks, because scripts that were written without `--yes` also run on terminals. */
+export function printWarning(io: Io, warning: string | undefined): void {
+  if (warning !== undefined) io.stderr.write(`warning: ${warning}\n`);
 }

@@ -1,5 +1,5 @@
 import test from "ava";
-import { confirmLoss, lossWarning } from "../../src/cli/spare-masters.ts";
+import { lossWarning } from "../../src/cli/spare-masters.ts";
 
 const HOST = { masters: 1, members: 1 };
 const MASTER = { masters: 1, members: 0 };
@@ -23,17 +23,3 @@ for (const [title, [masters, healthyMembers, members], loss, expected] of [
     else t.regex(warning, expected);
   });
 }
-
-async function shown({ isTTY, answer = "", yes = false }) {
-  let text = "";
-  const io = { stdin: { isTTY, read: () => [Buffer.from(answer)] }, stderr: { isTTY, write: (more) => (text += more) } };
-  await confirmLoss(io, "risky", yes);
-  return text;
-}
-
-test("the warning is always printed, and only a terminal without --yes is asked", async (t) => {
-  t.is(await shown({ isTTY: false }), "warning: risky\n");
-  t.is(await shown({ isTTY: true, yes: true }), "warning: risky\n");
-  t.is(await shown({ isTTY: true, answer: "y\n" }), "warning: risky\nContinue? [y/N] ");
-  await t.throwsAsync(shown({ isTTY: true, answer: "\n" }), { message: /not confirmed/ });
-});

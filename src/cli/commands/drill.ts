@@ -25,7 +25,7 @@ import { mastersCache } from "../user-cache.ts";
 import { frameworkCredentials } from "../security/framework-identity.ts";
 import { userIdentity } from "../security/user-identity.ts";
 import { addOptions, compileOptions } from "../options.ts";
-import { confirmLoss } from "../spare-masters.ts";
+import { printWarning } from "../spare-masters.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 
 const group = "Drill";
@@ -54,7 +54,7 @@ const runSources = { env: Object.keys(answerOptions) };
 export const define: Define = (command, io) => {
   const run = command.command("run").description("inject a fault, measure the recovery, check every task, and save a report");
   addCommandFlags(addOptions(run, runOptions, runSources))
-    .option("-y, --yes", "do not ask before taking the last standby master or etcd's quorum; only a terminal is asked")
+    .option("-y, --yes", "has no effect: this command asks no question")
     .addHelpText("after", RUN_HELP)
     .action(() => runOnce(run, io));
   defineReport(command, io);
@@ -101,7 +101,7 @@ async function runOnce(command: Command, io: Io): Promise<void> {
   const asked = { ...masters, credentials, kind, rounds, canaries, role, agent, objectiveMs, timeoutMs: config.timeout };
   const prepare = async (): Promise<CustomFault | undefined> => {
     const custom = kind === "custom" ? await customFaultOf(command, config, operator, io) : undefined;
-    await confirmLoss(io, await drillWarning(operator, kind, custom?.agentIds ?? []), command.opts()["yes"] === true);
+    printWarning(io, await drillWarning(operator, kind, custom?.agentIds ?? []));
     return custom;
   };
   let report: DrillReport;

@@ -13,7 +13,7 @@ import type { HostDaemon } from "../host/layout.ts";
 import type { Io } from "../io.ts";
 import { addOptions, compileOptions } from "../options.ts";
 import { type Kind, renderList } from "../output/render.ts";
-import { confirmLoss } from "../spare-masters.ts";
+import { printWarning } from "../spare-masters.ts";
 
 const sources = { env: ["root", "output"] };
 const statusOptions = { ...rootOptions, output: answerOptions.output };
@@ -43,12 +43,11 @@ export const define: Define = (command, io) => {
   );
   const stopping = command.command("stop [daemons...]").description("stop this host's daemons; tasks and HAProxy keep running");
   stopping.option("--disable", "also keep systemd from starting them at boot, until the next mesarch host start, and stop the ingress's HAProxy");
-  stopping.option("-y, --yes", "do not ask before taking the last standby master or etcd's quorum; only a terminal is asked");
+  stopping.option("-y, --yes", "has no effect: this command asks no question");
   defineControl(stopping, io, async (host, daemons) => {
-    const { disable = false, yes = false } = stopping.opts<{ disable?: boolean; yes?: boolean }>();
     const { stopWarning } = await import("../host/stop-warning.ts");
-    await confirmLoss(io, await stopWarning(host, daemons), yes);
-    await stop(host, daemons, disable);
+    printWarning(io, await stopWarning(host, daemons));
+    await stop(host, daemons, stopping.opts()["disable"] === true);
   });
   defineControl(command.command("restart [daemons...]").description("restart this host's daemons, one at a time"), io, async (host, daemons) => {
     for (const daemon of daemons) await stop(host, [daemon], false).then(() => start(host, [daemon]));

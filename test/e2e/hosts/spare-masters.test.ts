@@ -52,12 +52,13 @@ step("a host that has returned to an earlier state is told to join again, which 
   t.regex(await host.sh("mesarch host start etcd 2>&1"), /etcd is running/);
 });
 
-step("host stop warns only when no spare is left, asks on a terminal, and lets a script go on", async (t) => {
+step("host stop warns only when no spare is left, and does not ask on a terminal", async (t) => {
   t.is(await h3.sh("mesarch host stop 2>&1"), "master is stopped\netcd is stopped");
-  const declined = await h2.run("echo n | script -qec 'mesarch host stop' /var/tmp/terminal");
-  t.regex(declined.out, /takes etcd's quorum: it leaves 1 of 3 members[^]*Continue\?[^]*nothing was changed/);
-  t.is(declined.code, 4);
-  t.regex(await h2.sh("mesarch host stop master 2>&1"), /^warning: stopping master on h2 takes the last standby.*\nmaster is stopped$/);
+  const onTerminal = await h2.sh("echo n | script -qec 'mesarch host stop' /var/tmp/terminal");
+  t.regex(onTerminal, /takes etcd's quorum: it leaves 1 of 3 members.*\s+master is stopped\s+etcd is stopped/);
+  await h2.sh("mesarch host start");
+  await eventually("the standby", async () => (await output(h1, "status")).status?.masters === 2);
+  t.regex(await h2.sh("mesarch host stop master --yes 2>&1"), /^warning: stopping master on h2 takes the last standby.*\nmaster is stopped$/);
 });
 
 step("after a removal the list of problems says that none is spare, also on a master that was stopped meanwhile", async (t) => {
