@@ -1,4 +1,5 @@
 /** What a drill found, as it is kept and shown: the names here are those of `-o json`, and stay. */
+import type { ServiceReport, Timeline, UrlReport } from "./drill-application.ts";
 
 export const drillKinds = ["handover", "crash", "hang", "agent-restart", "custom"] as const;
 export type DrillKind = (typeof drillKinds)[number];
@@ -51,11 +52,17 @@ export interface RoundReport {
   readonly frameworks?: readonly FrameworkReport[];
   /** Absent in the reports of releases up to 0.6.0. */
   readonly unplanned_failovers?: readonly UnplannedFailover[];
+  /** This and the next two are absent in the reports of releases up to 0.7.0. */
+  readonly effect_seen?: boolean;
+  /** Absent also if the services were not compared. */
+  readonly services?: readonly ServiceReport[];
+  /** Absent also without `--check`. */
+  readonly check?: "passed" | "failed";
   /** What went wrong, one line each. */
   readonly findings: readonly string[];
 }
 
-/** held: every round within the objective, no task harmed. missed: a round took longer. failed: a task harmed, a framework absent, or no end. */
+/** held: everything works again, within the objectives. missed: it took longer. failed: something was harmed, or did not recover. */
 export const verdicts = ["held", "missed", "failed"] as const;
 export type Verdict = (typeof verdicts)[number];
 
@@ -71,12 +78,26 @@ export interface DrillReport {
   /** As asked for. */
   readonly rounds: number;
   readonly objective_ms: number;
+  /** The objective for each URL's longest outage. */
+  readonly max_outage_ms?: number;
   readonly verdict: Verdict;
+  /** False if the fault had no visible effect in some round. Show that beside the verdict. Absent up to 0.7.0, and if no round ended. */
+  readonly effect_seen?: boolean;
   readonly failover_ms: { readonly p50: number | null; readonly p99: number | null; readonly max: number | null };
   /** `running_before`: of the first round; the rest: of all rounds together. */
   readonly tasks: TaskCounts;
   /** The worst round of each framework, the worst first. Absent as in a round. */
   readonly frameworks?: readonly FrameworkReport[];
+  /** The worst round of each affected service, the worst first. Absent as in a round. */
+  readonly services?: readonly ServiceReport[];
+  /** Why the services were not compared. */
+  readonly services_skipped?: string;
+  /** Absent if the drill sent no requests. */
+  readonly urls?: readonly UrlReport[];
+  /** The result of `--check`, which runs after each round. */
+  readonly check?: "passed" | "failed";
+  /** Absent in the reports of releases up to 0.7.0. */
+  readonly timeline?: Timeline;
   /** The median of each phase. */
   readonly phases_ms: Phases;
   readonly findings: readonly string[];
@@ -86,20 +107,25 @@ export interface DrillReport {
   readonly abridged?: true;
 }
 
-export type DrillFacts = Pick<DrillReport, "kind" | "id" | "name" | "started_at" | "cluster" | "version" | "canaries" | "rounds" | "objective_ms">;
+export type DrillFacts = Pick<DrillReport, "kind" | "id" | "name" | "started_at" | "cluster" | "version" | "canaries" | "rounds" | "objective_ms"> &
+  Pick<DrillReport, "max_outage_ms" | "services_skipped" | "urls" | "timeline">;
 
 /** `failure`: why not every round came to its end. */
 export function drillReport(facts: DrillFacts, results: readonly RoundReport[], failure?: string): DrillReport {
   const times = results.map(({ failover_ms }) => failover_ms);
   const harm = sum(results.map(({ tasks }) => tasks.lost + tasks.killed + tasks.restarted + tasks.duplicated));
   const isFrameworkAbsent = results.some(({ frameworks = [] }) => frameworks.some(({ outcome }) => outcome === "absent"));
-  const late = times.some((ms) => ms > facts.objective_ms);
-  const { kind, id, ...rest } = facts;
+  const { kind, id, urls, timeline, ...rest } = facts;
+  const services = worstOfEach(results.flatMap((round) => round.services ?? []), serviceRank);
+  const check = results.some((round) => round.check === "failed") ? "failed" : results[0]?.check;
+  const isApplicationBroken = services.some(({ outcome }) => outcome === "degraded") || urls?.some(({ recovered }) => !recovered) || check === "failed";
+  const late = times.some((ms) => ms > facts.objective_ms) || urls?.some((url) => url.longest_outage_ms > (facts.max_outage_ms ?? Infinity));
   return {
     kind,
     id,
     ...rest,
-    verdict: harm > 0 || isFrameworkAbsent || failure !== undefined ? "failed" : late ? "missed" : "held",
+    verdict: harm > 0 || isFrameworkAbsent || isApplicationBroken || failure !== undefined ? "failed" : late ? "missed" : "held",
+    ...(results.some(({ effect_seen }) => effect_seen !== undefined) && { effect_seen: results.every(({ effect_seen }) => effect_seen) }),
     failover_ms: { p50: percentile(times, 0.5), p99: percentile(times, 0.99), max: percentile(times, 1) },
     tasks: {
       running_before: results[0]?.tasks.running_before ?? 0,
@@ -109,7 +135,13 @@ export function drillReport(facts: DrillFacts, results: readonly RoundReport[], 
       duplicated: sum(results.map(({ tasks }) => tasks.duplicated)),
       ...(kind === "custom" && { ended_with_host: sum(results.map(({ tasks }) => tasks.ended_with_host ?? 0)) }),
     },
-    ...(results.some(({ frameworks }) => frameworks !== undefined) && { frameworks: worstRounds(results) }),
+    ...(results.some(({ frameworks }) => frameworks !== undefined) && {
+      frameworks: worstOfEach(results.flatMap(({ frameworks = [] }) => frameworks), frameworkRank),
+    }),
+    ...(results.some((round) => round.services !== undefined) && { services }),
+    ...(urls && { urls }),
+    ...(check && { check }),
+    ...(timeline && { timeline }),
     phases_ms: medians(results.map(({ phases_ms }) => phases_ms)),
     findings: [
       ...results.flatMap(({ round, findings }) => findings.map((finding) => `round ${round}: ${finding}`)),
@@ -125,10 +157,17 @@ export function percentile(values: readonly number[], share: number): number | n
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? null;
 }
 
-function worstRounds(results: readonly RoundReport[]): FrameworkReport[] {
-  const rank = ({ outcome, after_ms }: FrameworkReport): number =>
-    outcome === "absent" ? Number.MAX_VALUE : outcome === "subscribed" ? (after_ms ?? 0) : Number.MAX_SAFE_INTEGER;
-  const all = results.flatMap(({ frameworks = [] }) => frameworks).sort((a, b) => rank(b) - rank(a));
+function frameworkRank({ outcome, after_ms }: FrameworkReport): number {
+  return outcome === "absent" ? Number.MAX_VALUE : outcome === "subscribed" ? (after_ms ?? 0) : Number.MAX_SAFE_INTEGER;
+}
+
+function serviceRank({ outcome, down_ms }: ServiceReport): number {
+  return outcome === "degraded" ? Number.MAX_VALUE : down_ms;
+}
+
+/** Returns the entry with the highest rank for each id, the highest first. */
+function worstOfEach<T extends { readonly id: string }>(entries: readonly T[], rank: (entry: T) => number): T[] {
+  const all = entries.toSorted((a, b) => rank(b) - rank(a));
   return Array.from(Map.groupBy(all, ({ id }) => id).values(), ([worst]) => worst!);
 }
 

@@ -1,4 +1,5 @@
 /** The form in which the cluster stores the report of a drill: JSON of a bounded size. */
+import { longestIntervals, type UrlReport } from "./drill-application.ts";
 import { type DrillReport, verdicts } from "./drill-report.ts";
 import { utf8Length } from "./ids.ts";
 
@@ -15,15 +16,24 @@ export function encodeReport(report: DrillReport): string {
 }
 
 function abridge(report: DrillReport, length: number): DrillReport {
-  const { frameworks, findings, results } = report;
+  const { frameworks, services, urls, timeline, findings, results } = report;
   return {
     ...report,
     abridged: true,
     ...(frameworks && { frameworks: frameworks.slice(0, length) }),
+    ...(services && { services: services.slice(0, length) }),
+    ...(urls && { urls: abridgeUrls(urls, length) }),
+    ...(timeline && { timeline: { ...timeline, faults: timeline.faults.slice(0, length), leaders: timeline.leaders.slice(0, 2 * length) } }),
     // If a drill has ended early, its last finding is the reason.
     findings: findings.slice(Math.max(0, findings.length - length)).map((finding) => finding.slice(0, MAX_FINDING_LENGTH)),
-    results: results.slice(0, length).map(({ frameworks: _, ...round }) => ({ ...round, findings: [] })),
+    results: results.slice(0, length).map(({ frameworks: _, services: __, ...round }) => ({ ...round, findings: [] })),
   };
+}
+
+/** Keeps the worst URLs, and the longest outages of each. */
+function abridgeUrls(urls: readonly UrlReport[], length: number): UrlReport[] {
+  const worstFirst = urls.toSorted((a, b) => Number(a.recovered) - Number(b.recovered) || b.longest_outage_ms - a.longest_outage_ms);
+  return worstFirst.slice(0, length).map((url) => ({ ...url, outages: longestIntervals(url.outages, length) }));
 }
 
 /** Returns undefined unless the command line and the UI can show it. The fields and kinds of later releases are accepted. */
@@ -41,6 +51,7 @@ type Check = (value: unknown) => boolean;
 const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null;
 const isString = (value: unknown): value is string => typeof value === "string";
 const isNumber: Check = Number.isFinite;
+const isBoolean: Check = (value) => typeof value === "boolean";
 const isTime: Check = (value) => value === null || isNumber(value);
 const isPhases: Check = (value) => isObject(value) && Object.values(value).every(isNumber);
 
@@ -65,6 +76,27 @@ const isCounts = objectWith({
   ended_with_host: optional(isNumber),
 });
 
+const interval = { from_ms: isNumber, to_ms: isNumber };
+
+const isTimeline = objectWith({
+  end_ms: isNumber,
+  faults: listOf(objectWith({ round: isNumber, fault_ms: isNumber, repair_ms: optional(isNumber), recovered_ms: optional(isNumber) })),
+  leaders: listOf(objectWith({ ...interval, master: isString })),
+});
+
+const isUrl = objectWith({
+  url: isString,
+  address: optional(isString),
+  sent: isNumber,
+  failed: isNumber,
+  longest_outage_ms: isNumber,
+  recovered: isBoolean,
+  outages: listOf(objectWith({ ...interval, failed: isNumber, reason: isString })),
+  unmeasured_ms: isNumber,
+});
+
+const isService = objectWith({ id: isString, outcome: isString, ready_before: isNumber, ready_after: isNumber, down_ms: isNumber });
+
 const isReport = objectWith({
   id: (value) => isString(value) && /^[\w-]{1,64}$/.test(value),
   kind: isString,
@@ -77,6 +109,13 @@ const isReport = objectWith({
   failover_ms: objectWith({ p50: isTime, p99: isTime, max: isTime }),
   tasks: isCounts,
   frameworks: optional(listOf(objectWith({ id: isString, name: isString, outcome: isString, after_ms: isTime }))),
+  effect_seen: optional(isBoolean),
+  services: optional(listOf(isService)),
+  services_skipped: optional(isString),
+  urls: optional(listOf(isUrl)),
+  max_outage_ms: optional(isNumber),
+  check: optional(isString),
+  timeline: optional(isTimeline),
   phases_ms: isPhases,
   findings: listOf(isString),
   results: listOf(

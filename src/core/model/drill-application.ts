@@ -1,0 +1,71 @@
+/**
+ * The parts of a drill's report that concern the application, and its timeline. The names are those of `-o json`.
+ * Each point in time is in milliseconds since the report's `started_at`.
+ */
+
+/** A report that is stored in the cluster may be abridged further. */
+export const reportLimits = Object.freeze({ urls: 50, intervals: 100 });
+
+export interface Interval {
+  readonly from_ms: number;
+  readonly to_ms: number;
+}
+
+export interface Timeline {
+  /** The time at which the last round ended. */
+  readonly end_ms: number;
+  /** One for each round, the earliest first. */
+  readonly faults: readonly FaultTimes[];
+  /** The leaderships, the earliest first. No master led in the gaps between them. */
+  readonly leaders: readonly (Interval & { readonly master: string })[];
+}
+
+export interface FaultTimes {
+  readonly round: number;
+  /** The drill requested the fault, started `--fault`, or asked the operator to cause it. */
+  readonly fault_ms: number;
+  /** The drill started `--repair`, or the operator pressed Enter. Absent if the fault ends by itself. */
+  readonly repair_ms?: number;
+  /** The masters, agents and etcd were complete again. Absent if that did not happen. */
+  readonly recovered_ms?: number;
+}
+
+/** It lasts from the first of consecutive failed requests until the next successful one was sent. */
+export interface Outage extends Interval {
+  readonly failed: number;
+  /** Why the first request failed, such as "status 503" or "ECONNREFUSED". */
+  readonly reason: string;
+}
+
+export interface UrlReport {
+  /** It has no user, password or query. */
+  readonly url: string;
+  /** The address of the server or ingress. A URL has one entry for each. Absent if the requests went through a proxy. */
+  readonly address?: string;
+  readonly sent: number;
+  readonly failed: number;
+  readonly longest_outage_ms: number;
+  /** False if its requests still failed at the end, which fails the drill. */
+  readonly recovered: boolean;
+  /** The longest ones, the earliest first. */
+  readonly outages: readonly Outage[];
+  /** The time in which the drill's own process stalled, and sent no requests. */
+  readonly unmeasured_ms: number;
+}
+
+/** A service that was healthy before a round, and lacked ready instances during it. */
+export interface ServiceReport {
+  readonly id: string;
+  /** `degraded`: it still lacked instances at the end, which fails the drill. `changed`: its owner changed or removed it meanwhile. */
+  readonly outcome: "recovered" | "degraded" | "changed";
+  readonly ready_before: number;
+  readonly ready_after: number;
+  /** The time without any ready instance. */
+  readonly down_ms: number;
+}
+
+/** Returns the `count` longest intervals, the earliest first. */
+export function longestIntervals<T extends Interval>(intervals: readonly T[], count: number): T[] {
+  const longestFirst = intervals.toSorted((a, b) => b.to_ms - b.from_ms - (a.to_ms - a.from_ms));
+  return longestFirst.slice(0, count).sort((a, b) => a.from_ms - b.from_ms);
+}
