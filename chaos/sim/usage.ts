@@ -1,4 +1,4 @@
-/** What `npm run sim` and `npm run sim:bugs` can be told. Whatever cannot be meant is an Error that says so. */
+/** What `npm run sim` can be told. Whatever cannot be meant is an Error that says so. */
 import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
@@ -25,14 +25,6 @@ export const USAGE = `usage:
   --stable runs services with stable addresses and restartPolicy in every seed, instead of in every sixteenth from 256 on
 
 Exit code 0: all is well. 1: a seed is red, or the simulation failed. 2: usage.`;
-
-export const BUGS_USAGE = `usage:
-  npm run sim:bugs -- [--only TEXT] [--commit HASH] [--sample N] [--jobs N]
-      --commit: the few bugs that CI runs for this commit
-      --sample: this many of all bugs instead, which the hash selects
-      --only: bugs with this in their names
-
-Exit code 0: every bug was found. 1: one was not, or the simulation failed. 2: usage.`;
 
 export interface Campaign {
   readonly kind: "many";
@@ -126,33 +118,6 @@ export function parseSimulation(args: readonly string[]): Simulation {
   };
 }
 
-export interface Hunt {
-  readonly help: boolean;
-  /** Part of a bug's name. */
-  readonly only: string;
-  /** Selects the bugs that CI runs for the commit with this hash. */
-  readonly commit: string | undefined;
-  readonly sample: number | undefined;
-  readonly jobs: number;
-}
-
-export function parseHunt(args: readonly string[]): Hunt {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      only: { type: "string", default: "" },
-      commit: { type: "string" },
-      sample: { type: "string" },
-      jobs: { type: "string", default: String(availableParallelism()) },
-      help: { type: "boolean", short: "h", default: false },
-    },
-  });
-  const { commit } = values;
-  if (commit !== undefined && !/^[\da-f]+$/.test(commit)) throw new Error(`--commit ${commit}: a hexadecimal commit hash is needed`);
-  const sample = values.sample === undefined ? undefined : whole("sample", values.sample, 1);
-  return { help: values.help, only: values.only, commit, sample, jobs: whole("jobs", values.jobs, 1) };
-}
-
 /** As a red seed wrote it. Plans of versions that drew less cannot be run. */
 function readPlan(file: string): Plan {
   let plan: Partial<Plan> | null;
@@ -172,7 +137,7 @@ function flawKind(name: string): string {
   return name;
 }
 
-function whole(name: string, text: string, least: number): number {
+export function whole(name: string, text: string, least: number): number {
   const value = Number(text);
   if (text.trim() === "" || !Number.isSafeInteger(value) || value < least) throw new Error(`--${name} ${text}: a whole number from ${least} on is needed`);
   return value;

@@ -47,7 +47,7 @@ export function checkSteps(seed: number, seeds: number, chaosSeconds: number): S
     { name: "packages", command: npm("package", "deb", "npm"), paths: EVERYTHING },
     { name: "quickstart", command: ["scripts/quickstart"], paths: [...PRODUCT, "examples", "scripts"] },
     ...simulationSteps(seed, seeds),
-    { name: "ten-bugs", command: npm("sim:bugs", "--commit", seed.toString(16), "--sample", 10), paths: HARNESS },
+    { name: "ten-bugs", command: npm("bugs", "--commit", seed.toString(16), "--sample", 10), paths: HARNESS },
     // A namespace that another program creates meanwhile must not keep the harness's disks mounted.
     { name: "chaos", command: ["unshare", "--mount", ...npm("chaos", "--time", chaosSeconds, "--seed", seed)], paths: HARNESS },
     { name: "tests", command: tests(), paths: EVERYTHING },
@@ -59,7 +59,12 @@ export function checkSteps(seed: number, seeds: number, chaosSeconds: number): S
 
 /** Each lists the paths in which it can find a fault that the check would miss. */
 export function otherSteps(bugs: string | undefined): Step[] {
-  const filter = bugs === undefined ? [] : ["--only", bugs];
+  const filter = bugs === undefined ? [] : ["--only", bugs, "--allow-none"];
+  const planted = (name: string, list: string, ...paths: readonly string[]): Step => ({
+    name,
+    command: npm("bugs", "--list", list, ...filter),
+    paths,
+  });
   const interop = (name: string, suites: string, ...paths: readonly string[]): Step => ({
     name: `interop-${name}`,
     // A test whose program is missing is skipped, which must not be recorded as a pass.
@@ -67,16 +72,12 @@ export function otherSteps(bugs: string | undefined): Step[] {
     paths: [...paths, ...suites.split(" ").map((suite) => `test/interop/${suite}*`)],
   });
   return [
-    { name: "sim-bugs", command: npm("sim:bugs", ...filter), paths: ["chaos/sim", "chaos/checkers"] },
-    {
-      name: "story-bugs",
-      command: npm("sim:volumes", "--bugs", "--stories", 6000, ...filter),
-      paths: [`src/${SERVICES}/volumes`, `test/${SERVICES}/volumes/stories`],
-    },
-    { name: "room-bugs", command: npm("sim:room-bugs"), paths: [`src/${SERVICES}/room`, `test/${SERVICES}/room`] },
-    { name: "clock-bugs", command: npm("sim:clock-bugs"), paths: ["src/frameworks/common", "test/frameworks/clock-bugs.ts"] },
-    { name: "machine-bugs", command: npm("sim:machine-bugs"), paths: ["src/core/master/agents", "src/cli/host", "test/machine-bugs.ts"] },
-    { name: "chaos-bugs", command: npm("chaos:bugs", ...filter), paths: ["chaos/real", "chaos/checkers"] },
+    planted("sim-bugs", "seeds", "chaos/bugs/seeds*", "chaos/bugs/resources.ts", "chaos/sim", "chaos/checkers"),
+    planted("story-bugs", "stories", "chaos/bugs/stories.ts", `src/${SERVICES}/volumes`, `test/${SERVICES}/volumes/stories`),
+    planted("room-bugs", "room", "chaos/bugs/tests/room.ts", "chaos/bugs/tests/homes.ts", `src/${SERVICES}/room`, `test/${SERVICES}/room`),
+    planted("clock-bugs", "clocks", "chaos/bugs/tests/clocks.ts", "src/frameworks/common"),
+    planted("machine-bugs", "machines", "chaos/bugs/tests/machines.ts", "src/core/master/agents", "src/cli/host"),
+    planted("chaos-bugs", "real", "chaos/bugs/real", "chaos/bugs/resources.ts", "chaos/real", "chaos/checkers"),
     {
       name: "soak",
       command: ["node", "scripts/release/soak/main.ts"],

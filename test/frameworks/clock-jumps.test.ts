@@ -1,5 +1,4 @@
-/** Tests that both frameworks keep their deadlines when a host's clock is set (11.3). clock-bugs.ts has the mistakes that it must find. */
-import { readFileSync } from "node:fs";
+/** Tests that both frameworks keep their deadlines when a host's clock is set (11.3). It must find the bugs in chaos/bugs/tests/clocks.ts. */
 import { setImmediate } from "node:timers/promises";
 import test from "ava";
 import { ClockWatch } from "../../src/frameworks/services/assembly/clock-watch.ts";
@@ -10,7 +9,6 @@ import { findOutdatedServices } from "../../src/frameworks/services/machine/secr
 import { putSecret } from "../../src/frameworks/services/machine/secrets/secrets.ts";
 import { MemoryStore, TaskState, type Term } from "../../src/sdk/index.ts";
 import { ManualClock } from "../support/time/manual-clock.ts";
-import { PLANTED_BUGS } from "./clock-bugs.ts";
 import { SimulatedCluster as CronCluster } from "./cron/driver.ts";
 import { SimulatedCluster } from "./services/driver.ts";
 import { CopyCluster } from "./services/machine/volumes/copies/copy-cluster.ts";
@@ -187,8 +185,4 @@ test("an interval that was defined while the clock was ahead keeps running after
   cluster.skewMs = 0;
   cluster.pass(30 * MINUTE);
   t.deepEqual(cluster.minutes("a"), [1_440, 10, 20, 30]);
-});
-
-test("each planted bug applies to the source", (t) => {
-  for (const { name, file, find } of PLANTED_BUGS) t.is(readFileSync(new URL(`../../${file}`, import.meta.url), "utf8").split(find).length, 2, name);
 });

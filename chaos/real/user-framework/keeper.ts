@@ -1,4 +1,4 @@
-/** A sound framework that keeps three workers running, and is idle otherwise. planted-bugs.ts makes faulty frameworks from it. */
+/** A sound framework that keeps three workers running, and is idle otherwise. Planted bugs make faulty frameworks from it. */
 import { campaign, commandTask, fits, isTerminal, type SchedulerSession } from "../../../src/sdk/index.ts";
 
 const WORKERS = 3;

@@ -1,7 +1,7 @@
 import test from "ava";
-import { plantedBugs } from "../../../chaos/sim/planted-bugs.ts";
-import { bugsForCommit, sampleOfBugs } from "../../../chaos/sim/rotation.ts";
-import { parseHunt } from "../../../chaos/sim/usage.ts";
+import { plantedBugs } from "../../../chaos/bugs/seeds.ts";
+import { bugsForCommit, sampleOfBugs } from "../../../chaos/bugs/rotation.ts";
+import { parseHunt } from "../../../chaos/bugs/options.ts";
 
 test("each commit selects three different bugs, and every bug of the rotation gets its turn", (t) => {
   const pool = plantedBugs.filter(({ inRotation }) => inRotation);

@@ -4,8 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { drawPlan } from "../../../chaos/sim/plan.ts";
-import { plantedBugs } from "../../../chaos/sim/planted-bugs.ts";
-import { parseHunt, parseSimulation } from "../../../chaos/sim/usage.ts";
+import { plantedBugs } from "../../../chaos/bugs/seeds.ts";
+import { parseHunt } from "../../../chaos/bugs/options.ts";
+import { parseSimulation } from "../../../chaos/sim/usage.ts";
 
 test("one thing is asked for, in whole numbers", (t) => {
   t.throws(() => parseSimulation([]), { message: /one of --seeds, --seed and --plan is needed/ });

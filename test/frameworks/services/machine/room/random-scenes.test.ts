@@ -1,12 +1,8 @@
 /** Random services beside a database that needs room. `TightCluster` checks their ready instances at every step. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import test from "ava";
 import fc from "fast-check";
-import { root } from "../../../../../scripts/install/tools.ts";
 import { runs } from "../../../../support/property-runs.ts";
 import { MINUTE, SECOND } from "../volumes/copies/copy-cluster.ts";
-import { PLANTED_BUGS } from "./planted-bugs.ts";
 import { AUTOMATIC, TightCluster } from "./tight-cluster.ts";
 
 const workers = fc.record({
@@ -54,8 +50,4 @@ test("I86: making way respects minimums, owners and priorities, comes to an end,
     if (act !== "move") t.deepEqual([cluster.hostsOf("/web"), cluster.problems("unrecovered").length], isWarned ? ["", 1] : ["1", 0]);
   });
   await fc.assert(property, runs(20));
-});
-
-test("each planted bug of making way still applies", (t) => {
-  for (const { name, file, find } of PLANTED_BUGS) t.is(readFileSync(join(root, file), "utf8").split(find).length, 2, name);
 });

@@ -1,9 +1,8 @@
 /** `npm run sim:volumes`: plays random stories about one volume and its copies. docs/internals/simulation.md describes them. */
 import { spawnSync } from "node:child_process";
+import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { withPlanted } from "../../../../../../chaos/plant-bug.ts";
-import { PLANTED_BUGS } from "./planted-bugs.ts";
 import { play, reduce, type Story, storyOf } from "./story.ts";
 
 const USAGE = `usage: npm run sim:volumes -- [--stories N] [--seed-base N] [--stop-at INVARIANT,...] | --seed N | --bugs
@@ -13,9 +12,7 @@ const USAGE = `usage: npm run sim:volumes -- [--stories N] [--seed-base N] [--st
   --seed N        reduce this story if it is red, and show each of its steps
   --bugs          plant each known bug in a copy of the source, and expect a red story within --stories
   --only TEXT     plant only the bugs with TEXT in their names`;
-/** All that the stories read. */
-const PARTS = ["src", "chaos", "test/frameworks", "test/core", "test/support", "package.json"];
-const SELF = "test/frameworks/services/machine/volumes/stories/main.ts";
+const BUGS = join(import.meta.dirname, "../../../../../../chaos/bugs/main.ts");
 const PROGRESS_MS = 30_000;
 
 const { values } = parseArgs({
@@ -30,7 +27,7 @@ const { values } = parseArgs({
   },
 });
 if (values.help === true) console.log(USAGE);
-else if (values.bugs === true) process.exitCode = await huntBugs();
+else if (values.bugs === true) process.exitCode = plantBugs();
 else if (values.seed !== undefined) process.exitCode = show(storyOf(Number(values.seed)));
 else process.exitCode = await campaign(Number(values["seed-base"]), Number(values.stories), values["stop-at"]?.split(",") ?? []);
 
@@ -55,16 +52,11 @@ async function campaign(first: number, count: number, stopAt: readonly string[])
   return Number(red > 0);
 }
 
-async function huntBugs(): Promise<number> {
-  let missed = 0;
-  for (const bug of PLANTED_BUGS.filter(({ name }) => name.includes(values.only))) {
-    const args = [SELF, "--stories", values.stories, "--seed-base", values["seed-base"], "--stop-at", bug.breaks.join()];
-    const { stdout, stderr } = await withPlanted(bug, PARTS, async (cwd) => spawnSync(process.execPath, args, { cwd, encoding: "utf8" }));
-    const found = new RegExp(`^seed \\d+ is red: (${bug.breaks.join("|")}):.*`, "m").exec(stdout)?.[0];
-    console.log(found === undefined ? `MISSED  ${bug.name}\n${stderr}` : `found   ${bug.name}: ${found}`);
-    missed += Number(found === undefined);
-  }
-  return Number(missed > 0);
+/** `--bugs` is an alias of `npm run bugs -- --list stories`. */
+function plantBugs(): number {
+  const range = ["--stories", values.stories, "--seed-base", values["seed-base"]];
+  const args = [BUGS, "--list", "stories", "--allow-none", `--only=${values.only}`, ...range];
+  return spawnSync(process.execPath, args, { stdio: "inherit" }).status ?? 1;
 }
 
 function show(story: Story): number {

@@ -1,9 +1,5 @@
 /** Plays a fixed set of random stories. `npm run sim:volumes` plays more. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import test from "ava";
-import { root } from "../../../../../../scripts/install/tools.ts";
-import { PLANTED_BUGS } from "./planted-bugs.ts";
 import { play, storyOf } from "./story.ts";
 
 test("I65, I67, I69, I72, I74, I82: sixty stories keep the promises about data, and reach the situations that endanger them", (t) => {
@@ -372,10 +368,4 @@ test("21.15 a restored writer is held if its copy has fetched a later snapshot w
   // That machine has the writer of the second index.
   t.is(play({ hasSecondIndex: true, steps }, marks), undefined);
   t.true(marks.has("a writer that is held as rolled back"));
-});
-
-test("each planted bug of the stories still applies", (t) => {
-  for (const { name, also = [], ...first } of PLANTED_BUGS) {
-    for (const { file, find } of [first, ...also]) t.is(readFileSync(join(root, file), "utf8").split(find).length, 2, name);
-  }
 });

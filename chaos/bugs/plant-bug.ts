@@ -1,6 +1,5 @@
 /** Plants known bugs in copies of the source, to verify that the fault tests detect them. */
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 export interface Replacement {
@@ -19,7 +18,7 @@ export interface SourceBug extends Replacement {
   readonly breaks: readonly string[];
 }
 
-const ROOT = join(import.meta.dirname, "..");
+const ROOT = join(import.meta.dirname, "../..");
 const LINKED = ["node_modules", ".tools"];
 
 /**
@@ -30,7 +29,7 @@ export async function withPlanted<T>(
   bug: Omit<SourceBug, "breaks">,
   parts: readonly string[],
   run: (tree: string) => Promise<T>,
-  tree: string = mkdtempSync(join(tmpdir(), "mesarch-planted-")),
+  tree: string,
 ): Promise<T> {
   try {
     for (const part of parts) cpSync(join(ROOT, part), join(tree, part), { recursive: true });

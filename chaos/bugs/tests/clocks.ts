@@ -1,11 +1,11 @@
-/** Known mistakes that the tests of rule 11.3 must find: `node test/frameworks/clock-bugs.ts`. The last one needs restic. */
-import { huntBugs, type UnitBug } from "../support/unit-bugs.ts";
+/** Known mistakes that the tests of rule 11.3 must find. The last one needs restic. */
+import type { TestBug } from "../known-bug.ts";
 
 const SERVICES = "src/frameworks/services";
 const IN_FRAMEWORKS = { testFile: "test/frameworks/clock-jumps.test.ts" };
 const IN_AGENT = { testFile: "test/agent/copies/rounds.test.ts" };
 
-export const PLANTED_BUGS: readonly UnitBug[] = [
+export const clockBugs: readonly TestBug[] = [
   {
     ...IN_FRAMEWORKS,
     name: "a stored time of day is trusted despite its stamp",
@@ -103,5 +103,3 @@ export const PLANTED_BUGS: readonly UnitBug[] = [
     title: "future date",
   },
 ];
-
-if (import.meta.main) await huntBugs(PLANTED_BUGS, process.argv[2]);

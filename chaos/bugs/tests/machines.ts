@@ -1,7 +1,7 @@
-/** Known mistakes about restored, cloned and equally named machines, which unit tests must find: `npm run sim:machine-bugs [PART OF A NAME]`. */
-import { huntBugs, type UnitBug } from "./support/unit-bugs.ts";
+/** Known mistakes about restored, cloned and equally named machines, which unit tests must find. */
+import type { TestBug } from "../known-bug.ts";
 
-export const PLANTED_BUGS: readonly UnitBug[] = [
+export const machineBugs: readonly TestBug[] = [
   {
     name: "two machines with one name are not listed",
     file: "src/core/model/problems/cluster.ts",
@@ -83,5 +83,3 @@ export const PLANTED_BUGS: readonly UnitBug[] = [
     title: "has taken a later snapshot",
   },
 ];
-
-if (import.meta.main) await huntBugs(PLANTED_BUGS, process.argv[2]);

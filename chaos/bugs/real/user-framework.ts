@@ -1,5 +1,5 @@
 /** Faulty frameworks that `--framework` must find without a checking command. */
-import type { PlantedBug } from "../planted-bugs.ts";
+import type { RealRunBug } from "../known-bug.ts";
 
 const file = "chaos/real/user-framework/keeper.ts";
 const keeper = {
@@ -9,7 +9,7 @@ const keeper = {
 };
 const atFailover = { ...keeper, find: 'console.log("the leader changed");' };
 
-export const userFrameworkBugs: readonly PlantedBug[] = [
+export const userFrameworkBugs: readonly RealRunBug[] = [
   { ...atFailover, name: "a user's framework hangs at a failover", replace: "await new Promise(() => setInterval(() => {}, 1_000));" },
   { ...atFailover, name: "a user's framework kills all its tasks at a failover", replace: "for (const id of workers) await session.kill(id);" },
   { ...atFailover, name: "a user's framework starts all its tasks again at a failover", replace: "workers.clear(); await session.revive();" },

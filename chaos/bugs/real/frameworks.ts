@@ -1,5 +1,5 @@
 /** Bugs in the services and cron frameworks, and the run that must find each. */
-import type { PlantedBug } from "../planted-bugs.ts";
+import type { RealRunBug } from "../known-bug.ts";
 
 const run = (nemesis: string, ...more: readonly string[]): string[] => [
   "run",
@@ -13,7 +13,7 @@ const run = (nemesis: string, ...more: readonly string[]): string[] => [
   ...more,
 ];
 
-export const frameworkBugs: readonly PlantedBug[] = [
+export const frameworkBugs: readonly RealRunBug[] = [
   {
     name: "services: an instance that is still stopping leaves room for another",
     file: "src/frameworks/services/machine/rules/rollout.ts",

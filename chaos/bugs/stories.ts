@@ -1,10 +1,10 @@
-/** Known mistakes that the random stories must find: `npm run sim:volumes -- --bugs`. */
-import type { SourceBug } from "../../../../../../chaos/plant-bug.ts";
+/** Known mistakes that the random stories must find. */
+import type { SourceBug } from "./plant-bug.ts";
 
 const COPIES = "src/frameworks/services/machine/volumes/copies";
 const INVENTORY = "src/frameworks/services/machine/volumes/inventory";
 
-export const PLANTED_BUGS: readonly SourceBug[] = [
+export const storyBugs: readonly SourceBug[] = [
   {
     name: "a copy that was away is destroyed with its history",
     file: `${COPIES}/surplus.ts`,

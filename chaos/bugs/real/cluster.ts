@@ -1,17 +1,12 @@
 /** Bugs that only real processes can show, and the run that must find each. */
-import type { SourceBug } from "../plant-bug.ts";
-import * as resourceBugs from "../planted-resource-bugs.ts";
-
-export interface PlantedBug extends SourceBug {
-  /** Arguments of `npm run chaos --`. */
-  readonly run: readonly string[];
-}
+import type { RealRunBug } from "../known-bug.ts";
+import * as resourceBugs from "../resources.ts";
 
 function onVolumes(nemesis: string, seconds: number): string[] {
   return ["--workload", "volumes", "--nemesis", nemesis, "--time", String(seconds), "--seed", "1", "--masters", "1", "--agents", "2"];
 }
 
-export const plantedBugs: readonly PlantedBug[] = [
+export const clusterBugs: readonly RealRunBug[] = [
   {
     name: "a container may take all memory of its host",
     file: "src/agent/runs/run-spec.ts",

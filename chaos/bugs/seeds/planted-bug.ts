@@ -1,4 +1,4 @@
-import type { SourceBug } from "../../plant-bug.ts";
+import type { SourceBug } from "../plant-bug.ts";
 
 /** `breaks`: see `Flaw.kind`. */
 export interface PlantedBug extends SourceBug {
@@ -8,7 +8,7 @@ export interface PlantedBug extends SourceBug {
   readonly firstSeed?: number;
   /** How long each run is, if it takes longer than usual to show. */
   readonly minutes?: number;
-  /** In `plans/`, for what drawn plans seldom come to: the seeds decide only what is left to chance. Without one, seeds run with `--tasks-only`. */
+  /** In `chaos/sim/plans`, for what drawn plans seldom come to: the seeds decide only what is left to chance. Without one, seeds run with `--tasks-only`. */
   readonly plan?: string;
   /** Its seeds run with this flag instead of `--tasks-only`. */
   readonly flag?: "--frameworks" | "--hosts" | "--releases" | "--priorities" | "--clones" | "--crowds";

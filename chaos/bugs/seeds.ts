@@ -2,26 +2,26 @@
  * Bugs that the simulation must find: each is one change to the product's source, and the seeds within which a red run
  * is expected. A simulation that does not find an old bug any more has lost something.
  */
-import * as resourceBugs from "../planted-resource-bugs.ts";
-import { agentBugs } from "./bugs/agents.ts";
-import { builtInBugs } from "./bugs/built-in.ts";
-import { clientBugs } from "./bugs/clients.ts";
-import { cloneBugs } from "./bugs/clones.ts";
-import { copyBugs } from "./bugs/copies.ts";
-import { diskBugs } from "./bugs/disks.ts";
-import { everyHostBugs } from "./bugs/every-host.ts";
-import { executorBugs } from "./bugs/executors.ts";
-import { hostBugs } from "./bugs/hosts.ts";
-import { monitoringBugs } from "./bugs/monitoring.ts";
-import { releaseBugs } from "./bugs/releases.ts";
-import { leadershipBugs } from "./bugs/leadership.ts";
-import type { PlantedBug } from "./bugs/planted-bug.ts";
-import { registryBugs } from "./bugs/registry.ts";
-import { routeBugs } from "./bugs/routes.ts";
-import { sessionBugs } from "./bugs/sessions.ts";
-import { stableBugs } from "./bugs/stable.ts";
-import { taskBugs } from "./bugs/tasks.ts";
-import { claimBugs } from "./bugs/claims.ts";
+import * as resourceBugs from "./resources.ts";
+import { agentBugs } from "./seeds/agents.ts";
+import { builtInBugs } from "./seeds/built-in.ts";
+import { clientBugs } from "./seeds/clients.ts";
+import { cloneBugs } from "./seeds/clones.ts";
+import { copyBugs } from "./seeds/copies.ts";
+import { diskBugs } from "./seeds/disks.ts";
+import { everyHostBugs } from "./seeds/every-host.ts";
+import { executorBugs } from "./seeds/executors.ts";
+import { hostBugs } from "./seeds/hosts.ts";
+import { monitoringBugs } from "./seeds/monitoring.ts";
+import { releaseBugs } from "./seeds/releases.ts";
+import { leadershipBugs } from "./seeds/leadership.ts";
+import type { PlantedBug } from "./seeds/planted-bug.ts";
+import { registryBugs } from "./seeds/registry.ts";
+import { routeBugs } from "./seeds/routes.ts";
+import { sessionBugs } from "./seeds/sessions.ts";
+import { stableBugs } from "./seeds/stable.ts";
+import { taskBugs } from "./seeds/tasks.ts";
+import { claimBugs } from "./seeds/claims.ts";
 
 export const plantedBugs: readonly PlantedBug[] = [
   ...leadershipBugs,

@@ -1,6 +1,6 @@
 /** Selects the planted bugs that CI and the release check run. */
-import type { PlantedBug } from "./bugs/planted-bug.ts";
-import { plantedBugs } from "./planted-bugs.ts";
+import type { PlantedBug } from "./seeds/planted-bug.ts";
+import { plantedBugs } from "./seeds.ts";
 
 const BUGS_PER_COMMIT = 3;
 

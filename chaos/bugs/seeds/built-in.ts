@@ -1,7 +1,7 @@
 /** Bugs that only seeds with the services and cron frameworks show. */
-import type { SourceBug } from "../../plant-bug.ts";
+import type { SourceBug } from "../plant-bug.ts";
 import type { PlantedBug } from "./planted-bug.ts";
-import { frameworkBugs } from "../../real/frameworks/planted-bugs.ts";
+import { frameworkBugs } from "../real/frameworks.ts";
 
 const bugs: readonly SourceBug[] = [
   {

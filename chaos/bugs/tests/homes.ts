@@ -1,16 +1,13 @@
-/** A known mistake for each rule about host paths. `npm run sim:room-bugs` plants them. */
-import type { SourceBug } from "../../../../../chaos/plant-bug.ts";
+/** A known mistake for each rule about host paths. */
+import type { TestBug } from "../known-bug.ts";
 
-export interface HomeBug extends SourceBug {
-  /** A part of the title of the test that must find it. */
-  readonly title: string;
+const testFile = "test/frameworks/services/machine/homes/*.test.ts";
+
+function bug(name: string, title: string, file: string, find: string, replace: string): TestBug {
+  return { name, testFile, title, file: `src/frameworks/services/machine/${file}`, find, replace, breaks: ["I90"] };
 }
 
-function bug(name: string, title: string, file: string, find: string, replace: string): HomeBug {
-  return { name, title, file: `src/frameworks/services/machine/${file}`, find, replace, breaks: ["I90"] };
-}
-
-export const HOME_BUGS: readonly HomeBug[] = [
+export const homeBugs: readonly TestBug[] = [
   bug("a writer starts on any host", "logs stays", "tasks/launches.ts", ", ...onHome(state, instance)", ""),
   bug("a removal forgets the host", "database stays", "changes/catalog.ts", "inheritHomes(state, service);", ""),
   bug("two databases use one directory", "several instances", "rules/homes.ts", "isVolume !== false", "false"),

@@ -1,0 +1,27 @@
+/** Every planted bug, in the lists that `npm run bugs -- --list NAME` selects. */
+import type { KnownBug, RealRunBug, TestBug } from "./known-bug.ts";
+import type { SourceBug } from "./plant-bug.ts";
+import { clusterBugs } from "./real/cluster.ts";
+import { frameworkBugs } from "./real/frameworks.ts";
+import { userFrameworkBugs } from "./real/user-framework.ts";
+import { plantedBugs } from "./seeds.ts";
+import type { PlantedBug } from "./seeds/planted-bug.ts";
+import { storyBugs } from "./stories.ts";
+import { clockBugs } from "./tests/clocks.ts";
+import { homeBugs } from "./tests/homes.ts";
+import { machineBugs } from "./tests/machines.ts";
+import { roomBugs } from "./tests/room.ts";
+
+const bySeeds = (bug: PlantedBug): KnownBug => ({ ...bug, foundBy: { ...bug, kind: "seeds" } });
+const byStories = (bug: SourceBug): KnownBug => ({ ...bug, foundBy: { kind: "stories" } });
+const byRealRun = ({ run, ...bug }: RealRunBug): KnownBug => ({ ...bug, foundBy: { kind: "realRun", run } });
+const byTest = ({ testFile, title, breaks = [], ...bug }: TestBug): KnownBug => ({ ...bug, breaks, foundBy: { kind: "test", testFile, title } });
+
+export const LISTS: Readonly<Record<string, readonly KnownBug[]>> = {
+  seeds: plantedBugs.map(bySeeds),
+  stories: storyBugs.map(byStories),
+  room: [...roomBugs, ...homeBugs].map(byTest),
+  clocks: clockBugs.map(byTest),
+  machines: machineBugs.map(byTest),
+  real: [...clusterBugs, ...frameworkBugs, ...userFrameworkBugs].map(byRealRun),
+};
