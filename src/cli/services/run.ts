@@ -27,6 +27,8 @@ const QUIET_MS = 2_000;
 const ARRIVAL_MS = 5_000;
 /** The output of a lost agent never ends, so the state of the task is checked too. */
 const STATE_POLL_MS = 2_000;
+/** Shorter than the pause of an instance after such a drop, so that one that lends its volumes does not crash and hold the port again. */
+const HELD_PORT_DELAY_MS = 500;
 
 const runOptions = {
   wait: duration({ doc: "Maximum time to wait for an agent with room", default: "10m", min: 1 }),
@@ -71,14 +73,11 @@ async function run(client: Client, id: string, argv: string[], options: RunFlags
   // A lost terminal must not interrupt a migration, so SIGHUP is ignored.
   using stop = stopSignal(io, () => {});
   const query = new URLSearchParams({ latest: String(latest), volumes: String(volumes) });
-  const taskId = await submit(client, id, query, {
-    ...(argv.length === 1 ? { cmd: argv[0] } : { args: argv }),
-    tty,
-    timeLimitSeconds: Math.ceil(options.timeLimit / 1_000),
-  });
+  const body = { ...(argv.length === 1 ? { cmd: argv[0] } : { args: argv }), tty, timeLimitSeconds: Math.ceil(options.timeLimit / 1_000) };
+  let taskId = await submit(client, id, query, body);
   try {
-    const { host, notice } = await awaitStart(client, taskId, options.wait, stop.signal);
-    if (notice !== undefined) client.note(printable(notice));
+    const resubmit = async (): Promise<string> => (taskId = await submit(client, id, query, body));
+    const { host } = await awaitStart(client, taskId, options.wait, stop.signal, resubmit);
     client.note(`task ${taskId}${host ? ` on ${host}` : ""}`);
     if (detach) return void io.stdout.write(`${taskId}\n`);
     // A command that has already ended has only its log.
@@ -95,7 +94,7 @@ async function run(client: Client, id: string, argv: string[], options: RunFlags
   }
 }
 
-/** The request is never repeated, because the command must not run twice. */
+/** A request without a reply is never repeated, because the command must not run twice. */
 export async function submit(client: Client, id: string, query: URLSearchParams, body: OneOffCommand): Promise<string> {
   const path = `${pathOf("run", id)}?${query}`;
   try {
@@ -123,24 +122,35 @@ async function warnOfMissingVolumes(client: Client, id: string): Promise<void> {
   if (hasData) client.note(`warning: ${missingFeature("runVolumes", id).message}. Upgrade all hosts, or use mesarch service exec`);
 }
 
-export async function awaitStart(client: Client, taskId: string, waitMs: number, signal: AbortSignal): Promise<OneOffView> {
+/** @param resubmit starts the command again after a launch that was dropped for a held port (28.3), and returns its new task id. */
+export async function awaitStart(
+  client: Client,
+  firstTaskId: string,
+  waitMs: number,
+  signal: AbortSignal,
+  resubmit?: () => Promise<string>,
+): Promise<OneOffView> {
   const since = performance.now();
-  for (let shown = ""; ; await delay(POLL_MS, signal)) {
+  let [taskId, shownNotice, isWaitShown] = [firstTaskId, "", false];
+  for (; ; await delay(POLL_MS, signal)) {
     const view = await stateOf(client, taskId, signal);
     const message = printable(view.message ?? "it was stopped");
+    if (view.notice !== undefined && view.notice !== shownNotice) client.note(printable((shownNotice = view.notice)));
     if (view.state === "running" || view.hasRun === true) return view;
-    if (view.state === "ended") {
+    if (view.state === "starting") continue;
+    const isRepeated = view.isPortHeld === true && resubmit !== undefined;
+    if (view.state === "ended" && !isRepeated) {
       client.note(`task ${taskId} ended before its command was seen running: ${message}`);
       throw new Exit(1);
     }
-    if (view.state !== "waiting") continue;
     const waitedMs = performance.now() - since;
     if (waitedMs >= waitMs) {
       await call(client, { method: "DELETE", path: pathOf("runs", taskId), isIdempotent: true });
       throw new MesarchError("timed_out", `no agent could take the command within ${formatDuration(waitMs)}: ${message}`);
     }
-    if (waitedMs < QUIET_MS || shown !== "") continue;
-    shown = message;
+    if (isRepeated) taskId = await delay(HELD_PORT_DELAY_MS, signal).then(resubmit);
+    if (waitedMs < QUIET_MS || isWaitShown) continue;
+    isWaitShown = true;
     client.note(`waiting: ${message}`);
   }
 }

@@ -69,13 +69,18 @@ function mayHold({ accepted }: AgentTask): boolean {
   return !accepted.refused && mayHoldAddresses(accepted.framework) && isServiceInstance(accepted.task);
 }
 
-/** The id of an instance of `/shop/web` is `shop_web.UUID`. The masters have verified the framework and the owner. */
+/** The masters have verified the framework and the owner. */
 function serviceOf(launch: Launched): string {
-  return scoped(launch, (launch.task?.taskId?.value ?? "").replace(/\.[^.]*$/, ""));
+  return scoped(launch, serviceNameOf(launch));
+}
+
+/** An instance of `/shop/web` has the id `shop_web.UUID`, a command `shop_web_.run-UUID`, and a release step `shop_web_.release-UUID`. */
+function serviceNameOf({ task }: Launched): string {
+  return (task?.taskId?.value ?? "").replace(/(?:_\.(?:run|release)-|\.)[^.]*$/, "");
 }
 
 function isSameGroup(first: Launched, second: Launched): boolean {
-  const groupOf = (launch: Launched): string => scoped(launch, (launch.task?.taskId?.value ?? "").replace(/[^_]*$/, ""));
+  const groupOf = (launch: Launched): string => scoped(launch, serviceNameOf(launch).replace(/[^_]*$/, ""));
   return groupOf(first) === groupOf(second);
 }
 

@@ -1,7 +1,7 @@
 /** Decides the health of a service from its view. The first rule that applies gives the state and the reason. */
 import type { Health } from "../../core/model/workload-health.ts";
 import { isStateful, isStep } from "./definitions/app.ts";
-import type { Failure, Notice, ServiceView } from "./views.ts";
+import type { Failure, Notice, ServiceView, Waiting } from "./views.ts";
 
 type Facts = Omit<ServiceView, "health">;
 
@@ -63,8 +63,18 @@ function awaitingOwner(view: Facts): Health | undefined {
   return reason === undefined ? undefined : shortage(view, reason);
 }
 
-function crashLoop({ unstable: { crashing }, lastFailure, counts }: Facts): Health | undefined {
+/** Returns the wait of an instance that has lent its volumes to a one-off command. */
+export function commandWaitOf({ waiting }: Facts): Waiting | undefined {
+  return waiting.find(({ commandTaskId, indexes }) => commandTaskId !== undefined && indexes.length > 0);
+}
+
+function crashLoop(view: Facts): Health | undefined {
+  const { lastFailure, counts } = view;
+  const { crashing } = view.unstable;
   if (crashing.length === 0 || lastFailure === undefined) return undefined;
+  // The instance is not restarted meanwhile, so the cause of its crashes may have ended.
+  const commandWait = commandWaitOf(view);
+  if (commandWait !== undefined) return shortage(view, commandWait.message);
   const subject = crashing.length === 1 ? `instance #${crashing[0]} keeps` : `${crashing.length} instances keep`;
   const serving = counts.ready > counts.updated ? "; the earlier version is serving" : "";
   return { state: "failing", reason: `${subject} failing: ${causeOf(lastFailure)}${serving}` };

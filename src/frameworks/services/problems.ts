@@ -6,7 +6,7 @@ import { systemClock } from "../../sdk/index.ts";
 import { formatDuration } from "../../util/base/units.ts";
 import { pacer } from "../common/machine-runner.ts";
 import type { IndexCopiesView } from "./copy-views.ts";
-import { hasEndedBehindRoutes, needsBackends } from "./health.ts";
+import { commandWaitOf, hasEndedBehindRoutes, needsBackends } from "./health.ts";
 import { protectionOf } from "./protection.ts";
 import type { RouteProblem, ServiceView } from "./views.ts";
 import { fillingVolume } from "./volume-views.ts";
@@ -105,7 +105,8 @@ function outageOf(view: ServiceView, general: Problem): Problem | undefined {
   // The health of a service with a failed rollout describes only that.
   if (hasFailedRollout(view)) {
     const isDown = desired > 0 && counts.ready === 0;
-    const down = { title: `Service ${id} is down`, cause: "no instance is ready", state: "down", failedTaskId: undefined } as const;
+    const cause = commandWaitOf(view)?.message ?? "no instance is ready";
+    const down = { title: `Service ${id} is down`, cause, state: "down", failedTaskId: undefined } as const;
     return isDown ? { ...outage, ...down } : undefined;
   }
   // While the earlier version serves, the crashes of a new one end as the failure of its rollout.
@@ -143,6 +144,8 @@ function nextStepOf(view: ServiceView): NextStep | undefined {
       commands: [recovery, command("data accept", id, rolledBack.index)],
     };
   }
+  const commandWait = commandWaitOf(view);
+  if (commandWait !== undefined) return { remedy: commandWait.remedy!, commands: [command("task kill", commandWait.commandTaskId!)] };
   if (hasEndedBehindRoutes(view)) {
     const remedy = "Start it again. To have that done after every exit, give it the restart policy always.";
     return { remedy, commands: [command("service restart", id)] };

@@ -285,6 +285,8 @@ export interface Waiting {
   readonly code: "dependency" | "backoff" | "offers" | "volume" | "holder";
   readonly message: string;
   readonly indexes: readonly number[];
+  /** For `holder`, if the volumes are lent: the task of that one-off command. */
+  readonly commandTaskId?: string | undefined;
   /** For `backoff`: when the next launch is due. */
   readonly until?: number | undefined;
   /** For `offers`: the rejected offers, counted by `role`, `placement` or the missing resource. */
@@ -526,6 +528,8 @@ export interface OneOffView {
   readonly host?: string | undefined;
   /** Once it has ended: whether its program is known to have started. */
   readonly hasRun?: boolean | undefined;
+  /** Once it has ended: its agent dropped the launch for a held port (28.3). Nothing has run, so the client may start the command again. */
+  readonly isPortHeld?: true | undefined;
   /** In the response to the start: the version that it runs with, if the service has a later one whose rollout has stopped. */
   readonly earlierVersion?: string | undefined;
   /** Set if it runs without the volumes that it has asked for, or in the place of their instance. */

@@ -69,7 +69,12 @@ test("28.1: only the same service gets them, and a service of the same owner and
   const named = { fixedPort: "1000", address: ADDRESS };
   const cases = [
     [true, instance("shop_web.2")],
+    [true, instance("shop_web_.run-1")],
+    [true, instance("shop_web_.release-1")],
+    [false, instance("shop_api_.run-1")],
+    [false, instance("shop_web_.run-1", { owner: "bob" })],
     [true, instance("shop_api.1", named)],
+    [true, instance("shop_api_.run-1", named)],
     [false, instance("shop_api.1")],
     [false, instance("blog_api.1", named)],
     [false, instance("shop_web.2", { owner: "bob", ...named })],

@@ -5,6 +5,8 @@
  * The exception is a command to which the volumes are lent. It is launched and stored as the instance of their index, with the stop reason
  * `lent`. So it gets no traffic, no instance starts beside it, and moves, leases and recoveries treat it like any other writer.
  */
+import { labelOf } from "../../../../core/model/labels.ts";
+import { PORT_HELD_LABEL } from "../../../../core/model/network/address-holds.ts";
 import { exitStatus, MesarchError, type TaskChange, type TaskInfo } from "../../../../sdk/index.ts";
 import { reserveFor } from "../../../../util/base/reserve.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
@@ -106,7 +108,7 @@ export function renewOneOff(state: State, taskId: string): OneOffView {
     const access = oneOff.volumes?.access;
     if (access?.kind === "pending") return { taskId, state: "waiting", message: `the service's volumes are not free, because ${access.reason}` };
     const wait = oneOff.launched && holderWait(state, oneOff.launched.app, oneOff.service.record.owner.principal);
-    return { taskId, state: "waiting", message: wait ?? briefReason(state.tracker, taskId)?.message };
+    return { taskId, state: "waiting", message: wait ?? briefReason(state.tracker, taskId)?.message, notice: noticeOf(oneOff) };
   }
   return { taskId, state: task?.hasStarted === true ? "running" : "starting", host: task?.hostname, notice: noticeOf(oneOff) };
 }
@@ -142,7 +144,8 @@ export function applyOneOffChange(state: State, change: TaskChange): boolean {
   const { status, error } = change;
   const message = error instanceof Error ? error.message : status && endMessageOf(status);
   const hasRun = change.task.hasStarted || (status && exitStatus(status)) !== undefined;
-  endOneOff(state, oneOff, { taskId, host, hasRun, message, notice: noticeOf(oneOff) });
+  const isPortHeld = !hasRun && labelOf(status, PORT_HELD_LABEL) !== undefined;
+  endOneOff(state, oneOff, { taskId, host, hasRun, message, notice: noticeOf(oneOff), ...(isPortHeld && { isPortHeld }) });
   return isHandled;
 }
 
@@ -152,7 +155,8 @@ function isWaiting({ instances, tracker }: State, taskId: string): boolean {
 
 function noticeOf({ service: { record }, volumes }: OneOff): string | undefined {
   const access = volumes?.access;
-  if (access?.kind === "lent") return `the command has the volumes of ${record.id}, whose instance cannot start until it ends`;
+  if (access?.kind === "lent")
+    return `the command has the volumes of ${record.id}, whose instance waits until it ends. A command that needs the instance must run with --no-volumes`;
   if (access?.kind !== "none") return undefined;
   return `the command runs without the volumes of ${record.id}, because ${access.reason}. Writes to their paths fail; mesarch service exec runs in an instance`;
 }

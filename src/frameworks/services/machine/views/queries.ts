@@ -387,13 +387,15 @@ function countsOf(service: Service): InstanceCounts {
 
 function holderWaits(state: State, service: Service): Waiting[] {
   const command = service.instances.values().find(({ record }) => record.stopReason === "lent");
+  const commandTaskId = command?.record.taskId;
   const message = command
-    ? `waiting for the one-off command ${command.record.taskId}, which has the volumes`
+    ? `waiting for the one-off command ${commandTaskId}, which has the volumes`
     : holderWait(state, currentVersion(service).app, service.record.owner.principal);
   if (message === undefined) return [];
   const ready = new Set(service.instances.values().flatMap(({ isReady, record }) => (isReady ? [record.index] : [])));
   const indexes = service.record.indexes.filter((index) => !ready.has(index) && !staysEnded(service, index));
-  return indexes.length > 0 || needsStep(service) ? [{ code: "holder", message, indexes }] : [];
+  const remedy = "Wait for that command, or kill its task. If it needs the service, repeat it with --no-volumes.";
+  return indexes.length > 0 || needsStep(service) ? [{ code: "holder", message, indexes, ...(command && { commandTaskId, remedy }) }] : [];
 }
 
 function waitingOf(state: State, service: Service): Waiting[] {

@@ -4,11 +4,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
+import { PORT_HELD_LABEL } from "../../../../../src/core/model/network/address-holds.ts";
 import { GUEST_LABEL, HOLDER_GONE_LABEL } from "../../../../../src/core/model/volumes/shared-volumes.ts";
 import { oneOffAppOf } from "../../../../../src/frameworks/services/launch/one-off.ts";
 import { volumeVariantsOf } from "../../../../../src/frameworks/services/launch/one-off-volumes.ts";
 import { remove, scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { killOneOff, renewOneOff, startOneOff } from "../../../../../src/frameworks/services/machine/tasks/one-offs.ts";
+import { serviceProblems } from "../../../../../src/frameworks/services/problems.ts";
 import { TaskState, Volume_Mode } from "../../../../../src/sdk/index.ts";
 import { SimulatedCluster } from "../../driver.ts";
 import { CopyCluster, instructionIn, MINUTE, SECOND } from "../volumes/copies/copy-cluster.ts";
@@ -133,6 +135,36 @@ for (const [condition, fields] of Object.entries({ "has never run": { instances:
     t.like(viewOf(cluster, task.id), { state: "ended", hasRun: true });
   });
 }
+
+test("the problem of a crashing instance names the command that has its volumes, how to end it, and --no-volumes", (t) => {
+  const afterCrashes = withService({ backoffSeconds: 300 });
+  for (let crashes = 0; crashes < 2; crashes++) {
+    afterCrashes.crash(afterCrashes.liveTasks()[0]);
+    afterCrashes.run(2 * SECOND);
+  }
+  const afterFailedRollout = withService({ cmd: "crash", progressDeadlineSeconds: 10 }, MINUTE);
+  t.truthy(afterFailedRollout.service().rollout.failure);
+  for (const cluster of [afterCrashes, afterFailedRollout]) {
+    const { id } = started(cluster);
+    const { cause, remedy, commands, failedTaskId } = serviceProblems(cluster.service(), 0).find(({ kind }) => kind === "service");
+    t.is(cause, `waiting for the one-off command ${id}, which has the volumes`);
+    t.regex(remedy, /--no-volumes/);
+    t.deepEqual([commands, failedTaskId], [[`mesarch task kill ${id}`], undefined]);
+  }
+});
+
+test("28.3: a launch that is dropped for a held port may be repeated, and the repetition gets the volumes", (t) => {
+  for (const cluster of [withService(), withService({ cmd: "crash" })]) {
+    const taskId = submit(cluster);
+    cluster.run(0);
+    for (let ticks = 0; ticks < 100 && !cluster.tasks.has(taskId); ticks++) cluster.run(1);
+    cluster.report(cluster.tasks.get(taskId), { state: TaskState.TASK_DROPPED, labels: { labels: [{ key: PORT_HELD_LABEL, value: "true" }] } });
+    cluster.run(0);
+    t.like(viewOf(cluster, taskId), { state: "ended", hasRun: false, isPortHeld: true });
+    const { info } = started(cluster);
+    t.true(volumeOf({ info }) !== undefined || info.labels.labels.some(({ key }) => key === GUEST_LABEL));
+  }
+});
 
 test("commands take turns with lent volumes, and their failures are not the service's", (t) => {
   const cluster = withService({ cmd: "exit 0", restartPolicy: "on-failure" });
