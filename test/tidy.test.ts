@@ -71,6 +71,8 @@ const badImports: readonly (readonly [file: string, text: string, rule: string])
   ["src/master/etcd/a.ts", 'import "../../agent/checkpoint/a.ts";', "layer master/etcd"],
   ["src/agent/checkpoint/a.ts", 'import "../containers/a.ts";', "layer agent/checkpoint"],
   ["src/agent/containers/a.ts", 'import "../../core/agent/b.ts";', "layer agent/containers"],
+  ["src/agent/agent.ts", 'import type { X } from "./copies/b.ts"; export type Y = X;', "agent-loop"],
+  ["src/agent/outputs.ts", 'import "./health/b.ts";', "agent-loop"],
   ["src/api/a.ts", 'import "./grpc/a.ts";', "layer api"],
   ["src/api/grpc/a.ts", 'import "../../master/b.ts";', "layer api/grpc"],
   ["src/master/a.ts", 'import "./etcd/b.ts";', "layer master"],
@@ -100,6 +102,8 @@ test("the lint rejects what is not allowed, by the rule's name", async (t) => {
     ...["util/base/b", "core/agent/b", "agent/containers/b", "wire/a", "wire/gen/a", "api/b", "master/b", "master/etcd/b", "core/deadlines", "core/interfaces/a"].map(
       (name) => [`src/${name}.ts`, "export type X = number;"] as const,
     ),
+    ["src/agent/copies/b.ts", "export type X = number;"],
+    ["src/agent/health/b.ts", "export {};"],
     ["test/a.ts", "export {};"],
   ]);
   t.teardown(() => rmSync(tree, { recursive: true }));

@@ -1,5 +1,5 @@
 /** Translates the table in layers.ts into rules for dependency-cruiser. */
-import { type Layer, layers, type ModuleRestriction, pureLayers, restrictions } from "./layers.ts";
+import { agentShell, type Layer, layers, type ModuleRestriction, pureLayers, restrictions } from "./layers.ts";
 
 interface Rule {
   readonly name: string;
@@ -89,6 +89,13 @@ const generalRules: readonly Rule[] = [
     severity: "error",
     from: { path: "^src/frameworks/" },
     to: { path: "^src/sdk/", pathNot: "^src/sdk/index\\.ts$" },
+  },
+  {
+    name: "agent-loop",
+    comment: "the agent's loop reaches copies, disk health and volumes only through src/agent/feature.ts",
+    severity: "error",
+    from: { path: agentShell.loop.map(pattern) },
+    to: { path: agentShell.features.map(pattern) },
   },
   {
     name: "resolvable",

@@ -251,6 +251,19 @@ export const upwardImports: Readonly<Record<string, readonly string[]>> = {
   "volumes/volume-waits.ts": ["tasks/launches.ts"],
 };
 
+/** The agent's loop reaches its features only through the interface in agent/feature.ts. agent/parts.ts connects the two sides. */
+export const agentShell = {
+  loop: ["agent/agent", "agent/durability", "agent/feature", "agent/links", "agent/outputs"],
+  features: [
+    "agent/copies",
+    "agent/health",
+    "agent/volume-changes",
+    "agent/runs/volumes-feature",
+    "agent/runs/launch-volumes",
+    "agent/runs/standby-images",
+  ],
+} as const;
+
 export interface ModuleRestriction {
   readonly name: string;
   /** Packages, including their subpaths, or built-in modules. */

@@ -41,8 +41,8 @@ export const stableBugs: readonly PlantedBug[] = [
   },
   {
     name: "address holds: an agent gives a held address to another service",
-    file: "src/agent/agent.ts",
-    find: "heldAddresses(this.state, task)",
+    file: "src/agent/runs/start-run.ts",
+    find: "heldAddresses(state, accepted)",
     replace: "[]",
     breaks: ["I81"],
     ...HELD_ADDRESSES,

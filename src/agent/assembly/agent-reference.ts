@@ -2,7 +2,8 @@
 import type { Agent } from "../../agent/agent.ts";
 import type { NestedContainers } from "../../agent/nested/nested-containers.ts";
 import type { ExecutorSessions } from "../../api/agent/executor-sessions.ts";
-import { hasProcess } from "../../core/agent/state.ts";
+import { isHolding } from "../../core/agent/address-holds.ts";
+import { type AgentState, hasProcess } from "../../core/agent/state.ts";
 import type { Forwarder } from "../names/forwarder.ts";
 import type { NetworkProbe } from "../networks/cluster/probe.ts";
 import type { MesosReport } from "../reporting/mesos-report.ts";
@@ -27,17 +28,30 @@ export class AgentReference {
 
   readonly agentId = (): string => this.agent?.state.identity.agentId ?? "";
   readonly clusterId = (): string => this.agent?.state.identity.clusterId ?? "";
-  readonly readiness = (): Readiness => agentReadiness(this.agent?.state, this.agent?.fault);
+  readonly readiness = (): Readiness => agentReadiness(this.agent?.state, this.agent?.parts.disks.fault);
   readonly report = (): MesosReport | undefined => this.agent?.mesos;
   readonly executors = (): ExecutorSessions | undefined => this.agent?.executors;
-  readonly runOf = (launchId: string): string => this.agent?.runOf(launchId) ?? launchId;
-  readonly mayStillWrite = (launchId: string): boolean => this.agent?.holdsLive(launchId) ?? true;
-  readonly needsSandbox = (runId: string): boolean => (this.agent?.needsSandbox(runId) ?? true) || this.nested?.holds(runId) === true;
-  readonly hasAddress = (address: string): boolean => this.agent?.hasAddress(address) === true;
+  readonly runOf = (launchId: string): string => this.agent?.state.tasks.get(launchId)?.run.id ?? launchId;
+  readonly mayStillWrite = (launchId: string): boolean => this.agent === undefined || this.agent.state.tasks.get(launchId)?.ended === false;
+  readonly needsSandbox = (runId: string): boolean =>
+    this.agent === undefined || hasTaskOf(this.agent.state, runId) || this.nested?.holds(runId) === true;
+  readonly hasAddress = (address: string): boolean => this.agent !== undefined && isTaskAddress(this.agent.state, address);
   readonly containerOf = (runId: string): TaskContainer | undefined => this.agent?.containerOf(runId);
 
   /** Returns the run ids of the executor processes that are running. */
   runningExecutors(): string[] {
     return [...(this.agent?.state.executors.values() ?? [])].filter((run) => run.phase === "running" && hasProcess(run)).map(({ id }) => id);
   }
+}
+
+/** Whether the agent has a task of this run, ended or not. An address hold does not count (28.1). */
+function hasTaskOf({ runs }: Readonly<AgentState>, runId: string): boolean {
+  const run = runs.get(runId);
+  return run !== undefined && !isHolding(run);
+}
+
+/** Whether a task has this address, in a network of its own. */
+function isTaskAddress({ runs }: Readonly<AgentState>, address: string): boolean {
+  const networks = runs.values().flatMap((run) => run.networks ?? []);
+  return networks.some(({ ipAddresses }) => ipAddresses.some(({ ipAddress }) => ipAddress === address));
 }

@@ -22,7 +22,7 @@ export function openCopies(
   const transport = new GrpcCopyTransport(credentials && outsideContainers(credentials, connections));
   scope.defer(() => transport[Symbol.dispose]());
   const toMasters = security?.material && identityCredentials({ log, material: security.material, server: "master" });
-  const checkFetch = fetchChecker(() => agent.agent?.linkedMasters ?? [], toMasters);
+  const checkFetch = fetchChecker(() => agent.agent?.parts.links.addresses ?? [], toMasters);
   const memory = join(LEASES, hash("sha256", resolve(paths.root)).slice(0, 16));
   return { store, transport, checkFetch, watchdog: new LeaseFiles(paths.runs, memory) };
 }

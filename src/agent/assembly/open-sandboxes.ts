@@ -70,7 +70,7 @@ export async function openSandboxes(
     known: () => agent.report()?.sandboxes() ?? [],
     launched: (container) => agent.nested?.sandboxOf(container),
   });
-  const files = new AttachedFiles(mesosPaths, (sandbox) => shownVolumes(agent.agent?.launchVolumes, basename(sandbox)));
+  const files = new AttachedFiles(mesosPaths, (sandbox) => shownVolumes(agent.agent?.parts.volumes.launchVolumes, basename(sandbox)));
   if (options.logFile !== undefined) files.attach("/slave/log", options.logFile);
   return { collector, owners, mesosPaths, files };
 }

@@ -4,7 +4,7 @@ import { HostVolumes } from "../volumes/host-volumes.ts";
 import { HostTaskVolumes } from "../volumes/task-volumes.ts";
 import type { Checkpoint } from "../../core/interfaces/checkpoint.ts";
 import type { SnapshotStore } from "../../core/interfaces/snapshot-store.ts";
-import type { AgentPorts } from "../agent.ts";
+import type { AgentPorts } from "../agent-ports.ts";
 import type { Assembly } from "./assembly.ts";
 import type { TaskHost } from "./open-task-host.ts";
 

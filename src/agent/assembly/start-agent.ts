@@ -1,5 +1,6 @@
 /** Assembles an agent process from its subsystems. The order matters: they stop in reverse. */
-import { Agent, type AgentLeft } from "../../agent/agent.ts";
+import { Agent } from "../../agent/agent.ts";
+import type { AgentLeft } from "../outputs.ts";
 import type { HostActivity } from "../reporting/mesos-metrics.ts";
 import { AgentAccess } from "../../api/agent/agent-access.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
@@ -23,7 +24,7 @@ import type { Containers, InnerCommands } from "../../core/interfaces/containers
 import type { MasterDialer } from "../../core/interfaces/master-links.ts";
 import { DurationWindow } from "../../telemetry/metrics/duration-window.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
-import type { AgentPorts } from "../agent.ts";
+import type { AgentPorts } from "../agent-ports.ts";
 import type { AgentProcessInfo } from "../reporting/mesos-report.ts";
 import { ServicesClient, withServicesInstances } from "../services-api/services-client.ts";
 import { killDaemonsOfDeleted } from "../util/own-daemon.ts";

@@ -18,9 +18,9 @@ export function taskOperations({ paths, agent: reference }: Assembly, runs: Inte
   /** Has only this one root, so no path can name another task's sandbox. */
   const filesOf = (launchId: string): AttachedFiles => {
     if (!isLaunchId(launchId)) throw new MesarchError("invalid", "the launch id is not valid");
-    const agent = recovered();
-    const runId = agent.runOf(launchId);
-    return new AttachedFiles(new Map([[ROOT, paths.sandbox(runId)]]), () => shownVolumes(agent.launchVolumes, runId));
+    const { launchVolumes } = recovered().parts.volumes;
+    const runId = reference.runOf(launchId);
+    return new AttachedFiles(new Map([[ROOT, paths.sandbox(runId)]]), () => shownVolumes(launchVolumes, runId));
   };
   return {
     async *listFiles({ launchId, path }) {
@@ -38,7 +38,7 @@ export function taskOperations({ paths, agent: reference }: Assembly, runs: Inte
       const agent = recovered();
       const refusal = signalRefusal(agent.state.tasks.get(launchId), signal);
       if (refusal !== undefined) throw new MesarchError(refusal.code, refusal.message);
-      if ((await runs?.signalCommand(agent.runOf(launchId), signal, group)) !== true) {
+      if ((await runs?.signalCommand(reference.runOf(launchId), signal, group)) !== true) {
         throw new MesarchError("conflict", "the task's command is not running");
       }
     },
