@@ -10,21 +10,21 @@ import { parseCosts, totalCost } from "../scripts/runner/costs.ts";
 import { parseOptions, planRun } from "../scripts/runner/plan.ts";
 import { recentChanges } from "../scripts/runner/recent-changes.ts";
 import { shuffled } from "../scripts/runner/selection.ts";
-import { isFirstTier } from "../scripts/runner/tiers.ts";
+import { needsOnlyEtcd } from "../scripts/runner/tiers.ts";
 
 const CORES = 2;
 /** What is left of 45 minutes after the setup and the checks. */
 const BUDGET_SECONDS = 41 * 60;
-/** The processor time of each tier at the speed 1. */
-const TIER_SECONDS = { first: 1_090, second: 6_550 };
+/** The processor time of the files that need only Node and etcd, and of the others, at the speed 1. */
+const TIER_SECONDS = { onlyEtcd: 1_090, other: 6_550 };
 const recorded = atFixedSpeed(parseCosts(readFileSync(join(root, "test/times.tsv"), "utf8")));
 const planFor = (paths = [], commit = "0") => planRun(parseOptions(["--all", "--budget", "1"]), recorded, { commit, paths });
 const filesOf = (jobs) => jobs.flatMap(({ files }) => files);
 
-/** Makes the table independent of the speed of the machine that has recorded each tier. */
+/** Makes the table independent of the speed of the machine that has recorded each group. */
 function atFixedSpeed(costs) {
   const scaled = new Map();
-  for (const [tier, rows] of Map.groupBy(costs, ([file]) => (isFirstTier(file) ? "first" : "second"))) {
+  for (const [tier, rows] of Map.groupBy(costs, ([file]) => (needsOnlyEtcd(file) ? "onlyEtcd" : "other"))) {
     const factor = TIER_SECONDS[tier] / totalCost(rows.map(([, cost]) => cost)).busySeconds;
     for (const [file, { seconds, busySeconds }] of rows) scaled.set(file, { seconds: seconds * factor, busySeconds: busySeconds * factor });
   }
@@ -77,10 +77,9 @@ test("a run uses most of its budget and ends within it, also on a machine of hal
   t.deepEqual(simulate(jobs, 4).leftOut, []);
 });
 
-test("the gate runs even without any time, and has the first tier, the quickstart and the releases", (t) => {
-  const expected = [...planRun(parseOptions([]), recorded).files];
-  expected.push("test/e2e/quickstart.test.ts", "test/e2e/on-one-cluster.test.ts", "test/released/released.test.ts");
-  t.deepEqual(filesOf(simulate(planFor().jobs, 1, 0).started).sort(), expected.sort());
+test("the gate runs even without any time, and has exactly the files of --gate", (t) => {
+  const expected = planRun(parseOptions(["--gate"]), recorded).files;
+  t.deepEqual(filesOf(simulate(planFor().jobs, 1, 0).started).sort(), expected);
 });
 
 test("every file is chosen for some commit, and the same commit chooses the same files", (t) => {

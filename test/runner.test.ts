@@ -4,11 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { root } from "../scripts/install/tools.ts";
-import { formatCosts, parseCosts } from "../scripts/runner/costs.ts";
+import { formatCosts, parseCosts, totalCost } from "../scripts/runner/costs.ts";
 import { parseOptions, planRun } from "../scripts/runner/plan.ts";
 import { Results, totals } from "../scripts/runner/results.ts";
 import { nextJob, runScheduled } from "../scripts/runner/schedule.ts";
-import { TIER_ENTRIES, toolsFor } from "../scripts/runner/tiers.ts";
+import { SLOW_GATE_FILES } from "../scripts/runner/slow-gate-files.ts";
+import { describeLeftOut, isFirstTier, isInGate, TIER_ENTRIES, toolsFor } from "../scripts/runner/tiers.ts";
 
 const recorded = parseCosts(readFileSync(join(root, "test/times.tsv"), "utf8"));
 const plan = (...args: string[]) => planRun(parseOptions(args), recorded);
@@ -20,15 +21,45 @@ function totalsOf(lines: string[], allowedSkips?: string, exitCode = 0): string 
   return totals([results]);
 }
 
-test("each file is in one tier, and the first has the core, the frameworks, seeds and failovers, and installs nothing", (t) => {
+test("each file is in one tier, and the first has unit tests, seeds and a real failover, and installs nothing", (t) => {
   const [first, rest, all] = [plan(), plan("--rest"), plan("--all")];
   t.deepEqual([...first.files, ...rest.files].sort(), all.files);
-  t.deepEqual([first.leftOut, rest.leftOut, all.leftOut], [rest.files.length, 0, 0]);
+  t.deepEqual([first.leftOut, rest.leftOut, all.leftOut], [rest.files, [], []]);
   t.deepEqual(toolsFor(first.files), []);
-  t.notRegex(rest.files.join("\n"), /^test\/(core|frameworks|sdk|chaos\/sim|e2e\/failover\/faults)/m);
+  for (const name of ["core/master/scheduler/accept", "chaos/sim/seeds-quick", "e2e/failover/default-failover"]) {
+    t.true(first.files.includes(`test/${name}.test.ts`), name);
+  }
   const candidates = plan("--all", "--budget", "1").files;
   const outdated = TIER_ENTRIES.filter((entry) => !candidates.some((file) => file.startsWith(`test/${entry}`)));
   t.deepEqual(outdated, []);
+});
+
+test("the gate has the first tier, the slow files that need only etcd, three files of whole clusters, and each new file", (t) => {
+  const gate = plan("--gate");
+  const clusters = ["test/e2e/quickstart.test.ts", "test/e2e/on-one-cluster.test.ts", "test/released/released.test.ts"];
+  t.deepEqual(gate.files, [...plan().files, ...SLOW_GATE_FILES, ...clusters].sort());
+  t.notRegex(gate.leftOut.join("\n"), /^test\/(core|frameworks|sdk|chaos\/sim|e2e\/failover\/faults)/m);
+  t.deepEqual(toolsFor(SLOW_GATE_FILES), []);
+  t.true(isFirstTier("test/core/new.test.ts") && isInGate("test/core/new.test.ts"));
+});
+
+test("the first tier and the gate say how many files they left out, and which command runs them", (t) => {
+  const [first, gate] = [plan().leftOut, plan("--gate").leftOut];
+  const others = `  ${gate.length} .* scripts/test --all runs every file`;
+  const inGate = `  ${first.length - gate.length} that CI always runs.* scripts/test --gate adds them.`;
+  t.regex(describeLeftOut(first).join("\n"), new RegExp(`^This was the first tier. It left out ${first.length} test files:\n${inGate}\n${others}`));
+  t.regex(describeLeftOut(gate).join("\n"), new RegExp(`^This was the gate. It left out ${gate.length} test files:\n${others}`));
+  t.deepEqual(describeLeftOut(plan("test/core").leftOut), []);
+});
+
+test("the first tier stays quick: it has a bounded share of the gate's recorded times", (t) => {
+  // A share does not depend on the speed of the machine that has recorded the table. A file without a row counts as one second.
+  const [first, gate] = [plan(), plan("--gate")];
+  for (const [time, limit] of Object.entries({ busySeconds: 0.28, seconds: 0.28 })) {
+    const [own, all] = [first, gate].map(({ jobs }) => totalCost(jobs.map(({ cost }) => cost))[time]);
+    const costliest = first.files.toSorted((a, b) => (recorded.get(b)?.[time] ?? 0) - (recorded.get(a)?.[time] ?? 0)).slice(0, 10);
+    t.true(own / all < limit, `${time}: ${own} of ${all}. Move files to scripts/runner/slow-gate-files.ts. The costliest:\n${costliest.join("\n")}`);
+  }
 });
 
 test("file arguments select from both tiers, and bring the tools that they need", (t) => {

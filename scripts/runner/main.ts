@@ -12,7 +12,7 @@ import { recentChanges } from "./recent-changes.ts";
 import { type Results, summarize, titlePrefix, totals } from "./results.ts";
 import { emptyResults, OTHER_JOBS, runJob } from "./run-job.ts";
 import { nextJob, runScheduled } from "./schedule.ts";
-import { DJANGO_FILE, toolsFor } from "./tiers.ts";
+import { describeLeftOut, DJANGO_FILE, toolsFor } from "./tiers.ts";
 
 /** Faster files are not listed. */
 const SLOW_SECONDS = 10;
@@ -82,7 +82,7 @@ async function main(): Promise<number> {
 
   const all = [...results.values()];
   for (const line of [...(options.showsTitles ? slowest(measured) : []), ...describeNotRun(notRun), ...summarize(all), ...repeats]) console.log(line);
-  if (plan.leftOut > 0) console.log(`This was the first tier. scripts/test --all adds ${plan.leftOut} files that are slow or need more tools.`);
+  for (const line of describeLeftOut(plan.leftOut)) console.log(line);
   console.log(totals(all));
   return all.some(({ failures }) => failures.length > 0) ? 1 : 0;
 }

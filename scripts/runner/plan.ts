@@ -4,7 +4,7 @@ import { join, relative, resolve } from "node:path";
 import { root } from "../install/tools.ts";
 import { type Cost, type Costs, totalCost } from "./costs.ts";
 import { filesOfShard, RANKS, rankBy, type RecentChanges, type Shard, shuffled } from "./selection.ts";
-import { DJANGO_FILE, isFirstTier } from "./tiers.ts";
+import { DJANGO_FILE, isFirstTier, isInGate } from "./tiers.ts";
 
 /** Files that start whole clusters of real processes. Each runs in its own process. */
 const CLUSTERS = /^test\/(drivers|e2e|hostile\/volume|interop|released|ui\/browser)/;
@@ -13,6 +13,8 @@ const ISOLATED =
   /^test\/(api\/http\/browser\/session|chaos\/sim\/seeds|agent\/containers\/inheritance|core\/master\/short-steps|cost|sdk\/tracing|util\/net)/;
 /** A shared process gets files up to this wall time. Shorter processes would load and optimize the same modules more often. */
 const SHARED_SECONDS = 180;
+/** The first tier would fill only four such processes, and the last would run alone. So a short run has up to eight, of a minute or more. */
+const SHORT_RUN = { processes: 8, seconds: 60 };
 /** Applies to a file that is not in the table yet. */
 const DEFAULT_COST: Cost = { seconds: 1, busySeconds: 1 };
 /** The one suite of `scripts/interop` that a run of everything with a budget can choose. */
@@ -26,9 +28,16 @@ const NO_CHANGES: RecentChanges = { commit: "", paths: [] };
 const LINE_NUMBERS = /:[\d,-]+$/;
 const AVA_FLAG_WITH_VALUE = /^(-[cmT]|--(concurrency|config|match|node-arguments|timeout))$/;
 
+const SELECTIONS = {
+  first: isFirstTier,
+  gate: isInGate,
+  rest: (file: string): boolean => !isFirstTier(file),
+  all: (): boolean => true,
+};
+
 export interface Options {
   /** Applies if there are no patterns. */
-  tier: "first" | "rest" | "all";
+  tier: keyof typeof SELECTIONS;
   showsTitles?: boolean;
   timesFile?: string;
   allowedSkipsFile?: string;
@@ -52,8 +61,8 @@ export interface Job {
 
 export interface Plan {
   readonly files: readonly string[];
-  /** The number of files that were left out because they are in the second tier. */
-  readonly leftOut: number;
+  /** The files that the first tier or the gate leaves out. */
+  readonly leftOut: readonly string[];
   readonly jobs: readonly Job[];
 }
 
@@ -68,6 +77,7 @@ export function parseOptions(args: readonly string[]): Options {
   };
   for (const arg of remaining) {
     if (arg === "--all") options.tier = "all";
+    else if (arg === "--gate") options.tier = "gate";
     else if (arg === "--rest") options.tier = "rest";
     else if (arg === "--titles") options.showsTitles = true;
     else if (arg === "--times") options.timesFile = valueOf(arg);
@@ -100,11 +110,12 @@ function parseShard(text: string): Shard {
 export function planRun({ tier, patterns, avaFlags, shard, budgetSeconds }: Options, costs: Costs, changes: RecentChanges = NO_CHANGES): Plan {
   const leftToAva = (args: readonly string[]): Job[] => [{ files: [], args, cost: DEFAULT_COST, hasCluster: true }];
   // Another configuration has its own files.
-  if (avaFlags.includes("--config")) return { files: [], leftOut: 0, jobs: leftToAva([...avaFlags, ...patterns]) };
+  if (avaFlags.includes("--config")) return { files: [], leftOut: [], jobs: leftToAva([...avaFlags, ...patterns]) };
   const hasPatterns = patterns.length > 0;
   const found = findFiles(hasPatterns ? patterns : ["test"]);
-  const ofTier = hasPatterns || tier === "all" ? found : found.filter((file) => isFirstTier(file) === (tier === "first"));
-  const leftOut = tier === "first" ? found.length - ofTier.length : 0;
+  const isSelected = SELECTIONS[hasPatterns ? "all" : tier];
+  const ofTier = found.filter(isSelected);
+  const leftOut = tier === "rest" ? [] : found.filter((file) => !isSelected(file));
   const files = shard === undefined ? ofTier : filesOfShard(ofTier, (file) => (costs.get(file) ?? DEFAULT_COST).busySeconds, shard);
   if (avaFlags.length > 0 || patterns.some((pattern) => LINE_NUMBERS.test(pattern))) {
     return { files, leftOut, jobs: leftToAva([...(hasPatterns ? patterns : files), ...avaFlags]) };
@@ -141,13 +152,14 @@ export function jobOf(files: readonly string[], costs: Costs): Job {
 function fillProcesses(files: readonly string[], costs: Costs): string[][] {
   const secondsOf = (file: string): number => (costs.get(file) ?? DEFAULT_COST).seconds;
   const total = files.reduce((sum, file) => sum + secondsOf(file), 0);
-  const share = total / Math.ceil(total / SHARED_SECONDS);
+  const processes = Math.max(Math.ceil(total / SHARED_SECONDS), Math.min(SHORT_RUN.processes, Math.floor(total / SHORT_RUN.seconds)));
+  const share = total / processes;
   let before = 0;
   const lists = Map.groupBy(files, (file) => {
     const seconds = secondsOf(file);
     before += seconds;
     // A file belongs to the share that contains its middle.
-    return Math.min(Math.floor((before - seconds / 2) / share), Math.round(total / share) - 1);
+    return Math.min(Math.floor((before - seconds / 2) / share), processes - 1);
   });
   return [...lists.values()];
 }

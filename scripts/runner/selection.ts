@@ -1,10 +1,7 @@
 /** Decides which test files a run with a budget prefers, and which files belong to a shard. */
 import { hash } from "node:crypto";
 import { basename, dirname } from "node:path";
-import { isFirstTier } from "./tiers.ts";
-
-/** The files of the second tier that always run. */
-const GATE = ["test/e2e/quickstart.test.ts", "test/e2e/on-one-cluster.test.ts", "test/released/released.test.ts"];
+import { isInGate } from "./tiers.ts";
 
 /** In the order in which their files run. */
 export const RANKS = ["gate", "changed", "related", "rest"] as const;
@@ -32,7 +29,7 @@ export function rankBy({ paths }: RecentChanges): (file: string) => Rank {
   const testFolders = new Set(sourceFolders.map((folder) => `test/${folder.replace(/^src\//, "")}`));
   const subjects = new Set(sourceFolders.map((folder) => basename(folder)));
   return (file) => {
-    if (isFirstTier(file) || GATE.includes(file)) return "gate";
+    if (isInGate(file)) return "gate";
     if (changed.has(file)) return "changed";
     if (testFolders.has(dirname(file))) return "related";
     const words = file.startsWith("test/e2e/") ? basename(file, ".test.ts").split("-") : [];

@@ -5,7 +5,7 @@ import { drawPlan } from "../../../chaos/sim/plan.ts";
 import { defaultMasterOptions } from "../../../src/master/options.ts";
 
 /** 65 has found a bug; 211 has a restore, and 209 cores that have to do alone. */
-const SEEDS = [65, 205, 209, 211, 214, 217, 2, 3, 4, 5, 6, 106, 239, 250];
+const SEEDS = [65, 205, 209, 211, 214, 217, 5, 6, 106, 239, 250];
 const digests = new Map<number, string>();
 
 test("at least three of the seeds run several masters with the default heartbeat", (t) => {
