@@ -20,6 +20,7 @@ import { spanKinds } from "../../src/telemetry/traces/spans.ts";
 import { commandOverview, commandReference, optionGroupTable, sharedOptionTable } from "./command-reference.ts";
 import { COMPOSE_DIFFERENCES } from "./compose-differences.ts";
 import { attributeMeanings, spanMeanings } from "./meanings.ts";
+import { reasonRows, stateRows } from "./task-states.ts";
 
 /** Options whose default is the name of the host that the page is written on. */
 const NAMED_LIKE_HOST = ["name", "hostname"];
@@ -41,6 +42,8 @@ const tables: Readonly<Record<string, () => string>> = {
   "agent metrics": () => metricTable(agentMetrics),
   "daemon metrics": () => metricTable(daemonMetrics),
   "compose differences": () => table(["key", "here"], COMPOSE_DIFFERENCES.map(({ keys, here }) => [keys, here])),
+  "task states": () => table(["state", "meaning", "may still run"], stateRows()),
+  "task reasons": () => table(["reason", "with the states", "meaning"], reasonRows()),
   "who may do what": ruleTable,
   spans: () => table(["span", "kind", "meaning"], Object.entries(spanKinds).map(([name, kind]) => [code(name), kind, spanMeanings[name as keyof typeof spanKinds]])),
   attributes: () => table(["attribute", "meaning"], Object.entries(attributeMeanings).map(([name, meaning]) => [code(name), meaning])),

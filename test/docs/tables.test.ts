@@ -3,6 +3,7 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
 import { fill } from "../../scripts/docs/tables.ts";
+import { REASONS } from "../../scripts/docs/task-states.ts";
 
 const root = join(import.meta.dirname, "../..");
 
@@ -30,4 +31,10 @@ test("docs/reference/metrics.md lists every variable that is read", (t) => {
     read.filter((name) => !page.includes(name)),
     [],
   );
+});
+
+test("docs/reference/task-states.md explains exactly the reasons that masters and agents use", (t) => {
+  const sources = globSync("src/core/**/*.ts", { cwd: root }).map((file) => readFileSync(join(root, file), "utf8"));
+  const used = new Set(sources.flatMap((source) => source.match(/(?<=Reason\.)REASON_\w+/g) ?? []));
+  t.deepEqual(Object.keys(REASONS).sort(), [...used].sort(), "scripts/docs/task-states.ts has the meanings");
 });
