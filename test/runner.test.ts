@@ -43,7 +43,7 @@ test("the gate has the first tier, the slow files that need only etcd, three fil
   t.true(isFirstTier("test/core/new.test.ts") && isInGate("test/core/new.test.ts"));
 });
 
-test("the first tier and the gate say how many files they left out, and which command runs them", (t) => {
+test("the first tier and the gate report how many files they left out, and which command runs them", (t) => {
   const [first, gate] = [plan().leftOut, plan("--gate").leftOut];
   const others = `  ${gate.length} .* scripts/test --all runs every file`;
   const inGate = `  ${first.length - gate.length} that CI always runs.* scripts/test --gate adds them.`;

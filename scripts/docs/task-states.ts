@@ -1,4 +1,4 @@
-/** What the states and reasons of tasks mean. A state without a meaning does not compile, and a test compares the reasons with src/core. */
+/** The meanings of task states and reasons. A state without a meaning does not compile, and a test compares the reasons with src/core. */
 import { isTerminal, stateFor } from "../../src/core/model/task-state.ts";
 import { TaskState, type TaskStatus_Reason } from "../../src/wire/gen/mesos/v1/mesos.ts";
 
@@ -25,7 +25,7 @@ const STATES: Readonly<Record<State, string>> = {
 /** The cluster treats these states as final, but has not seen the process end. */
 const UNCONFIRMED_ENDS: readonly State[] = ["GONE_BY_OPERATOR", "LOST"];
 
-/** "any" means that the reason tells nothing about the state. */
+/** "any" stands for a reason that accompanies many states. */
 export const REASONS: Readonly<Partial<Record<keyof typeof TaskStatus_Reason, readonly [states: readonly State[] | "any", meaning: string]>>> = {
   REASON_TASK_INVALID: [["ERROR"], "Its definition is invalid, or its id is taken"],
   REASON_TASK_GROUP_INVALID: [["ERROR"], "Its task group is invalid"],
