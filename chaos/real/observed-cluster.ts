@@ -2,7 +2,8 @@
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { OperatorClient } from "../../src/sdk/index.ts";
-import { FileSink, Recorder } from "../history/recorder.ts";
+import type { HistoryEvent } from "../history/event.ts";
+import { both, FileSink, Recorder } from "../history/recorder.ts";
 import { Controls } from "./actors/controls.ts";
 import type { FrameworkPlan } from "./actors/framework.ts";
 import { HostSampler } from "./actors/host-sampler.ts";
@@ -24,6 +25,8 @@ export interface ObservedOptions {
   readonly network: Network;
   readonly belongings: Belongings;
   readonly report: string;
+  /** Whether `commitsAndFaults` is filled. */
+  readonly keepsCommits: boolean;
   readonly built: boolean;
   readonly previous: string | undefined;
   readonly settings: Settings;
@@ -51,6 +54,8 @@ export class ObservedCluster {
   readonly watcher: RegistryWatcher;
   readonly recorder: Recorder;
   readonly histories: string;
+  /** What has been recorded so far. Reading it from the file would stall the observers. */
+  readonly commitsAndFaults: readonly HistoryEvent[];
   readonly #options: ObservedOptions;
   readonly #sink: FileSink;
   readonly #logs: LogWatcher;
@@ -59,11 +64,12 @@ export class ObservedCluster {
   readonly sampler: HostSampler;
   readonly controls: Controls;
 
-  private constructor(options: ObservedOptions, cluster: Cluster, controls: Controls, recorder: Recorder, sink: FileSink, histories: string) {
+  private constructor(options: ObservedOptions, cluster: Cluster, controls: Controls, recorder: Recorder, sink: FileSink, histories: string, commitsAndFaults: readonly HistoryEvent[]) {
     this.#options = options;
     this.cluster = cluster;
     this.recorder = recorder;
     this.histories = histories;
+    this.commitsAndFaults = commitsAndFaults;
     this.#sink = sink;
     this.watcher = new RegistryWatcher(cluster.etcd.endpoints, recorder);
     this.#logs = new LogWatcher(cluster.daemons, recorder);
@@ -81,7 +87,9 @@ export class ObservedCluster {
     const { size, network, belongings, report, built, previous, settings, agentFlags, disks, ownBoot, fakeTime, play, mayFail } = options;
     const histories = join(report, HISTORIES);
     const sink = new FileSink(join(histories, "harness.jsonl"));
-    const recorder = new Recorder(monotonicMs, sink);
+    const commitsAndFaults: HistoryEvent[] = [];
+    const keep = (event: HistoryEvent): void => void ((event.op === "commit" || event.op === "fault") && commitsAndFaults.push(event));
+    const recorder = new Recorder(monotonicMs, options.keepsCommits ? both(sink, { write: keep, close() {} }) : sink);
     const cluster = await Cluster.prepare({
       size,
       network,
@@ -103,7 +111,7 @@ export class ObservedCluster {
       },
     });
     const controls = await Controls.start(join(cluster.witnesses, "../controls"), belongings);
-    const observed = new ObservedCluster(options, cluster, controls, recorder, sink, histories);
+    const observed = new ObservedCluster(options, cluster, controls, recorder, sink, histories, commitsAndFaults);
     if (options.startsStarved === true) cluster.starve();
     await cluster.start();
     observed.watcher.start();

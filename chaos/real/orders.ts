@@ -7,8 +7,9 @@ import type { ClusterSize } from "./cluster/cluster.ts";
 import { IMPATIENT } from "./expectations.ts";
 import { FRAMEWORK_FAULT_NAMES } from "./frameworks/faults.ts";
 import { INVOCATION, IS_BUNDLED } from "./installation.ts";
-import { allFaults } from "./nemesis/catalogue.ts";
+import { namedFaults } from "./nemesis/catalogue.ts";
 import { processFaults } from "./nemesis/faults/processes.ts";
+import { KILL_USER_FRAMEWORK } from "./user-framework/activity.ts";
 import { PROOF_KINDS } from "./user-framework/proof.ts";
 import type { UserFrameworkOptions } from "./user-framework/user-framework.ts";
 
@@ -22,7 +23,8 @@ export const USAGE = `usage:
       breaks a cluster of real processes for a while, heals it, and checks what everybody saw; with --previous, a
       checkout of an earlier version, the cluster begins as that, and is upgraded and downgraded as it runs; with
       --framework, a shell command starts your own framework, which finds the masters in MESARCH_MASTERS; after the faults,
-      --check must exit with 0, and the framework must react to the kill of one task as --proof says
+      --check must exit with 0, and the framework must react to the kill of one task as --proof says; --nemesis
+      ${KILL_USER_FRAMEWORK}, which "all" leaves out, kills that command and starts it again
   ${INVOCATION} run headline [--tasks N] [--for SECONDS] [--report DIR] [--loopback] [--dist]
       all masters are killed for a minute, then all of etcd: no task may notice
   ${INVOCATION} run herd [--herd-agents N] [--herd-frameworks N] [--report DIR] [--loopback] [--dist]
@@ -173,6 +175,7 @@ export function parseOrder(args: readonly string[]): Order {
   }
   if (command !== undefined) throw new Error(`there is no command "${command}"`);
   const proof = oneOf("proof", values.proof ?? "acknowledge", PROOF_KINDS);
+  if (values.nemesis.split(",").includes(KILL_USER_FRAMEWORK) && values.framework === undefined) throw new Error(`--nemesis ${KILL_USER_FRAMEWORK} needs --framework`);
   return {
     kind: "chaos",
     ...common,
@@ -222,7 +225,7 @@ function frameworkOptions({ command, check, proof, allowsChurn }: UserFrameworkO
 }
 
 function faultName(name: string): string {
-  return oneOf("nemesis", name, allFaults(IMPATIENT.agentPingTimeoutMs).map((fault) => fault.name));
+  return oneOf("nemesis", name, namedFaults(IMPATIENT.agentPingTimeoutMs).map((fault) => fault.name));
 }
 
 function whole(name: string, text: string, least: number, most = Number.MAX_SAFE_INTEGER): number {

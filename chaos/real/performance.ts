@@ -49,18 +49,19 @@ export async function perform({ stage, belongings, tell, signal }: Performance, 
     size: piece.order.size,
     built: piece.order.built,
     servesHttp: piece.framework !== undefined,
+    keepsCommits: piece.framework !== undefined,
     network: await networkOf(stage, piece.order.size),
     belongings,
     report: stage.report,
     mayFail: (daemon) => nemesis?.mayFail(daemon) ?? false,
     tell,
   });
-  nemesis = new Nemesis({ world: observed.world, recorder: observed.recorder, tell, signal });
+  const framework = piece.framework === undefined ? undefined : new UserFramework(piece.framework, observed, join(stage.report, LOGS), tell, signal);
+  nemesis = new Nemesis({ world: { ...observed.world, userFramework: framework }, recorder: observed.recorder, tell, signal });
   observed.phase("quiet");
   const missing = await observed.untilContent(piece.startsStarved === true ? STARVED_START_MS : START_MS, { underWay: true });
   if (missing.length > 0) throw new Error(`the cluster did not come up: ${missing.join("; ")}`);
-  const framework = piece.framework === undefined ? undefined : new UserFramework(piece.framework, observed, join(stage.report, LOGS), tell);
-  await framework?.start(signal);
+  await framework?.start();
   await delay(piece.paces.quietMs, undefined, { signal }).catch(() => {});
   await observed.sampler.atRest();
   observed.phase("chaos");
@@ -68,7 +69,7 @@ export async function perform({ stage, belongings, tell, signal }: Performance, 
   const complain = (error: unknown): void => observed.complain("nemesis", error instanceof Error ? (error.stack ?? error.message) : String(error));
   await piece.chaos(nemesis, () => answersAgain(observed, signal), observed, framework).catch(complain);
   await nemesis.healAll().catch(complain);
-  await framework?.awaitSubscription(signal);
+  await framework?.awaitSubscription();
   await rest(observed, piece.paces);
   const userFramework = await framework?.finish();
   const endAt = await observed.close();

@@ -3,7 +3,7 @@ import { Belongings, reap } from "./belongings.ts";
 import { missingForCluster } from "./cluster/cluster.ts";
 import { IMPATIENT } from "./expectations.ts";
 import { PREVIOUS, probe } from "./host/abilities.ts";
-import { allFaults, obstacle } from "./nemesis/catalogue.ts";
+import { namedFaults, obstacle } from "./nemesis/catalogue.ts";
 
 /** Resolves with the exit code: 1 where not even a cluster can be started. */
 export async function tellProbe(json: boolean): Promise<number> {
@@ -12,7 +12,7 @@ export async function tellProbe(json: boolean): Promise<number> {
   const missing = await missingForCluster();
   const abilities = [...(await probe(belongings)), { name: "previous" as const, ...PREVIOUS, problem: undefined }];
   left.push(...(await belongings.undo()));
-  const faults = allFaults(IMPATIENT.agentPingTimeoutMs).map((kind) => ({ name: kind.name, about: kind.about, works: obstacle(kind, abilities) === undefined, why: obstacle(kind, abilities) }));
+  const faults = namedFaults(IMPATIENT.agentPingTimeoutMs).map((kind) => ({ name: kind.name, about: kind.about, works: obstacle(kind, abilities) === undefined, why: obstacle(kind, abilities) }));
   if (json) console.log(JSON.stringify({ missing, abilities: abilities.map(({ name, what, problem }) => ({ name, what, works: problem === undefined, why: problem })), faults }, undefined, 2));
   else {
     for (const problem of missing) console.log(`no cluster can be started: ${problem}`);

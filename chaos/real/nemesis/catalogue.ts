@@ -1,5 +1,6 @@
-/** All faults there are. */
+/** The faults of `--nemesis all`, and those that must be named. */
 import type { Ability } from "../host/abilities.ts";
+import { killUserFramework } from "../user-framework/fault.ts";
 import type { FaultKind } from "./fault.ts";
 import { diskFaults } from "./faults/disks.ts";
 import { executorFaults } from "./faults/executors.ts";
@@ -23,6 +24,11 @@ export function allFaults(agentPingTimeoutMs: number): readonly FaultKind[] {
     ...storeFaults,
     ...limitFaults,
   ];
+}
+
+/** Includes the faults that `--nemesis all` leaves out. */
+export function namedFaults(agentPingTimeoutMs: number): readonly FaultKind[] {
+  return [...allFaults(agentPingTimeoutMs), killUserFramework];
 }
 
 /** Why this fault cannot be done with these abilities; undefined if it can. */

@@ -5,6 +5,7 @@ import type { AgentHost } from "../cluster/agent-host.ts";
 import type { Cluster, MasterNode } from "../cluster/cluster.ts";
 import type { EtcdMember } from "../cluster/etcd.ts";
 import type { AbilityName } from "../host/abilities.ts";
+import type { UserFramework } from "../user-framework/user-framework.ts";
 
 export interface FaultKind {
   readonly name: string;
@@ -45,6 +46,8 @@ export class NobodyToStrike extends Error {
 export interface World {
   readonly cluster: Cluster;
   readonly watcher: RegistryWatcher;
+  /** The command of `--framework`. */
+  readonly userFramework?: Pick<UserFramework, "kill" | "restart"> | undefined;
   /** Of the masters' settings: silence that makes an agent unreachable. */
   readonly agentPingTimeoutMs: number;
   /** A rare thing that was reached. */

@@ -6,13 +6,14 @@ import { LAUNCH_MODES } from "../actors/launch-modes.ts";
 import { changesLeader, IMPATIENT, pacesOf } from "../expectations.ts";
 import { find, findFakeTime, MissingTool, type Tool } from "../host/tools.ts";
 import { monotonicMs } from "../monotonic.ts";
-import { allFaults, obstacle } from "../nemesis/catalogue.ts";
+import { allFaults, namedFaults, obstacle } from "../nemesis/catalogue.ts";
 import type { FaultKind } from "../nemesis/fault.ts";
 import { defaultRounds, type Round, roundOf, rounds } from "../nemesis/plan.ts";
 import type { ChaosOrder, Workload } from "../orders.ts";
 import { perform, type Performance, USUAL_RESOURCES } from "../performance.ts";
 import type { Stage } from "../stage.ts";
-import { STEADY_MS } from "../user-framework/churn.ts";
+import { KILL_USER_FRAMEWORK } from "../user-framework/activity.ts";
+import { runTrials } from "../user-framework/run-trials.ts";
 
 const WANTS: { readonly [W in Workload]: Wants } = {
   mixed: { services: 12, jobs: 3, jobBeats: [1, 20], killEveryMs: 3_000, reconcileEveryMs: 4_000, forgetsAck: 0.1 },
@@ -50,12 +51,17 @@ const WITH_IMAGES = ["--containerd=own", "--cgroups-limit-swap"];
 /** Without these programs, every container fails to start and is retried as a new task, so the run would test none. */
 const NEEDED_TOOLS: { readonly [W in Workload]?: readonly Tool[] } = { containers: ["runc"], images: ["runc", "containerd"] };
 
+/** The faults with which the harness repeats each kind of interruption of the user's framework. */
+const INTERRUPTIONS = [
+  ["failover", changesLeader],
+  ["restart", (name: string) => name === KILL_USER_FRAMEWORK],
+] as const;
+
 /** The faults of a run. Throws for one that this machine cannot do. */
 function faultsOf({ nemesis }: ChaosOrder, abilities: Stage["abilities"]): FaultKind[] {
-  const all = allFaults(IMPATIENT.agentPingTimeoutMs);
-  if (nemesis === "all") return all.filter((kind) => obstacle(kind, abilities) === undefined);
+  if (nemesis === "all") return allFaults(IMPATIENT.agentPingTimeoutMs).filter((kind) => obstacle(kind, abilities) === undefined);
   return nemesis.map((name) => {
-    const kind = all.find((each) => each.name === name)!;
+    const kind = namedFaults(IMPATIENT.agentPingTimeoutMs).find((each) => each.name === name)!;
     const problem = obstacle(kind, abilities);
     if (problem !== undefined) throw new MesarchError("invalid", `${name} cannot be done here: ${problem}`);
     return kind;
@@ -91,20 +97,17 @@ export async function chaosRun(order: ChaosOrder, performance: Performance): Pro
         await answersAgain();
         await pause(round.pauseMs);
       };
-      const initialTasks = (await framework?.countTasks()) ?? 0;
       const until = monotonicMs() + order.timeMs;
       for (const round of order.nemesis === "all" ? defaultRounds(order.seed, kinds, order.size.masters) : rounds(order.seed, kinds)) {
         if (monotonicMs() >= until || signal.aborted) break;
         if (order.nemesis !== "all" || round.number === 0) for (const { kind } of round.faults) demanded.add(kind.name);
         await play(round);
       }
-      // The framework may have duplicated its tasks, or may only have been starting up. A failover at rest distinguishes the two.
-      const failover = kinds.find(({ name }) => changesLeader(name) && demanded.has(name));
-      if (framework === undefined || failover === undefined || signal.aborted) return;
-      if ((await framework.countTasks()) > initialTasks) {
-        performance.tell("your framework has more tasks than before the faults, so one more failover follows after a pause");
-        await pause(2 * STEADY_MS);
-        await play(roundOf(order.seed, failover));
+      if (framework === undefined || order.framework?.allowsChurn === true) return;
+      for (const [kind, isCause] of INTERRUPTIONS) {
+        const fault = kinds.find(({ name }) => isCause(name) && demanded.has(name));
+        if (fault === undefined) continue;
+        await runTrials({ framework, kind, interrupt: () => play(roundOf(order.seed, fault)), tell: performance.tell, signal });
       }
     },
   });

@@ -5,7 +5,8 @@ import { isEnd } from "../../checkers/states-table.ts";
 import { Tally, type Verdict } from "../../checkers/verdict.ts";
 import type { HistoryEvent } from "../../history/event.ts";
 import { counted, measured } from "../../../src/cli/output/render.ts";
-import { churnOf, describeChurn, type FailoverChurn } from "./churn.ts";
+import { activityOf, KILL_USER_FRAMEWORK } from "./activity.ts";
+import { churnOf, type Reaction } from "./churn.ts";
 import { assessLiveness } from "./liveness.ts";
 import { userFrameworkIds } from "./own-history.ts";
 import type { UserFrameworkRecord } from "./user-framework.ts";
@@ -17,7 +18,8 @@ export interface Assessment {
   readonly lines: readonly string[];
   /** Phrases. */
   readonly notJudged: readonly string[];
-  readonly failovers: readonly FailoverChurn[];
+  readonly failovers: readonly Reaction[];
+  readonly restarts: readonly Reaction[];
 }
 
 /** A launch that has been running. */
@@ -35,15 +37,17 @@ export function assessFramework(events: readonly HistoryEvent[], record: UserFra
   const evidence = new Evidence(events.filter(({ t }) => t <= record.readAt));
   const ids = userFrameworkIds(evidence);
   const tally = new Tally(FRAMEWORK_VERDICT);
-  const notJudged = ["a crash of the framework itself"];
+  const notJudged: string[] = [];
   const lines = [...assessTasks(evidence, ids, record, tally, notJudged), ...assessSubscriptions(evidence, ids, record, tally, notJudged)];
   const { exit, check } = record;
-  const failovers = churnOf(evidence, ids, exit?.at ?? Infinity);
-  lines.push(...failovers.map(describeChurn), ...assessLiveness(evidence, ids, record, tally, notJudged));
-  for (const { atMs, violation } of failovers) {
-    if (violation === undefined || record.allowsChurn === true) continue;
-    tally.violated(`after the failover at ${Math.round(atMs / 1_000)} s it ${violation}; if that is intended, add --allow-churn`);
+  const churn = churnOf(activityOf(evidence, ids, exit?.at ?? record.readAt));
+  const { failover: failovers = [], restart: restarts = [] } = Object.groupBy(churn.reactions, ({ kind }) => kind);
+  lines.push(...churn.lines, ...assessLiveness(evidence, ids, record, tally, notJudged));
+  if (record.allowsChurn !== true) {
+    for (const violation of churn.violations) tally.violated(`${violation}; if that is intended, add --allow-churn`);
+    notJudged.push(...churn.notJudged);
   }
+  if (restarts.length === 0) notJudged.push(`a crash of the framework itself (--nemesis ${KILL_USER_FRAMEWORK})`);
   if (check === undefined) notJudged.push(UNJUDGED_WITHOUT_CHECK);
   else if (check.status === 0) lines.push("Your check passed.");
   else tally.violated(`the command of --check failed (${check.status}); its output is in ${check.log}`);
@@ -52,7 +56,7 @@ export function assessFramework(events: readonly HistoryEvent[], record: UserFra
     if (exit.status !== 0) tally.violated(`${ended}; its output is in ${record.log}`);
     if (evidence.faults.all.some(({ from }) => from > exit.at)) notJudged.unshift(`the faults after ${ended}`);
   }
-  return { verdict: tally.verdict(), lines, notJudged, failovers };
+  return { verdict: tally.verdict(), lines, notJudged, failovers, restarts };
 }
 
 function assessTasks(evidence: Evidence, ids: readonly string[], record: UserFrameworkRecord, tally: Tally, notJudged: string[]): string[] {

@@ -9,11 +9,14 @@ import { MesarchError, type OperatorClient } from "../../../src/sdk/index.ts";
 import { withoutSettings } from "../../../src/util/base/without-settings.ts";
 import type { FrameworkView, TaskView } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import { Evidence } from "../../checkers/evidence.ts";
+import type { HistoryEvent } from "../../history/event.ts";
 import { address } from "../cluster/network.ts";
 import { gather } from "../history-files.ts";
 import { killGroup, monitorsIn } from "../host/processes.ts";
 import { monotonicMs } from "../monotonic.ts";
 import type { ObservedCluster } from "../observed-cluster.ts";
+import { type Activity, activityOf } from "./activity.ts";
 import { demandProof, type Proof, PROOF_TIMEOUT_MS, type ProofKind } from "./proof.ts";
 import { frameworksOf, tasksOf } from "./queries.ts";
 
@@ -46,6 +49,8 @@ export interface UserFrameworkRecord {
   readonly allowsChurn?: boolean;
 }
 
+type Api = "HTTP" | "gRPC";
+
 /** A client of the HTTP API may need three heartbeats of 15 s to notice that its leader has gone. */
 const SUBSCRIBE_MS = 90_000;
 const FIRST_TASK_MS = 30_000;
@@ -62,9 +67,17 @@ export class UserFramework {
   readonly #observed: ObservedCluster;
   readonly #tell: (line: string) => void;
   readonly #process = new LocalProcess();
+  readonly #signal: AbortSignal;
+  /** The addresses in MESARCH_MASTERS with which it has subscribed. */
+  #api: Api = "HTTP";
+  #exited: Promise<number | string> | undefined;
+  /** A kill by the harness is not an exit of the command. */
+  #isKilled = false;
+  #hasStayedAway = false;
   #exit: UserFrameworkRecord["exit"];
 
-  constructor(options: UserFrameworkOptions, observed: ObservedCluster, logs: string, tell: (line: string) => void) {
+  constructor(options: UserFrameworkOptions, observed: ObservedCluster, logs: string, tell: (line: string) => void, signal: AbortSignal) {
+    this.#signal = signal;
     this.#options = options;
     this.#observed = observed;
     this.#log = join(logs, "user-framework.log");
@@ -73,23 +86,22 @@ export class UserFramework {
   }
 
   /** Resolves once it has subscribed, and runs a task or has had time for that. Rejects if it does not subscribe. */
-  async start(signal: AbortSignal): Promise<void> {
+  async start(): Promise<void> {
     using operator = this.#observed.operator();
     const failures: string[] = [];
     // Clients of the HTTP API need URLs in MESARCH_MASTERS, and `campaign` rejects them. A command does not show which kind it is.
     for (const api of ["HTTP", "gRPC"] as const) {
       this.#tell(`starting your framework, with the ${api} addresses in MESARCH_MASTERS`);
-      appendFileSync(this.#log, `--- MESARCH_MASTERS has the ${api} addresses\n`, { mode: 0o600 });
-      this.#exit = undefined;
-      const exited = this.#run(this.#process, this.#options.command, api, this.#log).then((status) => (this.#exit = { at: monotonicMs(), status }));
-      if (await this.#until(async () => (await frameworksOf(operator)).length > 0, SUBSCRIBE_MS, signal)) {
+      this.#api = api;
+      this.#spawn(`MESARCH_MASTERS has the ${api} addresses`);
+      if (await this.#until(async () => (await frameworksOf(operator)).length > 0, SUBSCRIBE_MS)) {
         const isRunning = ({ shownState }: TaskView): boolean => shownState === TaskState.TASK_RUNNING;
-        await this.#until(async () => (await tasksOf(operator)).some(isRunning), FIRST_TASK_MS, signal);
+        await this.#until(async () => (await tasksOf(operator)).some(isRunning), FIRST_TASK_MS);
         return;
       }
       const hasTimedOut = this.#process.kill("SIGKILL");
-      const { status } = await exited;
-      signal.throwIfAborted();
+      const status = await this.#exited;
+      this.#signal.throwIfAborted();
       const how = hasTimedOut ? `did not subscribe within ${SUBSCRIBE_MS / 1_000} s` : `ended (${status}) before it subscribed`;
       this.#tell(`your framework ${how}`);
       failures.push(`the command of --framework ${how}. It finds the masters in MESARCH_MASTERS. From ${this.#log}:\n${lastLines(this.#log)}`);
@@ -97,18 +109,38 @@ export class UserFramework {
     throw new MesarchError("invalid", failures.join("\n\nOn the second attempt, "));
   }
 
-  /** Returns the number of its tasks that have not ended, or NaN if no leader answers. */
-  async countTasks(): Promise<number> {
-    using operator = this.#observed.operator();
-    const tasks = await tasksOf(operator).catch(() => undefined);
-    return tasks?.filter(({ finished }) => !finished).length ?? NaN;
+  /** Kills the command's process group. Returns false if the command had already ended. */
+  async kill(): Promise<boolean> {
+    if (!this.#process.kill("SIGKILL")) return false;
+    this.#isKilled = true;
+    await this.#exited;
+    return true;
   }
 
-  /** Gives it time to subscribe again after the last fault. */
-  async awaitSubscription(signal: AbortSignal): Promise<void> {
+  /** Starts the command again after `kill`, and gives it time to subscribe. */
+  async restart(): Promise<void> {
+    if (this.#isKilled) this.#spawn("the harness has killed the command, and starts it again");
+    using operator = this.#observed.operator();
+    await this.#until(async () => (await frameworksOf(operator)).some(({ connected }) => connected), SUBSCRIBE_MS);
+  }
+
+  /** Returns what it has done so far. Undefined if its command has ended, or if no leader answers. */
+  async activity(): Promise<Activity | undefined> {
+    using operator = this.#observed.operator();
+    const frameworks = await frameworksOf(operator).catch(() => undefined);
+    if (frameworks === undefined || this.#exit !== undefined) return undefined;
+    const evidence = new Evidence([...this.#observed.commitsAndFaults, ...this.#agentEvents()]);
+    const ids = frameworks.map(({ id }) => id).filter((id) => evidence.registry.frameworks.has(id));
+    return activityOf(evidence, ids, monotonicMs());
+  }
+
+  /** Gives it time to subscribe again after the last fault. Returns false if it did not, and then never waits again. */
+  async awaitSubscription(): Promise<boolean> {
+    if (this.#hasStayedAway) return false;
     using operator = this.#observed.operator();
     const isDecided = ({ connected, record }: FrameworkView): boolean => connected || record?.standing?.$case === "removedAt";
-    await this.#until(async () => (await frameworksOf(operator)).every(isDecided), SUBSCRIBE_MS, signal);
+    this.#hasStayedAway = !(await this.#until(async () => (await frameworksOf(operator)).every(isDecided), SUBSCRIBE_MS));
+    return !this.#hasStayedAway;
   }
 
   /** Reads the outcome, and then ends the command. The proof comes last, because its kill could spoil the framework's results. */
@@ -128,6 +160,20 @@ export class UserFramework {
     return { ...outcome, check, proof, mustReplace: kind === "replace", allowsChurn };
   }
 
+  #spawn(logLine: string): void {
+    appendFileSync(this.#log, `--- ${logLine}\n`, { mode: 0o600 });
+    this.#exit = undefined;
+    this.#isKilled = false;
+    this.#exited = this.#run(this.#process, this.#options.command, this.#api, this.#log).then((status) => {
+      if (!this.#isKilled) this.#exit = { at: monotonicMs(), status };
+      return status;
+    });
+  }
+
+  #agentEvents(): HistoryEvent[] {
+    return gather(this.#observed.histories, "agent-").flat();
+  }
+
   async #check(): Promise<UserFrameworkRecord["check"]> {
     if (this.#options.check === undefined) return undefined;
     this.#tell("running your check");
@@ -143,13 +189,13 @@ export class UserFramework {
     this.#tell(`testing whether your framework still works, for up to ${PROOF_TIMEOUT_MS / 1_000} s`);
     return demandProof(this.#options.proof, {
       operator,
-      agentEvents: () => gather(this.#observed.histories, "agent-").flat(),
+      agentEvents: () => this.#agentEvents(),
       exitStatus: () => this.#exit?.status,
     }).catch((error: unknown) => ({ error: error instanceof Error ? error.message : String(error) }));
   }
 
   /** Resolves with the exit code or signal. The command shares the host of the harness's framework, so the faults of links affect both alike. */
-  async #run(child: LocalProcess, command: string, api: "HTTP" | "gRPC", logFile: string): Promise<number | string> {
+  async #run(child: LocalProcess, command: string, api: Api, logFile: string): Promise<number | string> {
     const { network, masters, masterAddresses, frameworks, belongings } = this.#observed.cluster;
     const http = masters.map(({ node }) => address(network, node, "http"));
     const { pid } = child.spawn({
@@ -184,10 +230,10 @@ export class UserFramework {
   }
 
   /** Returns false if the command ends or the time runs out first. */
-  async #until(isDone: () => Promise<boolean>, timeoutMs: number, signal: AbortSignal): Promise<boolean> {
+  async #until(isDone: () => Promise<boolean>, timeoutMs: number): Promise<boolean> {
     const deadline = performance.now() + timeoutMs;
     for (;;) {
-      const isLast = this.#exit !== undefined || signal.aborted || performance.now() > deadline;
+      const isLast = this.#exit !== undefined || this.#signal.aborted || performance.now() > deadline;
       if (await isDone().catch(() => false)) return true;
       if (isLast) return false;
       await delay(POLL_MS);

@@ -1,5 +1,6 @@
 /** What the command line of real runs refuses before anything is set up. */
 import test from "ava";
+import { allFaults } from "../../../chaos/real/nemesis/catalogue.ts";
 import { commandOf, parseOrder, type RunOrder } from "../../../chaos/real/orders.ts";
 
 test("what cannot be meant is refused, with what can", (t) => {
@@ -25,6 +26,12 @@ test("the command of a user's framework is quoted for the shell, and belongs to 
   t.true(commandOf(parseOrder(["--framework", "run 'a b' $X"])).includes(String.raw`--framework 'run '\''a b'\'' $X'`));
   t.throws(() => parseOrder(["run", "headline", "--framework", "x"]), { message: /--framework cannot be used with "run"/ });
   t.throws(() => parseOrder(["--framework", "python3", "main.py"]), { message: /Put its command in quotes/ });
+});
+
+test("the user's framework is killed only by a fault that is named", (t) => {
+  t.like(parseOrder(["--framework", "x", "--nemesis", "kill-user-framework,kill-leader"]), { nemesis: ["kill-user-framework", "kill-leader"] });
+  t.throws(() => parseOrder(["--nemesis", "kill-user-framework"]), { message: "--nemesis kill-user-framework needs --framework" });
+  t.false(allFaults(8_000).some(({ name }) => name === "kill-user-framework"));
 });
 
 test("the options for a user's framework need one, and are repeated in the report's command", (t) => {
