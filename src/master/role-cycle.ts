@@ -110,7 +110,10 @@ export class RoleCycle {
       return await leadership.serve(signal);
     } finally {
       this.#leadership = undefined;
-      report.lastLeader = updateKnownLeader(undefined, leadership.loop.epoch, leadership.stalls.state(clock.now()), clock.now());
+      const { epoch, committer } = leadership.loop;
+      const now = clock.now();
+      report.lastLeader = updateKnownLeader(report.lastLeader, epoch, leadership.stalls.state(now), now);
+      report.revisionTimes.note(committer.revision, now - committer.proofAgeMs(now), now);
       report.handedOverRevision = leadership.handover.isReleased ? fence.createRevision : undefined;
       candidacy.forgetKey();
       watchtower.beat();

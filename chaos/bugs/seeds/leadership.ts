@@ -129,7 +129,7 @@ export const leadershipBugs: readonly PlantedBug[] = [
   {
     name: "a gap counts from the leader's last heartbeat",
     file: "src/core/election/gap-start.ts",
-    find: "return between(gap.fromMs, gap.uncertainMs);",
+    find: "return between(unrecorded.fromMs, unrecorded.uncertainMs);",
     replace: "return between(ledMs, 0);",
     breaks: ["I88"],
     seeds: 2,

@@ -13,7 +13,8 @@
  *
  * Stalls with no quick answer between them are one. Until a gap is stored, `state` includes it, so that a successor can record it instead.
  */
-import type { ServingState, UnstoredGap } from "../../wire/gen/mesarch/v1/peers.ts";
+import type { ServingState } from "../../wire/gen/mesarch/v1/peers.ts";
+import type { UnstoredGap } from "../../wire/gen/mesarch/v1/registry.ts";
 
 /** All times count in milliseconds from the beginning of the leadership. */
 export interface Gap extends UnstoredGap {

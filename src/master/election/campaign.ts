@@ -305,6 +305,7 @@ export class Campaign {
           return;
         }
         lease.proved(sentAt);
+        report.revisionTimes.note(result.revision, sentAt, clock.now());
         watchtower.barrierPassed();
         this.#sampleHead();
         // The store responds, so the leader's writes should have reached this master's copy by now (3.15).

@@ -47,5 +47,6 @@ export function describeElection(sources: Sources): Election {
 export function describeGap({ clock, follower, report, watchtower }: Sources, now: number, crashedAt: number | undefined): GapEvidence {
   const { head, meta, newestLeader } = follower.tables;
   const times = { now, wallMs: clock.wall(), heartbeatMs: watchtower.heartbeatMs, crashedAt };
-  return { ...times, leader: report.lastLeader, head, generation: meta?.generation ?? 0, newestRow: newestLeader };
+  const headCommit = report.revisionTimes.boundsOf(follower.headModRevision, now);
+  return { ...times, leader: report.lastLeader, head, headCommit, generation: meta?.generation ?? 0, newestRow: newestLeader };
 }

@@ -130,7 +130,7 @@ export class Committer {
       ...announcement(follower.tables.meta?.format ?? 0, batch.writes),
       clusterClock,
       wallMs: Math.floor(clock.wall()),
-      ledMs: stalls?.ledMs(clock.now()),
+      ...stalls?.state(clock.now()),
       after: this.headModRevision,
       tracedUntil: this.tracedUntil ?? follower.tables.head?.tracedUntil,
     };

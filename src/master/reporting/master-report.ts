@@ -4,6 +4,7 @@ import { runInTurns } from "../../util/async/in-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { epochText } from "../../util/base/epoch.ts";
 import { type KnownLeader, olderLeader, updateKnownLeader } from "../../core/election/gap-start.ts";
+import { RevisionTimes } from "../../core/election/revision-times.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Caller } from "../../core/model/access/caller.ts";
 import { fillingDisks } from "../../core/model/volumes/disk-space.ts";
@@ -75,6 +76,7 @@ export interface MasterReportOptions {
 export class MasterReport {
   /** The last leader that this process has received a heartbeat from, or has been itself (5.6). */
   lastLeader: KnownLeader | undefined;
+  readonly revisionTimes = new RevisionTimes();
   /** Set if this process ended its last leadership by a handover: the revision of that epoch. */
   handedOverRevision: number | undefined;
   readonly #options: MasterReportOptions;

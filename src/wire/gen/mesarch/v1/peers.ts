@@ -22,7 +22,7 @@ import {
 import { BackupStatus } from "./backup.ts";
 import { LinkObservations } from "./links.ts";
 import { FailedDisks, FillingDisks, Warning } from "./overview.ts";
-import { EpochId } from "./registry.ts";
+import { EpochId, UnstoredGap } from "./registry.ts";
 
 export const protobufPackage = "mesarch.v1";
 
@@ -87,14 +87,6 @@ export interface ServingState {
   ledMs: number;
   /** Absent while it serves, and the registry has all its gaps. */
   gap?: UnstoredGap | undefined;
-  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
-}
-
-export interface UnstoredGap {
-  /** When a leader last served. Negative if that was an earlier leader. */
-  fromMs: number;
-  /** The gap may have begun up to this much later. */
-  uncertainMs: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -482,61 +474,6 @@ export const ServingState: MessageFns<ServingState> = {
     const message = createBaseServingState();
     message.ledMs = object.ledMs ?? 0;
     message.gap = (object.gap !== undefined && object.gap !== null) ? UnstoredGap.fromPartial(object.gap) : undefined;
-    return message;
-  },
-};
-
-function createBaseUnstoredGap(): UnstoredGap {
-  return { fromMs: 0, uncertainMs: 0 };
-}
-
-export const UnstoredGap: MessageFns<UnstoredGap> = {
-  encode(message: UnstoredGap, writer: Writer = new Writer()): Writer {
-    if (message.fromMs !== 0) {
-      writer.uint32(9).double(message.fromMs);
-    }
-    if (message.uncertainMs !== 0) {
-      writer.uint32(17).double(message.uncertainMs);
-    }
-    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
-    return writer;
-  },
-
-  decode(input: Reader | Uint8Array, length?: number): UnstoredGap {
-    const reader = input instanceof Reader ? input : new Reader(input);
-    const end = reader.enter(length);
-    try {
-      const message = createBaseUnstoredGap();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 9) break;
-            message.fromMs = reader.double();
-            continue;
-          }
-          case 2: {
-            if (tag !== 17) break;
-            message.uncertainMs = reader.double();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) break;
-        readUnknown(reader, tag, message);
-      }
-      return message;
-    } finally {
-      reader.leave();
-    }
-  },
-
-  create(base?: DeepPartial<UnstoredGap>): UnstoredGap {
-    return UnstoredGap.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<UnstoredGap>): UnstoredGap {
-    const message = createBaseUnstoredGap();
-    message.fromMs = object.fromMs ?? 0;
-    message.uncertainMs = object.uncertainMs ?? 0;
     return message;
   },
 };

@@ -165,7 +165,20 @@ export interface HeadRecord {
     | number
     | undefined;
   /** Milliseconds since this leadership began (5.6). Absent from 0.6.0 and earlier. */
-  ledMs?: number | undefined;
+  ledMs?:
+    | number
+    | undefined;
+  /** A gap that the leader's row lacked before this batch (5.6). Absent from 0.7.0 and earlier. */
+  gap?: UnstoredGap | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** In milliseconds since the leadership began. */
+export interface UnstoredGap {
+  /** When a leader last served. Negative if that was an earlier leader. */
+  fromMs: number;
+  /** The gap may have begun up to this much later. */
+  uncertainMs: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1472,6 +1485,7 @@ function createBaseHeadRecord(): HeadRecord {
     tracedUntil: undefined,
     countedOps: undefined,
     ledMs: undefined,
+    gap: undefined,
   };
 }
 
@@ -1506,6 +1520,9 @@ export const HeadRecord: MessageFns<HeadRecord> = {
     }
     if (message.ledMs !== undefined) {
       writer.uint32(80).uint64(message.ledMs);
+    }
+    if (message.gap !== undefined) {
+      UnstoredGap.encode(message.gap, writer.uint32(90).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1569,6 +1586,11 @@ export const HeadRecord: MessageFns<HeadRecord> = {
             message.ledMs = reader.uint64Number();
             continue;
           }
+          case 11: {
+            if (tag !== 90) break;
+            message.gap = UnstoredGap.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1596,6 +1618,62 @@ export const HeadRecord: MessageFns<HeadRecord> = {
     message.tracedUntil = object.tracedUntil ?? undefined;
     message.countedOps = object.countedOps ?? undefined;
     message.ledMs = object.ledMs ?? undefined;
+    message.gap = (object.gap !== undefined && object.gap !== null) ? UnstoredGap.fromPartial(object.gap) : undefined;
+    return message;
+  },
+};
+
+function createBaseUnstoredGap(): UnstoredGap {
+  return { fromMs: 0, uncertainMs: 0 };
+}
+
+export const UnstoredGap: MessageFns<UnstoredGap> = {
+  encode(message: UnstoredGap, writer: Writer = new Writer()): Writer {
+    if (message.fromMs !== 0) {
+      writer.uint32(9).double(message.fromMs);
+    }
+    if (message.uncertainMs !== 0) {
+      writer.uint32(17).double(message.uncertainMs);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): UnstoredGap {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseUnstoredGap();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 9) break;
+            message.fromMs = reader.double();
+            continue;
+          }
+          case 2: {
+            if (tag !== 17) break;
+            message.uncertainMs = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<UnstoredGap>): UnstoredGap {
+    return UnstoredGap.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UnstoredGap>): UnstoredGap {
+    const message = createBaseUnstoredGap();
+    message.fromMs = object.fromMs ?? 0;
+    message.uncertainMs = object.uncertainMs ?? 0;
     return message;
   },
 };
