@@ -14,6 +14,7 @@ export const EXEMPTIONS = [
   "I70: a requested return to a snapshot undoes a later recovery",
   "I71: a replaced writer serves a copy, and neither knows of the recovery",
   "I71: a restore revives an unsealed writer whose successors were all destroyed",
+  "I72: a copy was switched off while its writer was in contact, and that writer was lost later",
   "I72: a request after a restore covers a writer that the backup has as a copy",
   "I72: the last copy is no longer wanted",
   "I72: replaced writes go with a full set, or with copies that were switched off",

@@ -96,6 +96,8 @@ function deletions(evidence: Evidence, writers: Writers): Verdict {
     if ((lost === undefined && !wasLastCopy) || isReleased(evidence, writers, event, includesVolume)) continue;
     if (isReleased(evidence, writers, event, coversVolume)) {
       tally.exempted("I72: a request after a restore covers a writer that the backup has as a copy");
+    } else if (lost !== undefined && wasSwitchedOffInContact(evidence, writers, event)) {
+      tally.exempted("I72: a copy was switched off while its writer was in contact, and that writer was lost later");
     } else if (lost !== undefined && !mayDropReplaced(evidence, writers, event, lost.task)) {
       tally.violated(`${change} on volume ${volume} removed the last writes of ${lost.task}, without a request`, before, event);
     } else if (!wasLastCopy) {
@@ -134,6 +136,17 @@ function isReleased(evidence: Evidence, writers: Writers, { t, value }: Change, 
   const names = value.state?.role === "copy" && lastWriter !== undefined ? [value.volume, lastWriter.start.value.volume] : [value.volume];
   const due = evidence.of("volumesReleased").filter((request) => request.t + request.value.retentionMs <= t);
   return due.some((request) => names.some((name) => covers(evidence, request, name)));
+}
+
+/** The copy's host may be away, and so carry out the request long afterwards. */
+function wasSwitchedOffInContact(evidence: Evidence, writers: Writers, { t, value }: Change): boolean {
+  const writer = writers.all.findLast(({ start }) => start.t <= t && writers.familyOf(start.value.volume) === writers.familyOf(value.volume));
+  if (value.change !== "destroy" || value.state?.role !== "copy" || writer === undefined) return false;
+  const { task, service } = writer.start.value;
+  const agent = evidence.registry.byTask.get(task)?.[0]?.agent;
+  const lastContact = evidence.of("agentContact").findLast((contact) => contact.t <= t && contact.value.agent === agent);
+  const wish = evidence.of("copiesWanted").findLast((each) => each.value.service === service && each.seq < (lastContact?.seq ?? -1));
+  return wish?.value.isWanted === false;
 }
 
 /** Whether the service has had a definition without copies since the set was created. */

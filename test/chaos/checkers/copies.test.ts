@@ -226,6 +226,16 @@ test("I72: the last copy goes only with its writer's volume, or when it is no lo
   rejected(t, changed(full, "h-s2", "deleteSnapshot", stateOf("copy", 1), {}), "I72", /removed the last copy/);
 });
 
+test("I72: a copy with the last writes goes only if it was switched off while its writer was in contact", (t) => {
+  const contact = (history: Story): Story => history.observe("agentContact", "master/m1", { agent: "s1" }, { epoch: history.epoch });
+  const switchOff = (history: Story): Story => history.observe("copiesWanted", FRAMEWORK, { service: "db", isWanted: false });
+  const copied = (): Story => written().history.running("a");
+  const destroys = (history: Story): Story =>
+    changed(changed(history, "h-s1", "erase", stateOf("writer", 1), {}), "h-s2", "destroy", stateOf("copy", 1), {});
+  excused(t, destroys(contact(switchOff(copied()))), /I72: a copy was switched off while/);
+  rejected(t, destroys(switchOff(contact(copied()))), "I72", /removed the last writes of a/);
+});
+
 test("I72: writes that a recovery has replaced may go with a copy, but only if the copy was switched off", (t) => {
   const destroys = (isWanted) => {
     const { history, copied, all } = written();

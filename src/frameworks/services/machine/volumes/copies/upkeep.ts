@@ -12,6 +12,7 @@ import { dropWaiting } from "./task-slots.ts";
 /** An agent of release 0.3.0 runs the task, and never reports. */
 const FIRST_REPORT_MS = 30_000;
 const AVOIDED_MS = 600_000;
+const CONTACT_POLL_MS = 250;
 
 /** Bounds the record. Each copy beyond the first is a stand-in, or has history that no other has. */
 export const MAX_RECORDED_COPIES = 8;
@@ -23,11 +24,7 @@ export function keepUpCopies(state: State, service: Service, given: Writer): voi
   const isWorking = isSound(state, service, writer);
   if (!isWorking) for (const { token } of copies) state.copies.watch(token).outSince = undefined;
   if (!isWorking || address === undefined) return dropWaiting(state, writer.token);
-  if (!wantsCopy(currentVersion(service).app)) {
-    const unwanted = copies.filter(({ isUnlisted, outdatesDefinition }) => isUnlisted !== true && outdatesDefinition !== true);
-    for (const copy of unwanted) writer = dropCopy(state, writer, copy);
-    return dropWaiting(state, writer.token);
-  }
+  if (!wantsCopy(currentVersion(service).app)) return dropUnwanted(state, writer);
   const viable = copies.filter((copy) => copy.isSurplus !== true && isViable(state, writer, copy));
   for (const copy of copies) {
     if (copy.outdatesDefinition === true) writer = updateCopy(state, writer, copy.token, { outdatesDefinition: undefined });
@@ -38,6 +35,15 @@ export function keepUpCopies(state: State, service: Service, given: Writer): voi
   }
   if (viable.length === 0 && copies.length < MAX_RECORDED_COPIES) requestCopy(state, service, writer, undefined);
   else dropWaiting(state, writer.token);
+}
+
+/** The writer's host may have been lost together with the leader, so the copies stay until the current leader has heard from it. */
+function dropUnwanted(state: State, given: Writer): void {
+  let writer = given;
+  const unwanted = writer.set.copies.filter(({ isUnlisted, outdatesDefinition }) => isUnlisted !== true && outdatesDefinition !== true);
+  if (state.instances.silentHosts.isResponding(writer.agentId)) for (const copy of unwanted) writer = dropCopy(state, writer, copy);
+  else if (unwanted.length > 0) isDue(state, writer, state.now + CONTACT_POLL_MS);
+  dropWaiting(state, writer.token);
 }
 
 /** Returns why the host cannot have copies, if it has shown that. The host is then avoided. */

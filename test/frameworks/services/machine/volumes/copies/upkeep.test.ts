@@ -195,6 +195,20 @@ test("the copy stays while its writer is away, even if the definition no longer 
   t.deepEqual([cluster.volumeHosts, cluster.dataOf()], [["agent0"], cluster.writes]);
 });
 
+for (const isLost of [true, false]) {
+  test(`21.12: a copy that is switched off during an outage of the masters ${isLost ? "stays if its writer was lost" : "goes afterwards"}`, (t) => {
+    const cluster = CopyCluster.running();
+    const host = cluster.writerHost;
+    cluster.connection.inbox.push({ type: "disconnected", reason: "failover" });
+    cluster.run(SECOND);
+    cluster.define({ durability: { copies: 0 } });
+    if (isLost) cluster.powerOff(host);
+    cluster.failOver();
+    cluster.run(MINUTE);
+    t.deepEqual(cluster.volumeHosts, isLost ? ["agent0", "agent1"] : ["agent0"]);
+  });
+}
+
 test("a copy is kept and restored with its removed service, and purged with it", (t) => {
   const cluster = CopyCluster.running();
   cluster.act(commands.scale, 0);
