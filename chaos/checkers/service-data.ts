@@ -92,7 +92,8 @@ function lostPeriods(evidence: Evidence): { readonly from: number; readonly unti
 /** Whether the volume exists, and its agent has answered one leader both before the use, in the framework's current term, and after it. */
 function wasInContact(evidence: Evidence, volume: string, use: Served): boolean {
   if (evidence.of("volumeRemoved").some(({ value }) => volumeOf(evidence, value.writers[0]!) === volume)) return false;
-  const agent = evidence.of("witnessStart").find(({ value }) => volumeOf(evidence, value.task) === volume)?.value.agent;
+  const task = evidence.of("witnessStart").find(({ value }) => volumeOf(evidence, value.task) === volume)?.value.task;
+  const agent = evidence.registry.byTask.get(task ?? "")?.[0]?.agent;
   const term = evidence.of("frameworkTerm").findLast(({ t, value }) => value.framework === "services" && t <= use.t);
   const contacts = evidence.of("agentContact").filter(({ t, value }) => value.agent === agent && t >= (term?.t ?? Infinity));
   const before = contacts.findLast(({ t }) => t + LISTING_MS <= use.t);

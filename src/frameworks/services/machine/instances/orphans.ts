@@ -5,6 +5,7 @@
  */
 import { imageFactsIn } from "../../../../core/model/images/image-facts.ts";
 import { HELD_LABEL, labelOf } from "../../../../core/model/labels.ts";
+import { launchFactsIn } from "../../../../core/model/network/address-holds.ts";
 import { isTerminal, type TaskStatus } from "../../../../sdk/index.ts";
 import { isStateful } from "../../definitions/app.ts";
 import { backendsChanged } from "../feature.ts";
@@ -106,7 +107,8 @@ function describeEnded(state: State, orphan: Orphan, result: LookupResult): void
   if (orphan.record.launch !== undefined) return;
   if (result === "failed") return retryLookup(state, orphan);
   const launch = result === "not_found" ? undefined : orphanLaunchOf(result);
-  if (launch !== undefined && hasUnrecordedVolume(state, launch)) saveLaunch(state, orphan, launch);
+  const stagedAt = result === "not_found" ? undefined : (launchFactsIn(result.record!.info!)?.stagedAt ?? 0);
+  if (launch !== undefined && leavesData(state, launch, stagedAt)) saveLaunch(state, orphan, launch);
   else dropEndedOrphan(state, orphan);
   const service = state.services.get(orphan.serviceId);
   if (service !== undefined) state.dirty.add(service);
@@ -125,7 +127,7 @@ export function noteUnknownEnd(state: State, status: TaskStatus): void {
 /** Returns false if it has left no volume that matters. */
 function keepEnded(state: State, { taskId, launch, isStopping, isLossRecorded }: OrphanRecord): boolean {
   const isDecided = isStopping === true || isLossRecorded === true || state.orphans.restore?.isAccepted === true;
-  if (isDecided || (launch !== undefined && !hasUnrecordedVolume(state, launch))) return false;
+  if (isDecided || (launch !== undefined && !leavesData(state, launch))) return false;
   saveOrphan(state, registerEnded(state, { taskId, launch, hasEnded: true }), {});
   return true;
 }
@@ -137,6 +139,18 @@ export function dropEndedOrphan(state: State, orphan: Orphan): void {
   state.orphans.undescribed.delete(orphan);
   state.deadlines.clear(`orphanLookup:${taskId}`);
   state.delete(keys.orphan(taskId));
+}
+
+/**
+ * Whether the records misjudge its volume: none has it, or the backup has it as given up, and the owner has returned to it since.
+ *
+ * @param stagedAt the time of the launch, unless the instance was seen running after the restore.
+ */
+function leavesData(state: State, launch: OrphanLaunch, stagedAt: number = Infinity): boolean {
+  const volumes = state.volumes.byAgent.get(launch.agentId).values();
+  const removal = state.volumes.removals.get(volumes.find(({ token }) => token === launch.volumeToken)?.serviceId ?? "")?.record;
+  if (removal === undefined) return hasUnrecordedVolume(state, launch);
+  return predatesRestore(state, removal.deploymentId) && stagedAt > Date.parse(removal.version);
 }
 
 /** The end of a known instance can be repeated after that was forgotten. Its volume then has a record, even if it is being destroyed. */

@@ -4,7 +4,7 @@ import { previewOf } from "../../../../../src/cli/services/accept-restore.ts";
 import { remove, scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { acceptRestore } from "../../../../../src/frameworks/services/machine/tasks/restores.ts";
 import { describeLeftovers, restoreView } from "../../../../../src/frameworks/services/features/routes/machine/leftovers.ts";
-import { accept, wipe } from "../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
+import { accept, restore as restoreService, wipe } from "../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
 import { TaskState } from "../../../../../src/sdk/index.ts";
 import { taskView } from "../../../../../src/core/views/records.ts";
 import { SimulatedCluster } from "../../driver.ts";
@@ -86,6 +86,60 @@ for (const hasEnded of [false, true]) {
     t.is(cluster.outcome(), "held");
   });
 }
+
+/** The backup has the service as removed. Its owner has restored it since, and its instance has ended. */
+function returnedAfterBackup(endsFirst: boolean): RestoredCluster {
+  const cluster = new RestoredCluster(2);
+  cluster.apply(DATABASE);
+  cluster.run(5 * SECOND);
+  cluster.command((state) => remove(state, "/web", {}));
+  cluster.run(30 * SECOND);
+  const restore = cluster.backUp();
+  restoreRemoved(cluster);
+  if (endsFirst) cluster.report(cluster.liveTasks()[0], { state: TaskState.TASK_GONE });
+  restore();
+  cluster.run(12 * SECOND);
+  if (!endsFirst) cluster.crash(cluster.liveTasks()[0]);
+  cluster.run(SECOND);
+  cluster.takeOver();
+  return cluster;
+}
+
+function restoreRemoved(cluster: RestoredCluster): void {
+  cluster.command((state) => restoreService(state, "/web", [...state.volumes.removals.values()][0].record.version, {}));
+  cluster.run(5 * SECOND);
+}
+
+for (const endsFirst of [false, true]) {
+  test(`I65: an empty volume is held if an instance that ended ${endsFirst ? "before" : "after"} the restore had returned to a kept one`, (t) => {
+    const cluster = returnedAfterBackup(endsFirst);
+    t.regex(cluster.apply(DATABASE).warnings.join(), /\/web gets empty volumes/);
+    cluster.run(5 * SECOND);
+    t.is(cluster.outcome(), "held");
+  });
+}
+
+test("a service that returns to its kept volume again after the restore is not held", (t) => {
+  const cluster = returnedAfterBackup(false);
+  restoreRemoved(cluster);
+  t.deepEqual([cluster.outcome(), cluster.orphanKeys()], ["ready", []]);
+});
+
+test("a repeated end of an instance from before its service's removal holds nothing", (t) => {
+  const cluster = new RestoredCluster(1);
+  cluster.apply(DATABASE);
+  cluster.run(5 * SECOND);
+  const [task] = cluster.liveTasks();
+  cluster.command((state) => remove(state, "/web", {}));
+  cluster.run(30 * SECOND);
+  cluster.backUp()();
+  cluster.run(12 * SECOND);
+  cluster.connection.inbox.push({ type: "update", status: { ...task.status, taskId: { value: task.id }, agentId: { value: task.agent.id } } });
+  cluster.run(SECOND);
+  cluster.apply(DATABASE);
+  cluster.run(10 * SECOND);
+  t.is(cluster.outcome(), "ready");
+});
 
 test("an instance that the backup's removal spares is listed as a leftover, and the acceptance stops it", (t) => {
   const cluster = new RestoredCluster(2);
