@@ -47,7 +47,8 @@ interface OwnedCertificate extends Certificate {
 const MAX_EXAMPLES = 5;
 
 export function tableToServe(previous: ServedTable | undefined, received: ReceivedTable): ServedTable {
-  const { lineage, frameworkId, services, certificates, challenges } = received;
+  const { lineage, frameworkId, certificates, challenges } = received;
+  const services = withoutUnverified(received.services, previous);
   const table = { lineage, frameworkId, services, certificates, challenges };
   const before = previous?.lineage === undefined || previous.lineage === lineage ? previous?.kept : keepAll(previous);
   if (before === undefined || received.acceptedLineages.has(lineage)) return table;
@@ -86,6 +87,20 @@ export function keptBackendsOf({ kept }: ServedTable): string[] {
   const pools = [...(kept?.services.values() ?? [])].flatMap((service) => service.pools);
   const ids = new Set(pools.flatMap(({ hasSuccessor, backends }) => (hasSuccessor === true ? [] : backends.map(({ id }) => id))));
   return [...ids].slice(0, MAX_KEPT_BACKENDS);
+}
+
+/** Only a backend that this ingress has had all along is sure not to have passed its address on (28.6). */
+function withoutUnverified(services: RoutingTable["services"], previous: RoutingTable | undefined): RoutingTable["services"] {
+  let result: Map<string, RoutedService> | undefined;
+  for (const [id, { unverified }] of services) {
+    if (unverified === undefined) continue;
+    const had = previous?.services.get(id)?.pools.flatMap(({ backends }) => backends.map((backend) => backend.id));
+    const omitted = new Set(unverified).difference(new Set(had));
+    const { owner, pools } = services.get(id)!;
+    result ??= new Map(services);
+    result.set(id, { owner, pools: pools.map((pool) => ({ ...pool, backends: pool.backends.filter((backend) => !omitted.has(backend.id)) })) });
+  }
+  return result ?? services;
 }
 
 function keepAll(table: ServedTable): Kept {

@@ -22,6 +22,8 @@ export interface RoutedService {
   readonly owner?: string | undefined;
   /** One for each port of the service that has routes. */
   readonly pools: readonly Pool[];
+  /** The ids of backends that an ingress may keep, but not add (28.6). Releases up to 0.7.0 ignore it. */
+  readonly unverified?: readonly string[] | undefined;
 }
 
 export interface Pool {

@@ -47,7 +47,7 @@ export interface Instance {
   /** It is passing, and its host is not silent. For discovery, see listing.ts. */
   isReady: boolean;
   /** The results of listing.ts that events have last reported. */
-  readonly published: { isListed: boolean; appearsUnreachable: boolean; servesLocally?: boolean };
+  readonly published: { isListed: boolean; appearsUnreachable: boolean; servesLocally?: boolean; isUnverified?: boolean };
   /** When `isReady` last changed, or when this term learned of the instance. */
   readinessSince: number;
   wasReady: boolean;

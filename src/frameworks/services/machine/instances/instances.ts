@@ -22,7 +22,7 @@ import { isCreated } from "../rules/lifecycle.ts";
 import { finishRefill, isHeld } from "../volumes/losses.ts";
 import { confirmVolume, retireVolume } from "../volumes/volumes.ts";
 import type { Instance } from "./instance-state.ts";
-import { appearsUnreachable, awaitsPort, hasRetriesLeft, isListed, survivesDisk } from "./listing.ts";
+import { appearsUnreachable, awaitsPort, hasRetriesLeft, isListed, isUnverified, survivesDisk } from "./listing.ts";
 import { readStamp } from "../../../common/clock-stamps.ts";
 import { homeOf, waitsForHome } from "../rules/homes.ts";
 
@@ -216,6 +216,10 @@ export function publishListing(state: State, instance: Instance): void {
   const servesLocally = instance.isReady && instance.isCutOff === true;
   if (servesLocally !== (published.servesLocally ?? false)) backendsChanged(state, instance.service.record.id);
   published.servesLocally = servesLocally;
+  if (isUnverified(state, instance) !== (published.isUnverified ?? false)) {
+    published.isUnverified = published.isUnverified !== true;
+    backendsChanged(state, instance.record.serviceId);
+  }
   if (published.isListed === isListed(instance)) return;
   published.isListed = !published.isListed;
   instance.wasReady = true;

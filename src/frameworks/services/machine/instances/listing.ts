@@ -2,7 +2,9 @@
 import { TaskState } from "../../../../sdk/index.ts";
 import { healthChecksOf } from "../../launch/checks.ts";
 import { isYetToListen } from "../rules/rollout-rules.ts";
+import type { State } from "../state.ts";
 import type { Instance } from "./instance-state.ts";
+import { parseTaskId, predatesRestore } from "./task-ids.ts";
 
 /**
  * A service without a ready instance keeps those that may still serve. Clients may reach a host that is silent for the masters,
@@ -13,6 +15,12 @@ export function isListed(instance: Instance): boolean {
   if (isReady) return instance.isCutOff !== true && (service.hasListener !== true || !awaitsPort(instance));
   if (survivesDisk(instance)) return instance.isSuperseded !== true;
   return service.readyCount === 0 && service.hasSurvivor !== true && (isPassing || hasRetriesLeft(instance));
+}
+
+/** Whether it is listed although its host is silent, and only a restored backup may say that it runs. Its address may have another task (28.6). */
+export function isUnverified(state: State, instance: Instance): boolean {
+  if (state.settings.isRestored !== true || instance.silence === undefined || instance.failedDisk !== undefined) return false;
+  return isListed(instance) && predatesRestore(state, parseTaskId(instance.record.taskId).uuid);
 }
 
 /** Whether one of its disks has failed, but its host answers and it passes its checks. An unreachable task has no status that shows that. */

@@ -140,6 +140,47 @@ test("nothing is served while an agent on a running host has yet to report, for 
   t.is(secondsUntilServing("silent", "silent"), 10);
 });
 
+/** The backup's only instance is on a host that stays silent after the restore. */
+function restoredWithSilentHost(hasEnded: boolean) {
+  const cluster = new RoutedCluster(1);
+  cluster.deploy({ instances: 1, replaceWhenSilent: false });
+  const restore = cluster.backUp();
+  if (hasEnded) cluster.deploy({ instances: 0, replaceWhenSilent: false });
+  const [agent] = cluster.agents;
+  const report = (state): void => {
+    cluster.connection.inbox.push({ type: "hosts", hosts: [{ agentId: agent.id, state, seconds: 0 }], isComplete: true });
+    cluster.run(15 * SECOND);
+  };
+  agent.isReachable = false;
+  agent.disconnect();
+  restore();
+  report("silent");
+  return { cluster, report };
+}
+
+test("28.6: an ingress does not add an instance of the backup whose host has been silent since the restore", (t) => {
+  const { cluster } = restoredWithSilentHost(true);
+  t.is(cluster.machine.queries.readyInstances("/web").length, 1);
+  t.deepEqual(cluster.backends(), []);
+});
+
+test("28.6: an ingress keeps such an instance if it had it, also after the restore is accepted", (t) => {
+  const { cluster } = restoredWithSilentHost(false);
+  cluster.command(acceptRestore);
+  cluster.run(SECOND);
+  t.deepEqual([cluster.fewest, cluster.served().length], [1, 1]);
+});
+
+test("28.6: a new ingress adds such an instance when its host responds", (t) => {
+  const { cluster, report } = restoredWithSilentHost(false);
+  cluster.table = undefined;
+  cluster.command(() => {});
+  cluster.run(SECOND);
+  t.deepEqual(cluster.backends(), []);
+  report("responding");
+  t.is(cluster.served().length, 1);
+});
+
 test("orphans that hold the ports of their replacements stop one at a time", (t) => {
   const fixedPort = { ports: [31_000], requirePorts: true, upgradeStrategy: { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 } };
   const cluster = restored({ cmd: "v1", ...fixedPort }, { cmd: "v2", ...fixedPort });

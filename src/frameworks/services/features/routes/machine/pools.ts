@@ -5,6 +5,7 @@ import { toWire } from "../../../../routing/wire-form.ts";
 import { type App, usesHostNetwork } from "../../../definitions/app.ts";
 import { hasOwnAddress, partKey, partsOf, portIndexOf, type Route, type RoutePart, routesOf } from "../../../definitions/routes.ts";
 import type { Instance } from "../../../machine/instances/instance-state.ts";
+import { isUnverified } from "../../../machine/instances/listing.ts";
 import type { DescribedOrphan } from "../../../machine/instances/orphan-state.ts";
 import { mayServe, orphansOf, ownedOrphans, withTraffic } from "../../../machine/instances/orphan-traffic.ts";
 import { parseTaskId, predatesRestore } from "../../../machine/instances/task-ids.ts";
@@ -40,7 +41,8 @@ export function routedService(state: State, id: string): RoutedService | undefin
           ],
     ...(service.primary && { isPrimary: true }),
   });
-  return toWire({ owner, pools: Array.from(Map.groupBy(inEffect, poolName), poolOf) });
+  const unverified = [...service.instances.values()].filter((each) => isUnverified(state, each)).map(({ record }) => backendId(record.taskId));
+  return toWire({ owner, pools: Array.from(Map.groupBy(inEffect, poolName), poolOf), ...(unverified.length > 0 && { unverified }) });
 }
 
 function httpRouteOf(state: State, owner: string, route: RoutePart): HttpRoute {
