@@ -46,6 +46,22 @@ export function backupLacksVolume(evidence: Evidence): boolean {
   });
 }
 
+export function backupLacksReturn(evidence: Evidence): boolean {
+  const restore = restoreOf(evidence);
+  const [returned] = evidence.of("returnRequested").filter(({ t }) => isUndone(restore, t));
+  const starts = evidence.of("witnessStart").filter(({ value }) => value.task.startsWith("db."));
+  const isReported = starts.some(({ t, value }) => isUndone(restore, t) && evidence.updates(value.task).some(({ t: at }) => at > restore.restoredAt));
+  return returned !== undefined && isReported && starts.some(({ t }) => t > restore.restoredAt);
+}
+
+export function backupHasEndedInstance(evidence: Evidence): boolean {
+  const restore = restoreOf(evidence);
+  const losses = evidence.faults.all.filter(({ from, to }) => from < restore.restoredAt && restore.restoredAt + REPORTS_MS < to);
+  const ended = new Set(evidence.of("witnessExit").flatMap(({ t, value }) => (isUndone(restore, t) ? value.task : [])));
+  const starts = evidence.of("witnessStart").filter(({ t, value }) => t < restore.savedAt && ROUTED.test(value.task) && ended.has(value.task));
+  return starts.some(({ value }) => losses.some(({ target }) => target === `host/${value.agent}`));
+}
+
 export function windowIsRestored(evidence: Evidence): boolean {
   const restore = restoreOf(evidence);
   return evidence.calls("schedule").some(({ endedAt, value: { host } }) => {

@@ -13,6 +13,15 @@ export function copyCannotReport(evidence: Evidence): boolean {
   return outages.some(({ from, to }) => firstTimes.some((time) => from < time && time + COPY_REPLACEMENT_MS < to));
 }
 
+export function copiesEndInOutage(evidence: Evidence): boolean {
+  return evidence.of("copiesWanted").some(({ t, value: { service, isWanted } }) => {
+    const writer = evidence.of("writerStart").findLast((start) => start.t < t && start.value.service === service)?.value;
+    const faults = evidence.faults.all.filter(({ from, to }) => from < t && t < to);
+    const isLost = writer?.state !== undefined && faults.some(({ target }) => target === `host/${writer.host}`);
+    return !isWanted && isLost && faults.some(({ name }) => name === "killAllMasters");
+  });
+}
+
 export function successorWrites(evidence: Evidence): boolean {
   return evidence.of("writerStart").some(({ seq, value: { volume, state } }) => {
     const changes = evidence.of("setChanged").filter((change) => change.seq < seq && change.value.state?.lineage === state?.lineage);

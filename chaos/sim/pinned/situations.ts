@@ -30,6 +30,16 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     kind: "builtIn",
     occurs: conditions.backupLacksVolume,
   },
+  "return-after-backup": {
+    title: "a removed service returns after the restored backup, and is applied again when its instances have ended",
+    kind: "builtIn",
+    occurs: conditions.backupLacksReturn,
+  },
+  "silent-after-restore": {
+    title: "the backup has a routed instance that has ended, and whose host is silent",
+    kind: "builtIn",
+    occurs: conditions.backupHasEndedInstance,
+  },
   "restored-window": {
     title: "a restore brings back the window of a machine that is not down",
     kind: "builtIn",
@@ -67,6 +77,11 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     title: "etcd is down for so long that a new copy cannot report its snapshots",
     kind: "copies",
     occurs: copies.copyCannotReport,
+  },
+  "copies-off-in-outage": {
+    title: "copies are switched off while all masters and the writer's host are down",
+    kind: "copies",
+    occurs: copies.copiesEndInOutage,
   },
   "returning-copy": { title: "a replaced copy still exists when its successor becomes the writer", kind: "copies", occurs: copies.successorWrites },
   "unaware-writer": {
