@@ -58,8 +58,8 @@ const bugs: readonly SourceBug[] = [
   {
     name: "built-in: the routing table misses a change of readiness",
     file: "src/frameworks/services/machine/instances/instances.ts",
-    find: "backendsChanged(state, instance.record.serviceId);",
-    replace: "",
+    find: "instance.wasReady = true;\n  backendsChanged(state, instance.record.serviceId);",
+    replace: "instance.wasReady = true;",
     breaks: ["I29"],
   },
   {
