@@ -46,6 +46,7 @@ A single word is run as a command line by /bin/sh. Several words are passed to t
 no requests. Ctrl-C kills it, but it continues if this program is cut off. The exit code is the command's.
 It shares the persistent volumes of a single running instance, and then ends when that instance stops. An instance that is stopped or
 keeps crashing lends them. If the command cannot get them, it runs without them, and writes to their paths fail.
+So do reads, while the host of a single instance is away.
 
   mesarch service run shop/web -- ./manage.py clearsessions
   mesarch service run -it shop/web -- bin/rails console`;

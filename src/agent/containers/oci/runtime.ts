@@ -20,6 +20,7 @@ import type { Account } from "../host/account.ts";
 import type { RunDevices } from "../host/gpus.ts";
 import { quote } from "../monitor/launch-script.ts";
 import { makeSandbox } from "../monitor/prepare-run.ts";
+import { blockAbsentVolumes } from "./absent-volumes.ts";
 import { findAddedGroups } from "./added-groups.ts";
 import { checkCapabilities } from "./capabilities.ts";
 import {
@@ -168,7 +169,9 @@ export class ContainerRuntime {
     const secrets = await prepareSecretVolumes(container, bundle, user, grant);
     const copies = imageCopyLines(container, own.volumes, rootDirectory, grant && user);
     const docker = await readyDockerVolumes(spec.runId, container, { bundle, root: rootDirectory, named: namedVolumes });
-    const all = [...images.volumes, ...secrets.volumes, ...docker.volumes, ...own.volumes];
+    const others = [...images.volumes, ...secrets.volumes, ...docker.volumes];
+    const blocked = blockAbsentVolumes(container, own.volumes, others);
+    const all = [...others, ...blocked.volumes];
     const changeable = [...images.volumes, ...docker.tmpfs, ...own.volumes.filter((_, at) => hasWritableSource(container.volumes[at]!))];
     const access = mountAccessLines(container, { images: images.volumes, tmpfs: docker.tmpfs }, user, grant !== undefined);
     const inside = container.root === undefined ? [] : [...access, ...mountPointLines(all, changeable)];
@@ -196,7 +199,8 @@ export class ContainerRuntime {
       seccompProfile: (await readOwnSeccompProfile(spec, user)) ?? this.#options.seccompProfile,
       devices,
     });
-    if (points.hook !== undefined) configuration.hooks = { createRuntime: [points.hook] };
+    const hooks = blocked.hooks.concat(points.hook ?? []);
+    if (hooks.length > 0) configuration.hooks = { createRuntime: hooks };
     const name = configuration.process.args[0]!;
     const hasInit = await this.#addInit(configuration, container);
     const sparesChildren = container.stopsProgramOnly === true;
@@ -213,7 +217,7 @@ export class ContainerRuntime {
       ...names.lines,
       ...secrets.lines,
       ...nested.lines,
-      ...(await inFile(join(bundle, MOUNTS), [...images.lines, ...docker.lines, ...own.lines, ...copies, ...inside, ...points.lines])),
+      ...(await inFile(join(bundle, MOUNTS), [images.lines, docker.lines, own.lines, copies, blocked.lines, inside, points.lines].flat())),
       ...(container.loopbackRelay === undefined ? [] : relayLines(bundle, container.loopbackRelay, user, grant !== undefined)),
     ];
     const script = this.#script(bundle, spec, container, lines, groups.own);

@@ -26,7 +26,7 @@ export const oneOffRoutes: Routes<ApiContext> = {
     await user.require("readSecrets", targetOf(definition));
     const app = oneOffAppOf(definition.app, command);
     const variants = flag(request, "volumes") && keepsOwnData(definition.app) ? volumeVariantsOf(definition.app, app) : undefined;
-    for (const each of variants === undefined ? [app] : [variants.shared, variants.lent, variants.none]) {
+    for (const each of variants === undefined ? [app] : [variants.shared, variants.lent, variants.none, variants.absent]) {
       if (each !== undefined) await user.authorizeLaunch(launchRequestOf(each));
     }
     await takeTurn();

@@ -71,8 +71,8 @@ export function startOneOff(state: State, request: OneOffRequest): OneOffView {
 export function reviewOneOffs(state: State, service: Service): void {
   for (const oneOff of state.instances.oneOffsWithVolumes.get(service)) {
     const request = oneOff.volumes!;
-    // `none` is final, because the request that it has replaced may have been the only evidence that the host is down.
-    if (!isWaiting(state, request.taskId) || request.access?.kind === "none") continue;
+    // `none` and `absent` are final, because the request that it has replaced may have been the only evidence that the host is down.
+    if (!isWaiting(state, request.taskId) || request.access?.kind === "none" || request.access?.kind === "absent") continue;
     const access = chooseAccess(state, service, request);
     const isRequested = access.kind === request.access?.kind && state.tracker.get(request.taskId) !== undefined;
     request.access = access;
@@ -157,8 +157,9 @@ function noticeOf({ service: { record }, volumes }: OneOff): string | undefined 
   const access = volumes?.access;
   if (access?.kind === "lent")
     return `the command has the volumes of ${record.id}, whose instance waits until it ends. A command that needs the instance must run with --no-volumes`;
-  if (access?.kind !== "none") return undefined;
-  return `the command runs without the volumes of ${record.id}, because ${access.reason}. Writes to their paths fail; mesarch service exec runs in an instance`;
+  if (access?.kind !== "none" && access?.kind !== "absent") return undefined;
+  const effect = access.kind === "none" ? "Writes to their paths fail" : "Reads and writes of their data fail";
+  return `the command runs without the volumes of ${record.id}, because ${access.reason}. ${effect}; mesarch service exec runs in an instance`;
 }
 
 function adopt(state: State, taskId: string): boolean {

@@ -4,8 +4,9 @@
  *     the service's instance                  access
  *     runs                                    shared: the command is its guest, and ends with it
  *     is stopped, or keeps crashing           lent: the command takes its place
- *     is starting or stopping                 pending, until one of the above applies or the wait is over
- *     is one of several, or out of contact    none: the volumes' paths are read-only
+ *     is starting or stopping                 pending, until one of the above applies; absent when the wait is over
+ *     is out of contact                       absent: the volumes' paths can be neither read nor written
+ *     is one of several                       none: the volumes' paths are read-only
  */
 import type { VolumeVariants } from "../../launch/one-off-volumes.ts";
 import { awaitsData } from "../feature.ts";
@@ -24,7 +25,7 @@ import { awaitsLookup } from "../volumes/orphan-volumes.ts";
 export type VolumeAccess =
   | { readonly kind: "shared" }
   | { readonly kind: "lent"; readonly index: number }
-  | { readonly kind: "pending" | "none"; readonly reason: string };
+  | { readonly kind: "pending" | "absent" | "none"; readonly reason: string };
 
 export interface AccessRequest {
   readonly taskId: string;
@@ -52,9 +53,9 @@ export function chooseAccess(state: State, service: Service, request: AccessRequ
   }
 
   const volume = service.volumes.get(index);
-  if (volume !== undefined && isWriterAway(state, volume)) return { kind: "none", reason: absenceOf(state, volume) };
+  if (volume !== undefined && isWriterAway(state, volume)) return { kind: "absent", reason: absenceOf(state, volume) };
   const obstacle = lendingObstacle(state, service, index, request);
-  if (isOverdue) return { kind: "none", reason: obstacle ?? "no host has offered them" };
+  if (isOverdue) return { kind: "absent", reason: obstacle ?? "no host has offered them" };
   return obstacle === undefined ? { kind: "lent", index } : { kind: "pending", reason: obstacle };
 }
 

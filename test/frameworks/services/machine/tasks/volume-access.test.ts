@@ -1,10 +1,11 @@
 /** How a one-off command gets the volumes of its service. */
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { PORT_HELD_LABEL } from "../../../../../src/core/model/network/address-holds.ts";
+import { ABSENT_VOLUMES } from "../../../../../src/core/model/volumes/absent-volumes.ts";
 import { GUEST_LABEL, HOLDER_GONE_LABEL } from "../../../../../src/core/model/volumes/shared-volumes.ts";
 import { oneOffAppOf } from "../../../../../src/frameworks/services/launch/one-off.ts";
 import { volumeVariantsOf } from "../../../../../src/frameworks/services/launch/one-off-volumes.ts";
@@ -12,6 +13,7 @@ import { remove, scale } from "../../../../../src/frameworks/services/machine/co
 import { killOneOff, renewOneOff, startOneOff } from "../../../../../src/frameworks/services/machine/tasks/one-offs.ts";
 import { serviceProblems } from "../../../../../src/frameworks/services/problems.ts";
 import { TaskState, Volume_Mode } from "../../../../../src/sdk/index.ts";
+import { Root } from "../../../../support/prerequisites.ts";
 import { SimulatedCluster } from "../../driver.ts";
 import { CopyCluster, instructionIn, MINUTE, SECOND } from "../volumes/copies/copy-cluster.ts";
 
@@ -85,9 +87,9 @@ test("a command that cannot get the volumes runs with read-only paths, and repor
   const diskFailure = { includesWorkDirectory: false, roots: [""], failingTaskIds: [] };
   damaged.connection.inbox.push({ type: "hosts", hosts: [{ agentId: damaged.liveTasks()[0].agent.id, state: "responding", diskFailure }] });
   damaged.run(SECOND);
-  for (const [cluster, reason] of [
-    [withService({ instances: 2 }), /without the volumes of \/web, because each of its instances has its own/],
-    [withService(stateful(MOUNT, { ...DATA, containerPath: "cache" })), /through its sandbox/],
+  for (const [cluster, reason, isReadable = false] of [
+    [withService({ instances: 2 }), /without the volumes of \/web, because each of its instances has its own/, true],
+    [withService(stateful(MOUNT, { ...DATA, containerPath: "cache" })), /through its sandbox/, true],
     [cutOff, /is out of contact/],
     [stopped, /is out of contact/],
     [damaged, /has a failed disk/],
@@ -96,6 +98,7 @@ test("a command that cannot get the volumes runs with read-only paths, and repor
     const task = started(cluster);
     t.regex(viewOf(cluster, task.id).notice, reason);
     t.is(volumeOf(task), undefined);
+    t.true(task.info.container.volumes.every(({ hostPath }) => hostPath.startsWith(ABSENT_VOLUMES) !== isReadable));
     t.like(
       task.info.container.volumes,
       ["/data", "data"].map((containerPath) => ({ containerPath, mode: Volume_Mode.RO })),
@@ -111,6 +114,27 @@ test("a plain process without its volumes cannot create their directories", (t) 
     t.teardown(() => rmSync(cwd, { recursive: true }));
     const { shell, value, arguments: args } = started(cluster, submit(cluster, command)).info.command;
     t.like(spawnSync(value, args.slice(1), { cwd, shell, encoding: "utf8" }), { status: 0, stdout: "other\n" });
+  }
+});
+
+test.skipIf(Root.missing)("a plain process cannot archive a volume whose host is away, as root or as another user", (t) => {
+  const names = ["data", "it's $HOME", "configured"];
+  const cluster = withService({ container: { volumes: names.map((containerPath) => ({ ...DATA, containerPath })) } });
+  cluster.setReachable(cluster.liveTasks()[0].agent, false);
+  cluster.run(SECOND);
+  const script = String.raw`mkdir other; for name in data it\'s\ \$HOME configured other; do tar cf /dev/null "$name" && echo "$name"; done
+    ls data || touch data/file || cat configured/file`;
+  for (const [uid, command] of [
+    [0, { cmd: script }],
+    [65_534, { args: ["sh", "-c", script] }],
+  ]) {
+    const cwd = mkdtempSync(join(tmpdir(), "mesarch-run-"));
+    t.teardown(() => rmSync(cwd, { recursive: true }));
+    mkdirSync(join(cwd, "configured"));
+    writeFileSync(join(cwd, "configured/file"), "template");
+    for (const path of ["", "configured", "configured/file"]) chownSync(join(cwd, path), uid, uid);
+    const { value, arguments: args } = started(cluster, submit(cluster, command)).info.command;
+    t.like(spawnSync(value, args.slice(1), { cwd, uid, encoding: "utf8" }), { status: 0, stdout: "other\ntemplate" });
   }
 });
 
