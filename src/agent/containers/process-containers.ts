@@ -280,6 +280,8 @@ export class ProcessContainers implements Containers, InnerCommands {
       this.#watch?.add(runId, { kind: "absent" });
       const { state, ledger } = await inspectRun(runDirectory, this.#boot);
       if (isFinal(state)) return;
+      // A run that has exceeded a limit gets no grace period.
+      if (graceMs > 0) this.#memory?.noteOrderlyEnd(runId);
       if (Number(seconds) < (ledger.graceSeconds ?? Infinity)) await append(runDirectory, `kill ${seconds}`);
       this.#kills.enforce(runId, await inspectRun(runDirectory, this.#boot));
     });
@@ -532,6 +534,7 @@ export class ProcessContainers implements Containers, InnerCommands {
       if (finding.state.kind === "running") this.#visitors.running(this.#directoryOf(runId), finding.state.pid);
       if (finding.state.kind === "running" && finding.state.inRuntime === true)
         this.#programs.follow(runId, finding.ledger.graceSeconds !== undefined);
+      if (finding.state.kind === "exited" && finding.state.status === 0) this.#memory?.noteOrderlyEnd(runId);
       if (isFinal(finding.state)) {
         this.#programs.forget(runId);
         this.#visitors.ended(this.#directoryOf(runId), finding.ledger.graceSeconds !== undefined);

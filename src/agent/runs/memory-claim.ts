@@ -1,6 +1,8 @@
 /** Derives the memory reservation and limit of a run from its tasks. */
-import { type AgentState, livingIn } from "../../core/agent/state.ts";
+import { type AgentState, type AgentTask, livingIn } from "../../core/agent/state.ts";
 import type { MemoryClaim } from "../../core/interfaces/containers.ts";
+import { ownerOfTask } from "../../core/model/access/task-owner.ts";
+import { instanceOf, isServiceInstance } from "../../core/model/task-name.ts";
 import { limitsOfAll } from "./run-spec.ts";
 import { sharedGroupOf, sharedLimitsOf } from "./shared-limits.ts";
 
@@ -13,5 +15,11 @@ export function memoryClaimOf(state: AgentState, runId: string): MemoryClaim | u
   const launches = living.flatMap(({ accepted }) => accepted.task ?? []);
   const parameters = launches.flatMap(({ container, executor }) => (container ?? executor?.container)?.docker?.parameters ?? []);
   const limits = group === undefined ? limitsOfAll(launches) : sharedLimitsOf(state, group);
-  return { ...limits, group, hasOwnOomScore: parameters.some(({ key, value }) => key === "oom-score-adj" && value !== "0") };
+  const hasOwnOomScore = parameters.some(({ key, value }) => key === "oom-score-adj" && value !== "0");
+  return { ...limits, group, hasOwnOomScore, instance: instanceKeyOf(living[0]!) };
+}
+
+/** Any task can have the label of an instance, but the masters have verified its framework and its owner. */
+function instanceKeyOf({ accepted: { framework, task } }: AgentTask): string | undefined {
+  return isServiceInstance(task) ? JSON.stringify([framework?.id?.value, ownerOfTask(task), instanceOf(task)]) : undefined;
 }

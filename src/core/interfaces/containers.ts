@@ -82,6 +82,8 @@ export interface MemoryClaim extends RunLimits {
   readonly hasOwnOomScore?: boolean;
   /** The runs with the same group share these limits. */
   readonly group?: string | undefined;
+  /** Set for an instance of a service. Its successors have the same value. */
+  readonly instance?: string | undefined;
 }
 
 /** A command beside those of a run that is running: with its limits, and where there are control groups ended with it. */

@@ -85,6 +85,11 @@ export class MemoryGuard {
     await this.#options.kill(victim.runId);
   }
 
+  /** The run's successor may return to its size. */
+  noteOrderlyEnd(runId: string): void {
+    this.#growth.noteOrderlyEnd(runId);
+  }
+
   /** Also true for the first poll after the victim's end, because the kernel frees a tmpfs in the background. */
   #awaitsVictim(): boolean {
     if (this.#victim === undefined) return false;
@@ -112,7 +117,9 @@ export class MemoryGuard {
   #withGrowth(uses: readonly MemoryUse[], totalBytes: number): MemoryUse[] {
     const now = this.#options.clock.now();
     const ownerOf = ({ runId, group = runId }: MemoryUse): string => group;
-    const samples = new Map(uses.map((use) => [ownerOf(use), { usedBytes: use.usedBytes, reservedBytes: reservationOf(use) }]));
+    const samples = new Map(
+      uses.map((use) => [ownerOf(use), { usedBytes: use.usedBytes, reservedBytes: reservationOf(use), instance: use.instance }]),
+    );
     this.#growth.record(samples, totalBytes, now);
     const growth = this.#growth.compare(new Set(uses.filter(exceedsReservation).map(ownerOf)), totalBytes, now);
     return uses.map((use) => ({ ...use, growth: growth.get(ownerOf(use)) }));

@@ -84,7 +84,7 @@ function guarded(...uses) {
   const poll = async () => {
     for (let count = 0; count < 3; count++) await guard.poll();
   };
-  return Object.assign(world, { poll });
+  return Object.assign(world, { poll, guard });
 }
 
 test("runs are not measured again while the host's free memory stays the same", async (t) => {
@@ -99,12 +99,19 @@ test("a run that sets its own score keeps it", async (t) => {
   t.deepEqual(world.ranked, ["within"]);
 });
 
-/** Each step lets some seconds pass, and then sets the use of some runs. Each run reserves 30 of the host's 1,000. */
+/**
+ * Each step lets some seconds pass, and then sets the use of some runs, asks them to "stop", or lets them "end". Each run reserves 30 of
+ * the host's 1,000. The run `db2` is a successor of `db`.
+ */
 async function killedAfter(...steps) {
   const world = guarded();
   for (const [seconds, uses] of steps) {
     world.clock.advance(seconds * 1_000);
-    for (const [runId, usedBytes] of Object.entries(uses)) world.uses.set(runId, { runId, keptMemoryBytes: 30, usedBytes });
+    for (const [runId, use] of Object.entries(uses)) {
+      if (use === "stop") world.guard.noteOrderlyEnd(runId);
+      else if (use === "end") world.uses.delete(runId);
+      else world.uses.set(runId, { runId, instance: runId.replace(/\d$/, ""), keptMemoryBytes: 30, usedBytes: use });
+    }
     world.usedBytes = [...world.uses.values()].reduce((sum, { usedBytes }) => sum + usedBytes, 0);
     await world.poll();
     if (world.killed.length > 0) break;
@@ -136,6 +143,27 @@ test("a restarted agent finds the leak by its further growth", async (t) => {
 test("memory that a run has freed again does not count as its growth", async (t) => {
   const steps = [{ db: 600 }, { leak: 100 }, { db: 840 }, { db: 600 }, { leak: 340 }, { db: 615 }];
   t.deepEqual(await killedAfter(...steps.map((uses) => [1, uses])), ["leak"]);
+});
+
+const eachSecond = (...steps) => killedAfter([0, {}], ...steps.map((uses) => [1, uses]));
+
+test("returning to the size of a predecessor that ended in order is no growth", async (t) => {
+  const restart = [{ db: "stop" }, { db: 40 }, { db: "end" }, { leak: 660 }, { db2: 150 }, { db2: 300 }];
+  t.deepEqual(await eachSecond({ db: 300 }, { leak: 580 }, ...restart), ["leak"]);
+  t.deepEqual(await eachSecond({ leak: 610 }, { db: 300 }, ...restart), ["leak"]);
+  const rollingUpdate = [{ db: 200 }, { leak: 500 }, { db2: 200 }, { db: "stop" }, { db: "end", leak: 720 }, { db2: 235 }];
+  t.deepEqual(await eachSecond(...rollingUpdate), ["leak"]);
+  t.deepEqual(await eachSecond({ db: 100 }, { leak: 690 }, { leak: 740 }, { db2: 100 }, { db: "stop" }, { db: 115 }), ["leak"]);
+});
+
+test("a restart excuses no leak: not after a failure, beyond the earlier size, or after an hour", async (t) => {
+  const before = [{ leak: 300 }, { db: 600 }];
+  const inOrder = [...before, { leak: "stop" }, { leak: "end" }];
+  t.deepEqual(await eachSecond(...before, { leak: "end" }, { db: 660 }, { leak2: 300 }), ["leak2"]);
+  t.deepEqual(await eachSecond(...inOrder, { leak2: 300 }, { leak2: "end" }, { db: 660 }, { leak3: 300 }), ["leak3"]);
+  t.deepEqual(await eachSecond(...inOrder, { leak2: 300 }, { leak2: 380 }), ["leak2"]);
+  t.deepEqual(await killedAfter([0, {}], ...[...inOrder, { leak2: 40 }, { db: 660 }].map((uses) => [1, uses]), [3_700, { leak2: 300 }]), ["leak2"]);
+  t.deepEqual(await eachSecond({ db: 600 }, { leak: 340 }, { leak: "stop" }, { leak: "end" }, { db: 620 }, { leak2: 340 }), ["leak2"]);
 });
 
 test("a lasting shortage ends one run after the other, but none within its reservation", async (t) => {
