@@ -97,6 +97,7 @@ export class Ingress {
   #problems: ReadonlySet<string> = new Set();
   #retryAt: number | undefined;
   #updateCheckAt = 0;
+  #haproxyVersion: string | undefined;
   #readiness: string = NOT_READY.unchecked;
   /** The value that the worker has. Undefined for an adopted worker of an earlier release, which cannot change it. */
   #workerReadiness: string | undefined;
@@ -128,6 +129,7 @@ export class Ingress {
       ingress.#ipv6Ports = await configuredIpv6Ports(directory);
       ingress.#workerReadiness = await ingress.#haproxy.control.readiness();
       ingress.#readiness = ingress.#workerReadiness ?? READY;
+      ingress.#haproxyVersion = await ingress.#haproxy.control.version();
       log.info("adopted the running HAProxy");
     } else {
       await ingress.#reconcile();
@@ -188,6 +190,7 @@ export class Ingress {
       httpPort: ifOpen(httpPort),
       httpsPort: ifOpen(httpsPort),
       knowsPassthrough: true,
+      haproxyVersion: this.#haproxyVersion,
       failedPorts: this.#failedPorts,
       draining: this.#draining,
       ...(this.#waiting.length > 0 && { waiting: this.#waiting }),
@@ -451,6 +454,7 @@ export class Ingress {
     this.#turn = { services: table.services, lingering: [], isLast: true };
     this.#certificates.started(certificates);
     this.#hasMoreTurns = this.#certificates.hasSteps;
+    this.#haproxyVersion = (await this.#haproxy.control.version()) ?? this.#haproxyVersion;
     log.info("started an HAProxy worker", { worker, ports: plan.ports.size, routes: plan.maps.routes.size });
     // The budget keeps owners below this limit. The reloads that cannot wait are rare, but their workers need a bound too.
     for (const pid of oldWorkers.slice(0, -2 * maxOldWorkers)) {

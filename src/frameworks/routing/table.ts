@@ -121,6 +121,8 @@ export interface IngressStatus {
   readonly httpsPort?: number | undefined;
   /** Releases up to 0.4.0 do not send it. */
   readonly knowsPassthrough?: boolean | undefined;
+  /** That of the running worker, such as `2.6`. Releases up to 0.7.0 do not send it. */
+  readonly haproxyVersion?: string | undefined;
   /** Why its exports to OpenTelemetry fail. */
   readonly telemetryFailure?: string | undefined;
   /** The public ports of routes on which it cannot listen. */

@@ -134,6 +134,11 @@ export class Control {
     return info.includes(`\nPid: ${worker}\n`);
   }
 
+  /** Returns the current worker's release, such as `2.6`, or undefined if it does not respond. */
+  async version(): Promise<string | undefined> {
+    return /^Version: (\d{1,3}\.\d{1,3})/m.exec(await this.#send(`${CURRENT_WORKER} show info`).catch(() => ""))?.[1];
+  }
+
   /** False once the worker has begun to stop. Rejects if it does not respond, because a stalled worker may still have its ports. */
   async isAccepting(worker: number): Promise<boolean> {
     return /^Stopping: 0$/m.test(await this.#sendToOld(worker, "show info"));

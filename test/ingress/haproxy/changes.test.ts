@@ -184,7 +184,10 @@ test("a new daemon leaves a running HAProxy alone, and otherwise starts one from
   t.is(statSync(file).mode & 0o777, 0o600);
   await apply("unsaved");
   t.is(rig.ingress.savedPosition.feed, "saved");
+  const { haproxyVersion } = rig.ingress.status();
+  t.regex(haproxyVersion, /^\d+\.\d+$/);
   await rig.startDaemon();
+  t.like(rig.ingress.status(), { haproxyVersion });
   await rig.ingress.maintain();
   t.is(await rig.get("a.test", { ca: certificate.chain }), "unsaved");
   t.like(rig.ingress.status(), { httpPort: rig.options.httpPort });
