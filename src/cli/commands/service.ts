@@ -280,7 +280,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           if (flags.dryRun !== true && flags.detach === true) await noteWaits(client, report);
           if (flags.dryRun === true || flags.detach === true) {
             for (const line of report.hostPaths ?? []) client.note(printable(line));
-            await noteLateIngresses(client, report);
+            await noteLateIngresses(client, report, { isDetached: true });
             await noteRoutes(client, report, httpPorts);
             return noteLocalEdits?.(false);
           }

@@ -1,5 +1,6 @@
 /** Lists and removes the members of etcd. */
 import { setTimeout as delay } from "node:timers/promises";
+import { abortable, timeoutSignal } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { EtcdAdmin, type EtcdMember, probeMember } from "../../master/etcd/admin.ts";
 import type { EtcdOptions } from "../../master/etcd/options.ts";
@@ -40,13 +41,18 @@ export function memberName(member: EtcdMember): string {
   return member.name || hexId(member);
 }
 
-export async function listMembers(etcd: EtcdOptions): Promise<MemberRow[]> {
+/** A member counts as down after `probeMs`, or else after the timeout of its request. */
+export async function listMembers(etcd: EtcdOptions, probeMs?: number): Promise<MemberRow[]> {
   using admin = await EtcdAdmin.connect(etcd).catch(() => EtcdAdmin.connect(etcd, true));
   // A member whose disk hangs can remain in an earlier term, and even claim to lead.
   const term = (await admin.status().catch(() => undefined))?.term ?? 0;
+  const probe = (clientUrl: string): ReturnType<typeof probeMember> => {
+    const status = probeMember(clientUrl, etcd.tls);
+    return probeMs === undefined ? status : abortable(status, timeoutSignal(probeMs)).catch(() => undefined);
+  };
   const rowOf = async (member: EtcdMember): Promise<MemberRow> => {
     const { name, clientUrl, peerUrl, isLearner } = member;
-    const status = clientUrl === "" ? undefined : await probeMember(clientUrl, etcd.tls);
+    const status = clientUrl === "" ? undefined : await probe(clientUrl);
     const voterState = status === undefined ? "down" : status.isLeader ? "leader" : status.serves ? "follower" : "no quorum";
     const isStalled = status?.serves === true && status.term < term;
     return {

@@ -14,16 +14,17 @@ const POLL_MS = 200;
 /** More ids than these may not fit into a URL. */
 const MAX_NAMED = 50;
 
-export async function noteLateIngresses(client: Client, { routes = [] }: ChangeReport): Promise<void> {
+/** A detached command does not wait for confirmations, so it names only the ingresses that are out of contact. */
+export async function noteLateIngresses(client: Client, { routes = [] }: ChangeReport, { isDetached = false } = {}): Promise<void> {
   const ids = new Set(routes.map(({ serviceId }) => serviceId));
   if (ids.size === 0) return;
   const deadline = performance.now() + scaled(CONFIRM_MS);
-  let late = await readLate(client, ids);
-  while (late.size > 0 && performance.now() < deadline) {
+  let late = await readLate(client, ids, isDetached ? "absent" : "true");
+  while (!isDetached && late.size > 0 && performance.now() < deadline) {
     await delay(POLL_MS);
     // An ingress that has caught up once has this change, whatever has changed since.
     const earlier = late;
-    late = new Map([...(await readLate(client, ids))].filter(([host]) => earlier.has(host)));
+    late = new Map([...(await readLate(client, ids, "true"))].filter(([host]) => earlier.has(host)));
   }
   for (const [host, services] of late) {
     const effect = "Until it does, it keeps its earlier routes, and may send requests to instances that have stopped";
@@ -32,13 +33,13 @@ export async function noteLateIngresses(client: Client, { routes = [] }: ChangeR
 }
 
 /** Returns the ids of services by the host of the ingress. The change has succeeded, whether or not this request does. */
-async function readLate(client: Client, ids: ReadonlySet<string>): Promise<Map<string, Set<string>>> {
-  const query = new URLSearchParams({ lateIngresses: "true" });
+async function readLate(client: Client, ids: ReadonlySet<string>, lateIngresses: "true" | "absent"): Promise<Map<string, Set<string>>> {
+  const query = new URLSearchParams({ lateIngresses });
   if (ids.size <= MAX_NAMED) for (const id of ids) query.append("id", id);
   const routes = (await call(client, { path: `${API}/routes?${query}` }).catch(() => [])) as RouteView[];
   const late = new Map<string, Set<string>>();
-  for (const { serviceId, lateIngresses = [] } of routes.filter((route) => ids.has(route.serviceId))) {
-    for (const host of lateIngresses) late.set(host, (late.get(host) ?? new Set<string>()).add(serviceId));
+  for (const { serviceId, lateIngresses: hosts = [] } of routes.filter((route) => ids.has(route.serviceId))) {
+    for (const host of hosts) late.set(host, (late.get(host) ?? new Set<string>()).add(serviceId));
   }
   return late;
 }

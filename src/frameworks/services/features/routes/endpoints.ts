@@ -27,7 +27,9 @@ export const routingRoutes: Routes<ApiContext> = {
   // `id` may be repeated, to list only the routes of those services.
   "GET /mesarch/v1/routes": async (context, { user, query }) => {
     const visible = await visibleServices(context, user, query.has("id") ? query.getAll("id").map((id) => resolveId(id)) : undefined);
-    const views = query.get("lateIngresses") === "true" ? viewsWithLateIngresses : routeViews;
+    const late = query.get("lateIngresses");
+    const views = (state: State, id: string): RouteView[] | undefined =>
+      late === "true" || late === "absent" ? viewsWithLateIngresses(state, id, late === "absent") : routeViews(state, id);
     return jsonList(visible.values().flatMap(({ id }) => context.services.machine.read((state) => views(state, id)) ?? []));
   },
   "GET /mesarch/v1/grants": async ({ services }, { user }) => {
@@ -120,7 +122,7 @@ function readRoots(field: Field): string {
   }
 }
 
-function viewsWithLateIngresses(state: State, serviceId: string): RouteView[] | undefined {
-  const lateIngresses = lateIngressHosts(state, serviceId);
+function viewsWithLateIngresses(state: State, serviceId: string, onlyAbsent: boolean): RouteView[] | undefined {
+  const lateIngresses = lateIngressHosts(state, serviceId, onlyAbsent);
   return routeViews(state, serviceId)?.map((view) => ({ ...view, lateIngresses }));
 }

@@ -197,14 +197,14 @@ test("an ingress whose ports were closed until a takeover is not awaited as a se
 
 test("an ingress is late from a change of the service until it confirms that, also after it was given up", (t) => {
   const site = new Site();
-  const late = () => site.command((state) => lateIngressHosts(state, "/web"));
+  const late = (onlyAbsent) => site.command((state) => lateIngressHosts(state, "/web", onlyAbsent));
   site.follow("b");
   t.deepEqual(late(), []);
   site.stopFirst();
-  t.deepEqual(late(), ["a", "b"]);
+  t.deepEqual([late(), late(true)], [["a", "b"], []]);
   site.run(60 * SECOND);
   site.follow("a");
-  t.deepEqual(late(), ["b"]);
+  t.deepEqual([late(), late(true)], [["b"], ["b"]]);
   site.follow("b");
   t.deepEqual(late(), []);
 });

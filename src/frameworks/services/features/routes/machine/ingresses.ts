@@ -61,11 +61,12 @@ export function isAppliedEverywhere(state: State, revision: number): boolean {
   return awaitedIngresses(state).every((key) => liveKeys.has(key));
 }
 
-/** Returns the hosts whose ingresses have not confirmed the service's current routes and instances. */
-export function lateIngressHosts(state: State, serviceId: string): string[] {
+/** Returns the hosts whose ingresses have not confirmed the service's current routes and instances. `onlyAbsent` omits those in contact. */
+export function lateIngressHosts(state: State, serviceId: string, onlyAbsent = false): string[] {
   const { ingresses, known, log } = state.of(RoutingState);
   const revision = Math.min(log.revisionOf("services", serviceId), log.revision);
   const current = new Set(ingresses.values().flatMap(({ host, appliedRevision }) => (appliedRevision >= revision ? [host] : [])));
+  if (onlyAbsent) for (const { host } of liveIngresses(state)) current.add(host);
   const expected = known.byKey.entries().filter(([, { leftAt = Infinity, isHolding }]) => isHolding === true || state.now < leftAt + DEPARTED_MS);
   return [...new Set(expected.map(([key]) => key.split(" ")[0]!)).difference(current)].sort();
 }
