@@ -42,13 +42,14 @@ function leaving(evidence: Evidence, policy: Policy): Verdict {
     // An agent whose machine is down becomes unreachable as soon as it is vacated (17.2).
     if (mayBeDown(evidence, agent, commit.t)) continue;
     verdicts.push(commit);
-    const response = contacts.lastResponse(agent, commit.epoch, decidedAt(evidence, commit) - commitDelayMs);
+    const heardBy = decidedAt(evidence, commit) - commitDelayMs;
+    const response = contacts.lastResponse(agent, commit.epoch, heardBy);
     const times = [begun.get(commit.epoch ?? ""), response?.t, contacts.lastCommitted(agent, commit)?.t];
     const respondedAt = Math.max(...times.filter((time) => time !== undefined));
-    const since = Math.min(respondedAt, Math.max(times[0] ?? 0, diskFailedSince(evidence, agent, decidedAt(evidence, commit) - commitDelayMs)));
+    const since = Math.min(respondedAt, Math.max(times[0] ?? 0, diskFailedSince(evidence, agent, heardBy)));
     if (commit.t - since < policy.unreachableAfterMs - SLACK_MS) {
       tally.violated(`${agent} is unreachable at revision ${version.revision}, ${Math.round(commit.t - since)} ms after epoch ${commit.epoch} could hear it`, response, commit);
-    } else if (isUndisturbed(evidence, agent, commit)) {
+    } else if (isUndisturbed(evidence, agent, commit, heardBy)) {
       tally.violated(`${agent} is unreachable at revision ${version.revision}, although it obeyed epoch ${commit.epoch} and no fault followed`, commit);
     }
   }
@@ -66,9 +67,12 @@ function diskFailedSince(evidence: Evidence, agent: string, time: number): numbe
   return failed.all.find(([from, to]) => from <= time && time < to)?.[0] ?? Infinity;
 }
 
-/** An agent that has reached the leader of a commit responds until a fault occurs. If there was no contact, the leader sent no pings. */
-function isUndisturbed(evidence: Evidence, agent: string, { epoch, t }: Commit): boolean {
-  const obeyed = evidence.of("agentObeys").findLast((event) => event.value.agent === agent && event.epoch === epoch && event.t <= t);
+/**
+ * An agent that has reached the leader of a commit responds until a fault occurs. If there was no contact, the leader sent no pings.
+ * A report after `heardBy` does not count, because it may be the agent's return from this very verdict.
+ */
+function isUndisturbed(evidence: Evidence, agent: string, { epoch, t }: Commit, heardBy: number): boolean {
+  const obeyed = evidence.of("agentObeys").findLast((event) => event.value.agent === agent && event.epoch === epoch && event.t <= heardBy);
   return obeyed !== undefined && !evidence.faults.all.some(({ from, to }) => from <= t && to >= obeyed.t);
 }
 

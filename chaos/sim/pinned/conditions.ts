@@ -3,6 +3,7 @@ import type { Evidence } from "../../checkers/evidence.ts";
 import { HostTimeline } from "../../checkers/hosts/timeline.ts";
 import { at, type TaskRow } from "../../checkers/registry-log.ts";
 import type { Life } from "../../checkers/witnesses.ts";
+import { isDiskFault } from "../../history/disk-faults.ts";
 import { isUndone, restoreOf } from "./backups.ts";
 
 /** Longer than the lag with which discovery is recorded. */
@@ -25,6 +26,15 @@ export function killIsLate(evidence: Evidence): boolean {
   return evidence.of("instanceStopping").some(({ t, value: { task } }) => {
     const stored = evidence.of("commit").find((commit) => commit.t >= t && commit.value.rows.some(({ id }) => id.endsWith(`/instance/${task}`)));
     return listed.has(task) && stored !== undefined && stored.t > t + SLOW_COMMIT_MS && evidence.kills(task).length > 0;
+  });
+}
+
+/** The agent reports again before the verdict on its disk is committed. */
+export function repairIsLate(evidence: Evidence): boolean {
+  return evidence.of("agentObeys").some(({ t, actor, value }) => {
+    const isRepaired = evidence.faults.all.some((fault) => isDiskFault(fault) && fault.target === actor && fault.to < t);
+    const versions = evidence.registry.agents.get(value.agent) ?? [];
+    return isRepaired && versions.some(({ standing, commit }) => standing === "unreachable" && t <= commit.t && commit.t < t + SLOW_COMMIT_MS);
   });
 }
 

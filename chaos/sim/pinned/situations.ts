@@ -18,6 +18,7 @@ export interface Situation {
 export const SITUATIONS: Readonly<Record<string, Situation>> = {
   "merged-hold": { title: "a hold begins and ends in one batch", kind: "priorities", occurs: conditions.holdIsMerged },
   "late-kill": { title: "a kill waits for a slow commit", kind: "hosts", occurs: conditions.killIsLate },
+  "late-repair": { title: "a failed disk returns just before its agent becomes unreachable", kind: "hosts", occurs: conditions.repairIsLate },
   "late-discovery": {
     title: "a new term learns of a silent host before it serves discovery",
     kind: "hosts",

@@ -97,6 +97,12 @@ test("I22: an agent that reached the leader does not become unreachable without 
   rejected(t, recovered.after(75_000).agent("s1", "unreachable"), "I22", /obeyed epoch 1-20 and no fault followed/);
 });
 
+test("I22: an agent whose fault has ended may report again while its verdict is being committed", (t) => {
+  const story = (ms) => calm().fault("failDisk", "agent/h-s1").after(76_000).over("failDisk", "agent/h-s1").after(700).obeys("s1").after(ms);
+  accepted(t, story(1).agent("s1", "unreachable"), "I22", silent);
+  rejected(t, story(6_000).agent("s1", "unreachable"), "I22", /s1 is unreachable/, silent);
+});
+
 test("I22: a new leader gives everybody a full window of its own", (t) => {
   const story = (): Story => calm().after(70_000).leads("m2", "1-20").commit();
   rejected(t, story().after(10_000).cutOff("s1"), "I22", /1000. ms after epoch 1-20 could hear it/);
