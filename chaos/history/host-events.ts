@@ -23,7 +23,7 @@ export interface HostObservations {
   /** While this is on, the leader and the services framework each have a standby, and any host has room for all instances. */
   readonly hostEpisodes: { readonly on: boolean };
   /** The service is deployed, and is not changed during the episodes. An exclusive service must not get early replacements. */
-  readonly serviceSteady: { readonly service: string; readonly instances: number; readonly isExclusive: boolean };
+  readonly serviceSteady: { readonly service: string; readonly instances: number; readonly isExclusive: boolean; readonly isSingleton?: boolean };
   /** From now on, clients are sent to these instances. */
   readonly serviceDiscovery: { readonly service: string; readonly tasks: readonly string[] };
   /** The number of instances on every host, after a change in a healthy cluster. */

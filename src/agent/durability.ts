@@ -186,7 +186,7 @@ export class Durability {
   }
 }
 
-/** An agent with a full or failed disk obeys no new leader, but keeps running, so that it can report the cause (8.17). */
+/** An agent with a full or failed disk keeps running without the new epoch, so that it can report the cause (8.17). */
 function isOfDisk(error: unknown): boolean {
   return error instanceof MesarchError ? error.code === "exhausted" : isDiskError((error as NodeJS.ErrnoException).code ?? "");
 }

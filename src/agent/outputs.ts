@@ -47,9 +47,9 @@ export interface OutputTargets {
 /** Alarms with further causes are not logged. */
 const MAX_ALARMS = 1000;
 
-export function outputHandlers({ settings, ports }: AgentContext, targets: OutputTargets): OutputHandlers {
+export function outputHandlers({ settings, ports, deliver }: AgentContext, targets: OutputTargets): OutputHandlers {
   const { links, send, starter, runner, checks, executors, volumes, copies, leave } = targets;
-  const { network, leftovers, sandboxes, telemetry } = ports;
+  const { containers, network, leftovers, sandboxes, telemetry } = ports;
   return {
     // Masters
     say: ({ link, message }) => send(link, message),
@@ -61,6 +61,7 @@ export function outputHandlers({ settings, ports }: AgentContext, targets: Outpu
     start: ({ runId, task }) => starter.start(runId, task),
     cancel: ({ runId }) => runner.cancel(runId),
     kill: ({ runId, graceMs }) => runner.kill(runId, graceMs),
+    killWithoutDisk: ({ runId, graceMs }) => containers.killWithoutDisk?.(runId, graceMs, () => deliver({ kind: "killedWithoutDisk", runId })),
     resize: ({ runId, launches }) => runner.resize(runId, limitsOfAll(launches.map((launch) => withCpuCap(launch, settings)))),
     check: (output) => void checks.check(output),
     scan: ({ task }) => void checks.scan(task),

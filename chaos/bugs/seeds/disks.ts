@@ -75,6 +75,22 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
     plan: "second-disk",
   },
   {
+    name: "an agent that has not stored the epoch ignores kills",
+    file: "src/core/agent/session.ts",
+    find: " && !isKillDespiteDisk) return;",
+    replace: ") return;",
+    breaks: ["I83"],
+    plan: "kills-without-disk",
+  },
+  {
+    name: "the replacement for a singleton does not wait for the old instance",
+    file: "src/frameworks/services/machine/placement/singletons.ts",
+    find: "if (earlier.length === 0) return placement;",
+    replace: "return placement;",
+    breaks: ["I83"],
+    plan: "kills-without-disk",
+  },
+  {
     name: "the rounds end while the old writer has clients",
     file: "src/frameworks/services/machine/volumes/copies/copy-launches.ts",
     find: 'return "rescue";',

@@ -1,13 +1,15 @@
-/** I83 and I84: a host with a failed disk counts as lost, and a stall of all disks ends nothing. */
+/** I83 and I84: a host with a failed disk counts as lost but obeys kills, and a stall of all disks ends nothing. */
 import { followersAt } from "../copies/availability.ts";
 import type { Evidence } from "../evidence.ts";
 import { type CheckOptions, PRODUCTION, Tally, type Verdict } from "../verdict.ts";
-import { instancesOf } from "./instances.ts";
+import { instancesOf, type InstanceTimeline } from "./instances.ts";
 import { Periods } from "./periods.ts";
 import { checkRule, HostTimeline } from "./timeline.ts";
 
 /** A write may begin 3 s after the failure, and counts as hung after 15 s. */
 const REPORT_MS = 21_000;
+/** A kill ends an instance within this time, which includes its grace period. */
+const KILL_MS = 10_000;
 /** In a small cluster, one agent becomes unreachable in this time (5.5). */
 const BRAKE_MS = 61_000;
 /** The effects of an earlier fault, such as the stop of an extra instance, have ended by then. */
@@ -36,7 +38,23 @@ function reports(evidence: Evidence, pingTimeoutMs: number): Verdict {
       tally.violated(`${task} was launched on ${host}, whose disk has failed`, event);
     }
   }
+  for (const { value } of evidence.of("serviceSteady")) checkKills(tally, timeline, instancesOf(evidence, value.service), value.isSingleton === true);
   return tally.verdict();
+}
+
+/** An agent that answers obeys kills although its disk has failed (8.23). So the replacement for a singleton can wait for the old instance. */
+function checkKills(tally: Tally, timeline: HostTimeline, all: readonly InstanceTimeline[], isSingleton: boolean): void {
+  for (const { task, host, index, killedAt, running, event } of all) {
+    const obeying = timeline.due(timeline.diskFailed(host).and(timeline.answering(host)), REPORT_MS);
+    const overdue = obeying.and(Periods.between(killedAt, Infinity)).after(KILL_MS);
+    checkRule(tally, { during: overdue, mustNot: running }, `${task} outlives its kill, although ${host} answers`, event);
+    if (!isSingleton) continue;
+    for (const other of all.filter((each) => each.index === index && each.task !== task && each.host !== host)) {
+      if (!obeying.after(KILL_MS).has(other.launchedAt)) continue;
+      tally.tested();
+      if (running.has(other.launchedAt)) tally.violated(`${other.task} was launched beside ${task}, although ${host} answers`, event, other.event);
+    }
+  }
 }
 
 /** I84. Tested: stalls that met no other fault. */

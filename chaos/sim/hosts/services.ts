@@ -7,6 +7,8 @@ import type { SimCluster } from "../cluster.ts";
 import { zoneOf } from "./plan.ts";
 
 const SPREAD = "/spread";
+/** It allows no extra instance. */
+const SINGLETON = "/no-surplus";
 
 /** The user updates only the first one. */
 export const HOST_SERVICES: readonly SimService[] = [
@@ -18,7 +20,7 @@ export const HOST_SERVICES: readonly SimService[] = [
   },
   { id: SPREAD, instances: 3, fields: {}, steady: "replaceable" },
   { id: "/slow", instances: 1, fields: { minReadySeconds: 6 }, steady: "replaceable" },
-  { id: "/no-surplus", instances: 2, fields: { upgradeStrategy: { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 } }, steady: "exclusive" },
+  { id: SINGLETON, instances: 2, fields: { upgradeStrategy: { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 } }, steady: "exclusive" },
   { id: "/disabled", instances: 2, fields: { unreachableStrategy: "disabled" }, steady: "exclusive" },
   { id: "/delayed", instances: 2, fields: { unreachableStrategy: { inactiveAfterSeconds: 5, expungeAfterSeconds: 60 } }, steady: "exclusive" },
   { id: "/volume", instances: 1, fields: {}, hasVolume: true, steady: "exclusive" },
@@ -63,7 +65,8 @@ export class HostServices {
       this.#recordPlacement("its creation");
       framework.observe("hostEpisodes", { on: true });
       for (const { id: service, instances, steady } of HOST_SERVICES) {
-        if (steady !== undefined) framework.observe("serviceSteady", { service, instances, isExclusive: steady === "exclusive" });
+        const isSingleton = service === SINGLETON;
+        if (steady !== undefined) framework.observe("serviceSteady", { service, instances, isExclusive: steady === "exclusive", isSingleton });
       }
       this.#sampleDiscovery();
     });

@@ -239,6 +239,26 @@ export class SimContainers implements Containers {
     });
   }
 
+  killWithoutDisk(runId: string, graceMs: number, onEnded: () => void): void {
+    const isRunning = (): boolean => this.#host.runs.get(runId)?.state.kind === "running";
+    const endAfter = (ms: number, status: number): void =>
+      void this.#disk.time.after(ms, () => {
+        if (!this.#process.alive) return;
+        if (isRunning()) this.#host.finish(runId, status);
+        this.#process.deliver(onEnded);
+      });
+    this.#disk.time.after(1, () => {
+      if (!this.#process.alive) return;
+      if (!isRunning()) return this.#process.deliver(onEnded);
+      const run = this.#host.run(runId);
+      this.#ordered("kill", runId);
+      this.#host.signalled(runId, "TERM");
+      run.killRequested = true;
+      if (run.spec === undefined || this.#host.obeysTerm(run.spec)) endAfter(0, 143);
+      else endAfter(graceMs, 137);
+    });
+  }
+
   inspect(runId: string): Promise<RunState> {
     return this.#act(() => this.#inner.inspect(runId));
   }

@@ -291,6 +291,10 @@ export class ProcessContainers implements Containers, InnerCommands {
     this.#kills.abort(runId);
   }
 
+  killWithoutDisk(runId: string, graceMs: number, onEnded: () => void): void {
+    this.#kills.killWithoutDisk(runId, graceMs, onEnded);
+  }
+
   async execute(command: InnerCommand, signal: AbortSignal): Promise<InnerEnd> {
     return translateErrors(`run a command beside ${command.runId}`, () => this.#inner.execute(command, signal));
   }
@@ -404,6 +408,7 @@ export class ProcessContainers implements Containers, InnerCommands {
     await translateErrors(`remove run ${runId}`, async () => {
       await this.#removeGroup(runId);
       this.#watch?.forget(runId);
+      this.#kills.forget(runId);
       this.#programs.forget(runId);
       this.#options.gpus?.release(runId);
       this.streams.forget(runId);
@@ -446,7 +451,7 @@ export class ProcessContainers implements Containers, InnerCommands {
 
   /** What the run's ledger says, and of one that ended what only its control group knows. */
   async #look(runId: string, hasMonitorEnded = false): Promise<Finding> {
-    const finding = await inspectRun(this.#directoryOf(runId), this.#boot);
+    const finding = this.#kills.withDirectKill(runId, await inspectRun(this.#directoryOf(runId), this.#boot));
     if (finding.state.kind === "absent" && hasMonitorEnded) {
       return { ...finding, state: { kind: "absent", launchError: await findMonitorFailure(this.#directoryOf(runId)) } };
     }

@@ -1,5 +1,6 @@
 /** Connects the health of the disks with the agent's tasks and its journal (8.17). */
 import { isHealthy } from "../../core/agent/checks.ts";
+import { isKilled } from "../../core/agent/failed-disk.ts";
 import type { AgentState, AgentTask } from "../../core/agent/state.ts";
 import type { ProbeResult } from "../../core/interfaces/checks.ts";
 import type { Resources } from "../../core/model/resources/resources.ts";
@@ -44,8 +45,15 @@ export class CheckResults {
 export function diskReportOf({ tasks }: Readonly<AgentState>, health: HostHealth, results: CheckResults): DiskReport | undefined {
   const volumeDisks = health.failedVolumeDisks;
   if (volumeDisks.length === 0 && health.fault?.isDiskFailed !== true) return undefined;
-  const failing = [...tasks].filter(([, task]) => results.isFailing(task) && health.diskFailureFor(diskRootsOf(task)) !== undefined);
-  return boundedDisks({ volumeDisks, failingLaunchIds: failing.map(([launchId]) => launchId) });
+  const failing = [...tasks].filter(
+    ([, task]) => (results.isFailing(task) || isKilled(task)) && health.diskFailureFor(diskRootsOf(task)) !== undefined,
+  );
+  const killed = health.fault?.isDiskFailed === true ? failing.filter(([, task]) => isKilled(task)) : [];
+  return boundedDisks({
+    volumeDisks,
+    failingLaunchIds: failing.map(([launchId]) => launchId),
+    killedLaunchIds: killed.map(([launchId]) => launchId),
+  });
 }
 
 /** Returns the run and its guests if it writes to volumes that can be recovered on another host. */

@@ -115,7 +115,7 @@ export class DiskReactions implements Feature {
 
   #healthChanged(): void {
     const { state, deliver } = this.#context;
-    deliver({ kind: "fault", on: this.#hasFault() });
+    deliver({ kind: "fault", on: this.#hasFault(), isDiskFailed: this.#health?.fault?.isDiskFailed });
     this.#sendPong();
     for (const { run, ended, killGraceMs } of state.tasks.values()) {
       const isBeingKilled = !ended && killGraceMs !== undefined;

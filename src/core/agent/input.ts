@@ -59,7 +59,9 @@ export type Input =
   | { readonly kind: "leftovers"; readonly runs: readonly LeftoverRun[] }
   | { readonly kind: "subnetLost"; readonly subnet: number }
   /** The host has a fault or a failed disk, or no longer has one (8.17). */
-  | { readonly kind: "fault"; readonly on: boolean }
+  | { readonly kind: "fault"; readonly on: boolean; readonly isDiskFailed?: boolean | undefined }
+  /** Answers `killWithoutDisk`. */
+  | { readonly kind: "killedWithoutDisk"; readonly runId: string }
   /** The time until the cloud stops this host, or undefined if there is no preemption notice. */
   | { readonly kind: "preemption"; readonly remainingMs: number | undefined }
   | { readonly kind: "storage"; readonly storage: Storage }

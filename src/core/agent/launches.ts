@@ -7,6 +7,7 @@ import { type FrameworkInfo, ExecutorInfo_Type as ExecutorType, FrameworkInfo_Ca
 import { refusalOf } from "./admission.ts";
 import { allowStart, addLaunch, shutDown } from "./executor/members.ts";
 import { killMember } from "./executor/session.ts";
+import { killWithoutDisk } from "./failed-disk.ts";
 import { acceptance, asBriefly } from "./fold.ts";
 import { holderFor } from "./guests.ts";
 import { mustWait } from "./operations.ts";
@@ -103,6 +104,7 @@ export function orderKill(state: AgentState, step: Step, task: AgentTask, order:
   const first = task.killGraceMs === undefined;
   if (!first && graceMs >= task.killGraceMs!) return;
   step.journal({ $case: "kill", value: { launchId: idOf(task), graceMs, reason, takenPorts: [...takenPorts], traceparent, ownGrace } });
+  killWithoutDisk(state, step, task);
   if (isMember(task)) return killMember(state, step, task);
   if (isExecutor(task)) return shutDown(state, step, task.run, killer(state, step));
   if (first && phaseOf(task) === "running" && wantsKilling(task)) makeUpdate(state, step, task, KILLING);

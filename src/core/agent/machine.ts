@@ -13,6 +13,7 @@ import { copyReported } from "./copy-reports.ts";
 import { attachFailed, completeResizes, propagateTerminations, executorDue } from "./executor/members.ts";
 import { deferBehindReplay } from "./executor/replay.ts";
 import { handleExecutorCall, closed, replayDue, subscribed } from "./executor/session.ts";
+import { handleKilledWithoutDisk, setDiskFailed } from "./failed-disk.ts";
 import { fold, snapshot } from "./fold.ts";
 import { imageAwaited } from "./image-wait.ts";
 import type { Input } from "./input.ts";
@@ -62,7 +63,8 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   leftovers: (state, step, { runs }) => leftoversChanged(state, step, runs),
   subnetLost: (state, step, { subnet }) => subnetLost(state, step, subnet),
   preemption: (state, step, { remainingMs }) => preemptionChanged(state, step, remainingMs),
-  fault: (state, step, { on }) => faultChanged(state, step, on),
+  fault: faultChanged,
+  killedWithoutDisk: (state, step, { runId }) => handleKilledWithoutDisk(state, step, runId),
   storage: (state, step, { storage }) => storageChanged(state, step, storage),
   deadline: (state, step) => due(state, step),
 };
@@ -101,6 +103,7 @@ export class AgentMachine {
       confirmedOnce: false,
       isKnocking: false,
       hasFault: false,
+      isDiskFailed: false,
       hasDroppedMessage: false,
       storage: "good",
       messages: { valid: 0, invalid: 0 },
@@ -154,8 +157,9 @@ function started(state: AgentState, step: Step, { runs, evicted = [] }: Extract<
   reviewKnock(state, step);
 }
 
-function faultChanged(state: AgentState, step: Step, on: boolean): void {
+function faultChanged(state: AgentState, step: Step, { on, isDiskFailed = false }: Extract<Input, { kind: "fault" }>): void {
   state.hasFault = on;
+  setDiskFailed(state, step, isDiskFailed);
   reviewKnock(state, step);
 }
 

@@ -18,6 +18,8 @@ export type Output =
   /** Take the start mark, so that the run never starts; answered by the input `cancelled`. */
   | { readonly kind: "cancel"; readonly runId: string }
   | { readonly kind: "kill"; readonly runId: string; readonly graceMs: number }
+  /** Signals the run although nothing can be stored (8.23); answered by the input `killedWithoutDisk`. */
+  | { readonly kind: "killWithoutDisk"; readonly runId: string; readonly graceMs: number }
   /** Ends runs of an earlier agent, which an operator has marked as gone (8.20). */
   | { readonly kind: "endLeftovers"; readonly runIds: readonly string[] }
   | { readonly kind: "toExecutor"; readonly connection: ConnectionId; readonly event: Event }
@@ -68,6 +70,7 @@ export function isUnfenced(output: Output): boolean {
     output.kind === "check" ||
     output.kind === "scan" ||
     output.kind === "acknowledged" ||
+    output.kind === "killWithoutDisk" ||
     (output.kind === "say" && (output.message.body?.$case === "pong" || output.message.body?.$case === "knock"))
   );
 }

@@ -144,7 +144,9 @@ function obey(state: AgentState, step: Step, link: LinkId, batch: MasterBatch, o
   const { leader } = state;
   if (leader?.link !== link || leader.session !== batch.session || compareEpochs(epoch, state.epoch) !== 0) return;
   leader.heardAt = step.now;
-  if (!leader.confirmed && !BEFORE_CONFIRM.has(order.$case)) return;
+  // An agent with a failed disk may never be confirmed, and a kill does not change the set of tasks that it holds (8.23).
+  const isKillDespiteDisk = state.isDiskFailed && order.$case === "kill" && state.tasks.has(order.value.launchId);
+  if (!leader.confirmed && !BEFORE_CONFIRM.has(order.$case) && !isKillDespiteDisk) return;
   step.actOn(batch.mark);
   const handle = orders[order.$case] as Obey<typeof order.$case>;
   handle(state, step, order.value as never, leader);

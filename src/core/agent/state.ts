@@ -69,6 +69,8 @@ export interface Run {
   copyReport?: CopyReport;
   /** How a holder's process ended. Its task ends only after its guests (24.3). */
   end?: RunState;
+  /** Its processes have ended after a kill, which its ledger may not show yet (8.23). */
+  isKilledWithoutDisk?: true;
 }
 
 /** The part of an executor's SUBSCRIBE that did not fit into its first step. */
@@ -201,6 +203,8 @@ export interface AgentState {
   isKnocking: boolean;
   /** Whether the host has a fault or a failed disk (8.17). */
   hasFault: boolean;
+  /** Whether the disk of the work directory has failed (8.23). */
+  isDiskFailed: boolean;
   /** Whether an executor's message was dropped since the last session. The executor is likely to send another. */
   hasDroppedMessage: boolean;
   storage: Storage;

@@ -246,6 +246,12 @@ export interface Containers extends AsyncDisposable {
   /** KILL to all processes of a running run, without touching a disk (8.17). It records nothing, so `kill` must be called too. */
   abort?(runId: string): void;
 
+  /**
+   * TERM to all processes of a running run and KILL after `graceMs`, without touching a disk (8.23). It records nothing, so `kill` must be
+   * called too. `onEnded` is called when the processes run no more code. The listener may learn of the end much later.
+   */
+  killWithoutDisk?(runId: string, graceMs: number, onEnded: () => void): void;
+
   /** Other limits for a run that is there. What cannot be taken from it now stays. Absent: there are none here. */
   resize?(runId: string, limits: RunLimits, signal?: AbortSignal): Promise<void>;
 

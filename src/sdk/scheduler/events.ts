@@ -63,6 +63,8 @@ export interface DiskFailure {
   readonly roots: readonly string[];
   /** This framework's tasks on a failed disk that have ended, or fail a check. Their statuses may be unable to report that. */
   readonly failingTaskIds: readonly string[];
+  /** Only with `includesWorkDirectory`: its tasks that were to be killed, and run no more code. Their statuses follow when the disk works. */
+  readonly killedTaskIds?: readonly string[] | undefined;
 }
 
 const HOST_STATES: ReadonlyMap<Event_Hosts_State | undefined, HostReport["state"]> = new Map([
@@ -74,14 +76,15 @@ const HOST_STATES: ReadonlyMap<Event_Hosts_State | undefined, HostReport["state"
 
 /** A state of a newer version counts as unconfirmed. */
 function hostReport({ agentId, state, seconds = 0, diskFailed = false, diskFailure }: Event_Hosts_Host): HostReport {
-  const { roots = [], failingTasks = [] } = diskFailure ?? {};
+  const { roots = [], failingTasks = [], killedTasks = [] } = diskFailure ?? {};
   const failingTaskIds = failingTasks.map(({ value = "" }) => value);
+  const killed = killedTasks.length > 0 && { killedTaskIds: killedTasks.map(({ value = "" }) => value) };
   return {
     agentId: agentId?.value ?? "",
     state: HOST_STATES.get(state) ?? "unconfirmed",
     seconds,
     ...(diskFailed && { isDiskFailed: true }),
-    ...((diskFailed || roots.length > 0) && { diskFailure: { includesWorkDirectory: diskFailed, roots, failingTaskIds } }),
+    ...((diskFailed || roots.length > 0) && { diskFailure: { includesWorkDirectory: diskFailed, roots, failingTaskIds, ...killed } }),
   };
 }
 

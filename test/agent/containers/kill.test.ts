@@ -144,3 +144,21 @@ for (const shell of ["/bin/sh", "/bin/bash"].filter((path) => existsSync(path)))
     t.is(await host.output(spec.runId), "ready\ndrained\n");
   });
 }
+
+for (const [name, trap, graceMs, status] of [
+  ["ends on TERM", "exit 0", 60_000, 0],
+  ["ignores TERM", "", 50, 137],
+] as const) {
+  test(`8.23 a task that ${name} is killed without its ledger, and its exit counts as a kill`, async (t) => {
+    await using host = await ProcessHost.make();
+    await using containers = await host.open();
+    const runs = new ObservedRuns(containers);
+    const spec = host.shell(`trap '${trap}' TERM; echo ready; while :; do sleep 0.05; done`);
+    await containers.start(spec);
+    await runs.until(spec.runId, "running");
+    await ready(host, spec.runId);
+    await new Promise<void>((resolve) => containers.killWithoutDisk(spec.runId, graceMs, resolve));
+    t.like(await runs.until(spec.runId, "exited"), { status, killed: true });
+    t.is((await host.ledger(spec.runId)).graceSeconds, undefined);
+  });
+}

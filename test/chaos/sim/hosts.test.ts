@@ -34,6 +34,13 @@ test.serial("I89: failed disks stop no bystander, and unlist no instance before 
   for (const invariant of ["I22", "I83", "I89"]) t.true(tested[invariant] > 0, invariant);
 });
 
+test.serial("8.23: an agent with a hung disk obeys the kills of a new leader", async (t) => {
+  const path = new URL("../../../chaos/sim/plans/kills-without-disk.json", import.meta.url);
+  const { flaws, tested } = await judge(JSON.parse(readFileSync(path, "utf8")));
+  t.deepEqual(flaws, []);
+  t.true(tested.I83 > 0);
+});
+
 test("an eighth of the seeds lose hosts, and the seeds of the core's planted bugs have no host checks", (t) => {
   const seeds = Array.from({ length: 16 }, (_, index) => 1e6 + index);
   t.is(seeds.filter((seed) => planOfSeed(seed).zones !== undefined).length, 2);

@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Clock } from "../../../util/async/clock.ts";
 import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
+import { DirectKills } from "./direct-kills.ts";
 import type { Finding } from "./inspect-run.ts";
 import { isRunning, signalGroup, signalProcess, signalRemains, type ProcessIdentity } from "../host/process-identity.ts";
 
@@ -44,8 +45,10 @@ export class KillEnforcer {
   readonly #kills = new Map<string, Kill>();
   /** Runs seen running by this process, so that their pids were theirs a moment before they ended. */
   readonly #seen = new Map<string, Finding["ledger"]["child"]>();
+  readonly #direct: DirectKills;
 
   constructor(options: KillEnforcerOptions) {
+    this.#direct = new DirectKills(options);
     this.#options = options;
     this.#clock = options.clock;
   }
@@ -77,7 +80,23 @@ export class KillEnforcer {
     if (typeof leader === "object") this.#endByForce(runId, leader);
   }
 
+  /** Needs no ledger. */
+  killWithoutDisk(runId: string, graceMs: number, onEnded: () => void): void {
+    const leader = this.#seen.get(runId);
+    if (typeof leader === "object") this.#direct.kill(runId, { leader, graceMs, isTerminating: this.#kills.has(runId), onEnded });
+  }
+
+  /** Adds to an exit what its ledger cannot know after `killWithoutDisk`. */
+  withDirectKill(runId: string, finding: Finding): Finding {
+    return finding.state.kind === "exited" && this.#direct.hasSignalled(runId) ? { ...finding, state: { ...finding.state, killed: true } } : finding;
+  }
+
+  forget(runId: string): void {
+    this.#direct.forget(runId);
+  }
+
   [Symbol.dispose](): void {
+    this.#direct[Symbol.dispose]();
     for (const runId of this.#kills.keys()) this.#cancel(runId);
   }
 

@@ -9,6 +9,7 @@ import { Refusal_Kind as Kind } from "../../../wire/gen/mesarch/v1/agents.ts";
 import * as allocation from "../offers/allocation.ts";
 import { registrationDenial } from "../state/agent-owner.ts";
 import { GONE, handleReport } from "./admission.ts";
+import * as delivery from "../tasks/delivery.ts";
 import { depart, drop, refuse } from "./disconnection.ts";
 import * as identity from "./identity.ts";
 import type { Input } from "../step/input.ts";
@@ -59,10 +60,21 @@ export function pong(state: MasterState, tx: Tx, input: Of<"agentPong">): void {
   const stream = state.agents.open.get(input.session);
   if (stream?.agentId === "" && input.agentId !== undefined) claim(state, stream, input.agentId);
   const wasKeptOut = stream?.phase === "refused" && stream.fault?.isDiskFailed === true;
-  if (!wasKeptOut || input.fault?.isDiskFailed === true) return liveness.pong(state, tx, input);
-  // It returns in a new session, like any unreachable agent.
-  drop(state, tx, stream, "its disk works again");
-  resumeContests(state, tx, stream.agentId);
+  if (wasKeptOut && input.fault?.isDiskFailed !== true) {
+    // It returns in a new session, like any unreachable agent.
+    drop(state, tx, stream, "its disk works again");
+    return resumeContests(state, tx, stream.agentId);
+  }
+  const hadKills = stream === undefined || delivery.getsOnlyKills(stream);
+  liveness.pong(state, tx, input);
+  if (!hadKills && delivery.getsOnlyKills(stream)) catchUpWithKills(state, tx, stream);
+}
+
+/** Sends what would otherwise be the response to the agent's report (8.23). */
+function catchUpWithKills(state: MasterState, tx: Tx, stream: AgentStream): void {
+  const standing = state.tables.agents.get(stream.agentId)?.standing?.$case;
+  if (standing === "goneAt") refuse(state, tx, stream, Kind.KIND_GONE, GONE);
+  else if (standing !== undefined) delivery.deliverKills(state, tx, stream);
 }
 
 /** A process that speaks on another stream is asked there first: this may be somebody who only says that it is the same (8.6). */

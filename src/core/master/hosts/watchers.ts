@@ -1,4 +1,5 @@
 /** Sends HOSTS events to the frameworks that asked for them (10.11). */
+import type { TaskID } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { type Event_Hosts_Host, Event_Hosts_State as HostState, Event_Type } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { failedRootsOf } from "../../model/volumes/disk-report.ts";
 import { taskIdOf } from "../../registry/tables.ts";
@@ -85,10 +86,14 @@ function describe({ hosts, tables }: MasterState, id: string, now: number): Even
 function describeDisks({ hosts, tables }: MasterState, id: string, frameworkId: string): Pick<Event_Hosts_Host, "diskFailed" | "diskFailure"> {
   if ((hosts.silences.get(id)?.kind ?? "diskFailed") !== "diskFailed") return {};
   const report = hosts.diskReports.get(id);
-  const failing = (report?.failingLaunchIds ?? []).flatMap((launchId) => tables.tasks.get(launchId) ?? []);
-  const own = failing.filter((task) => task.frameworkId === frameworkId && task.agentId === id);
+  const ownTasks = (launchIds: readonly string[] = []): TaskID[] =>
+    launchIds.flatMap((launchId) => {
+      const task = tables.tasks.get(launchId);
+      return task?.frameworkId === frameworkId && task.agentId === id ? [{ value: taskIdOf(task) }] : [];
+    });
+  const [failingTasks, killedTasks] = [ownTasks(report?.failingLaunchIds), ownTasks(report?.killedLaunchIds)];
   return {
     ...(hosts.workDiskFailureOf(id) !== undefined && { diskFailed: true }),
-    ...(report && { diskFailure: { roots: failedRootsOf(report), failingTasks: own.map((task) => ({ value: taskIdOf(task) })) } }),
+    ...(report && { diskFailure: { roots: failedRootsOf(report), failingTasks, killedTasks } }),
   };
 }

@@ -1,6 +1,6 @@
 /**
  * Orders to agents. The rows are the orders (a STAGING row, a kill mark, a removed framework); this only says them
- * aloud, as often as needed, to agents that are confirmed (5.4). Repeating an order is harmless.
+ * aloud, as often as needed, to agents that are confirmed (5.4) or have a failed disk (8.23). Repeating an order is harmless.
  */
 import { existingValues } from "../../../util/base/existing.ts";
 import { millisecondsOf } from "../../model/duration.ts";
@@ -35,7 +35,22 @@ export function launch(state: MasterState, tx: Tx, record: TaskRecord): void {
 export function kill(state: MasterState, tx: Tx, record: TaskRecord): void {
   const stream = confirmedStream(state, record.agentId);
   if (stream === undefined) wantAgent(state, tx, record.agentId);
-  if (stream !== undefined && mayRun(record)) killOn(state, tx, stream, record);
+  if (!mayRun(record)) return;
+  for (const each of stream === undefined ? state.agents.claiming(record.agentId).filter(getsOnlyKills) : [stream]) killOn(state, tx, each, record);
+}
+
+/** An agent with a failed disk cannot be confirmed, but obeys kills (8.23). */
+export function getsOnlyKills(stream: AgentStream): boolean {
+  return stream.fault?.isDiskFailed === true && stream.phase !== "confirmed" && stream.deaf === undefined;
+}
+
+/** Sends the kills that are older than the agent's report of its failed disk. */
+export function deliverKills(state: MasterState, tx: Tx, stream: AgentStream): void {
+  const { tables } = state;
+  inSteps(state, tx, [...tables.agentIndex(stream.agentId).launches], (next, launchId) => {
+    const record = tables.tasks.get(launchId);
+    if (record !== undefined && mayRun(record) && isToBeKilled(tables, record) && getsOnlyKills(stream)) killOn(state, next, stream, record);
+  });
 }
 
 /** The framework was removed: all its tasks are to end. Those on agents that are away follow when these confirm. */
@@ -165,7 +180,7 @@ function killOn(state: MasterState, tx: Tx, stream: AgentStream, record: TaskRec
   const { traceparent, ownGrace } = marked ?? { ownGrace: true };
   tell(tx, stream, { $case: "kill", value: { launchId, graceMs: graceOf(state, record), traceparent, ownGrace } });
   // Without word the launch itself may not have been taken, and the kill then neither.
-  if (record.latestState === TaskState.TASK_STAGING) watch(state, tx, record);
+  if (record.latestState === TaskState.TASK_STAGING && stream.phase === "confirmed") watch(state, tx, record);
 }
 
 function watch(state: MasterState, tx: Tx, record: TaskRecord): void {

@@ -8,15 +8,20 @@ export const ROOT_VOLUMES = "";
 
 const MAX_TEXT_LENGTH = 100;
 
-export function boundedDisks({ volumeDisks, failingLaunchIds }: DiskReport): DiskReport {
+export function boundedDisks({ volumeDisks, failingLaunchIds, killedLaunchIds }: DiskReport): DiskReport {
   return {
     volumeDisks: volumeDisks.slice(0, limits.failedDisks).map(({ root, directory, failure }) => ({
       root: root.slice(0, limits.failedDiskPathLength),
       directory: directory.slice(0, limits.failedDiskPathLength),
       failure: failure.slice(0, MAX_TEXT_LENGTH),
     })),
-    failingLaunchIds: failingLaunchIds.slice(0, limits.failingTasks).map((id) => id.slice(0, MAX_TEXT_LENGTH)),
+    failingLaunchIds: boundedIds(failingLaunchIds),
+    killedLaunchIds: boundedIds(killedLaunchIds),
   };
+}
+
+function boundedIds(launchIds: readonly string[]): string[] {
+  return launchIds.slice(0, limits.failingTasks).map((id) => id.slice(0, MAX_TEXT_LENGTH));
 }
 
 export function failedRootsOf(report: DiskReport | undefined): string[] {

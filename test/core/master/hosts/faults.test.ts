@@ -150,3 +150,36 @@ test("5.5 after a long stall of all disks no agent is unreachable, although one 
     ["h0 diskFailed"],
   );
 });
+
+const killsIn = (s) => s.output.filter(({ message }) => message?.body?.$case === "kill").length;
+
+function withTask() {
+  const world = new World(2);
+  const [agent] = world.agents;
+  world.framework.launch(agent, "t1");
+  agent.run("t1");
+  world.report(agent, HUNG);
+  return { world, s: world.s, agent };
+}
+
+test("8.23 an unreachable agent with a failed disk gets a kill, and its framework learns when that is done", (t) => {
+  const { world, s, agent } = withTask();
+  world.run(80_000);
+  t.is(agentStates(world)[0], "unreachableAt");
+  world.framework.kill("t1");
+  const killedLaunchIds = [s.taskRow("t1").launchId];
+  world.report(agent, HUNG, { volumeDisks: [], failingLaunchIds: killedLaunchIds, killedLaunchIds });
+  world.run(3_000);
+  t.deepEqual([killsIn(s), lastHost(s).diskFailure.killedTasks], [1, [{ value: "t1" }]]);
+});
+
+test("8.23 a new leader sends the earlier kills to an agent that cannot report", (t) => {
+  const { world, s, agent } = withTask();
+  agent.disconnect();
+  world.framework.kill("t1");
+  s.failover();
+  agent.connect();
+  t.is(killsIn(s), 0);
+  world.run(5_000);
+  t.deepEqual([killsIn(s), s.state.agents.confirmed.has(agent.id)], [1, false]);
+});

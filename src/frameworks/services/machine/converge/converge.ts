@@ -23,6 +23,7 @@ import { awaitsPort } from "../instances/listing.ts";
 import { dropOneOffs, reviewOneOffs } from "../tasks/one-offs.ts";
 import { replaceOrphans } from "../tasks/orphan-replacement.ts";
 import { queueReplacements, silentInstances } from "../instances/replacements.ts";
+import { stopOnFailedDisks } from "../placement/singletons.ts";
 import { resolveSurplus } from "../instances/surplus.ts";
 import { reviewMove } from "../placement/moves.ts";
 import type { EndedRecord } from "../records.ts";
@@ -70,6 +71,7 @@ export function converge(state: State, service: Service): void {
 /** Updates discovery, replacements and moves. It also runs while the service is being removed, or has unconfirmed instances. */
 function reviewExistingInstances(state: State, service: Service): void {
   reviewSurvivors(state, service);
+  stopOnFailedDisks(state, service);
   reviewCutOff(state, service);
   const silent = silentInstances(service);
   // Whether an instance is listed depends on `hasListener`.

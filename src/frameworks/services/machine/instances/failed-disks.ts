@@ -28,5 +28,7 @@ export function failedDiskOf(state: State, instance: Instance): Instance["failed
   const { service, record } = state.instances.byTaskId.get(holderTaskId) ?? instance;
   const volume = service.volumes.get(record.index);
   const condition = diskConditionOf(state, volume?.agentId === launch.agentId ? volume : { agentId: launch.agentId, disks: [] });
-  return condition === undefined ? undefined : { condition, isTaskFailing: failure.failingTaskIds.includes(taskId) };
+  if (condition === undefined) return undefined;
+  const [isTaskFailing, isTaskKilled] = [failure.failingTaskIds.includes(taskId), failure.killedTaskIds?.includes(taskId) === true];
+  return { condition, isWorkDisk: failure.includesWorkDirectory, isTaskFailing, isTaskKilled };
 }

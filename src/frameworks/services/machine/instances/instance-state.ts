@@ -57,7 +57,11 @@ export interface Instance {
   /** Set while its host is silent, its agent is overdue or one of its disks has failed, until it is unreachable. */
   silence: Silence | undefined;
   /** Set while its host answers, but one of its disks has failed. `condition` completes "HOST …". */
-  failedDisk?: { readonly condition: string; readonly isTaskFailing: boolean } | undefined;
+  failedDisk?:
+    | { readonly condition: string; readonly isWorkDisk: boolean; readonly isTaskFailing: boolean; readonly isTaskKilled: boolean }
+    | undefined;
+  /** Set when the report of a failed work disk ends: until when that may be due to a failover. */
+  diskDoubtUntil?: number;
   /** With `failedDisk`: another instance serves its index, or the service no longer has that index. */
   isSuperseded?: boolean | undefined;
   /** Most peers cannot reach its host in the cluster network, and other instances serve. */
@@ -72,6 +76,8 @@ export interface Instance {
   isLost: boolean;
   /** When it is killed, if it is being stopped and has not been killed yet. */
   killAt: number | undefined;
+  /** When this term sent its kill. */
+  killedAt?: number;
   /** With a primary check: until when its agent may still deliver results from the time without contact. */
   backlogUntil?: number;
   drain?: Drain;
@@ -100,6 +106,17 @@ export interface OneOff {
   result?: OneOffView;
 }
 
+/** A host that has room for the replacement of a singleton; see singletons.ts. */
+export interface Exchange {
+  readonly successor: Instance;
+  readonly agentId: string;
+  /** The number of instances on that agent when its offer fitted. */
+  readonly instancesThere: number;
+  readonly expiresAt: number;
+  /** The old instance was stopped. */
+  hasBegun?: true;
+}
+
 export class InstanceState {
   readonly byTaskId = new Map<string, Instance>();
   readonly byAgent = new MultiMap<string, Instance>();
@@ -125,4 +142,5 @@ export class InstanceState {
   /** By agent id: its `SilenceRecord` in the store, as JSON. */
   readonly storedHosts = new Map<string, string>();
   readonly replacements: ReplacementQueue = new ReplacementQueue();
+  readonly exchanges = new Map<Service, Exchange>();
 }

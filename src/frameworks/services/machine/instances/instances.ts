@@ -13,6 +13,7 @@ import { type InstanceRecord, keys } from "../records.ts";
 import { availableAt } from "../rules/rollout-rules.ts";
 import { DRAIN_CHECK_MS, isDraining, newDrain } from "./drains.ts";
 import { endOneOff } from "./one-off-ends.ts";
+import { keptUntil, noteDiskReport } from "./disk-stops.ts";
 import { failedDiskOf } from "./failed-disks.ts";
 import { reviewPrimary } from "./primary.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
@@ -167,6 +168,7 @@ export function reviewInstance(state: State, instance: Instance): void {
   if (isDue(instance.killAt) && (isDraining(state, instance) || hasDrainingGuests(state, instance))) instance.killAt = state.now + DRAIN_CHECK_MS;
   if (isDue(instance.killAt)) {
     instance.killAt = undefined;
+    instance.killedAt = state.now;
     state.tracker.kill(taskId);
   }
   const { lostAt, expungeAt } = unreachableDeadlines(state, instance);
@@ -175,8 +177,9 @@ export function reviewInstance(state: State, instance: Instance): void {
   const awaitsDrain = instance.killAt !== undefined && (instance.service.wasRouted === true || mayBeBackend(state, instance));
   const holdsUpRemoval = isLost && stopReason === "removed" && instance.phase !== "unconfirmed" && !awaitsDrain;
   if (isLost && !instance.isLost && stopReason === undefined) recordLoss(state, instance);
-  const awaitsSuccessor = instance.failedDisk !== undefined && instance.isSuperseded !== true && stopReason === undefined;
-  if ((!awaitsSuccessor && isDue(expungeAt)) || holdsUpRemoval) return forgetInstance(state, instance);
+  // An instance with volumes keeps its index until its status arrives, because no other instance could take its place.
+  if (stopReason !== undefined && instance.failedDisk?.isTaskKilled === true && !isStateful(instance.app)) return forgetKilled(state, instance);
+  if ((isDue(expungeAt) || holdsUpRemoval) && isDue(keptUntil(instance))) return forgetInstance(state, instance);
   if (isLost !== instance.isLost) {
     instance.isLost = isLost;
     if (!isLost) instance.returnedAt = state.now;
@@ -185,6 +188,13 @@ export function reviewInstance(state: State, instance: Instance): void {
   }
   if (next === Infinity) state.deadlines.clear(`instance:${taskId}`);
   else state.deadlines.set(`instance:${taskId}`, next);
+}
+
+function forgetKilled(state: State, instance: Instance): void {
+  instance.status = { state: TaskState.TASK_KILLED, message: "Killed on a host with a failed disk" };
+  forgetInstance(state, instance);
+  // The replacement of a singleton has declined its offers.
+  state.tracker.revive();
 }
 
 /** An instance with a failed disk is neither unlisted nor given up before its replacement is ready. */
@@ -247,6 +257,7 @@ function updateSilence(state: State, instance: Instance): void {
   const { launch } = instance.record;
   const failedDisk = failedDiskOf(state, instance);
   if (!sameContent(failedDisk, instance.failedDisk)) state.dirty.add(instance.service);
+  noteDiskReport(state, instance, failedDisk);
   instance.failedDisk = failedDisk;
   instance.isSuperseded &&= failedDisk !== undefined;
   const isRegistered = launch !== undefined && instance.phase !== "unreachable";

@@ -32,6 +32,7 @@ import { saveVolume } from "../volumes/volumes.ts";
 import { awaitsImageVolumes } from "./images.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { addInstance, emitInstance } from "../instances/instances.ts";
+import { afterPredecessors } from "../placement/singletons.ts";
 import { newTaskId } from "../instances/task-ids.ts";
 import { isolationOf } from "../instances/task-isolation.ts";
 import { launchContextOf, originOf, requestTask, type Requirements } from "./task-requests.ts";
@@ -92,7 +93,8 @@ export function requestOffer(state: State, instance: Instance, reservesOnly: boo
     : volume
       ? onVolume(state, instance, volume)
       : withNewVolume(state, instance, reservesOnly);
-  requestTask(state, service, record.taskId, app, { ...requirements, ...onHome(state, instance) });
+  const terms = { ...requirements, ...onHome(state, instance) };
+  requestTask(state, service, record.taskId, app, { ...terms, placement: afterPredecessors(state, instance, terms.placement) });
 }
 
 /** Returns undefined if the instance need not start on a home. */

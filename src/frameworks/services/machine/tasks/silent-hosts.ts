@@ -43,7 +43,11 @@ export function declineIfSilent(state: State, { id, agentId }: Offer): boolean {
 function storeSilence(state: State, agentId: string): void {
   const { silentHosts, storedHosts } = state.instances;
   const [silence, failure] = [silentHosts.get(agentId), silentHosts.diskFailureOf(agentId)];
-  const record: SilenceRecord = { agentId, state: silence?.state, diskFailure: failure && { ...failure, failingTaskIds: [] } };
+  const record: SilenceRecord = {
+    agentId,
+    state: silence?.state,
+    diskFailure: failure && { ...failure, failingTaskIds: [], killedTaskIds: undefined },
+  };
   if (silence === undefined && failure === undefined) {
     if (storedHosts.delete(agentId)) state.delete(keys.silence(agentId));
   } else if (storedHosts.get(agentId) !== JSON.stringify(record) && !state.isStoreFull && isInUse(state, agentId)) {

@@ -53,7 +53,8 @@ function causeOf({ silence, failedDisk }: Instance): string {
 
 function outlookOf(state: State, { service, record, silence, failedDisk }: Instance, isBeyondLimit: boolean): string {
   const { settings, isStoreFull, now, instances } = state;
-  if (record.stopReason !== undefined) return `the instance stops when the ${failedDisk === undefined ? "agent" : "disk"} returns`;
+  if (record.stopReason !== undefined)
+    return failedDisk === undefined ? "the instance stops when the agent returns" : "the instance is being stopped";
   if (record.isReplaced === true) return "another instance takes over the index";
   const holder = instances.byTaskId.get(record.holderTaskId ?? "");
   if (holder !== undefined) return `no replacement starts, because ${outlookOfHolder(state, holder.service)}`;

@@ -292,6 +292,8 @@ export interface DiskReport {
   volumeDisks: FailedVolumeDisk[];
   /** The tasks on a failed disk that have ended, or fail a check. Their statuses may be unable to report that. */
   failingLaunchIds: string[];
+  /** Only if the disk of the work directory has failed: the tasks that were to be killed, and run no more code (8.23). */
+  killedLaunchIds: string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2037,7 +2039,7 @@ export const Pong: MessageFns<Pong> = {
 };
 
 function createBaseDiskReport(): DiskReport {
-  return { volumeDisks: [], failingLaunchIds: [] };
+  return { volumeDisks: [], failingLaunchIds: [], killedLaunchIds: [] };
 }
 
 export const DiskReport: MessageFns<DiskReport> = {
@@ -2047,6 +2049,9 @@ export const DiskReport: MessageFns<DiskReport> = {
     }
     for (const v of message.failingLaunchIds) {
       writer.uint32(18).string(v!);
+    }
+    for (const v of message.killedLaunchIds) {
+      writer.uint32(26).string(v!);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2070,6 +2075,11 @@ export const DiskReport: MessageFns<DiskReport> = {
             message.failingLaunchIds = appended(message.failingLaunchIds, reader.string());
             continue;
           }
+          case 3: {
+            if (tag !== 26) break;
+            message.killedLaunchIds = appended(message.killedLaunchIds, reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2087,6 +2097,7 @@ export const DiskReport: MessageFns<DiskReport> = {
     const message = createBaseDiskReport();
     message.volumeDisks = object.volumeDisks?.map((e) => FailedVolumeDisk.fromPartial(e)) || [];
     message.failingLaunchIds = object.failingLaunchIds?.map((e) => e) || [];
+    message.killedLaunchIds = object.killedLaunchIds?.map((e) => e) || [];
     return message;
   },
 };

@@ -211,6 +211,8 @@ export interface Event_Hosts_DiskFailure {
   roots: string[];
   /** This framework's tasks on a failed disk that have ended, or fail a check. */
   failingTasks: TaskID[];
+  /** With `disk_failed`: this framework's tasks that were to be killed, and run no more code. Their statuses follow when the disk works. */
+  killedTasks: TaskID[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1546,7 +1548,7 @@ export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.
 };
 
 function createBaseEvent_Hosts_DiskFailure(): Event_Hosts_DiskFailure {
-  return { roots: [], failingTasks: [] };
+  return { roots: [], failingTasks: [], killedTasks: [] };
 }
 
 export const Event_Hosts_DiskFailure: MessageFns<
@@ -1561,6 +1563,9 @@ export const Event_Hosts_DiskFailure: MessageFns<
     }
     for (const v of message.failingTasks) {
       TaskID.encode(v!, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.killedTasks) {
+      TaskID.encode(v!, writer.uint32(26).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1584,6 +1589,11 @@ export const Event_Hosts_DiskFailure: MessageFns<
             message.failingTasks = appended(message.failingTasks, TaskID.decode(reader, reader.uint32()));
             continue;
           }
+          case 3: {
+            if (tag !== 26) break;
+            message.killedTasks = appended(message.killedTasks, TaskID.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1601,6 +1611,7 @@ export const Event_Hosts_DiskFailure: MessageFns<
     const message = createBaseEvent_Hosts_DiskFailure();
     message.roots = object.roots?.map((e) => e) || [];
     message.failingTasks = object.failingTasks?.map((e) => TaskID.fromPartial(e)) || [];
+    message.killedTasks = object.killedTasks?.map((e) => TaskID.fromPartial(e)) || [];
     return message;
   },
 };
