@@ -6,7 +6,7 @@ const REFERENCE = join(import.meta.dirname, "../../docs/reference");
 const read = (path) => readFileSync(join(REFERENCE, path), "utf8");
 
 test("each automatic reaction has a trigger, an effect, a brake, and a test that exists", (t) => {
-  const rows = read("reactions.md").match(/^\|.*/gm).slice(2);
+  const rows = read("reactions.md").split("\n## ")[0].match(/^\|.*/gm).slice(2);
   for (const row of rows) {
     const cells = row.split("|").slice(1, -1);
     t.is(cells.filter((cell) => cell.trim() !== "").length, 5, row);

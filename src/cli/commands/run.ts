@@ -179,6 +179,7 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
     repeatPreempted,
     constraints,
     volumes: volumes.uses,
+    waitMs: config.wait,
     note,
     tell,
     onOutput: async (taskId, label) => {

@@ -3,6 +3,7 @@ import { checkResultText } from "../../core/model/check-result.ts";
 import { HEALTH_FAILURE_LABEL, labelOf } from "../../core/model/labels.ts";
 import { wasDroppedByAgent } from "../../core/model/task-state.ts";
 import { attributesFromMesos } from "../../core/model/attributes.ts";
+import { afterWaiting, withLastChoice } from "../../frameworks/common/placement/last-choice.ts";
 import { firstObstacle } from "../../frameworks/common/placement/rule.ts";
 import { networkRules } from "../../frameworks/common/placement/rules.ts";
 import { satisfies, type Constraint } from "./constraints.ts";
@@ -30,6 +31,8 @@ export interface JobOptions {
   readonly volumes?: readonly VolumeUse[];
   /** Whether a preempted instance runs again. Default: no. */
   readonly repeatPreempted?: boolean;
+  /** How long the caller lets an instance wait for an agent. Default: no limit. */
+  readonly waitMs?: number | undefined;
   /** Launched, and whatever else people want to know; not output. */
   readonly note: (line: string) => void;
   /** What went wrong beside the command's own exit: said also when people want no progress. */
@@ -82,8 +85,10 @@ export class Job {
     const ports = extras.ports?.map(({ port }) => port) ?? [];
     this.#sample = buildTask(options.task, extras, ports);
     // The tracker cannot account for resources that were reserved with a volume, so such an offer takes one instance.
-    const placement: Placement = (offer, planned) =>
+    const suits: Placement = (offer, planned) =>
       this.#allows(offer) && (volumes.length === 0 || (planned.length === 0 && planOnVolume(offer, this.#sample, volumes) !== undefined));
+    // A task with volumes has only their host.
+    const placement = withLastChoice(suits, volumes.length > 0 ? (): boolean => true : afterWaiting(() => performance.now(), options.waitMs));
     const resources = volumes.length === 0 ? this.#sample.resources.filter(({ name }) => name !== "ports") : [];
     for (let i = 0; i < options.instances; i++) {
       const label = options.instances === 1 ? options.task.name : `${options.task.name}-${i}`;

@@ -1,5 +1,6 @@
 /** Reports why a task of `mesarch run` has no agent yet, and ends the wait when it takes too long. */
 import { attributesFromMesos } from "../../core/model/attributes.ts";
+import { tryingLastChoice } from "../../frameworks/common/placement/last-choice.ts";
 import { firstObstacle } from "../../frameworks/common/placement/rule.ts";
 import { networkRules } from "../../frameworks/common/placement/rules.ts";
 import { runToEnd } from "../../frameworks/common/steps.ts";
@@ -66,7 +67,7 @@ export function whyWaiting(task: TaskInfo, { role, ports, constraints }: RunRequ
   const scalars = task.resources.filter(({ scalar }) => scalar !== undefined);
   const rules: Demand["rules"] = (offer) => unmetConstraint(offer, constraints) ?? firstObstacle(networkRules(task.container?.networkInfos), offer);
   const makesClaim = claimOf(constraints) !== undefined;
-  const outcome = runToEnd(new Trial(snapshot).place({ role, priority: task.priority, makesClaim, ports, scalars, rules }, 0));
+  const outcome = runToEnd(new Trial(snapshot).place(tryingLastChoice({ role, priority: task.priority, makesClaim, ports, scalars, rules }), 0));
   return typeof outcome === "string" ? { message: HAS_ROOM } : describe(outcome);
 }
 

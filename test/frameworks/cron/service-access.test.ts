@@ -77,6 +77,21 @@ test("a job on the cluster network avoids an agent that lacks it", (t) => {
   t.regex(reasonOf(cluster), /lacks the cluster network/);
 });
 
+test("29.4 a run passes over a host that is cut off for a while, unless it would miss its deadline", (t) => {
+  for (const [epsilon, early] of [
+    ["PT1M", 0],
+    ["PT5S", 1],
+  ]) {
+    const container = { image: "postgres", networkName: "cluster" };
+    const cluster = withRun({ container, epsilon }, { attributes: { "mesarch.no_cluster_network": "cut_off" } });
+    cluster.lookUp = () => access("unused");
+    cluster.pass(4_000);
+    t.is(cluster.starts.length, early);
+    cluster.pass(15_000);
+    t.is(cluster.starts.length, 1);
+  }
+});
+
 test("contradictory fields and invalid groups are refused", (t) => {
   t.throws(() => withRun({ environmentVariables: [{ name: "A", value: "a", secret: "db" }] }), { message: /cannot be combined with value/ });
   t.throws(() => withRun({ container: { image: "a", volumes: [{ containerPath: "/a", hostPath: "/a", secret: "db" }] } }), { message: /hostPath/ });

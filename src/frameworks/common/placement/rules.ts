@@ -51,13 +51,14 @@ function localRegionRule(context: PlacementContext): PlacementRule<AgentTraits> 
   };
 }
 
-/** A task still starts on its only host while that is cut off, because the clients on that host reach it (29.4). */
+/** A task starts on its only host while that is cut off, because the clients on that host reach it. For others, see last-choice.ts. */
 export function networkRules(networks: Requirements["networks"], isOnlyHost?: (host: string) => boolean): PlacementRule<AgentTraits>[] {
   if (networks?.some(({ name }) => name === CLUSTER_NETWORK) !== true) return [];
   const obstacle: PlacementRule<AgentTraits>["obstacle"] = ({ attributes, hostname = "" }) => {
     const mark = attributes.find(({ name }) => name === NO_NETWORK_ATTRIBUTE);
-    if (mark === undefined || (mark.text?.value === CUT_OFF_VALUE && isOnlyHost?.(hostname) === true)) return undefined;
-    return { code: "placement", subject: "it lacks the cluster network; see `mesarch network list`" };
+    const isCutOff = mark?.text?.value === CUT_OFF_VALUE;
+    if (mark === undefined || (isCutOff && isOnlyHost?.(hostname) === true)) return undefined;
+    return { code: "placement", subject: `it ${isCutOff ? "is cut off from" : "lacks"} the cluster network; see \`mesarch network list\`` };
   };
   return [{ obstacle, claim: () => ({ conditions: [[{ attribute: NO_NETWORK_ATTRIBUTE, exists: false }]] }) }];
 }

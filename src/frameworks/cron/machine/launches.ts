@@ -1,9 +1,10 @@
 /** Hands queued runs to the task tracker. */
 import { forOwner, MesarchError } from "../../../sdk/index.ts";
+import { afterWaiting, withLastChoice } from "../../common/placement/last-choice.ts";
 import { forClaim, forOffers } from "../../common/placement/rule.ts";
 import type { ServiceAccess } from "../../common/service-access.ts";
 import { briefReason } from "../../common/waiting/brief-reason.ts";
-import { accessRequestOf, roleOf } from "../jobs/job.ts";
+import { accessRequestOf, epsilonMsOf, roleOf } from "../jobs/job.ts";
 import { hostPortsOf, resourcesOf, taskInfoOf } from "../jobs/task-info.ts";
 import { rulesOf } from "./placement.ts";
 import { endAttempt, holdReason, reviewRun, withdraw } from "./runs.ts";
@@ -81,10 +82,12 @@ function offer(state: State, active: ActiveRun): void {
   state.lookups.push(active.lookup);
 }
 
-function requestOffer(state: State, { key, job, run }: ActiveRun, access: ServiceAccess | undefined): void {
+function requestOffer(state: State, active: ActiveRun, access: ServiceAccess | undefined): void {
+  const { key, job, run } = active;
   const { spec, owner } = job.definition;
   const role = roleOf(spec);
   const rules = rulesOf(state, spec, () => state.now.wall);
+  active.isLastChoiceDue ??= afterWaiting(() => state.now.monotonic, epsilonMsOf(spec));
   state.calls.push(...state.roles.need(role, () => rolesInUse(state)));
   state.tracker.add({
     key,
@@ -93,11 +96,12 @@ function requestOffer(state: State, { key, job, run }: ActiveRun, access: Servic
     resources: resourcesOf(spec),
     priority: spec.priority,
     ports: hostPortsOf(spec),
-    placement: forOffers(rules),
+    placement: withLastChoice(forOffers(rules), active.isLastChoiceDue),
     claim: () => forClaim(rules, owner.principal),
     // The machine relaunches, because the run must pass its deadline and the queue again.
     relaunch: "never",
     build: ({ offer: { hostname = "" }, ports }) => {
+      active.isLastChoiceDue = undefined;
       const taskId = taskIdOf(state, job, run.dueAt, run.attempt);
       return forOwner(taskInfoOf(spec, { ...run, taskId, host: hostname, hostPorts: ports, access }), owner);
     },

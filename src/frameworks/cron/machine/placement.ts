@@ -1,4 +1,5 @@
 /** Decides on which agents a job may run. */
+import { tryingLastChoice } from "../../common/placement/last-choice.ts";
 import { forTrial, type PlacementRule } from "../../common/placement/rule.ts";
 import { agentRules, maintenanceRule } from "../../common/placement/rules.ts";
 import type { Demand } from "../../common/waiting/demand.ts";
@@ -14,5 +15,5 @@ export function rulesOf(state: State, spec: JobSpec, now: () => number): Placeme
 /** Describes a run to a trial placement, which explains a wait. */
 export function demandOf(state: State, spec: JobSpec, now: number): Demand {
   const rules = rulesOf(state, spec, () => now);
-  return { role: roleOf(spec), priority: spec.priority, scalars: resourcesOf(spec), ports: hostPortsOf(spec), ...forTrial(rules) };
+  return tryingLastChoice({ role: roleOf(spec), priority: spec.priority, scalars: resourcesOf(spec), ports: hostPortsOf(spec), ...forTrial(rules) });
 }

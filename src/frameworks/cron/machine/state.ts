@@ -46,6 +46,8 @@ export interface ActiveRun {
   /** The subscription in which the state of its task was last reported. */
   confirmedIn?: number | undefined;
   unreachableSince?: number | undefined;
+  /** For its next launch, over all its turns; see placement/last-choice.ts. */
+  isLastChoiceDue?: (() => boolean) | undefined;
   /** Why it fitted no offer in its previous turn. */
   lastWaitReason?: string | undefined;
   /** Why an agent could not start its latest launch, until the attempt starts or ends. */

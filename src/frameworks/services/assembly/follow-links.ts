@@ -9,8 +9,8 @@ const POLL_MS = 4_000;
 export function followLinks(machine: Services["machine"], operator: Pick<OperatorClient, "status">, signal: AbortSignal): Promise<void> {
   const poll = async (): Promise<void> => {
     const links = (await operator.status({ signal, timeoutMs: POLL_MS })).faults?.links;
-    const known = machine.read((state) => state.of(KnownLinks).failed);
-    if (!sameContent(links, known)) await machine.command((state) => setFailedLinks(state, links));
+    const known = machine.read((state) => state.of(KnownLinks));
+    if (!known.isRead || !sameContent(links, known.failed)) await machine.command((state) => setFailedLinks(state, links));
   };
   return repeat(signal, systemClock, async () => {
     await poll().catch(() => {});

@@ -38,6 +38,7 @@ import { Services, servicesInfo } from "../services.ts";
 import { exportSpans } from "../features/traces/exporter.ts";
 import { UsageStore } from "../features/usage/usage-store.ts";
 import { ClockWatch } from "./clock-watch.ts";
+import { followHomes } from "./follow-homes.ts";
 import { followLinks } from "./follow-links.ts";
 
 export interface ServicesHostOptions {
@@ -157,6 +158,7 @@ export function servicesFramework(
       startIssuer(services.machine, log, signal);
       void runAutoscaler({ machine: services.machine, load: usage, cluster, log, signal });
       void new Forecaster({ machine: services.machine, cluster, operator, log, signal }).run();
+      if (cluster !== undefined) void followHomes(services.machine, cluster, signal);
       void followLinks(services.machine, operator, signal);
       void exportSpans(services.machine, spans, signal);
       void runHeartbeats(term, channels, systemClock);

@@ -46,6 +46,7 @@ import { isProbeAnswer, probeAgent, probeWhileWaiting, receiveProbeAnswer } from
 import { prepareVolumes } from "./volumes/volume-waits.ts";
 import { endRelease, releaseOffered } from "./volumes/volumes.ts";
 import { openNeedsAtHomes } from "./room/home-room.ts";
+import { followRoom } from "./room/full-homes.ts";
 
 /** Store the writes in order. Only then make the calls, publish the events, and answer the commands. */
 export interface Output {
@@ -149,6 +150,7 @@ export class ServicesMachine {
     if (event.type === "offers") for (const offer of event.offers) fillOfferedHost(state, offer);
     if (event.type === "offers") for (const offer of event.offers) beginRetentions(state, offer);
     if (event.type === "offers") for (const offer of event.offers) noteLacks(state, offer);
+    followRoom(state, event);
     if (event.type === "agents") receiveAgents(state, event);
     if (event.type === "agents") for (const { agentId } of event.agents) reviewDestination(state, agentId);
     if (event.type === "agents") for (const { agentId } of event.agents) reviewHoldsOn(state, agentId);

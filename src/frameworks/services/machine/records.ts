@@ -226,6 +226,8 @@ export interface InstanceRecord {
   readonly isDisplaced?: boolean | undefined;
   /** It may be moved for a better spread. Releases up to 0.3.0 do not set this, so an upgrade moves none of their instances. */
   readonly isMovable?: true | undefined;
+  /** Its host was cut off when it started, and no other host suited it (29.4). */
+  readonly isLastChoice?: true | undefined;
   /** The task whose place it takes for a better spread, until that move has succeeded; see placement/moves.ts. */
   readonly movesFrom?: string | undefined;
   /** Its index gets another instance, because its host went silent. Also set when a lost instance returns; see surplus.ts. */

@@ -65,6 +65,10 @@ export interface Service extends VolumeHolder {
   wasRouted?: boolean;
   /** When a held port last kept one of its tasks off an agent (28.3). */
   portHeldAt?: number;
+  /** A host that is cut off has just suited its waiting instances; see converge/cut-off-hosts.ts. */
+  hasLastChoice?: boolean;
+  /** At the last convergence, these indexes kept a reachable instance because its successor is, or would be, on such a host. */
+  keptReachable?: readonly number[];
   /** For a holder: the task beside which its guests could start at its last convergence. */
   sharedTaskId?: string | undefined;
   /** For a guest: its images at its last convergence, which the copy of its holder keeps. */

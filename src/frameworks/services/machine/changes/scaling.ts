@@ -66,5 +66,6 @@ function byWorth(service: Service, app: App, indexes: readonly number[]): number
 function progressOf(instance: Instance | undefined): number {
   if (instance === undefined) return -1;
   if (instance.isLost || instance.silence !== undefined) return 0;
-  return instance.isReady ? 3 : { running: 2, unconfirmed: 2, staging: 1, waiting: 0, unreachable: 0, ended: 0 }[instance.phase];
+  if (instance.isReady) return instance.isCutOff === true ? 3 : 4;
+  return { running: 2, unconfirmed: 2, staging: 1, waiting: 0, unreachable: 0, ended: 0 }[instance.phase];
 }

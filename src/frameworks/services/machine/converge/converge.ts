@@ -15,7 +15,7 @@ import { wakeGuests } from "../volumes/guests/wake-guests.ts";
 import { dropEnded, endedAtCurrent, reviewEnded, staysEnded } from "../instances/ended.ts";
 import { restartUnhealthy } from "../instances/health-restarts.ts";
 import type { Instance } from "../instances/instance-state.ts";
-import { reviewCutOff } from "../instances/cut-off.ts";
+import { isBehindCut, reviewCutOff } from "../instances/cut-off.ts";
 import { publishListing, reviewSurvivors, stopInstance } from "../instances/instances.ts";
 import { launchInstance } from "../tasks/launches.ts";
 import { isInRollout, isOutOfContact, lifecycleOf } from "../instances/lifecycle.ts";
@@ -43,11 +43,13 @@ import { fallbackIndexesOf, isHalted, modeOf } from "../rules/rollout-rules.ts";
 import { isStopped, needsStep } from "../rules/rollout-view.ts";
 import { type Member, type Mode, type Plan, planRollout } from "../rules/rollout.ts";
 import { awaitsRoom, awaitsWriters, isUpdateHeld, replacesInPlace, reviewHomes, successorOf } from "./home-waits.ts";
+import { indexesWithoutReachableHost, reviewLastChoices, unreachableSuccessors } from "./cut-off-hosts.ts";
 
 type InstanceMember = Member & ({ readonly instance: Instance } | { readonly ended: EndedRecord });
 
 /** Keeps one step short. The rest follows in the next steps. */
 const LAUNCHES_PER_STEP = 100;
+const RECHECK_MS = 2_000;
 
 /** Each phase acts on the state that the earlier ones leave, so their order matters. */
 export function converge(state: State, service: Service): void {
@@ -88,6 +90,7 @@ function reviewExistingInstances(state: State, service: Service): void {
 function reviewDataAndHealth(state: State, service: Service): void {
   reviewSets(state, service);
   reviewHomes(state, service);
+  reviewLastChoices(state, service);
   for (const feature of state.features) feature.review?.(state, service);
   reviewOneOffs(state, service);
   wakeGuests(state, service);
@@ -114,7 +117,7 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   const { app, runVersion } = currentVersion(service);
   resolveSurplus(state, service, mode !== "rolling");
   const { stops, launches } = planOf(state, service, mode);
-  for (const [member, reason] of stops) {
+  for (const [member, reason] of keepingReachable(state, service, mode, stops)) {
     if (reason === "updated" && isUndecided(state, service, member.index)) continue;
     if (reason === "updated" && member.isLaunched && isUpdateHeld(state, service, member.index)) continue;
     if ("ended" in member) dropEnded(state, service, member.ended);
@@ -138,6 +141,26 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   }
   if (wakeAt !== Infinity) state.deadlines.setEarlier(`service:${app.id}`, wakeAt);
   return isDeploying(service) && hasConverged(service);
+}
+
+/** Leaves out the stops of reachable instances in exchange for those on hosts that are cut off (29.4). */
+function keepingReachable(state: State, service: Service, mode: Mode, stops: Plan<InstanceMember>["stops"]): Plan<InstanceMember>["stops"] {
+  service.keptReachable = [];
+  if (stops.length === 0) return stops;
+  const uncounted = unreachableSuccessors(state, service);
+  const strictStops = uncounted.size === 0 ? stops : planOf(state, service, mode, uncounted).stops;
+  const stoppedAnyway = new Set(strictStops.flatMap(([member]) => ("instance" in member ? [member.instance] : [])));
+  const hostless = indexesWithoutReachableHost(state, service);
+  const isKept = ([member, reason]: (typeof stops)[number]): boolean => {
+    if (!("instance" in member) || (reason !== "updated" && reason !== "drained")) return false;
+    const { instance } = member;
+    return instance.isReady && !isBehindCut(state, instance) && (!stoppedAnyway.has(instance) || hostless.has(member.index));
+  };
+  const { kept = [], allowed = [] } = Object.groupBy(stops, (stop) => (isKept(stop) ? "kept" : "allowed"));
+  service.keptReachable = kept.map(([{ index }]) => index);
+  // A change of the links or of the agents wakes only the services that run there.
+  if (kept.length > 0) state.deadlines.setEarlier(`service:${service.record.id}`, state.now + RECHECK_MS);
+  return allowed;
 }
 
 /** A rollout waits for its dependencies, then for its release step, and then replaces instances. The last two have a deadline. */
@@ -199,18 +222,22 @@ function firstUnreadyIndex(service: Service): number {
   return Math.min(...record.indexes.filter((index) => !ready.has(index) && !staysEnded(service, index)));
 }
 
-function planOf(state: State, service: Service, mode: Mode): Plan<InstanceMember> {
+/** The instances in `uncounted` are taken to be not ready. */
+function planOf(state: State, service: Service, mode: Mode, uncounted?: ReadonlySet<Instance>): Plan<InstanceMember> {
   const { app, runVersion } = currentVersion(service);
   const { indexes, proven, deployment } = service.record;
   const fallbackIndexes = fallbackIndexesOf(service);
   const instances = [...service.instances.values()].filter(isInRollout);
+  // Of two duplicates, the reachable one stays.
+  instances.sort((a, b) => Number(isBehindCut(state, a)) - Number(isBehindCut(state, b)));
+  const counted = (instance: Instance): InstanceMember => ({ ...memberOf(instance), ...(uncounted?.has(instance) === true && { isReady: false }) });
   const isProven = ({ record }: Instance): number => Number(record.runVersion === proven[0]);
   if (mode !== "rolling") instances.sort((a, b) => isProven(b) - isProven(a));
   return planRollout({
     mode,
     defersScaling: mode === "blocked" && deployment!.defersScaling === true,
     indexes,
-    members: [...service.ended.values().map(endedMember), ...instances.map(memberOf)],
+    members: [...service.ended.values().map(endedMember), ...instances.map(counted)],
     target: runVersion,
     fallback: proven[0] === runVersion || hasLostHolder(state, service, proven[0]) ? undefined : proven[0],
     strategy: app.upgradeStrategy,

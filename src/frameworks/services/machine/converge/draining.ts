@@ -9,6 +9,7 @@ import { countReady, DrainCapacity } from "../placement/drain-capacity.ts";
 import type { Announcement, DrainMode } from "../placement/inverse-offers.ts";
 import { millisecondsOf, uncountLocations } from "../placement/placement.ts";
 import { reviewDestination } from "../placement/rebalance.ts";
+import { unreachableSuccessors } from "./cut-off-hosts.ts";
 
 /** The master repeats an inverse offer after a response or a failover. A drain counts as over if none has arrived after this long. */
 const RENEWAL_MS = 5_000;
@@ -125,7 +126,8 @@ function isOverdue({ now }: State, announcement: Announcement | undefined): bool
 /** A rollout keeps an instance until its replacement is ready. After the deadline, a safe drain waits only for the minimum capacity. */
 function stopSpare(state: State, service: Service, instances: readonly Instance[]): void {
   // As in a rollout, a new instance counts only once it has stayed ready.
-  const ready = countReady(service, ({ isAvailable, record }) => isAvailable || record.isDisplaced === true);
+  const uncounted = unreachableSuccessors(state, service);
+  const ready = countReady(service, (each) => (each.isAvailable && !uncounted.has(each)) || each.record.isDisplaced === true);
   let spare = ready - new DrainCapacity(service).minReady;
   for (const instance of instances.toSorted((a, b) => Number(a === service.primary) - Number(b === service.primary))) {
     const cost = instance.isReady ? 1 : 0;

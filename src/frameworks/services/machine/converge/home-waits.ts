@@ -9,6 +9,7 @@ import { isArriving } from "../placement/rebalance-rules.ts";
 import { fitsInPlace, needsRoomOfPredecessor } from "../room/home-room.ts";
 import { needsSoleUse, waitsForHome } from "../rules/homes.ts";
 import { backoffKey, currentVersion, type Service, type State } from "../state.ts";
+import { widenRequest } from "../tasks/launches.ts";
 import { obstacleAt, requiredHome } from "../tasks/required-homes.ts";
 import { isSettling } from "../tasks/restores.ts";
 
@@ -37,10 +38,20 @@ function followWait(state: State, instance: Instance, wait: NonNullable<Instance
   if (obstacleAt(state, service, wait.home, record.runVersion) === "lost") {
     wait.notBefore = state.now + KILL_MS + (app.taskKillGracePeriodSeconds ?? 0) * 1_000;
   }
+  followLack(state, instance, wait);
   const { runVersion } = currentVersion(service);
   if (record.runVersion !== runVersion || service.inPlaceVersion === runVersion || !needsRoomOfPredecessor(state, instance)) return;
   service.inPlaceVersion = runVersion;
   recordInstanceEvent(state, instance, "restart", `stops before its successor starts, because ${wait.home.host} lacks the room or the port for both`);
+}
+
+function followLack(state: State, instance: Instance, wait: NonNullable<Instance["homeWait"]>): void {
+  const { request } = instance;
+  const wasOverdue = wait.isOverdue === true;
+  wait.isOverdue = request?.homeLack?.isOverdue(wait.home) === true;
+  if (wait.isOverdue && request!.isWidened !== true) widenRequest(state, instance);
+  // This also renews its claim.
+  else if (wait.isOverdue !== wasOverdue) state.tracker.revive();
 }
 
 /** Whether each index has at most one instance for now, as with volumes. */

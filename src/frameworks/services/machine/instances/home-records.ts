@@ -47,6 +47,12 @@ export function instancesAt(state: State, { serviceId, index, agentId }: HomeRec
   return [...state.instances.byAgent.get(agentId)].filter(({ record }) => record.index === index && record.serviceId === serviceId);
 }
 
+/** Whether an instance of the home's index is there, or one that a restored store lacks. */
+export function isHomeInUse(state: State, home: HomeRecord): boolean {
+  const orphans = ownedOrphans(state, home.serviceId, home.owner).map(({ record }) => record.launch);
+  return instancesAt(state, home).length > 0 || orphans.some(({ agentId, index }) => agentId === home.agentId && index === home.index);
+}
+
 /** Besides instances, the first release step writes to the paths, and so does an instance that a restored store lacks. */
 export function recordHomes(state: State, service: Service): void {
   for (const instance of service.instances.values()) recordHome(state, instance);

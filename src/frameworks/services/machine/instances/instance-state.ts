@@ -14,6 +14,8 @@ import type { VolumeWait } from "../volumes/volume-state.ts";
 import { ImageHosts } from "./image-hosts.ts";
 import { ReplacementQueue } from "./replacement-queue.ts";
 import type { Amounts } from "../placement/amounts.ts";
+import type { HomeLack } from "../room/full-homes.ts";
+import type { Requirements } from "../tasks/task-requests.ts";
 
 export interface Instance {
   record: InstanceRecord;
@@ -82,8 +84,10 @@ export interface Instance {
   backlogUntil?: number;
   drain?: Drain;
   volumeWait?: VolumeWait;
-  /** Set if this term has created it for a home. `lack` is by that agent's latest offer. */
-  homeWait?: { readonly home: HomeRecord; lack?: Amounts; notBefore?: number };
+  /** Set if this term has created it for a home. `lack` is by that agent's latest offer. `isOverdue`: it may start elsewhere. */
+  homeWait?: { readonly home: HomeRecord; lack?: Amounts; notBefore?: number; isOverdue?: boolean };
+  /** Set while it waits, unless it has only one possible host. See `widenRequest`. */
+  request?: { readonly requirements: Requirements; readonly homeLack: HomeLack | undefined; readonly isWidened?: true } | undefined;
   /** Its agent has reported to a guest that it is ending. */
   guestsPausedUntil?: number;
   /** With `everyHost`: the agent for which this term created it. */

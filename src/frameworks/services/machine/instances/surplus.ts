@@ -6,6 +6,7 @@
  * If B's host is the silent one by then, B is marked as replaced, and A takes its index back without a launch.
  */
 import { currentVersion, type Service, type State } from "../state.ts";
+import { isBehindCut } from "./cut-off.ts";
 import type { Instance } from "./instance-state.ts";
 import { stopInstance } from "./instances.ts";
 import { holdsIndex, lifecycleOf } from "./lifecycle.ts";
@@ -32,7 +33,9 @@ export function resolveSurplus(state: State, service: Service, isPaused: boolean
     const hasReturned = lifecycleOf(instance) === "returned";
     const holders = byIndex.get(record.index)!.filter(holdsIndex);
     const replacement = holders.find((each) => isPaused || each.record.runVersion === record.runVersion);
-    const isUpdated = record.runVersion !== runVersion && holders.some((each) => each.isAvailable && each.record.runVersion === runVersion);
+    const isUpdated =
+      record.runVersion !== runVersion &&
+      holders.some((each) => each.isAvailable && each.record.runVersion === runVersion && !isBehindCut(state, each));
     const isStopping = record.stopReason !== undefined;
     if (!isStopping && !indexes.has(record.index)) stopInstance(state, instance, "scaled");
     else if (!isStopping && isUpdated && !isPaused) stopInstance(state, instance, "updated");
@@ -57,7 +60,8 @@ export function resolveSurplus(state: State, service: Service, isPaused: boolean
 /** Returns the one that may stop now, if any. */
 function surplusOf(state: State, original: Instance, replacement: Instance, isRoomNeeded: boolean): Instance | undefined {
   const { readyCount, record } = original.service;
-  const [kept, surplus] = replacement.isReady ? [replacement, original] : [original, replacement];
+  const isWorse = original.isReady && isBehindCut(state, replacement) && !isBehindCut(state, original);
+  const [kept, surplus] = replacement.isReady && !isWorse ? [replacement, original] : [original, replacement];
   if (state.now < stableAt(state, original)) return undefined;
   // After a failover, an instance can look ready although its host was lost together with the leader.
   if (!state.instances.silentHosts.isResponding(kept.record.launch!.agentId)) return undefined;

@@ -3,10 +3,10 @@ import { isHostField } from "../../../common/constraints.ts";
 import type { PlacementRule } from "../../../common/placement/rule.ts";
 import type { App } from "../../definitions/app.ts";
 import { hostPathsOf } from "../../definitions/host-paths.ts";
-import { instancesAt } from "../instances/home-records.ts";
+import { isHomeInUse } from "../instances/home-records.ts";
 import type { Instance } from "../instances/instance-state.ts";
-import { ownedOrphans } from "../instances/orphan-traffic.ts";
 import type { HomeRecord } from "../records.ts";
+import type { HomeLack } from "../room/full-homes.ts";
 import { homeOf, needsSoleUse } from "../rules/homes.ts";
 import type { Service, State } from "../state.ts";
 
@@ -20,12 +20,7 @@ export function withoutGrouping(app: App): App {
 
 /** The rollout does not know of orphans, nor of instances that were given up with their host. */
 export function soleUseRule(state: State, instance: Instance, home: HomeRecord): PlacementRule<unknown> {
-  const isInUse = (): boolean => {
-    if (!needsSoleUse(instance.service)) return false;
-    const orphans = ownedOrphans(state, home.serviceId, home.owner).map(({ record }) => record.launch);
-    const hasOrphan = orphans.some(({ agentId, index }) => agentId === home.agentId && index === home.index);
-    return hasOrphan || instancesAt(state, home).length > 0 || state.now < (instance.homeWait?.notBefore ?? 0);
-  };
+  const isInUse = (): boolean => needsSoleUse(instance.service) && (isHomeInUse(state, home) || state.now < (instance.homeWait?.notBefore ?? 0));
   return { obstacle: () => (isInUse() ? { code: "placement", subject: IN_USE } : undefined), claim: () => (isInUse() ? undefined : {}) };
 }
 
@@ -42,15 +37,16 @@ export function siblingHomeRules(service: Service, app: App): PlacementRule[] {
 }
 
 /** `findHome` is called for each offer, because the home can be lost or released while the task waits. */
-export function onlyHomeRule(findHome: () => HomeRecord | undefined): PlacementRule {
+export function homeFirstRule(findHome: () => HomeRecord | undefined, lack: HomeLack): PlacementRule {
   return {
-    obstacle({ agentId }) {
+    obstacle(offer) {
       const home = findHome();
-      return home === undefined || home.agentId === agentId?.value ? undefined : { code: "placement", subject: `its host paths are on ${home.host}` };
+      if (home === undefined || home.agentId === offer.agentId?.value || lack.isOverdue(home)) return undefined;
+      return { code: "placement", subject: `its host paths are on ${home.host}` };
     },
     claim() {
       const home = findHome();
-      return home === undefined ? {} : { conditions: [[{ of: "hostname", equals: home.host }]] };
+      return home === undefined || lack.isOverdue(home) ? {} : { conditions: [[{ of: "hostname", equals: home.host }]] };
     },
   };
 }

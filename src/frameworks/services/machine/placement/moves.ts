@@ -107,6 +107,7 @@ function failureOf(to: Instance, isOverdue: boolean): string | undefined {
   if (to.phase === "ended") return `${subject} ended: ${to.status?.message || "its task is lost"}`;
   if (to.record.stopReason !== undefined) return `${subject} was stopped`;
   if (isOutOfContact(to)) return `${subject} went out of contact`;
+  if (to.isCutOff === true) return `${subject} is cut off from the cluster network`;
   if (to.needsRestart) return `${subject} failed its health check`;
   // An update stops waiting for a port, because a new version may use none. Here the version is the same.
   if (isHeldForLoopback(to) || (to.isAvailable && isYetToListen(to))) return `${subject} did not listen where the old one does`;

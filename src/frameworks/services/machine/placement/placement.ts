@@ -1,7 +1,8 @@
 /** Gives the placement rules to the task tracker, and counts where the instances of a service are. */
-import { type DesiredTask, type Offer, zoneOf } from "../../../../sdk/index.ts";
+import { type DesiredTask, type Offer, type Placement, zoneOf } from "../../../../sdk/index.ts";
 import { fieldOf, isHostField } from "../../../common/constraints.ts";
 import type { Siblings } from "../../../common/placement/constraint-rule.ts";
+import { withLastChoice } from "../../../common/placement/last-choice.ts";
 import { forClaim, forOffers, type PlacementRule } from "../../../common/placement/rule.ts";
 import { type App, isStateful } from "../../definitions/app.ts";
 import { Counter } from "../indexes.ts";
@@ -10,7 +11,9 @@ import type { Service, State } from "../state.ts";
 import { rulesOf, type Task } from "./rules.ts";
 import { siblingHomeRules } from "./home-rules.ts";
 
-export type PlacementTerms = Pick<DesiredTask, "placement" | "claim">;
+export interface PlacementTerms extends Pick<DesiredTask, "claim"> {
+  readonly placement: Placement;
+}
 
 export function placementOf(state: State, service: Service, task: Omit<Task, "principal">, further: readonly PlacementRule[] = []): PlacementTerms {
   const { principal } = service.record.owner;
@@ -20,12 +23,24 @@ export function placementOf(state: State, service: Service, task: Omit<Task, "pr
 
 /** For the instances that could run on any agent. The tracker plans all tasks together that share these terms. */
 export function sharedPlacementOf(state: State, service: Service, runVersion: string): PlacementTerms {
-  const { app } = service.versions.get(runVersion)!;
-  const terms =
-    service.placements.get(runVersion) ??
-    placementOf(state, service, { app, siblings: siblingsOf(service, runVersion) }, siblingHomeRules(service, app));
+  const known = service.placements.get(runVersion);
+  if (known !== undefined) return known;
+  const { placement, claim } = freePlacementOf(state, service, runVersion);
+  // Whether that host may be used depends on the instance, which `reviewLastChoices` decides.
+  const noteLastChoice = (): boolean => {
+    service.hasLastChoice = true;
+    state.dirty.add(service);
+    return false;
+  };
+  const terms = { placement: withLastChoice(placement, noteLastChoice), claim };
   service.placements.set(runVersion, terms);
   return terms;
+}
+
+/** The same rules for one instance. */
+export function freePlacementOf(state: State, service: Service, runVersion: string, further: readonly PlacementRule[] = []): PlacementTerms {
+  const { app } = service.versions.get(runVersion)!;
+  return placementOf(state, service, { app, siblings: siblingsOf(service, runVersion) }, [...siblingHomeRules(service, app), ...further]);
 }
 
 export function siblingsOf(service: Service, runVersion: string): Siblings {

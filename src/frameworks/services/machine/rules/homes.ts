@@ -9,6 +9,8 @@
  *   not set          several     yes                              is replaced     stops first
  *   not set          any         no                               is replaced     follows upgradeStrategy
  *   not set          any         unknown: an agent of 0.6.0       is replaced     stops first
+ *
+ * An instance that is replaced, and whose old instance need not stop first, also leaves a home that lacks room; see room/full-homes.ts.
  */
 import type { App } from "../../definitions/app.ts";
 import { hostPathsOf } from "../../definitions/host-paths.ts";

@@ -17,10 +17,18 @@ import { checkNewVolume } from "../volumes/inventory/empty-volumes.ts";
 import { inventoryAllows, isLaunchHeld } from "../volumes/inventory/stage.ts";
 import { isRecovered, writerLaunch } from "../volumes/copies/writers.ts";
 import { runningHolder } from "../volumes/guests/holders.ts";
-import { countLocation, locationOf, placementOf, sharedPlacementOf, siblingsOf } from "../placement/placement.ts";
+import {
+  countLocation,
+  freePlacementOf,
+  locationOf,
+  placementOf,
+  type PlacementTerms,
+  sharedPlacementOf,
+  siblingsOf,
+} from "../placement/placement.ts";
 import { volumeRules } from "../placement/rules.ts";
 import { spreadOf } from "../placement/spread.ts";
-import type { InstanceRecord, VolumeRecord } from "../records.ts";
+import type { HomeRecord, InstanceRecord, VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
 import { chooseDisks } from "../placement/disks.ts";
 import { isHeld, volumeStateOf } from "../volumes/losses.ts";
@@ -36,8 +44,14 @@ import { afterPredecessors } from "../placement/singletons.ts";
 import { newTaskId } from "../instances/task-ids.ts";
 import { isolationOf } from "../instances/task-isolation.ts";
 import { launchContextOf, originOf, requestTask, type Requirements } from "./task-requests.ts";
-import { soleUseRule, withoutGrouping } from "../placement/home-rules.ts";
+import { homeFirstRule, soleUseRule, withoutGrouping } from "../placement/home-rules.ts";
 import { requiredHome } from "./required-homes.ts";
+import { afterWaiting, isCutOff, withLastChoice } from "../../../common/placement/last-choice.ts";
+import { isInClusterNetwork, isMissing } from "../instances/cut-off.ts";
+import { HomeLack } from "../room/full-homes.ts";
+
+/** Estimated microseconds to look at one instance of the service. */
+const INSTANCE_COST = 0.05;
 
 /** With `reservesOnly`, the task creates the volumes of a new index, and exits without running the service. */
 export function launchInstance(
@@ -95,18 +109,47 @@ export function requestOffer(state: State, instance: Instance, reservesOnly: boo
       : withNewVolume(state, instance, reservesOnly);
   const terms = { ...requirements, ...onHome(state, instance) };
   requestTask(state, service, record.taskId, app, { ...terms, placement: afterPredecessors(state, instance, terms.placement) });
+  if (requirements.agentId !== undefined) return;
+  instance.request = { requirements, homeLack: instance.homeWait && new HomeLack(state, service, app) };
+}
+
+/** Replaces the request of a waiting instance with one that also has its last choices: hosts other than its home, and those that are cut off. */
+export function widenRequest(state: State, instance: Instance): void {
+  const { app, service, record, homeWait, request } = instance;
+  const { requirements, homeLack } = request!;
+  const further = homeLack === undefined ? [] : [homeFirstRule(() => homeWait!.home, homeLack)];
+  const free = freePlacementOf(state, service, record.runVersion, further);
+  const hasWaited = afterWaiting(() => state.now);
+  const elsewhere = withLastChoice(free.placement, () => isMissing(state, instance) && hasWaited());
+  const atHome = homeWait && homePlacementOf(state, instance, homeWait.home).placement;
+  const placement: Placement = (offer, planned, spend) => {
+    spend(INSTANCE_COST * service.instances.size);
+    if (atHome === undefined || offer.agentId?.value !== homeWait!.home.agentId) return elsewhere(offer, planned, spend);
+    const result = atHome(offer, planned, spend);
+    // The spread may prefer another host, which must then be refused.
+    if (result === true) homeLack!.restart();
+    return result;
+  };
+  instance.request = { ...request!, isWidened: true };
+  state.tracker.remove(record.taskId);
+  requestTask(state, service, record.taskId, app, { ...requirements, placement: afterPredecessors(state, instance, placement), claim: free.claim });
 }
 
 /** Returns undefined if the instance need not start on a home. */
 function onHome(state: State, instance: Instance): Omit<Requirements, "build"> | undefined {
-  const { app, service, record } = instance;
+  const { service, record } = instance;
   const home = requiredHome(state, service, record.index, record.runVersion);
   // `reviewHomes` follows the wait, also that of an instance whose home may yet return.
   if (home !== undefined || service.homes.has(record.index)) state.dirty.add(service);
   if (home === undefined) return undefined;
   instance.homeWait = { home };
+  return { ...homePlacementOf(state, instance, home), agentId: home.agentId, spread: undefined };
+}
+
+function homePlacementOf(state: State, instance: Instance, home: HomeRecord): PlacementTerms {
+  const { app, service, record } = instance;
   const task = { app: withoutGrouping(app), siblings: siblingsOf(service, record.runVersion), isPinned: true };
-  return { ...placementOf(state, service, task, [soleUseRule(state, instance, home)]), agentId: home.agentId, spread: undefined };
+  return placementOf(state, service, task, [soleUseRule(state, instance, home)]);
 }
 
 function stateless(state: State, instance: Instance): Requirements {
@@ -232,7 +275,10 @@ function place(state: State, instance: Instance, { offer, ports }: LaunchContext
   instance.phase = "staging";
   const launch = { ...location, hostPorts, stagedAt: state.now };
   const secretsAsOf = Object.keys(app.secrets).length > 0 ? state.lastSecretAt : undefined;
-  updateInstance(state, instance, { launch, secretsAsOf, origin: originOf(offer), ...(reservesOnly && { stopReason: "reserving" }) });
+  const isFree = instance.request?.isWidened === true && instance.homeWait?.home.agentId !== location.agentId;
+  const marks = { isLastChoice: (isFree && isCutOff(offer) && isInClusterNetwork(app)) || undefined };
+  instance.request = undefined;
+  updateInstance(state, instance, { launch, secretsAsOf, origin: originOf(offer), ...marks, ...(reservesOnly && { stopReason: "reserving" }) });
   state.instances.byAgent.add(location.agentId, instance);
   emitInstance(state, instance, "status");
   return forOwner(task, owner);

@@ -14,15 +14,17 @@ import { assignHostPorts, type Launch, wantedHostPorts } from "../../launch/laun
 import { searchDomainOf } from "../../launch/tenant.ts";
 import { readSecret } from "../secrets/secrets.ts";
 import { runningHolder } from "../volumes/guests/holders.ts";
-import { locationOf, placementOf } from "../placement/placement.ts";
+import { locationOf, placementOf, type PlacementTerms } from "../placement/placement.ts";
 import { needRole } from "../placement/roles.ts";
 import type { Location } from "../records.ts";
 import { mayUsePrimary } from "../instances/primary.ts";
 import type { Service, State } from "../state.ts";
 import { readPeer } from "../volumes/peers.ts";
 import { hostPathsOf } from "../../definitions/host-paths.ts";
-import { onlyHomeRule } from "../placement/home-rules.ts";
+import { homeFirstRule } from "../placement/home-rules.ts";
 import { homeOfCommands } from "./required-homes.ts";
+import { afterWaiting, withLastChoice } from "../../../common/placement/last-choice.ts";
+import { HomeLack } from "../room/full-homes.ts";
 
 /** Estimated microseconds to render one character of a template. */
 const TEMPLATE_COST = 0.1;
@@ -59,9 +61,8 @@ export function requestTask(state: State, service: Service, taskId: string, app:
 }
 
 export function requestSingleTask(state: State, service: Service, { taskId, app, version, terms, build }: SingleTask): void {
-  const further = hostPathsOf(app).mounted.length === 0 ? [] : [onlyHomeRule(() => homeOfCommands(state, service))];
   requestTask(state, service, taskId, app, {
-    ...(terms ?? placementOf(state, service, { app }, further)),
+    ...(terms ?? defaultTerms(state, service, app)),
     build: (context) => {
       const location = locationOf(app, context.offer);
       const launch: Launch = {
@@ -77,6 +78,13 @@ export function requestSingleTask(state: State, service: Service, { taskId, app,
       return forOwner(build(launch, location, context), service.record.owner);
     },
   });
+}
+
+function defaultTerms(state: State, service: Service, app: App): PlacementTerms {
+  const homeFirst = homeFirstRule(() => homeOfCommands(state, service), new HomeLack(state, service, app));
+  const { placement, claim } = placementOf(state, service, { app }, hostPathsOf(app).mounted.length === 0 ? [] : [homeFirst]);
+  const isDue = afterWaiting(() => state.now);
+  return { placement: withLastChoice(placement, isDue), claim };
 }
 
 /** The part of a launch that is the same for all kinds of tasks. */

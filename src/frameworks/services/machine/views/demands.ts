@@ -20,6 +20,11 @@ import { rulesOf, volumeRules } from "../placement/rules.ts";
 import { hasHome, homeOf, wouldWait } from "../rules/homes.ts";
 import { requiredHome } from "../tasks/required-homes.ts";
 import { describeHomeWait, releaseAdvice } from "./home-views.ts";
+import { tryingLastChoice } from "../../../common/placement/last-choice.ts";
+import { isBehindCut, isMissing } from "../instances/cut-off.ts";
+import { FULL_HOME_MS, mayLeave } from "../room/full-homes.ts";
+
+const LEAVES_SOON = `Otherwise it starts elsewhere without those files, once that host has lacked room for ${FULL_HOME_MS / 1_000} s.`;
 
 export interface Finding<Result extends Outcome = Outcome> {
   readonly outcome: Result;
@@ -54,22 +59,24 @@ export function* tryWaiting(state: State, trial: Trial, id: string, indexes: rea
   const { app, record, pinnedTo, homeWait } = waiting[0]!;
   // The reason of a pinned instance already names its host.
   if (pinnedTo !== undefined) return { outcome: "unknown", overlaps: false };
-  if (homeWait !== undefined) return yield* tryHome(state, trial, app, homeWait.home, 0);
+  if (homeWait !== undefined && homeWait.isOverdue !== true) return yield* tryHome(state, trial, app, homeWait.home, 0);
   const volume = service.volumes.get(record.index);
   const demand = demandOf(state, subjectOf(service, app, record.runVersion), volume);
   const volumeHost = (volume ?? holderVolume(state, app, service.record.owner.principal))?.host;
   const overlaps = instances.some((each) => each.isReady && each.record.runVersion !== record.runVersion);
-  return { outcome: yield* trial.place(demand, waiting.length), volumeHost, overlaps };
+  return { outcome: yield* trial.place(isMissing(state, waiting[0]!) ? tryingLastChoice(demand) : demand, waiting.length), volumeHost, overlaps };
 }
 
 function* tryHome(state: State, trial: Trial, app: App, home: HomeRecord, count: number): Steps<Finding> {
   const rules = rulesOf(state, { app, principal: home.owner, isPinned: true, purpose: "trial" });
   const outcome = yield* trial.place({ ...needsOf(app, undefined), ...forTrial(rules), agentId: home.agentId, onlyFrom: onlyRoleOf(app) }, count);
-  return { outcome, home: { message: describeHomeWait(state, home), remedy: releaseAdvice(home) }, overlaps: false };
+  const service = state.services.get(home.serviceId);
+  const remedy = service !== undefined && mayLeave(state, service, home) ? LEAVES_SOON : releaseAdvice(home);
+  return { outcome, home: { message: describeHomeWait(state, home), remedy }, overlaps: false };
 }
 
 export function tryStep(state: State, trial: Trial, app: App, principal: string): Steps<Outcome> {
-  return trial.place(demandOf(state, { app: stepAppOf(app), principal, service: undefined, runVersion: undefined }), 0);
+  return trial.place(tryingLastChoice(demandOf(state, { app: stepAppOf(app), principal, service: undefined, runVersion: undefined })), 0);
 }
 
 /** Applies a change to the trial. Returns why its instances would wait, if they would. */
@@ -83,7 +90,9 @@ export function* tryChange(state: State, trial: Trial, change: ServiceChange, ca
   const step = change.runsStep === true ? yield* tryStep(state, trial, app, subject.principal) : "fits";
   if (typeof step !== "string") return { outcome: step, overlaps: false };
   const old = launched.filter(({ record }) => record.runVersion !== runVersion);
-  const overlap = mustOverlap(app, old) && !hasHome(service!) ? yield* trial.place(demandOf(state, subject), 0) : "fits";
+  const replacesReachable = old.some((instance) => !isBehindCut(state, instance));
+  const freeDemand = (): Demand => (replacesReachable ? demandOf(state, subject) : tryingLastChoice(demandOf(state, subject)));
+  const overlap = mustOverlap(app, old) && !hasHome(service!) ? yield* trial.place(freeDemand(), 0) : "fits";
   yield* release(trial, old);
 
   const kept = new Set(launched.filter(({ record }) => record.runVersion === runVersion).map(({ record }) => record.index));
@@ -99,12 +108,13 @@ export function* tryChange(state: State, trial: Trial, change: ServiceChange, ca
       : homesAfter(state, service, app)
           .filter(({ index }) => !kept.has(index))
           .slice(0, missing - volumes.length);
+  let count = missing - volumes.length;
   for (const home of homes) {
     const { outcome, ...finding } = yield* tryHome(state, trial, app, home, 1);
-    if (typeof outcome !== "string") return { ...finding, outcome: { ...outcome, placed: 0 } };
+    if (typeof outcome === "string") count -= 1;
+    else if (wouldWait(app, home) || !mayLeave(state, service!, home)) return { ...finding, outcome: { ...outcome, placed: 0 } };
   }
-  const count = missing - volumes.length - homes.length;
-  const outcome = count === 0 ? "fits" : yield* trial.place(demandOf(state, subject), count);
+  const outcome = count === 0 ? "fits" : yield* trial.place(freeDemand(), count);
   if (typeof outcome !== "string") return { outcome: { ...outcome, placed: app.instances - count + outcome.placed }, overlaps: false };
   return typeof overlap === "string" ? undefined : { outcome: overlap, overlaps: true };
 }
@@ -142,7 +152,8 @@ export function replacementDemand(state: State, service: Service, drained: Reado
 
 /** Places `count` further instances of a run version, for a service that would then have `wanted`. */
 export function tryFurther(state: State, trial: Trial, service: Service, runVersion: string, count: number, wanted: number): Steps<Outcome> {
-  return trial.place(demandOf(state, { ...subjectOf(service, service.versions.get(runVersion)!.app, runVersion), wanted }), count);
+  const subject = { ...subjectOf(service, service.versions.get(runVersion)!.app, runVersion), wanted };
+  return trial.place(tryingLastChoice(demandOf(state, subject)), count);
 }
 
 /** Tests whether an update could start, if the service had `count` instances. */

@@ -57,6 +57,9 @@ import { type TagRequest, tagRequestOf } from "./image-requests.ts";
 import { type PastInstances, pastInstancesOf } from "../history/past-instances.ts";
 import { describeHomeWait, forecastPolicy, homeWaits, hostPathNotices, hostPathViews } from "./home-views.ts";
 
+const KEPT_REACHABLE =
+  "the old instance keeps running, because its successor has only a host that is cut off from the cluster network; see `mesarch network list`";
+
 /** Bounds the search for unhealthy dependencies. */
 const MAX_GROUP_MEMBERS = 500;
 
@@ -416,6 +419,7 @@ function waitingOf(state: State, service: Service): Waiting[] {
     const message = `backing off after repeated failures: ${service.lastFailure?.message ?? "the launches were dropped"}`;
     waiting.push({ code: "backoff", message, indexes: delayed, until: Math.min(...delayed.map(untilOf)) });
   }
+  if (service.keptReachable?.length) waiting.push({ code: "dependency", message: KEPT_REACHABLE, indexes: service.keptReachable });
   const forHomes = homeWaits(state, service);
   waiting.push(...forHomes);
   const byMessage = new Map<string, Waiting & { indexes: number[] }>();
@@ -429,7 +433,8 @@ function waitingOf(state: State, service: Service): Waiting[] {
     const host = service.volumes.get(record.index)?.host ?? state.instances.byTaskId.get(record.holderTaskId ?? "")?.record.launch?.host;
     const hint = reason.code === "no_offers" ? "; is that agent drained or deactivated?" : "";
     const withoutVolume = instance.pinnedTo === undefined ? reason.message : describeHostWait(state, instance.pinnedTo, reason, byMessage.size);
-    const onHome = instance.homeWait && `${describeHomeWait(state, instance.homeWait.home)}: ${reason.message}`;
+    const { homeWait } = instance;
+    const onHome = homeWait === undefined || homeWait.isOverdue === true ? undefined : `${describeHomeWait(state, homeWait.home)}: ${reason.message}`;
     const message = host === undefined ? (onHome ?? withoutVolume) : `waiting for its volume on ${host}: ${reason.message}${hint}`;
     const entry = byMessage.get(message) ?? { code: "offers", message, indexes: [], rejected: reason.rejected };
     entry.indexes.push(record.index);

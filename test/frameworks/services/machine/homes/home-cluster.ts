@@ -7,6 +7,10 @@ import type { Notice } from "../../../../../src/frameworks/services/views.ts";
 import { TaskState, type TaskStatus } from "../../../../../src/sdk/index.ts";
 import type { AgentOptions, ScriptedAgent } from "../../../kit/scripted-agent.ts";
 import { SimulatedCluster, type SimulatedTask } from "../../driver.ts";
+import { oneOffAppOf } from "../../../../../src/frameworks/services/launch/one-off.ts";
+import { setFailedLinks } from "../../../../../src/frameworks/services/machine/instances/cut-off.ts";
+import { renewOneOff, startOneOff } from "../../../../../src/frameworks/services/machine/tasks/one-offs.ts";
+import { FailedLinks } from "../../../../../src/wire/gen/mesarch/v1/links.ts";
 
 export const MINUTE = 60_000;
 
@@ -51,6 +55,30 @@ export class HomeCluster extends SimulatedCluster {
 
   setActive({ id }: ScriptedAgent, active: boolean): void {
     this.operator("setAgentActive", { agentId: id, active });
+  }
+
+  /** Blocks or repairs the tunnel of an agent, and tells the framework as its poll of the masters does. */
+  setCutOff({ id }: ScriptedAgent, isCutOff: boolean = true): void {
+    const { tables } = this.scenario;
+    const network = { subnet: 0, endpoint: 0, generation: 0, problem: "", isCutOff };
+    tables.apply({ table: "agents", id, record: { ...tables.agents.get(id), network } });
+    const cutOff = this.agents.flatMap((agent) => (tables.agents.get(agent.id)?.network?.isCutOff ? [{ agentId: agent.id }] : []));
+    this.command((state) => setFailedLinks(state, FailedLinks.fromPartial({ cutOff })));
+  }
+
+  startCommand(id: string = "/web"): string {
+    const { app, version } = this.service(id);
+    const command = { cmd: "look", tty: false, timeLimitSeconds: 600 };
+    return this.command((state) => startOneOff(state, { ...command, app: oneOffAppOf(app, command), version })).taskId;
+  }
+
+  /** Passes time as a caller that waits for the command does. Returns the command's agent, if it was launched. */
+  awaitCommand(taskId: string, seconds: number): ScriptedAgent | undefined {
+    for (let i = 0; i < seconds; i++) {
+      this.command((state) => renewOneOff(state, taskId));
+      this.run(1_000);
+    }
+    return this.tasks.get(taskId)?.agent;
   }
 
   release(): void {

@@ -1,6 +1,7 @@
 /** Chooses the host of a new copy, and creates its volumes together with its first task. */
 import { type LaunchContext, type LaunchPlan, type Offer, OfferPool, type Placement, ResourceRequest, zoneOf } from "../../../../../sdk/index.ts";
 import type { Siblings } from "../../../../common/placement/constraint-rule.ts";
+import { afterWaiting, withLastChoice } from "../../../../common/placement/last-choice.ts";
 import { forOffers } from "../../../../common/placement/rule.ts";
 import { agentRules } from "../../../../common/placement/rules.ts";
 import { scalarsOf } from "../../../../common/task-parts.ts";
@@ -40,8 +41,11 @@ export function requestCopy(state: State, service: Service, writer: Writer, agen
   const disk = persistentVolumes(app).reduce((sum, { persistent }) => sum + (persistent.type === "root" ? persistent.size : 0), 0);
   const resources = scalarsOf({ ...COPY_AMOUNTS, disk: disk + headroomOf(writer.disks, app) }).map((each) => ({ ...each, role: "*" }));
   const byRules = forOffers(rulesOf(state, { app, principal: writer.owner, siblings: siblingsOf(service, writer.index, app), purpose: "copy" }));
+  // A named agent is the target of a move, which must not end on a host that is cut off.
+  const isLastChoiceDue = afterWaiting(() => state.now);
+  const orLastChoice = agentId === undefined ? withLastChoice(byRules, isLastChoiceDue) : byRules;
   const placement: Placement = (offer, planned, spend) =>
-    obstacleOf(state, app, state.copies.writers.get(writer.token)!, offer, strictness) ?? byRules(offer, planned, spend);
+    obstacleOf(state, app, state.copies.writers.get(writer.token)!, offer, strictness) ?? orLastChoice(offer, planned, spend);
   requestCopyTask(state, writer, writer.token, signature, {
     resources,
     agentId,
