@@ -11,6 +11,7 @@ import { copyBugs } from "./seeds/copies.ts";
 import { diskBugs } from "./seeds/disks.ts";
 import { everyHostBugs } from "./seeds/every-host.ts";
 import { executorBugs } from "./seeds/executors.ts";
+import { hostPathBugs } from "./seeds/host-paths.ts";
 import { hostBugs } from "./seeds/hosts.ts";
 import { monitoringBugs } from "./seeds/monitoring.ts";
 import { releaseBugs } from "./seeds/releases.ts";
@@ -41,6 +42,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...stableBugs,
   ...copyBugs,
   ...diskBugs,
+  ...hostPathBugs,
   ...monitoringBugs,
   { ...resourceBugs.reservationLost, plan: "volumes", seeds: 5 },
   { ...resourceBugs.operationAppliedTwice, plan: "volumes", seeds: 5, inRotation: true },

@@ -55,6 +55,7 @@ import { serviceData } from "./service-data.ts";
 import { services } from "./services.ts";
 import { snapshots } from "./snapshots.ts";
 import { stableAddresses } from "./stable-addresses.ts";
+import { starts } from "./starts.ts";
 import { states } from "./states.ts";
 import { updates } from "./updates.ts";
 import { volumes } from "./volumes.ts";
@@ -126,6 +127,7 @@ const CHECKERS: readonly Checker[] = [
   core,
   bounds,
   diskProblems,
+  starts,
   coverage,
 ];
 
@@ -187,6 +189,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I87",
   "I88",
   "I91",
+  "I92",
   ...Array.from({ length: 9 }, (_, index) => `I${index + 67}`),
 ]);
 

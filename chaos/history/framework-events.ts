@@ -95,6 +95,12 @@ export interface FrameworkObservations {
   readonly serviceListed: { readonly service: string; readonly release: string; readonly instances: number; readonly tasks: readonly string[] };
   /** A process of the service with `everyHost`. `agent` is an id. */
   readonly everyHostProcess: WitnessedProcess & { readonly agent: string; readonly release: string };
+  /** The agents of the healed cluster, and instances of equal size that are wanted on any of them. Agents are named by their ids. */
+  readonly roomAtEnd: {
+    readonly hosts: readonly { readonly agent: string; readonly hasRoom: boolean }[];
+    /** `dataOn`: the agents that may have data without which the instance must not start. */
+    readonly instances: readonly { readonly service: string; readonly isRunning: boolean; readonly dataOn: readonly string[] }[];
+  };
   /** The agents of the healed cluster, and the release that each should run. */
   readonly everyHostWanted: { readonly agents: readonly string[]; readonly release: string };
   /** `dueAt` is in milliseconds since 1970, and the first attempt is 1. */

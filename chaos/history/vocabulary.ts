@@ -89,6 +89,7 @@ const observations: Readonly<Record<ObservationName, true>> = {
   serviceListed: true,
   everyHostProcess: true,
   everyHostWanted: true,
+  roomAtEnd: true,
   cronProcess: true,
   cronHistory: true,
   frameworkUnfenced: true,

@@ -30,6 +30,10 @@ export async function shrink(plan: Plan, { isRed, budget, onProgress }: ShrinkOp
   if (best.builtIn !== undefined) await fewer(() => best.builtIn!.commands, (commands) => ({ ...best, builtIn: { ...best.builtIn!, commands } }), better);
   if (best.builtIn?.copies !== undefined) await fewer(() => best.builtIn!.copies!, (copies) => ({ ...best, builtIn: { ...best.builtIn!, copies } }), better);
   if (best.builtIn?.work !== undefined) await fewer(() => best.builtIn!.work!, (work) => ({ ...best, builtIn: { ...best.builtIn!, work } }), better);
+  if (best.builtIn?.hostPaths !== undefined) {
+    const { writerFields } = best.builtIn.hostPaths;
+    await fewer(() => best.builtIn!.hostPaths!.commands, (commands) => ({ ...best, builtIn: { ...best.builtIn!, hostPaths: { writerFields, commands } } }), better);
+  }
   if (best.broken !== undefined) {
     for (const what of ["masters", "agents", "frameworks"] as const) {
       await fewer<unknown>(() => best.broken![what], (those) => ({ ...best, broken: { ...best.broken!, [what]: those } }), better);

@@ -22,7 +22,7 @@ export function describePlan(plan: Plan): string[] {
     ...(broken?.masters ?? []).map(({ index, how }) => `m${index + 1} stays ${how}`),
     ...(broken?.agents ?? []).map(({ index, how }) => `a${index + 1} stays ${how}`),
     ...(broken?.frameworks ?? []).map((index) => `f${index + 1} stays away`),
-    ...[...(plan.builtIn?.commands ?? []), ...(plan.builtIn?.copies ?? []), ...(plan.builtIn?.work ?? [])].map(({ at, name, target }) => `${seconds(at)}  user of services or cron: ${name} ${target}`),
+    ...[...(plan.builtIn?.commands ?? []), ...(plan.builtIn?.copies ?? []), ...(plan.builtIn?.work ?? []), ...(plan.builtIn?.hostPaths?.commands ?? [])].map(({ at, name, target }) => `${seconds(at)}  user of services or cron: ${name} ${target}`),
     ...faults.map(({ at, name, target, forMs }) => `${seconds(at)}  ${name} ${target < 0 ? "(leader)" : target} for ${forMs} ms`),
     ...actions.map(({ at, name, framework }) => `${seconds(at)}  f${framework + 1} ${name}`),
     ...orders.map(({ at, name, target }) => `${seconds(at)}  operator: ${name} ${target}`),

@@ -89,5 +89,6 @@ export const meanings: Readonly<Record<string, string>> = {
   I85: "A failed disk is listed in time, and until it works",
   I87: "A standby soon replaces an instance that was lost with its host",
   I91: "A clone of an agent is refused and listed, and the original is not",
+  I92: "After the faults, an instance that fits on a sound host runs, unless it waits for its data",
   I88: "The gaps in the history of leaders agree with what a client experienced",
 };

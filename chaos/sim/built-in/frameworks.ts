@@ -3,6 +3,7 @@ import { Evidence } from "../../checkers/evidence.ts";
 import type { SimCluster } from "../cluster.ts";
 import { COPY_SERVICES, GUEST_SERVICES } from "../copies/services.ts";
 import { CopiesWorkload } from "../copies/workload.ts";
+import { HostPathsWorkload } from "../host-paths/workload.ts";
 import { HOST_SERVICES, HostServices } from "../hosts/services.ts";
 import { AlertsWorkload } from "../monitoring/alerts-workload.ts";
 import { AutoscaleWorkload } from "../monitoring/autoscale-workload.ts";
@@ -62,7 +63,8 @@ export class BuiltInFrameworks {
     const stable = plan.hasStableAddresses === true ? [new StableWorkload(cluster, this.#services)] : [];
     const work = plan.work && new WorkWorkload(cluster, this.#services, plan.work);
     const main = autoscale === undefined ? [this.#releases ?? this.#services, this.#copies ?? work ?? this.#cron, ...everyHost] : [autoscale];
-    this.#workloads = [...main, ...stable, ...alerts];
+    const hostPaths = plan.hostPaths === undefined ? [] : [new HostPathsWorkload(this.#services.framework, cluster, plan.hostPaths)];
+    this.#workloads = [...main, ...stable, ...alerts, ...hostPaths];
     this.frameworks = [...new Set(this.#workloads.map(({ framework }) => framework))];
     this.instances = this.frameworks.flatMap(({ all }) => all);
   }

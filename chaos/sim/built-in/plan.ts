@@ -1,6 +1,7 @@
 /** Adds the services and cron frameworks to a drawn plan: their users' commands, and faults of their instances. */
 import { Chance } from "../world/chance.ts";
 import { type CopyCommand, withCopies } from "../copies/plan.ts";
+import { type HostPathsPlan, withHostPaths } from "../host-paths/plan.ts";
 import { withHostEpisodes } from "../hosts/plan.ts";
 import { type AlertsPlan, type AutoscalePlan, withHostAlerts, withMonitoring } from "../monitoring/plan.ts";
 import type { Order } from "../orders.ts";
@@ -72,6 +73,8 @@ export interface BuiltInPlan {
   readonly hasStableAddresses?: boolean;
   /** If this is set, a service with `restartPolicy` takes the place of cron. */
   readonly work?: readonly WorkCommand[];
+  /** If this is set, services that write to host paths run beside the others. */
+  readonly hostPaths?: HostPathsPlan;
   readonly volumeRetentionMs: number;
   readonly commands: readonly UserCommand[];
 }
@@ -110,7 +113,7 @@ export function planOfSeed(seed: number, kind: PlanKind = "mixed", durationMs?: 
   if (kind === "stable" || (isMixed && seed % 16 === 12)) return withStableAddresses(withBuiltIn(plan));
   if (kind === "clones" || (isMixed && seed % 32 === 10)) return withClones(plan);
   if (kind === "crowds" || (isMixed && seed % 32 === 26)) return withCrowd(plan);
-  if (kind === "builtIn" || (isMixed && seed % 4 === 3)) return withBuiltIn(plan);
+  if (kind === "builtIn" || (isMixed && seed % 4 === 3)) return withHostPaths(withBuiltIn(plan));
   return isMixed && seed % 2 === 0 ? { ...plan, hostChecks: true } : plan;
 }
 

@@ -41,6 +41,12 @@ test.serial("8.23: an agent with a hung disk obeys the kills of a new leader", a
   t.true(tested.I83 > 0);
 });
 
+test.serial("I92: an instance with a log directory leaves a host that another service has filled", async (t) => {
+  const { flaws, tested } = await judge(JSON.parse(readFileSync(new URL("../../../chaos/sim/plans/full-home.json", import.meta.url), "utf8")));
+  t.deepEqual(flaws, []);
+  t.true(tested["I92"] > 0);
+});
+
 test("an eighth of the seeds lose hosts, and the seeds of the core's planted bugs have no host checks", (t) => {
   const seeds = Array.from({ length: 16 }, (_, index) => 1e6 + index);
   t.is(seeds.filter((seed) => planOfSeed(seed).zones !== undefined).length, 2);

@@ -1,4 +1,4 @@
-/** Asks the masters about the homes that tasks wait for. Offers alone cannot tell a full agent from one whose room is withheld. */
+/** Asks the masters about the homes that tasks wait for. Offers alone do not show whether an agent is full, or its room is withheld. */
 import { repeat } from "../../../util/async/abort.ts";
 import type { SnapshotCache } from "../../common/waiting/snapshot.ts";
 import type { MachineAccess } from "../machine-access.ts";

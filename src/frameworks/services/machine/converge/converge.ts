@@ -228,7 +228,7 @@ function planOf(state: State, service: Service, mode: Mode, uncounted?: Readonly
   const { indexes, proven, deployment } = service.record;
   const fallbackIndexes = fallbackIndexesOf(service);
   const instances = [...service.instances.values()].filter(isInRollout);
-  // Of two duplicates, the reachable one stays.
+  // The planner keeps the first of two duplicates, so the reachable one comes first.
   instances.sort((a, b) => Number(isBehindCut(state, a)) - Number(isBehindCut(state, b)));
   const counted = (instance: Instance): InstanceMember => ({ ...memberOf(instance), ...(uncounted?.has(instance) === true && { isReady: false }) });
   const isProven = ({ record }: Instance): number => Number(record.runVersion === proven[0]);

@@ -32,7 +32,7 @@ interface SeenOffer {
   readonly offer: Offer;
 }
 
-/** What this term has last seen of the agents' room. */
+/** The latest offers and reports of this term, which show the agents' room. */
 export class SeenRoom {
   /** By agent id and role. */
   readonly offers = new Map<string, Map<string, SeenOffer>>();

@@ -57,7 +57,7 @@ export class HomeCluster extends SimulatedCluster {
     this.operator("setAgentActive", { agentId: id, active });
   }
 
-  /** Blocks or repairs the tunnel of an agent, and tells the framework as its poll of the masters does. */
+  /** Blocks or repairs the tunnel of an agent, and informs the framework as its poll of the masters does. */
   setCutOff({ id }: ScriptedAgent, isCutOff: boolean = true): void {
     const { tables } = this.scenario;
     const network = { subnet: 0, endpoint: 0, generation: 0, problem: "", isCutOff };
