@@ -108,9 +108,9 @@ export const leadershipBugs: readonly PlantedBug[] = [
   },
   {
     name: "a vote counts however old it is",
-    file: "src/core/election/suspicion.ts",
-    find: "peer === undefined || now - peer.verdictsAt >= this.silenceMs",
-    replace: "peer === undefined",
+    file: "src/core/election/vote.ts",
+    find: "heartbeatAt === undefined || now - heartbeatAt >= silenceMs",
+    replace: "heartbeatAt === undefined",
     breaks: ["I29"],
     seeds: 10,
     plan: "old-votes",

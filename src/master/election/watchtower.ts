@@ -2,7 +2,6 @@
  * Watches the other masters: sends heartbeats from the main loop, hears theirs, probes those whose link closed, and
  * says whom this master may depose. The judgement is `core/election/suspicion`; here are only its clock and its wires.
  */
-import { delay } from "../../util/async/abort.ts";
 import { type Clock, untilTick } from "../../util/async/clock.ts";
 import { Timer } from "../../util/async/timer.ts";
 import { type HeardHeartbeat, type Suspect, Suspicion, type SuspicionSettings, type VerdictKind } from "../../core/election/suspicion.ts";
@@ -13,6 +12,7 @@ import type { Logger } from "../../telemetry/logs/logger.ts";
 import { type PeerHeartbeat, Verdict_Kind } from "../../wire/gen/mesarch/v1/peers.ts";
 import type { CandidateRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { decodeCandidate } from "../registry-codec.ts";
+import { DeathProbes } from "./death-probes.ts";
 
 export interface KnownCandidate {
   readonly key: string;
@@ -52,22 +52,14 @@ const fromWire = new Map<Verdict_Kind, VerdictKind>(Object.entries(toWire).map((
 
 const none = new Uint8Array(0);
 
-/** An answer to a connection attempt is a matter of one round trip; later than this it is silence. */
-const PROBE_TIMEOUT_MS = 200;
-/** Pauses before each attempt to connect to a process whose link closed. */
-const PROBE_PAUSES_MS = [0, 2, 5, 10, 20, 40, 80];
-/** Where the pauses go on when the link closed again meanwhile: anybody may open one and close it, at any rate. */
-const PROBE_AGAIN_FROM = 4;
-
 export class Watchtower implements AsyncDisposable {
   readonly #options: WatchtowerOptions;
   readonly #suspicion: Suspicion;
+  readonly #probes: DeathProbes;
   readonly #timer: Timer;
   #candidates: readonly KnownCandidate[] = [];
   /** By incarnation of a candidate, when a link to it closed: the first sign of its death. */
   readonly #closedAt = new Map<string, number>();
-  /** Incarnations being probed; true: a link to it closed again since. */
-  readonly #probing = new Map<string, boolean>();
   #lastVerdicts = "";
   /** Whether nothing was suspected when `onChange` was last called. */
   #wasCalm = false;
@@ -80,6 +72,8 @@ export class Watchtower implements AsyncDisposable {
   constructor(options: WatchtowerOptions) {
     this.#options = options;
     this.#suspicion = new Suspicion(options.self.master, options.suspicion);
+    const { links, clock, log } = options;
+    this.#probes = new DeathProbes({ links, clock, log, onDead: (master, incarnation) => this.#provedDead(master, incarnation) });
     this.#timer = new Timer(options.clock, () => this.#reconsider());
     this.#lastBeatAt = options.clock.now();
   }
@@ -192,6 +186,7 @@ export class Watchtower implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed = true;
+    this.#probes.stop();
     this.#cancelBeat();
     this.#timer.armAt(undefined);
     await this.#options.links[Symbol.asyncDispose]();
@@ -257,31 +252,12 @@ export class Watchtower implements AsyncDisposable {
     const record = this.#queued(master, incarnation)?.record;
     if (record === undefined || !this.#isBelieved(master, proved)) return;
     this.#closedAt.set(incarnation, this.#options.clock.now());
-    const underWay = this.#probing.has(incarnation);
-    this.#probing.set(incarnation, underWay);
-    if (!underWay) void this.#probe(record).finally(() => this.#probing.delete(incarnation));
+    this.#probes.linkClosed(record);
   }
 
-  /**
-   * A closed link and a refused connection together prove a process dead; nothing less does. A dying process may close
-   * its links a moment before its port, so what is accepted, or reset, is tried again before it is left to silence.
-   */
-  async #probe({ master, incarnation, address }: CandidateRecord): Promise<void> {
-    const { clock, links, log } = this.#options;
-    for (let attempt = 0; attempt < PROBE_PAUSES_MS.length; attempt += 1) {
-      const pause = PROBE_PAUSES_MS[attempt]!;
-      if (pause > 0) await delay(pause, undefined, clock);
-      if (this.#closed) return;
-      const outcome = await links.probe(address, PROBE_TIMEOUT_MS).catch(() => "silent" as const);
-      log.debug(`the link to ${master} closed; a new connection is ${outcome}`);
-      if (this.#closed) return;
-      if (outcome === "refused") {
-        this.#suspicion.provedDead(clock.now(), master, incarnation);
-        return this.#reconsider();
-      }
-      if (this.#probing.get(incarnation) === true) attempt = Math.min(attempt, PROBE_AGAIN_FROM - 1);
-      this.#probing.set(incarnation, false);
-    }
+  #provedDead(master: string, incarnation: string): void {
+    this.#suspicion.provedDead(this.#options.clock.now(), master, incarnation);
+    this.#reconsider();
   }
 
   /** Nearly all heartbeats only postpone the next deadline. Those do not wake the campaign. */
