@@ -66,9 +66,9 @@ export const taskBugs: readonly PlantedBug[] = [
   },
   {
     name: "an old update counts as news",
-    file: "src/core/master/tasks/updates.ts",
-    find: "const isNews = update.seq > row.seq && mayFollow(",
-    replace: "const isNews = update.seq >= row.seq && mayFollow(",
+    file: "src/core/master/tasks/classify-update.ts",
+    find: "const isNewer = update.seq > row.seq;",
+    replace: "const isNewer = update.seq >= row.seq;",
     breaks: ["I18"],
     seeds: 60,
   },
@@ -111,7 +111,7 @@ export const taskBugs: readonly PlantedBug[] = [
   {
     name: "what a full store could not take is left to the agents' own pauses",
     file: "src/core/master/leadership.ts",
-    find: "  updates.askForRefused(state, tx);\n",
+    find: "  updateResends.askForRefused(state, tx);\n",
     replace: "",
     breaks: ["I12", "I34"],
     seeds: 30,

@@ -19,7 +19,7 @@ import * as storeEncryption from "./stores/encryption.ts";
 import * as storeDeletion from "./stores/deletion.ts";
 import type { MasterState } from "./state/state.ts";
 import type { Tx } from "./step/tx.ts";
-import * as updates from "./tasks/updates.ts";
+import * as updateResends from "./tasks/update-resends.ts";
 import * as hostChecks from "./hosts/checks.ts";
 import * as hostWatchers from "./hosts/watchers.ts";
 import * as oldOffers from "./offers/old-offers.ts";
@@ -62,7 +62,7 @@ const table: { readonly [K in ClusterDeadline | OwnedDeadline]: Handler } = {
   preempt: searchDue,
   probe: agents.probeOverdue,
   prune: prune.due,
-  resend: updates.resendDue,
+  resend: updateResends.resendDue,
   standby: standbys.due,
   review: maintenance.timerDue,
   sweep: liveness.sweep,

@@ -15,7 +15,8 @@ import * as storeEncryption from "./stores/encryption.ts";
 import * as storeDeletion from "./stores/deletion.ts";
 import { type MasterState, clusterClock } from "./state/state.ts";
 import type { Tx } from "./step/tx.ts";
-import * as updates from "./tasks/updates.ts";
+import * as forgotten from "./tasks/forgotten.ts";
+import * as updateResends from "./tasks/update-resends.ts";
 import { closeForbiddenSubscriptions } from "./frameworks/permitted-roles.ts";
 import * as claims from "./claims/upkeep.ts";
 
@@ -73,8 +74,8 @@ export function readOnly(state: MasterState, tx: Tx, { on, reason }: Of<"readOnl
   }
   lifetime.catchUp(state, tx);
   maintenance.begin(state, tx.now);
-  updates.forgottenMeanwhile(state, tx);
-  updates.askForRefused(state, tx);
+  forgotten.applyDeferred(state, tx);
+  updateResends.askForRefused(state, tx);
   allocation.request(state, tx.now);
 }
 

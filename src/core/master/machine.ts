@@ -46,6 +46,8 @@ import * as answers from "./operator/query-responses.ts";
 import { mesosCall } from "./operator/execute.ts";
 import * as operator from "./operator/dispatch.ts";
 import * as schedulerCalls from "./scheduler/dispatch.ts";
+import * as forgotten from "./tasks/forgotten.ts";
+import { UpdateBacklog } from "./state/update-backlog.ts";
 import * as updates from "./tasks/updates.ts";
 import type { Input } from "./step/input.ts";
 import type { Compatibility, Leadership, MasterSettings } from "./step/settings.ts";
@@ -72,7 +74,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   agentOpened: agents.opened,
   agentReport: agents.reported,
   agentUpdate: updates.received,
-  agentForgot: updates.forgotten,
+  agentForgot: forgotten.received,
   agentOperationFinished: operations.finished,
   agentPong: agents.pong,
   agentLeftovers: leftoversReported,
@@ -178,9 +180,7 @@ export class MasterMachine {
       leftovers: new Map(),
       unaccounted: new UnaccountedTasks(),
       endingsTold: new ReportedEndings(),
-      toResend: new Map(),
-      forgottenMeanwhile: new Map(),
-      refusedMeanwhile: new Map(),
+      updateBacklog: new UpdateBacklog(),
       pruning: { found: [], look: undefined },
       milestones: new Milestones(),
       newcomers: new Map(),

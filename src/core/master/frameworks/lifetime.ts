@@ -8,7 +8,7 @@ import * as notices from "../outbound/operator-events.ts";
 import * as offers from "../offers/offers.ts";
 import { type MasterState, clusterClock, wallClock, whenClockShows } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
-import * as updates from "../tasks/updates.ts";
+import * as updateResends from "../tasks/update-resends.ts";
 
 /** Streams lost within this time count as lost together (10.5). */
 const LOSS_WINDOW_MS = 5_000;
@@ -117,7 +117,7 @@ export function remove(state: MasterState, tx: Tx, frameworkId: string, isAbando
   allocation.frameworkAway(state, frameworkId, tx.now);
   delivery.killFramework(state, tx, frameworkId);
   // What it did not acknowledge is acknowledged here now, and not when the agents' patience ends.
-  updates.resendFor(state, tx, frameworkId);
+  updateResends.resendFor(state, tx, frameworkId);
   notices.framework(state, tx, frameworkId);
 }
 

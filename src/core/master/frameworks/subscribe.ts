@@ -18,7 +18,7 @@ import { type Subscription, type MasterState, leaderInfo } from "../state/state.
 import { type Admission, admit } from "./admission.ts";
 import { asFramework } from "../../authorization/policy.ts";
 import type { Tx } from "../step/tx.ts";
-import * as updates from "../tasks/updates.ts";
+import * as updateResends from "../tasks/update-resends.ts";
 import { reviewAffected } from "../state/review-queue.ts";
 import { addWatcher } from "../hosts/watchers.ts";
 
@@ -91,7 +91,7 @@ export function establish(
   reconcile.tellStandings(state, tx, subscription);
   if (call.subscribe?.watchHosts === true) afterwards(state, tx, (last) => addWatcher(state, id, last.now));
   if (call.subscribe?.watchAgents === true) afterwards(state, tx, (last) => addAgentWatcher(state, id, last.now));
-  updates.resendFor(state, tx, frameworkId);
+  updateResends.resendFor(state, tx, frameworkId);
   // A new subscription has received no inverse offers yet.
   reviewAffected(state, tx, state.tables.frameworkIndex(frameworkId).agents.keys());
   feedback.subscribed(state, tx, frameworkId);

@@ -19,7 +19,7 @@ import type { DeadlineKey } from "./deadline-keys.ts";
 import type { ReportedEndings } from "./reported-endings.ts";
 import type { Unfinished } from "./in-steps.ts";
 import type { QueryRows as MesosAnswer } from "../../views/mesos/queries.ts";
-import type { SessionId, SubscriptionId, Token } from "../step/input.ts";
+import type { SubscriptionId, Token } from "../step/input.ts";
 import type { Instances } from "./instances.ts";
 import type { InverseOffers } from "./inverse-offers.ts";
 import type { ListeningTime } from "./listening-time.ts";
@@ -30,6 +30,7 @@ import type { Subscriptions } from "./subscriptions.ts";
 import type { Tallies } from "./tallies.ts";
 import type { LeftoverTasks } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { UnaccountedTasks } from "./unaccounted-tasks.ts";
+import type { UpdateBacklog } from "./update-backlog.ts";
 import type { Compatibility, Leadership, MasterSettings } from "../step/settings.ts";
 import type { Hosts } from "./hosts.ts";
 import type { NetworkRounds } from "./network.ts";
@@ -137,12 +138,7 @@ export interface MasterState {
   readonly leftovers: Map<string, { readonly groups: readonly LeftoverTasks[]; readonly ports: Resources }>;
   readonly unaccounted: UnaccountedTasks;
   readonly endingsTold: ReportedEndings;
-  /** Agents still to be asked for updates again, by framework. */
-  readonly toResend: Map<string, Iterator<string, undefined>[]>;
-  /** Launches that were forgotten while the registry took no writes, and the stream that said so. */
-  readonly forgottenMeanwhile: Map<string, SessionId>;
-  /** The agents whose updates it could not take meanwhile, by framework. */
-  readonly refusedMeanwhile: Map<string, Set<string>>;
+  readonly updateBacklog: UpdateBacklog;
   readonly pruning: Pruning;
   readonly milestones: Milestones;
   readonly newcomers: Newcomers;
