@@ -4,9 +4,9 @@ import type { PlantedBug } from "./planted-bug.ts";
 export const agentBugs: readonly PlantedBug[] = [
   {
     name: "agents are given up without a window",
-    file: "src/core/master/agents/liveness.ts",
-    find: "agentPingTimeoutMs - (state.listening.at(tx.now) - time);",
-    replace: "agentPingTimeoutMs / 20 - (state.listening.at(tx.now) - time);",
+    file: "src/core/master/agents/reachability.ts",
+    find: "const remainingMs = windowMs - ",
+    replace: "const remainingMs = windowMs / 20 - ",
     breaks: ["I22"],
     seeds: 20,
   },

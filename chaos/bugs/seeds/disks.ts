@@ -68,9 +68,9 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "a host with a failed disk never becomes unreachable",
-    file: "src/core/master/agents/liveness.ts",
-    find: "diskFailure === undefined ? leftUnheard",
-    replace: "true ? leftUnheard",
+    file: "src/core/master/agents/reachability.ts",
+    find: "Math.min(heardAt, diskFailedAt)",
+    replace: "heardAt",
     breaks: ["I83"],
     plan: "second-disk",
   },

@@ -30,6 +30,7 @@ import { isKeptOut, MACHINE_DOWN } from "./down-machines.ts";
 import * as duplicates from "./duplicates.ts";
 import * as identity from "./identity.ts";
 import { hasDiskSources, isUpToDate, joinedRow, newAgentId, newcomerError, reportError } from "./registration.ts";
+import { findOpposition, isSame } from "./rivals.ts";
 import { whyImpossible } from "./settlement/impossible-list.ts";
 import { listNeeded, mayBringTasks } from "./settlement/list-needed.ts";
 import { settle } from "./settlement/settle.ts";
@@ -111,7 +112,7 @@ function identifyAgent(admission: Admission): IdentifiedAgent | Refusal | Wait {
 
   // The id is claimed only now, because every message on a stream that claims it counts as a sign of that agent's life.
   if (stream.agentId === "" && !agent.isNew) state.agents.claim(stream, agent.id);
-  return checkDisk(admission, agent) ?? checkProcess(admission, agent) ?? agent;
+  return checkDisk(admission, agent) ?? claimIdentity(admission, agent) ?? agent;
 }
 
 /** The report must be valid, and belong to this cluster and to the history of this store (9.6). */
@@ -164,10 +165,14 @@ function checkDisk({ state, stream: { fault } }: Admission, { storedRow }: Ident
   return retryLater(fault.cause, state.settings.agentPingIntervalMs);
 }
 
-/** Only one process at a time acts as an agent (8.6). */
-function checkProcess(admission: Admission, agent: IdentifiedAgent): Refusal | Wait | undefined {
+/** Only one process at a time acts as an agent (8.6). This step probes a rival, and closes the sessions that were replaced. */
+function claimIdentity(admission: Admission, agent: IdentifiedAgent): Refusal | Wait | undefined {
   const { state, tx, stream, report } = admission;
-  if (identity.judge(state, tx, stream, report, agent.storedRow?.incarnation) !== "unopposed") return { kind: "wait" };
+  const reporter = { session: stream.session, incarnation: report.incarnation! };
+  const opposition = findOpposition(reporter, agent.storedRow?.incarnation, identity.otherStreams(state, stream));
+  if (opposition.kind === "outdated") identity.dropReplaced(state, tx, stream);
+  if (opposition.kind === "probe") identity.probe(state, tx, stream, opposition.rival, report);
+  if (opposition.kind !== "unopposed") return { kind: "wait" };
 
   const refusal = checkSuccession(admission, agent);
   if (refusal === undefined) identity.endOlderSessions(state, tx, stream, report.incarnation!);
@@ -176,7 +181,7 @@ function checkProcess(admission: Admission, agent: IdentifiedAgent): Refusal | W
 
 /** A clone does not replace the recorded process, even while that is silent (8.22). */
 function checkSuccession({ state, tx, stream, report }: Admission, { id, storedRow }: IdentifiedAgent): Refusal | undefined {
-  if (storedRow?.incarnation === undefined || identity.isSame(storedRow.incarnation, report.incarnation!)) return undefined;
+  if (storedRow?.incarnation === undefined || isSame(storedRow.incarnation, report.incarnation!)) return undefined;
   const recorded = `agent ${id} has registered from ${describeMachine(machineOf(storedRow))}`;
   switch (duplicates.successionOf(state, id, storedRow, storedRow.incarnation, report)) {
     case "succeeds":

@@ -1,8 +1,4 @@
-/**
- * Two processes with one agent id (8.6). A restarted agent and a cloned work directory look alike, so the process that
- * the registry knows is asked first: while it answers, the other is refused. A clone therefore never ends the tasks of
- * the original.
- */
+/** Probes a process when another one claims its agent id, and acts on the answer (8.6). rivals.ts decides which stream is probed. */
 import { Refusal_Kind, type Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { AgentRecord, Incarnation } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { drop, refuse } from "./disconnection.ts";
@@ -12,36 +8,25 @@ import { type AgentStream, type MasterState, wasLed } from "../state/state.ts";
 import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
 import { refuseDuplicate } from "./duplicates.ts";
+import { isSame, newestActive, streamsOf } from "./rivals.ts";
 
 /** The known process has this long to answer a probe, in listening time: the answer may be there and not be read yet. */
 const PROBE_PATIENCE_MS = 5_000;
 const REPLACED = "replaced by a newer session";
 
-/** `outdated`: the process speaks in a newer session by now, and this one was ended. */
-export type Identity = "unopposed" | "contested" | "outdated";
+/** The other streams that claim this stream's agent id. */
+export function otherStreams(state: MasterState, stream: AgentStream): AgentStream[] {
+  return state.agents.claiming(stream.agentId).filter((other) => other !== stream);
+}
 
-/** Judges a report under an id the registry knows; `recorded`: the incarnation it knows. */
-export function judge(state: MasterState, tx: Tx, stream: AgentStream, report: Report, recorded: Incarnation | undefined): Identity {
-  const mine = report.incarnation!;
-  const others = sessionsOf(state, stream, mine);
-  // What comes late of an older session tells of a time before what the newer one tells.
-  if (others.some((other) => other.session > stream.session && wasLed(other))) {
-    drop(state, tx, stream, REPLACED);
-    return "outdated";
-  }
-  // Asked whether it lives, as a newer stream says to be the same process. If it does it is asked for its report, too.
-  if (others.some(({ phase, contest }) => phase === "spare" && contest !== undefined)) return "contested";
-  const rival = recorded === undefined || isSame(mine, recorded) ? elderOf(state, stream, mine) : rivalOf(state, stream, recorded);
-  if (rival !== undefined) {
-    probe(state, tx, stream, rival, report);
-    return "contested";
-  }
-  return "unopposed";
+/** Its process has a newer session. */
+export function dropReplaced(state: MasterState, tx: Tx, stream: AgentStream): void {
+  drop(state, tx, stream, REPLACED);
 }
 
 /** A process has one session with a master, its newest (8.5). */
 export function endOlderSessions(state: MasterState, tx: Tx, stream: AgentStream, incarnation: Incarnation): void {
-  for (const other of sessionsOf(state, stream, incarnation)) if (other.phase !== "spare") drop(state, tx, other, REPLACED);
+  for (const other of streamsOf(incarnation, otherStreams(state, stream))) if (other.phase !== "spare") dropReplaced(state, tx, other);
 }
 
 /**
@@ -77,38 +62,15 @@ export function unopposed(state: MasterState, agentId: string): AgentStream[] {
   });
 }
 
-/** The stream of the recorded process, if it is another one: where it hears a probe, or will when it is led there. */
-function rivalOf(state: MasterState, stream: AgentStream, recorded: Incarnation): AgentStream | undefined {
-  return elderOf(state, stream, recorded) ?? newestOf(sessionsOf(state, stream, recorded));
-}
-
 /** The newest other stream on which this process is in a session with us. */
 export function elderOf(state: MasterState, stream: AgentStream, incarnation: Incarnation | undefined): AgentStream | undefined {
   if (incarnation === undefined) return undefined;
-  return newestOf(sessionsOf(state, stream, incarnation).filter((other) => wasLed(other) && other.phase !== "refused"));
-}
-
-function newestOf(streams: readonly AgentStream[]): AgentStream | undefined {
-  let newest: AgentStream | undefined;
-  for (const stream of streams) if (stream.session > (newest?.session ?? -1)) newest = stream;
-  return newest;
+  return newestActive(streamsOf(incarnation, otherStreams(state, stream)));
 }
 
 /** Only who registered an agent knows its nonce (8.13). */
 export function isProved({ registrationNonce }: AgentRecord, report: Report): boolean {
   return registrationNonce === "" || registrationNonce === report.registrationNonce;
-}
-
-export function isSame(a: Incarnation, b: Incarnation): boolean {
-  return a.starts === b.starts && a.nonce === b.nonce;
-}
-
-/** Other streams of a process: it opens a new one when the last broke, even if we have not noticed that yet (8.2). */
-function sessionsOf(state: MasterState, stream: AgentStream, incarnation: Incarnation): AgentStream[] {
-  return state.agents.claiming(stream.agentId).filter((other) => {
-    const known = other.greeting.incarnation;
-    return other !== stream && known !== undefined && isSame(known, incarnation);
-  });
 }
 
 /** Asks the other stream. `report`: what waits for the answer; without one the stream was not led yet. */

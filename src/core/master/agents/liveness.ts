@@ -1,4 +1,4 @@
-/** Pings, silence and what follows from it (5.5). A leader never infers death from what it could not have heard. */
+/** Pings agents, and acts on their silence (5.5). reachability.ts decides whether an agent is unreachable. */
 import { Refusal_Kind } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { isExecutor, taskIdOf } from "../../registry/tables.ts";
@@ -6,6 +6,7 @@ import * as allocation from "../offers/allocation.ts";
 import { drop, refuse } from "./disconnection.ts";
 import * as frameworks from "../outbound/to-framework.ts";
 import * as identity from "./identity.ts";
+import { decideReachability, type ReachabilityFacts, recentLosses } from "./reachability.ts";
 import type { Input } from "../step/input.ts";
 import { afterwards, inSteps } from "../state/in-steps.ts";
 import * as mesosEvents from "../outbound/mesos-events.ts";
@@ -23,11 +24,8 @@ import { applyFault, extendReport } from "../hosts/faults.ts";
 import { pingIntervalMs } from "../hosts/timing.ts";
 import { beginSilence, forgetFaults, forgetHost, logVerdict } from "../hosts/verdicts.ts";
 
-const MINUTE_MS = 60_000;
 /** What a ping costs, in items of a step: it is sent at once. */
 const PING_COST = 2;
-/** Up to this many agents may be away without the brake asking which share of all they are. */
-const FEW_AWAY = 2;
 
 /** At promotion, and when steps were undone: whoever is not watched is looked at when a full window has passed. */
 export function begin(state: MasterState, now: number): void {
@@ -108,59 +106,54 @@ export function watch(state: MasterState, tx: Tx, agentId: string): void {
 export function silenceDue(state: MasterState, tx: Tx, agentId: string): void {
   const row = state.tables.agents.get(agentId);
   if (row?.standing?.$case !== "in") return forgetFaults(state, agentId, tx.now);
-  const { agentPingTimeoutMs, agentPingIntervalMs } = state.settings;
+  const facts = reachabilityFacts(state, agentId, tx.now);
+  const outcome = decideReachability(facts, state.settings);
+  if (outcome.kind === "unreachable") return declareUnreachable(state, tx, agentId, row);
+
+  if (outcome.kind === "openSession") wantAgent(state, tx, agentId);
+  if (outcome.reason === "tooManyAway") alarmTooManyAway(tx, facts);
+  state.deadlines.set(`agent/${agentId}`, tx.now + outcome.reviewMs);
+  if (outcome.kind === "overdue") reportOverdue(state, tx, agentId);
+}
+
+function reachabilityFacts(state: MasterState, agentId: string, now: number): ReachabilityFacts {
+  const { agents, hosts, tables } = state;
   // An agent of release 0.6.0 sends no report of its disks, and its fault may concern a disk that no task uses.
-  const diskFailure = state.hosts.diskReports.has(agentId) ? state.hosts.workDiskFailureOf(agentId) : undefined;
-  const leftSince = (time = Infinity): number => agentPingTimeoutMs - (state.listening.at(tx.now) - time);
-  const leftUnheard = leftSince(state.agents.lastHeard(agentId));
-  const left = diskFailure === undefined ? leftUnheard : Math.min(leftUnheard, leftSince(state.hosts.silences.get(agentId)?.lostAt));
-  const reviewAfter = (ms: number): void => state.deadlines.set(`agent/${agentId}`, tx.now + ms);
-  // Not before the next millisecond: what is left may be a rounding error, and would be due at once, again and again.
-  if (left > 0 && !state.stalled) return reviewAfter(Math.max(1, left));
-  if (state.stalled || state.isOutreached) return reviewAfter(agentPingIntervalMs);
-  if (mayAwaitSession(state, agentId, tx.now)) {
-    wantAgent(state, tx, agentId);
-    return reviewAfter(agentPingIntervalMs);
-  }
-  const delayMs = state.readOnly === "" ? brakeMs(state, tx) : agentPingIntervalMs;
-  if (delayMs === 0) return declareUnreachable(state, tx, agentId, row);
-  reviewAfter(delayMs);
-  if (leftUnheard > 0) return;
+  const hasFailedDisk = hosts.diskReports.has(agentId) && hosts.workDiskFailureOf(agentId) !== undefined;
+  return {
+    now: state.listening.at(now),
+    heardAt: agents.lastHeard(agentId),
+    diskFailedAt: hasFailedDisk ? hosts.silences.get(agentId)?.lostAt : undefined,
+    isStalled: state.stalled,
+    isOutreached: state.isOutreached,
+    hasWaitingStreams: state.hasWaitingStreams,
+    isStoreFull: state.readOnly !== "",
+    members: tables.agentsIn,
+    away: tables.agentsIn - agents.confirmed.size + hosts.disabled.size,
+    losses: state.losses,
+  };
+}
+
+function alarmTooManyAway(tx: Tx, { away, members }: ReachabilityFacts): void {
+  tx.send({
+    kind: "alarm",
+    cause: "agents-away",
+    message:
+      `${away} of ${members} agents are disconnected, more than a third, so none is marked unreachable. ` +
+      "An agent with a failed disk counts too. Look for a common cause. Read docs/recover/losing-a-host.md before you give up a host",
+  });
+}
+
+function reportOverdue(state: MasterState, tx: Tx, agentId: string): void {
   const obstacle = state.readOnly || "too many agents were lost at the same time";
   beginSilence(state, tx, agentId, "overdue", `${timeoutReason(state)}; it is not marked unreachable yet, because ${obstacle}`);
 }
 
-/** An agent cannot report before its session opens. So while streams wait, one without any contact gets a second window (5.3). */
-function mayAwaitSession({ hasWaitingStreams, agents, listening, settings }: MasterState, agentId: string, now: number): boolean {
-  return hasWaitingStreams && agents.lastHeard(agentId) === 0 && listening.at(now) < 2 * settings.agentPingTimeoutMs;
-}
-
-/** Milliseconds until one more agent may be declared unreachable; 0: now. */
-function brakeMs(state: MasterState, tx: Tx): number {
-  const { agents, hosts, settings, tables } = state;
-  const members = tables.agentsIn;
-  const away = members - agents.confirmed.size + hosts.disabled.size;
-  if (away > FEW_AWAY && 3 * away > members) {
-    tx.send({
-      kind: "alarm",
-      cause: "agents-away",
-      message:
-        `${away} of ${members} agents are disconnected, more than a third, so none is marked unreachable. ` +
-        "An agent with a failed disk counts too. Look for a common cause. Read docs/recover/losing-a-host.md before you give up a host",
-    });
-    return settings.agentPingIntervalMs;
-  }
-  // In listening time: the last verdict of before a mute spell is written, and told, only at the end of it.
-  const now = state.listening.at(tx.now);
-  state.losses = state.losses.filter((at) => now - at < MINUTE_MS);
-  const allowed = Math.max(1, Math.floor(settings.unreachablePerMinute * members));
-  // Not 0 by rounding, or all that wait for this moment would be let through at once.
-  return state.losses.length < allowed ? 0 : Math.max(1, state.losses[0]! + MINUTE_MS - now);
-}
-
 function declareUnreachable(state: MasterState, tx: Tx, agentId: string, row: AgentRecord): void {
   if (!state.agents.isLost(agentId) && state.agents.lastHeard(agentId) === 0) state.tallies.agentsNotRecovered += 1;
-  state.losses = [...state.losses, state.listening.at(tx.now)];
+  // In listening time, because a verdict from just before a stall is committed and announced only after it.
+  const now = state.listening.at(tx.now);
+  state.losses = [...recentLosses(state.losses, now), now];
   markUnreachable(state, tx, agentId, row, state.hosts.workDiskFailureOf(agentId) ?? timeoutReason(state));
 }
 

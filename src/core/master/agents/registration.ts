@@ -10,7 +10,7 @@ import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { versionOf } from "../../registry/tables/agents.ts";
 import { machineOf } from "../../model/agent-machine.ts";
 import { duplicatesAfter } from "./duplicates.ts";
-import { isSame } from "./identity.ts";
+import { isSame } from "./rivals.ts";
 import { type MasterState, wallClock } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 

@@ -3,7 +3,7 @@ import { isTerminal } from "../../../model/task-state.ts";
 import type { Report } from "../../../../wire/gen/mesarch/v1/agents.ts";
 import type { AgentRecord } from "../../../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../../../wire/gen/mesos/v1/mesos.ts";
-import { isSame } from "../identity.ts";
+import { isSame } from "../rivals.ts";
 import type { MasterState } from "../../state/state.ts";
 
 /** So many tasks do not all get lost by chance. */

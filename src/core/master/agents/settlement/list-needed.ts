@@ -1,7 +1,7 @@
 /** When an agent's digest will not do (9.2, 9.3). */
 import type { HeldTask, Report } from "../../../../wire/gen/mesarch/v1/agents.ts";
 import type { AgentRecord } from "../../../../wire/gen/mesarch/v1/registry.ts";
-import { isSame } from "../identity.ts";
+import { isSame } from "../rivals.ts";
 import { isExpired } from "../retention.ts";
 import type { AgentStream, MasterState } from "../../state/state.ts";
 import { mustAdopt } from "../../operations/adoption.ts";
