@@ -7,6 +7,7 @@ import type { PlanKind } from "../built-in/plan.ts";
 import type { Judged } from "../judge.ts";
 import * as copies from "./copy-conditions.ts";
 import * as conditions from "./conditions.ts";
+import * as gaps from "./gap-conditions.ts";
 
 export interface Situation {
   readonly title: string;
@@ -16,6 +17,13 @@ export interface Situation {
 }
 
 export const SITUATIONS: Readonly<Record<string, Situation>> = {
+  "batch-before-gap": { title: "a leader dies after a batch that precedes the record of its gap", kind: "mixed", occurs: gaps.batchPrecedesGap },
+  "unheard-leaders": { title: "a master succeeds a leader that it never heard, and a clock was set", kind: "mixed", occurs: gaps.leaderIsUnheard },
+  "brief-successor": {
+    title: "a master hands over, loses its link to the successor, and leads again",
+    kind: "mixed",
+    occurs: gaps.successorIsCutOff,
+  },
   "merged-hold": { title: "a hold begins and ends in one batch", kind: "priorities", occurs: conditions.holdIsMerged },
   "late-kill": { title: "a kill waits for a slow commit", kind: "hosts", occurs: conditions.killIsLate },
   "late-repair": { title: "a failed disk returns just before its agent becomes unreachable", kind: "hosts", occurs: conditions.repairIsLate },
