@@ -68,3 +68,22 @@ test("a leader serves while etcd is nearly full, but not while it is full", (t) 
   s.step({ kind: "readOnly", on: true, reason: "full" });
   t.false(serves());
 });
+
+test("short stalls share a line, so that the failovers stay in view", (t) => {
+  const stall = (second, durationMs, drill) => ({ beganAtMs: START + 1_000 * second, durationMs, uncertainMs: 0, drill });
+  const listed = [stall(10, 600), stall(20, 7_600), stall(30, 900), stall(40, 700, "d1"), stall(50, 500)];
+  const busy = [leadership("crash", 0, 100, { uncertainMs: 0, stalls: { listed, omitted: 2, omittedMs: 1_000 } })];
+  const gaps = (isWide) =>
+    historyTable(busy, isWide)
+      .trimEnd()
+      .split("\n")
+      .slice(1)
+      .map((line) => line.split(/ {2,}/))
+      .map((cells) => `${cells[3]}: ${cells.at(-2)}`);
+  t.deepEqual(gaps(false), ["5 stalls: 2.00s to 3.00s", "stall: 700ms", "stall: 7.60s", "crash: 100ms"]);
+  t.deepEqual(gaps(true), [
+    ...["500ms", "700ms", "900ms", "7.60s", "600ms"].map((length) => `stall: ${length}`),
+    "2 stalls: up to 1.00s",
+    "crash: 100ms",
+  ]);
+});
