@@ -125,6 +125,29 @@ test("5.10 the time in which etcd is full is a stall", async (t) => {
   assertOneGap(t, await history(masters), faultAt, 19_000, 1_100);
 });
 
+test("5.10 the time in which calls wait behind other transactions is one stall, although each of those is quick", async (t) => {
+  await using masters = await idle(["m1"]);
+  const { store, master } = masters.leader();
+  const originals = { commit: store.commit.bind(store), barrier: store.barrier.bind(store) };
+  for (const [name, original] of Object.entries(originals)) {
+    store[name] = (...args) => new Promise((resolve) => masters.clock.after(400, resolve)).then(() => original(...args));
+  }
+  const call = () => master.operators.call({ allowStale: false, call: { $case: "getStatus", value: {} } }, { principal: "" });
+  const faultAt = masters.clock.wall();
+  const calls = [call()];
+  await masters.run(100);
+  // Each call just misses a transaction, and so takes about 700 ms.
+  for (let round = 0; round < 10; round += 1) {
+    calls.push(call());
+    await masters.run(400);
+  }
+  Object.assign(store, originals);
+  const gaps = (await history(masters)).flatMap(gapsOf);
+  await Promise.all(calls);
+  t.is(gaps.length, 1);
+  t.true(gaps[0].beganAtMs <= faultAt + 100 && gaps[0].durationMs >= 4_000, JSON.stringify(gaps));
+});
+
 test("5.10 a row lists the longest stalls, and counts the others", async (t) => {
   await using masters = await idle(["m1"]);
   for (let round = 0; round < LISTED_STALLS + 3; round += 1) {

@@ -6,12 +6,16 @@
  *      | uncertain |                         |
  *      |<------------- the stall ----------->|
  *
- *   the leader                                a stall begins            and ends
- *   waits too long for a transaction          at the previous answer    at its answer
- *   is refused a write for lack of space      at the previous answer    at the next commit
- *   does not run for too long                 when it last ran          when it runs again
+ *   the leader                                a stall begins             and ends
+ *   waits too long for a transaction          at the previous answer     at its answer
+ *   lets all calls of a transaction wait      when the last one arrived  at its answer
+ *   is refused a write for lack of space      at the previous answer     at the next commit
+ *   does not run for too long                 when it last ran           when it runs again
  *
- * Stalls with no quick answer between them are one. Until a gap is stored, `state` includes it, so that a successor can record it instead.
+ * A starved leader has quick transactions, but its calls wait for their step and for the transaction before theirs. So an answer is quick
+ * only if it is quick for a caller. Stalls with no quick answer between them are one.
+ *
+ * Until a gap is stored, `state` includes it, so that a successor can record it instead.
  */
 import type { ServingState } from "../../wire/gen/mesarch/v1/peers.ts";
 import type { UnstoredGap } from "../../wire/gen/mesarch/v1/registry.ts";
@@ -42,8 +46,10 @@ export class StallTracker {
   readonly #options: StallTrackerOptions;
   #ranMs = 0;
   #servedMs = 0;
-  /** When the transaction in flight was sent. In a full store, when the first refused one was. */
+  /** When the last call of the transaction in flight arrived, or else when it was sent. In a full store, that of the first refused one. */
   #waitingSinceMs: number | undefined;
+  /** When the last call for the next transaction arrived. */
+  #lastCallMs: number | undefined;
   #isStoreFull = false;
   #isStopped = false;
   /** The latest stall, until a quick answer follows it. */
@@ -75,9 +81,15 @@ export class StallTracker {
     if (pause !== undefined && !this.#isStopped) this.#add({ ...pause, toMs: ledMs });
   }
 
+  /** A call that arrived at that time now waits for the next transaction. Pass calls in the order of their arrival. */
+  queued(arrivedAt: number): void {
+    this.#lastCallMs = this.ledMs(arrivedAt);
+  }
+
   sent(now: number): void {
     this.tick(now);
-    this.#waitingSinceMs ??= this.ledMs(now);
+    this.#waitingSinceMs ??= this.#lastCallMs ?? this.ledMs(now);
+    this.#lastCallMs = undefined;
   }
 
   answered(result: "committed" | "passed" | "noSpace", now: number): void {
@@ -131,7 +143,10 @@ export class StallTracker {
   }
 
   #wait(): UnstoredGap | undefined {
-    return this.#waitingSinceMs === undefined ? undefined : { fromMs: this.#servedMs, uncertainMs: this.#waitingSinceMs - this.#servedMs };
+    if (this.#waitingSinceMs === undefined) return undefined;
+    // A call can have arrived before the previous answer, and even during the previous stall.
+    const fromMs = Math.max(this.#passedUntilMs, Math.min(this.#servedMs, this.#waitingSinceMs));
+    return { fromMs, uncertainMs: Math.max(0, this.#waitingSinceMs - fromMs) };
   }
 
   #longWait(ledMs: number): UnstoredGap | undefined {

@@ -94,6 +94,7 @@ interface Waiting extends turns.Waiting {
   /** Set for the continuation of an operator's query. */
   readonly isQuery?: boolean;
   readonly isHandshake?: boolean;
+  readonly arrivedAt?: number | undefined;
 }
 
 export interface InboxOptions extends MailboxOptions {
@@ -103,6 +104,7 @@ export interface InboxOptions extends MailboxOptions {
   readonly mayBegin: () => boolean;
   /** Whether calls would be refused: they may be taken in any case then. To be woken likewise. */
   readonly mayRefuse: () => boolean;
+  readonly now: () => number;
 }
 
 export class Inbox {
@@ -112,6 +114,7 @@ export class Inbox {
   /** Calls of each framework that wait, also those that go first. */
   readonly #calls = new Map<SubscriptionId, number>();
   readonly #queries: Shares;
+  readonly #now: () => number;
   /** Taken last. */
   #last: Waiting | undefined;
   #excessHandshakes = 0;
@@ -124,6 +127,7 @@ export class Inbox {
     this.#turns = new turns.Turns(options.mayBegin, options.mayRefuse);
     this.#mailbox = new Mailbox({ ...options, capacity: Infinity }, this.#turns);
     this.#queries = new Shares(options.capacity);
+    this.#now = options.now;
     this.#loads = { calls: new Load(options), words: new Load(options) };
   }
 
@@ -139,6 +143,14 @@ export class Inbox {
     return Math.max(0, this.#excessHandshakes);
   }
 
+  /**
+   * When the input that was taken last arrived, if its wait is that of any new caller (5.10). Undefined for the leader's own inputs, and
+   * for those in a lane, which wait behind their sender's earlier calls.
+   */
+  get lastArrivedAt(): number | undefined {
+    return this.#last?.arrivedAt;
+  }
+
   /** `bytes`: what it took on the wire. False, and nothing happens, when too many queries of its caller wait, or all is over. */
   push(input: Input, bytes: number): boolean {
     const consumer = shares[input.kind] === "questions" && "caller" in input ? consumerOf(input.caller) : undefined;
@@ -152,7 +164,8 @@ export class Inbox {
     const lane = this.#laneOf(input);
     const party = lane !== undefined && "caller" in input ? consumerOf(input.caller).key : undefined;
     const isHandshake = this.#noteHandshake(input);
-    const waiting = { input, bytes, load, consumer, lane, party, isHandshake, weight: input.kind === "agentReport" ? REPORT_WEIGHT : 1 };
+    const arrivedAt = share !== undefined && lane === undefined ? this.#now() : undefined;
+    const waiting = { input, bytes, load, consumer, lane, party, isHandshake, arrivedAt, weight: input.kind === "agentReport" ? REPORT_WEIGHT : 1 };
     if (this.#closed) return false;
     this.#mailbox.deliver(waiting);
     this.#count(waiting, 1);

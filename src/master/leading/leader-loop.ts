@@ -66,6 +66,7 @@ export class LeaderLoop {
       maxBytes: limits.mailboxBytes,
       mayBegin: () => this.#uncommitted.hasRoom,
       mayRefuse: () => this.#stalls.isStalled,
+      now: () => options.clock.now(),
       schedule: (wake) => options.clock.after(0, wake),
     });
     const { generation, revision } = options.machine.leadership;
@@ -211,8 +212,11 @@ export class LeaderLoop {
       const input = this.#inbox.take();
       if (input === undefined) break;
       if (input.kind === "deadline" || this.#isDrained) continue;
+      const { depth } = this.#uncommitted;
       this.#step(input, clock.now());
       if (this.#isEnded) return;
+      const { lastArrivedAt } = this.#inbox;
+      if (lastArrivedAt !== undefined && this.#uncommitted.depth > depth) this.#options.stalls?.queued(lastArrivedAt);
     }
     if (this.#isDrained) return;
     // Deadlines have their own time slice, so that they and the inputs cannot starve each other.

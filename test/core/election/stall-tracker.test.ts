@@ -35,6 +35,34 @@ test("5.10 slow transactions in a row are one stall, which is not written after 
   ]);
 });
 
+test("5.10 quick transactions are one stall while all their calls have waited long", (t) => {
+  const { tracker, calls, commit } = tracking();
+  commit(0, 300);
+  for (let at = 300; at < 3_000; at += 300) {
+    tracker.queued(at - 250);
+    commit(at, at + 300);
+  }
+  tracker.queued(2_100);
+  tracker.queued(2_900);
+  commit(3_000, 3_300);
+  t.deepEqual(calls, [
+    [50, 600],
+    [50, 3_000],
+  ]);
+});
+
+test("5.10 a stall does not overlap the previous one", (t) => {
+  const { tracker, calls, commit } = tracking();
+  commit(0, 1_000);
+  commit(1_000, 1_100);
+  tracker.queued(700);
+  commit(1_100, 1_400);
+  t.deepEqual(calls, [
+    [0, 1_000],
+    [1_000, 1_400],
+  ]);
+});
+
 test("5.6 a handover counts from when the leader admits no more calls", (t) => {
   const { tracker, calls, commit } = tracking();
   tracker.stop(100, false);

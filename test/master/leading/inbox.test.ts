@@ -9,7 +9,7 @@ const update = (session: number): Input => ({ kind: "agentPong", session, sequen
 
 function inbox({ capacity = 4, maxBytes = 1_000 } = {}) {
   const work = { mayBegin: true, mayRefuse: false };
-  const box = new Inbox({ capacity, maxBytes, mayBegin: () => work.mayBegin, mayRefuse: () => work.mayRefuse, schedule: (wake) => wake() });
+  const box = new Inbox({ capacity, maxBytes, mayBegin: () => work.mayBegin, mayRefuse: () => work.mayRefuse, now: () => 0, schedule: (wake) => wake() });
   /** Calls by their tokens, and what agents said by its session. */
   const takeAll = (): string[] => {
     const taken: string[] = [];
