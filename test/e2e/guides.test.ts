@@ -253,11 +253,43 @@ guide("cluster/maintenance.md", async (page) => {
   return ["mesarch agent drain host8 --safe"];
 });
 
-guide("cluster/drills.md", async (page) => {
+guide("cluster/drills.md", async (page, t) => {
   // The objectives are so long that the verdicts do not depend on this machine's speed.
   await page.run("mesarch drill run --kind handover", /Verdict +held/, { values: { handover: "handover --objective 60000" } });
   await page.run("mesarch drill run --kind crash --rounds 5 --objective 500", /Verdict +held/, { values: { "rounds 5": "rounds 1", 500: "60000" } });
   await page.run("mesarch drill report", /crash/);
+
+  saveService(
+    `{ id: web, cmd: '${SERVER}', cpus: 0.1, healthChecks: [{ path: /, intervalSeconds: 2, timeoutSeconds: 60 }], routes: [{ host: web.localhost }] }`,
+  );
+  await sh("mesarch service apply web.yaml");
+  const [{ url }] = (await json("route list")).items;
+  const patient = { crash: "crash --canaries 2 --objective 1min --request-timeout 10s" };
+  const served = /^Services +none lost[^]*^URL +http:..web.localhost\S+ at \S+ 0 of \d+ requests failed/m;
+  await page.run("mesarch drill run --kind crash --routes-of web --max-outage 1s", served, { values: { ...patient, " 1s": " 1min" } });
+  const values = {
+    ...patient,
+    "https://shop.example/cart": url.replace("web.localhost", "localhost"),
+    "./check-orders": "'mesarch task list; exit 3'",
+  };
+  const checked = /web[^]*^Finding +round 1: the --check command exited with code 3\nVerdict +failed/m;
+  await page.run("mesarch drill run --kind crash --url https://shop.example/cart --check ./check-orders", checked, { values, code: 1 });
+
+  const drill = (flags) => host.run(`. ./exports; mesarch drill run --canaries 2 --hold 0 --objective 1min ${flags}`);
+  const [{ id: agent }] = (await json("agent list")).items;
+  const missed = await drill(`--fault true --hosts ${agent}`);
+  t.is(missed.code, 7, missed.err);
+  t.regex(missed.err, /nothing was tested/);
+  t.regex((await drill("--fault true")).out, /^Verdict +held \(no effect seen\)$/m);
+  saveService("{ id: db, cmd: 'test -e /root/mounted || exit 1; while test -e /root/mounted; do sleep 0.2; done; exit 1', cpus: 0.1 }");
+  await sh("touch mounted; mesarch service apply web.yaml");
+  const fault = `rm mounted; until mesarch service events db | grep -q 'status 1'; do sleep 0.2; done`;
+  const broken = await drill(`--fault "${fault}" --recovery-timeout 20s --rounds 2 -o json`);
+  t.like(JSON.parse(broken.out), {
+    verdict: "failed",
+    services: [{ id: "/db", outcome: "degraded" }],
+    timeline: { faults: [{ round: 1 }, undefined] },
+  });
   // hosts/drills.test.ts cuts a host's power.
   return ["mesarch drill run --name 'power of h2' --fault './power h2 off' --repair './power h2 on'"];
 });

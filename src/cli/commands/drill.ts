@@ -10,6 +10,8 @@ import { UsageError } from "../config/usage-error.ts";
 import { OperatorClient } from "../../sdk/operator/operator.ts";
 import { traceOfEnvironment } from "../../sdk/tracing.ts";
 import type { Define } from "../commands.ts";
+import { ApiClient } from "../../sdk/delegation/api-client.ts";
+import { addApplicationFlags, applicationOf, applicationOptions } from "../drill/application-options.ts";
 import { runDrill } from "../drill/drill.ts";
 import { drillKinds, objectives, type DrillReport } from "../../core/model/drill-report.ts";
 import { defaultDirectory, newId, Reports } from "../drill/reports.ts";
@@ -45,6 +47,7 @@ const runOptions = {
     group,
   }),
   reports: path({ doc: "Directory of the latest 200 reports; default: mesarch/drills in $XDG_STATE_HOME or ~/.local/state", placeholder: "dir", group }),
+  ...applicationOptions,
   ...customOptions,
 };
 
@@ -52,8 +55,8 @@ const runOptions = {
 const runSources = { env: Object.keys(answerOptions) };
 
 export const define: Define = (command, io) => {
-  const run = command.command("run").description("inject a fault, measure the recovery, check every task, and save a report");
-  addCommandFlags(addOptions(run, runOptions, runSources))
+  const run = command.command("run").description("inject a fault, measure the recovery, check every task and service, and save a report");
+  addCommandFlags(addApplicationFlags(addOptions(run, runOptions, runSources)))
     .option("-y, --yes", "has no effect: this command asks no question")
     .addHelpText("after", RUN_HELP)
     .action(() => runOnce(run, io));
@@ -78,9 +81,13 @@ After each round, every task that was running before is checked. Tasks that ende
 framework or an operator, are not counted as harmed. Canaries are also checked by their own output. Ctrl-C kills them; if
 the drill itself is killed, the cluster kills them a minute later.
 
-The exit code is 0 when every round met its objective and no task was harmed, 6 when a round missed the objective, 1 when
-a task was harmed, a framework did not come back or the cluster did not recover, and 7 when nothing could be measured, for
-example without agents. It stays the same when the report cannot be saved.`;
+Every service that was steadily ready before must get its instances back, and every URL must work again. By default they
+have a minute for that, and so has the cluster. After a custom fault, the cluster and a service that is still starting
+have 10 minutes. A request fails without a response in time, or with another class of status than before the fault.
+
+The exit code is 0 when everything works again and met its objective, and 6 when a round or an outage took longer. It is 1
+when a task was harmed, --check failed, or the cluster, a framework, a service or a URL did not recover. It is 7 when nothing
+was tested, for example if the fault reached none of --hosts. It stays the same when the report cannot be saved.`;
 
 async function runOnce(command: Command, io: Io): Promise<void> {
   const { values: config } = await compileOptions(command, runOptions, io, checkClient, runSources);
@@ -88,6 +95,7 @@ async function runOnce(command: Command, io: Io): Promise<void> {
   if (kind === undefined) throw new UsageError(`--kind is required: one of ${drillKinds.join(", ")}`);
   if (config.agent !== undefined && kind !== "agent-restart") throw new UsageError("--agent can only be used with --kind agent-restart");
   checkCustomFlags(command, kind);
+  const watched = applicationOf(command, kind, config, io);
   const objectiveMs = config.objective ?? objectives[kind];
   const reports = new Reports(config.reports ?? defaultDirectory(io.env));
   // The default is nobody's wish, and who runs drills by a timer may have no home.
@@ -98,9 +106,10 @@ async function runOnce(command: Command, io: Io): Promise<void> {
   using stop = stopSignal(io);
   const { rounds, canaries, role, agent } = config;
   const credentials = await frameworkCredentials(operator, { ...masters, role });
-  const asked = { ...masters, credentials, kind, rounds, canaries, role, agent, objectiveMs, timeoutMs: config.timeout };
+  const api = new ApiClient({ name: "services", operator, identity: masters.identity, timeoutMs: config.timeout, trace: masters.trace });
+  const asked = { ...masters, application: { ...watched, api }, credentials, kind, rounds, canaries, role, agent, objectiveMs, timeoutMs: config.timeout };
   const prepare = async (): Promise<CustomFault | undefined> => {
-    const custom = kind === "custom" ? await customFaultOf(command, config, operator, io) : undefined;
+    const custom = kind === "custom" ? await customFaultOf(command, config, watched.recovery.longestMs, operator, io) : undefined;
     printWarning(io, await drillWarning(operator, kind, custom?.agentIds ?? []));
     return custom;
   };

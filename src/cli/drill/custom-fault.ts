@@ -18,7 +18,7 @@ export interface FaultCommands {
 
 /** Once the first command has started, the repair runs in every case: a command that fails may have caused a part of the fault. */
 export function faultByCommands({ fault, repair, holdMs, timeoutMs }: FaultCommands, io: Io): CustomFault["causeAndRepair"] {
-  return async (note, signal) => {
+  return async (note, signal, onRepair) => {
     await using output = await openOutputFile();
     const shell = { io, output, timeoutMs };
 
@@ -32,6 +32,7 @@ export function faultByCommands({ fault, repair, holdMs, timeoutMs }: FaultComma
 
     async function undo(): Promise<void> {
       if (repair === undefined) return;
+      onRepair?.();
       note("running the --repair command, which Ctrl-C does not stop");
       const failure = await runShellCommand(repair, shell);
       if (failure === undefined) return;
@@ -46,10 +47,11 @@ export function faultByCommands({ fault, repair, holdMs, timeoutMs }: FaultComma
 }
 
 export function faultByHand(io: Io): CustomFault["causeAndRepair"] {
-  return async (note, signal) => {
+  return async (note, signal, onRepair) => {
     note("measuring. Cause the fault now, and press Enter after you have repaired it");
     try {
       await abortable(untilEnter(io), signal);
+      onRepair?.();
     } catch (error) {
       note("if you have caused the fault, repair it now");
       throw error;

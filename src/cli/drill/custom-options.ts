@@ -14,12 +14,6 @@ const MAX_NAME_LENGTH = 100;
 
 export const customOptions = {
   hold: duration({ doc: "Time between --fault and --repair", default: "30s", group }),
-  recoveryTimeout: duration({
-    doc: "Maximum time for each command, and for the cluster to recover after the repair",
-    default: "10min",
-    min: 1,
-    group,
-  }),
   hosts: list({ doc: "Hosts whose tasks the fault ends, by name or agent id; default: those that reboot", placeholder: "hosts", group }),
   name: text({
     doc: "Name of the fault in the report, which never contains the commands",
@@ -49,14 +43,19 @@ export function checkCustomFlags(command: Command, kind: DrillKind): void {
   }
 }
 
-export async function customFaultOf(command: Command, config: Values<typeof customOptions>, operator: OperatorClient, io: Io): Promise<CustomFault> {
+export async function customFaultOf(
+  command: Command,
+  config: Values<typeof customOptions>,
+  timeoutMs: number,
+  operator: OperatorClient,
+  io: Io,
+): Promise<CustomFault> {
   const { fault, repair } = command.opts<CommandFlags>();
-  const { name, hosts = [], hold: holdMs, recoveryTimeout: timeoutMs } = config;
+  const { name, hosts = [], hold: holdMs } = config;
   const agents = hosts.length === 0 ? [] : await operator.agents();
   return {
     name,
     agentIds: hosts.map((host) => findAgent(agents, host).id),
-    recoveryMs: timeoutMs,
     causeAndRepair: fault === undefined ? faultByHand(io) : faultByCommands({ fault, repair, holdMs, timeoutMs }, io),
   };
 }

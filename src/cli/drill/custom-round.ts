@@ -6,6 +6,7 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { formatDuration } from "../../util/base/units.ts";
 import type { AgentView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { leadershipsAfter } from "./failovers.ts";
+import { HostEffects, readClusterState } from "./host-effects.ts";
 import { longestWait } from "./probes.ts";
 import { lacking, type Strength, whenWhole } from "./strength.ts";
 import type { Stage, Struck } from "./strike.ts";
@@ -15,9 +16,13 @@ export interface CustomFault {
   readonly name: string | undefined;
   /** The agents whose hosts the fault takes down, if the operator has named them. */
   readonly agentIds: readonly string[];
+  readonly causeAndRepair: (note: (line: string) => void, signal: AbortSignal, onRepair?: () => void) => Promise<void>;
+}
+
+export interface CustomStage extends Stage {
   /** How long the cluster may take to recover after the repair. */
   readonly recoveryMs: number;
-  readonly causeAndRepair: (note: (line: string) => void, signal: AbortSignal) => Promise<void>;
+  readonly note: (line: string) => void;
 }
 
 /** The round has measured nothing, through no fault of the cluster. */
@@ -30,10 +35,9 @@ export class FaultNotCaused extends MesarchError {
 const POLL_MS = 500;
 /** The longest wait for a probe while the cluster is complete. */
 const PROBE_MS = 30_000;
-const NO_EFFECT = "the drill noticed no effect of the fault on masters, agents or etcd";
 
-export async function measureCustomFault(fault: CustomFault, stage: Stage, strength: Strength, note: (line: string) => void): Promise<Struck> {
-  const { operator, canaries } = stage;
+export async function measureCustomFault(fault: CustomFault, stage: CustomStage, strength: Strength): Promise<Struck> {
+  const { operator, canaries, recoveryMs, note, mark } = stage;
   await using scope = new Scope("custom fault");
   const signal = AbortSignal.any([stage.signal, scope.signal]);
   await withinProbeTime(
@@ -42,6 +46,7 @@ export async function measureCustomFault(fault: CustomFault, stage: Stage, stren
   );
   const { leader, epoch = NO_EPOCH } = await operator.status({ signal });
   const agentsBefore = await operator.agents({ signal });
+  const hosts = fault.agentIds.length === 0 ? undefined : new HostEffects(fault.agentIds, await readClusterState(operator, signal));
 
   let [isOver, wasNoticed] = [false, false];
   const waiting = longestWait(
@@ -55,9 +60,12 @@ export async function measureCustomFault(fault: CustomFault, stage: Stage, stren
     note(`the fault has taken effect: ${await firstEffect({ ...stage, signal }, strength)}`);
     wasNoticed = true;
   });
-  await fault.causeAndRepair(note, stage.signal);
-  note(`waiting up to ${formatDuration(fault.recoveryMs)} for the cluster to recover`);
-  await whenWhole(operator, strength, signal, fault.recoveryMs);
+  scope.run(async () => hosts?.follow(operator, signal));
+  mark("fault_ms");
+  await fault.causeAndRepair(note, stage.signal, () => mark("repair_ms"));
+  note(`waiting up to ${formatDuration(recoveryMs)} for the cluster to recover`);
+  await whenWhole(operator, strength, signal, recoveryMs);
+  mark("recovered_ms");
   isOver = true;
   const waitedMs = await withinProbeTime(
     waiting,
@@ -66,11 +74,13 @@ export async function measureCustomFault(fault: CustomFault, stage: Stage, stren
 
   const [successor] = await leadershipsAfter(operator, epoch, signal);
   const agents = restartedAgents(agentsBefore, await operator.agents({ signal }), fault.agentIds);
+  hosts?.observe(await readClusterState(operator, signal));
   return {
     times: { failover_ms: waitedMs, from: leader, to: successor?.master ?? leader, cause: successor?.cause ?? "", phases_ms: {} },
     endedEpoch: successor && epoch,
     downAgents: new Set(agents.filter(({ wasDown }) => wasDown).map(({ id }) => id)),
-    findings: wasNoticed || successor !== undefined || agents.length > 0 ? [] : [NO_EFFECT],
+    wasNoticed: wasNoticed || successor !== undefined || agents.length > 0 || hosts?.wasAffected === true,
+    missedHosts: hosts?.wasAffected === false,
   };
 }
 

@@ -7,21 +7,24 @@ import type { SchedulerOptions } from "../../sdk/scheduler/scheduler.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { counted, measured } from "../output/render.ts";
 import { version } from "../version.ts";
+import { Application, type ApplicationOptions } from "./application.ts";
 import { Canaries, type Placed } from "./canaries.ts";
 import { Census } from "./census.ts";
 import { drillReport, type DrillFacts, type DrillKind, type DrillReport, type RoundReport } from "../../core/model/drill-report.ts";
 import { type CustomFault, FaultNotCaused, measureCustomFault } from "./custom-round.ts";
-import { leadershipsAfter, unplannedFailovers } from "./failovers.ts";
+import { leadershipsAfter, MAX_LEADERSHIPS, unplannedFailovers } from "./failovers.ts";
 import { Resubscriptions } from "./resubscriptions.ts";
 import { describeFramework } from "./show.ts";
 import { whenWhole, strengthOf, type Strength } from "./strength.ts";
-import { chooseAgent, restartAgent, strikeLeader, type Struck } from "./strike.ts";
+import { chooseAgent, restartAgent, strikeLeader, type Stage, type Struck } from "./strike.ts";
+import { TimelineRecorder } from "./timeline.ts";
 import type { TraceHeaders } from "../../sdk/tracing.ts";
 
 export interface DrillOptions {
   readonly kind: DrillKind;
   /** Required for the kind `custom`. */
   readonly custom?: CustomFault | undefined;
+  readonly application: ApplicationOptions;
   readonly rounds: number;
   readonly canaries: number;
   readonly objectiveMs: number;
@@ -46,18 +49,38 @@ export interface DrillOptions {
   readonly signal: AbortSignal;
 }
 
+/** All rounds of a drill share these. */
+interface Setting {
+  readonly canaries: Canaries;
+  readonly placed: readonly Placed[];
+  readonly strength: Strength;
+  readonly application: Application;
+  readonly recorder: TimelineRecorder;
+}
+
+interface Round {
+  readonly report: RoundReport;
+  readonly missedHosts: boolean;
+}
+
+type RoundOptions = DrillOptions & Pick<Stage, "mark">;
+
+const NO_EFFECT = "the drill noticed no effect of the fault on masters, agents, etcd or the application";
+const MISSED_HOSTS = "none of the hosts that --hosts names restarted, fell silent or lost a connection";
+
 /** A round is given up when it takes so much longer than its objective. */
 const ROUND_MARGIN_MS = 30_000;
 
-/** Rejects when nothing was struck: refused, no room for canaries, given up. What fails later is a report of that. */
+/** Rejects when nothing was struck: refused, no room for canaries, given up, or the named hosts were not reached. What fails later is a report of that. */
 export async function runDrill(options: DrillOptions): Promise<DrillReport> {
   const { kind, operator, note, signal } = options;
   const strength = await readiness(options);
+  const recorder = new TimelineRecorder();
   const facts: DrillFacts = {
     kind,
     id: options.id,
     ...(options.custom?.name !== undefined && { name: options.custom.name }),
-    started_at: new Date().toISOString(),
+    started_at: recorder.startedAt.toISOString(),
     cluster: (await operator.status({ signal })).clusterId,
     version: version(),
     canaries: options.canaries,
@@ -69,15 +92,37 @@ export async function runDrill(options: DrillOptions): Promise<DrillReport> {
   const placed = await canaries.launch(options.canaries, strength.agents, signal);
   // Also when a drill before this one, or an upgrade, has just ended.
   await whenWhole(operator, strength, signal);
-  const results: RoundReport[] = [];
+  await using application = await Application.watch(options.application, { operator, note, signal, now: recorder.now });
+  const { rounds, failure } = await runRounds(options, { canaries, placed, strength, application, recorder });
+  const results = rounds.map(({ report }) => report);
+  const report = drillReport({ ...facts, ...application.facts, timeline: recorder.timeline }, results, failure);
+  if (report.verdict !== "held" || !rounds.every(({ missedHosts }) => missedHosts)) return report;
+  throw new FaultNotCaused(`nothing was tested: ${MISSED_HOSTS}. Check the fault and the names, or leave out --hosts if the fault spares the hosts`);
+}
+
+/** A round begins only if everything has recovered from the previous one. */
+async function runRounds(options: DrillOptions, setting: Setting): Promise<{ rounds: Round[]; failure: string | undefined }> {
+  const { kind, operator, signal } = options;
+  const { application, recorder } = setting;
+  const recordLeaders = (): Promise<void> =>
+    operator.leaderHistory({ limit: MAX_LEADERSHIPS, signal }).then(
+      (history) => recorder.addLeaderships(history),
+      () => signal.throwIfAborted(),
+    );
+  const rounds: Round[] = [];
   try {
-    while (results.length < options.rounds) results.push(await oneRound(options, canaries, placed, strength, results.length + 1));
-    return drillReport(facts, results);
+    while (rounds.length < options.rounds && !application.isBroken) {
+      rounds.push(await oneRound(options, setting, rounds.length + 1));
+      await recordLeaders();
+    }
+    return { rounds, failure: application.failure };
   } catch (error) {
     signal.throwIfAborted();
     const wasRefused = kind !== "custom" && error instanceof MesarchError && (error.code === "refused" || error.code === "not_found");
-    if (results.length === 0 && (wasRefused || error instanceof FaultNotCaused)) throw error;
-    return drillReport(facts, results, `round ${results.length + 1}: ${errorChain(error).join(": ")}`);
+    if (rounds.length === 0 && (wasRefused || error instanceof FaultNotCaused)) throw error;
+    await recordLeaders();
+    application.abandonRound();
+    return { rounds, failure: `round ${rounds.length + 1}: ${errorChain(error).join(": ")}` };
   }
 }
 
@@ -91,41 +136,53 @@ async function readiness({ kind, operator, signal }: DrillOptions): Promise<Stre
   return strength;
 }
 
-async function oneRound(options: DrillOptions, canaries: Canaries, placed: readonly Placed[], strength: Strength, round: number): Promise<RoundReport> {
+async function oneRound(options: DrillOptions, setting: Setting, round: number): Promise<Round> {
   const { operator, signal } = options;
+  const { canaries, strength, application, recorder } = setting;
+  const mark: Stage["mark"] = (moment) => recorder.mark(round, moment);
   const note = (line: string): void => options.note(`round ${round}: ${line}`);
   const { epoch = NO_EPOCH } = await operator.status({ signal });
   // The previous round may have taken some canaries down with their host.
   if (options.kind === "custom") await canaries.launch(options.canaries, strength.agents, signal);
   await using census = await Census.begin({ operator, frameworkId: canaries.frameworkId, signal });
+  await application.beginRound();
   const resubscriptions = new Resubscriptions(operator, (await operator.frameworks({ signal })).filter(({ id }) => id !== canaries.frameworkId));
   const following = new Scope("frameworks");
   following.run((stopped) => resubscriptions.follow(stopped));
-  const struck = await faultAndRecovery({ ...options, note }, canaries, placed, strength).finally(() => following.stop());
+  const struck = await faultAndRecovery({ ...options, note, mark }, setting).finally(() => following.stop());
 
   const onWait = (count: number): void => note(`waiting up to a minute for ${counted(count, "framework")} to subscribe again`);
   // A returning framework may harm tasks or crash, so the frameworks are checked both before and after the tasks.
   await resubscriptions.outcomes(signal, onWait);
   const tasks = await census.outcome(struck.downAgents);
   if (struck.canary !== undefined) await canaries.retire(struck.canary, signal);
+  const { wasAffected, findings: ofApplication, ...judged } = await application.endRound(note);
   const frameworks = await resubscriptions.outcomes(signal, onWait);
   const unplanned = unplannedFailovers(await leadershipsAfter(operator, epoch, signal), struck.endedEpoch);
+  const absent = frameworks.filter(({ outcome }) => outcome === "absent");
+  const hasResubscribed = frameworks.some(({ after_ms }) => after_ms !== null);
+  const wasNoticed = struck.wasNoticed !== false || wasAffected || hasResubscribed || tasks.findings.length + absent.length > 0;
+  const missedHosts = struck.missedHosts === true;
   const findings = [
-    ...(struck.findings ?? []),
+    ...(missedHosts ? [MISSED_HOSTS] : wasNoticed ? [] : [NO_EFFECT]),
     ...tasks.findings,
-    ...frameworks.filter(({ outcome }) => outcome === "absent").map((framework) => `the framework ${describeFramework(framework)}`),
+    ...absent.map((framework) => `the framework ${describeFramework(framework)}`),
+    ...ofApplication,
     ...unplanned.map(({ from, to, cause }) => `an unplanned failover from ${from} to ${to} (${cause}); see mesarch leader history`),
   ];
   for (const finding of findings) note(finding);
-  return { round, ...struck.times, tasks: tasks.counts, frameworks, unplanned_failovers: unplanned, findings };
+  const seen = { unplanned_failovers: unplanned, effect_seen: wasNoticed };
+  return { report: { round, ...struck.times, tasks: tasks.counts, frameworks, ...seen, ...judged, findings }, missedHosts };
 }
 
-async function faultAndRecovery(options: DrillOptions, canaries: Canaries, placed: readonly Placed[], strength: Strength): Promise<Struck> {
-  const { kind, operator, note, signal } = options;
-  if (kind === "custom") return measureCustomFault(options.custom!, { operator, canaries, signal }, strength, note);
+async function faultAndRecovery(options: RoundOptions, { canaries, placed, strength }: Setting): Promise<Struck> {
+  const { kind, operator, note, signal, mark } = options;
+  const recoveryMs = options.application.recovery.longestMs;
+  if (kind === "custom") return measureCustomFault(options.custom!, { operator, canaries, signal, recoveryMs, note, mark }, strength);
   const struck = await strike(kind, options, canaries, placed);
   note(`${struck.times.from} ${deed[kind]}; a new task was running after ${measured(struck.times.failover_ms)}; waiting for the cluster to recover`);
-  await whenWhole(operator, strength, signal);
+  await whenWhole(operator, strength, signal, recoveryMs);
+  mark("recovered_ms");
   return struck;
 }
 
@@ -133,11 +190,11 @@ type BuiltInKind = Exclude<DrillKind, "custom">;
 
 const deed: { readonly [K in BuiltInKind]: string } = { handover: "handed over", crash: "crashed", hang: "hung", "agent-restart": "died" };
 
-async function strike(kind: BuiltInKind, { operator, agent, objectiveMs, signal }: DrillOptions, canaries: Canaries, placed: readonly Placed[]): Promise<Struck> {
+async function strike(kind: BuiltInKind, { operator, agent, objectiveMs, signal, mark }: RoundOptions, canaries: Canaries, placed: readonly Placed[]): Promise<Struck> {
   const limitMs = objectiveMs + ROUND_MARGIN_MS;
   using deadline = withDeadline(signal, limitMs);
   try {
-    const stage = { operator, canaries, signal: deadline.signal };
+    const stage = { operator, canaries, signal: deadline.signal, mark };
     if (kind !== "agent-restart") return await strikeLeader(kind, stage);
     return await restartAgent(await chooseAgent(operator, placed, agent, deadline.signal), stage);
   } catch (error) {

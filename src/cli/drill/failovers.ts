@@ -4,7 +4,7 @@ import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { compareEpochs, type Epoch, NO_EPOCH } from "../../util/base/epoch.ts";
 import type { LeadershipDetails } from "../../wire/gen/mesarch/v1/operator.ts";
 
-const MAX_LEADERSHIPS = 100;
+export const MAX_LEADERSHIPS = 100;
 
 /** Returns the oldest first. */
 export async function leadershipsAfter(operator: OperatorClient, epoch: Epoch, signal: AbortSignal): Promise<LeadershipDetails[]> {

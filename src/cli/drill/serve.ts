@@ -2,12 +2,14 @@
 import { objectives, type DrillReport } from "../../core/model/drill-report.ts";
 import type { DrillLine, DrillOrder } from "../../core/model/browser/drill-stream.ts";
 import type { TlsMaterial } from "../../core/interfaces/server-security.ts";
+import { ApiClient } from "../../sdk/delegation/api-client.ts";
 import { OperatorClient } from "../../sdk/operator/operator.ts";
 import { identityCredentials, tokenCredentials } from "../../security/channel-credentials.ts";
 import { errorChain, MesarchError } from "../../util/base/errors.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { type Io, stopSignal } from "../io.ts";
 import { enrollFramework } from "../security/framework-identity.ts";
+import { RECOVERY_MS } from "./application.ts";
 import { storeInCluster } from "./cluster-reports.ts";
 import { runDrill } from "./drill.ts";
 import { newId } from "./reports.ts";
@@ -58,7 +60,10 @@ async function run(
   if (caller !== undefined) framework = await enrollFramework(operator, caller.principal, { masters, role: ROLE }, frameworkToken);
   const credentials = caller && identityCredentials({ material, server: "master" });
   const settings = { rounds: 1, canaries: CANARIES, role: ROLE, agent: undefined, objectiveMs: objectives[kind], timeoutMs: TIMEOUT_MS };
-  const report = await runDrill({ ...settings, kind, id: newId(kind, new Date()), masters, credentials, operator, note, signal });
+  const bearer = caller && { token: caller.authorization.replace(/^Bearer +/i, ""), ca: ca ?? "" };
+  const api = new ApiClient({ name: "services", operator, bearer, timeoutMs: TIMEOUT_MS });
+  const application = { api, recovery: { ms: RECOVERY_MS, longestMs: RECOVERY_MS } };
+  const report = await runDrill({ ...settings, application, kind, id: newId(kind, new Date()), masters, credentials, operator, note, signal });
   note(await storeInCluster(operator, report, signal));
   return report;
 }

@@ -1,9 +1,11 @@
 /** Drills for people. */
 import { measured, table, type Column, type Kind } from "../output/render.ts";
 import { printable } from "../../util/base/printable.ts";
+import type { ServiceReport, UrlReport } from "../../core/model/drill-application.ts";
 import type { DrillReport, FrameworkReport, RoundReport, TaskCounts } from "../../core/model/drill-report.ts";
 
 const SHOWN_FRAMEWORKS = 20;
+const SHOWN_SERVICES = 10;
 
 export const drills: Kind<DrillReport> = {
   name: "Drill",
@@ -16,7 +18,7 @@ export const drills: Kind<DrillReport> = {
     { header: "OBJECTIVE", value: (row) => time(row.objective_ms), align: "right" },
     { header: "TASKS", value: (row) => row.tasks.running_before, align: "right" },
     { header: "HARMED", value: (row) => harmed(row.tasks), align: "right" },
-    { header: "VERDICT", value: (row) => row.verdict },
+    { header: "VERDICT", value: verdictOf },
     { header: "CLUSTER", value: (row) => row.cluster, wide: true },
   ],
 };
@@ -31,9 +33,12 @@ export function drillScreen(report: DrillReport): string {
     [isCustom ? "Wait" : "Failover", `p50 ${time(failover_ms.p50) ?? "-"}, p99 ${time(failover_ms.p99) ?? "-"}, max ${time(failover_ms.max) ?? "-"}; objective ${time(report.objective_ms)}`],
     ["Tasks", `${tasks.running_before} were running; ${tasks.lost} lost, ${tasks.killed} killed, ${tasks.restarted} restarted, ${tasks.duplicated} duplicated${withHost}`],
     ...frameworkLines(report.frameworks ?? []),
-    ...report.findings.map((finding): [string, string] => ["Finding", finding]),
+    ...serviceLines(report),
+    ...(report.urls ?? []).map((url): [string, string] => ["URL", describeUrl(url, report.max_outage_ms)]),
+    ...(report.check === undefined ? [] : [["Check", printable(report.check)] as [string, string]]),
+    ...report.findings.map((finding): [string, string] => ["Finding", printable(finding)]),
     ...(report.abridged ? [["Abridged", "the whole report is on the host that ran the drill"] as [string, string]] : []),
-    ["Verdict", report.verdict],
+    ["Verdict", verdictOf(report)],
   ];
   const rounds = results.length === 0 ? "" : `${table(roundColumns(results, isCustom), results)}\n`;
   return `${rounds}${lines.map(([name, value]) => `${name.padEnd(9)} ${value}\n`).join("")}`;
@@ -47,6 +52,36 @@ export function describeFramework({ id, name, outcome, after_ms }: FrameworkRepo
     absent: "did not subscribe again",
   };
   return printable(`${name} ${outcome === "subscribed" ? "" : `(${id}) `}${outcomes[outcome]}`);
+}
+
+function verdictOf({ verdict, effect_seen }: DrillReport): string {
+  return effect_seen === false ? `${verdict} (no effect seen)` : verdict;
+}
+
+function serviceLines({ services, services_skipped }: DrillReport): [string, string][] {
+  if (services_skipped !== undefined) return [["Services", printable(`not compared: ${services_skipped}`)]];
+  if (services === undefined) return [];
+  if (services.length === 0) return [["Services", "none lost a ready instance"]];
+  const lines = services.slice(0, SHOWN_SERVICES).map((each): [string, string] => ["Service", describeService(each)]);
+  return services.length > lines.length ? [...lines, ["", `and ${services.length - lines.length} more; -o json lists all`]] : lines;
+}
+
+function describeService({ id, outcome, ready_before, ready_after, down_ms }: ServiceReport): string {
+  const outcomes = { recovered: "recovered", degraded: "did not recover", changed: "was changed meanwhile" };
+  const down = down_ms === 0 ? "never without a ready instance" : `${time(down_ms)} without a ready instance`;
+  return printable(`${id} ${outcomes[outcome] ?? outcome}: ${ready_after} of ${ready_before} ready; ${down}`);
+}
+
+function describeUrl({ url, address, sent, failed, longest_outage_ms, recovered, unmeasured_ms }: UrlReport, maxOutageMs: number | undefined): string {
+  const facts = [
+    `${failed} of ${sent} requests failed`,
+    longest_outage_ms === 0 ? "no outage" : `longest outage ${time(longest_outage_ms)}`,
+    ...(longest_outage_ms > (maxOutageMs ?? Infinity) ? [`objective ${time(maxOutageMs!)}`] : []),
+    ...(recovered ? [] : ["it still fails"]),
+    ...(unmeasured_ms === 0 ? [] : [`${time(unmeasured_ms)} not measured`]),
+  ];
+  const isInUrl = address === undefined || URL.parse(url)?.hostname === address;
+  return printable(`${url}${isInUrl ? "" : ` at ${address}`}: ${facts.join("; ")}`);
 }
 
 function kindOf({ kind, name }: DrillReport): string {

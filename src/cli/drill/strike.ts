@@ -7,6 +7,7 @@ import type { AgentView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { LeadershipDetails, LeadershipPhases } from "../../wire/gen/mesarch/v1/operator.ts";
 import { findAgent } from "../find.ts";
 import type { Canaries, Placed } from "./canaries.ts";
+import type { Moment } from "./timeline.ts";
 import type { Phases, RoundReport } from "../../core/model/drill-report.ts";
 
 export interface Stage {
@@ -14,6 +15,8 @@ export interface Stage {
   readonly canaries: Canaries;
   /** Fires when the drill is given up, or this round takes too long. */
   readonly signal: AbortSignal;
+  /** Records the present time in the timeline. */
+  readonly mark: (moment: Moment) => void;
 }
 
 export interface Struck {
@@ -24,7 +27,10 @@ export interface Struck {
   readonly endedEpoch?: Epoch | undefined;
   /** The agents whose hosts the fault took down, together with their tasks. */
   readonly downAgents?: ReadonlySet<string>;
-  readonly findings?: readonly string[];
+  /** False if a custom fault had no visible effect on masters, agents or etcd. */
+  readonly wasNoticed?: boolean;
+  /** True if it had none on the hosts that the operator has named. */
+  readonly missedHosts?: boolean;
 }
 
 const LOOK_MS = 25;
@@ -33,9 +39,10 @@ const PHASES_MS = 5_000;
 
 const orders = { handover: "stepDown", crash: "crashLeader", hang: "hangLeader" } as const;
 
-export async function strikeLeader(kind: keyof typeof orders, { operator, canaries, signal }: Stage): Promise<Struck> {
+export async function strikeLeader(kind: keyof typeof orders, { operator, canaries, signal, mark }: Stage): Promise<Struck> {
   // Asked before, so that finding the leader and connecting are not measured.
   const { epoch = NO_EPOCH } = await operator.status({ signal });
+  mark("fault_ms");
   const started = performance.now();
   const [canary, { from, to }] = await Promise.all([canaries.next({ after: epoch }, signal), operator[orders[kind]]({ signal })]);
   const record = await explained(operator, canaries.epoch, signal);
@@ -50,8 +57,9 @@ export async function strikeLeader(kind: keyof typeof orders, { operator, canari
   return { times, canary, endedEpoch: from.epoch };
 }
 
-export async function restartAgent(agent: AgentView, { operator, canaries, signal }: Stage): Promise<Struck> {
+export async function restartAgent(agent: AgentView, { operator, canaries, signal, mark }: Stage): Promise<Struck> {
   const { leader } = await operator.status({ signal });
+  mark("fault_ms");
   const started = performance.now();
   const since = (): number => tenths(performance.now() - started);
   await operator.crashAgent(agent.record?.address ?? "", { signal });

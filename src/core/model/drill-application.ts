@@ -30,7 +30,7 @@ export interface FaultTimes {
   readonly recovered_ms?: number;
 }
 
-/** It lasts from the first of consecutive failed requests until the next successful one was sent. */
+/** It lasts from the first failed request until the next successful response. Failures within half a second of each other are joined. */
 export interface Outage extends Interval {
   readonly failed: number;
   /** Why the first request failed, such as "status 503" or "ECONNREFUSED". */

@@ -173,6 +173,8 @@ export interface RouteView {
   readonly problem?: RouteProblem | undefined;
   /** Only on request: the hosts whose ingresses have not confirmed the service's current routes and instances. */
   readonly lateIngresses?: readonly string[];
+  /** Only on request: the ingresses that forward its HTTP requests to the service. Absent in the responses of releases up to 0.7.0. */
+  readonly viaIngresses?: readonly { readonly host: string; readonly url: string }[];
 }
 
 export interface RouteProblem {

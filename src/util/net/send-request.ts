@@ -19,6 +19,8 @@ export interface TlsSettings {
 
 export interface OutgoingRequest {
   readonly url: URL;
+  /** Connects directly to this address or host, in place of the URL's. The certificate must still be valid for the URL. */
+  readonly address?: string | undefined;
   readonly method?: "GET" | "HEAD" | "POST";
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string;
@@ -47,12 +49,13 @@ export class ProxyError extends Error {
  * the signal fires. Rejects with a system error or a `ProxyError`.
  */
 export async function sendRequest(outgoing: OutgoingRequest, signal: AbortSignal): Promise<IncomingResponse> {
-  const { url, method = "GET", body, tls = {} } = outgoing;
-  const proxy = proxyFor(url, process.env);
+  const { url, address, method = "GET", body, tls = {} } = outgoing;
+  const proxy = address === undefined ? proxyFor(url, process.env) : undefined;
   const isForwarded = proxy !== undefined && url.protocol === "http:";
   const context = url.protocol === "https:" ? secureContext(tls) : undefined;
   const tenantSocket = proxy === undefined ? await outgoing.connect?.(hostOf(url.hostname), portOf(url), signal) : undefined;
-  const transport = proxy === undefined ? (tenantSocket ?? dial(url)) : isForwarded ? dialProxy(proxy) : await openTunnel(proxy, url, signal);
+  const transport =
+    proxy === undefined ? (tenantSocket ?? dial(url, address)) : isForwarded ? dialProxy(proxy) : await openTunnel(proxy, url, signal);
   const socket = context === undefined ? transport : secure(transport, url, context, tls.skipsVerification);
   const path = `${isForwarded ? url.origin : ""}${url.pathname}${url.search}`;
   const headers = { "user-agent": "mesarch", ...outgoing.headers, host: url.host, ...(isForwarded && proxyHeaders(proxy)) };
@@ -73,8 +76,8 @@ function start(socket: Socket, options: { method: string; path: string; headers:
   }
 }
 
-export function dial(url: URL): Socket {
-  return connect({ host: hostOf(url.hostname), port: portOf(url), noDelay: true });
+export function dial(url: URL, host: string = hostOf(url.hostname)): Socket {
+  return connect({ host, port: portOf(url), noDelay: true });
 }
 
 function dialProxy(proxy: URL): Socket {

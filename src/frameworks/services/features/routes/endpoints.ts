@@ -10,7 +10,7 @@ import { forgetIngress, lateIngressHosts } from "./machine/ingresses.ts";
 import { restoreView } from "./machine/leftovers.ts";
 import { nextAttempt } from "./machine/order-schedule.ts";
 import { acceptRestore } from "../../machine/tasks/restores.ts";
-import { acmeView, grantViews, routeViews } from "./machine/route-views.ts";
+import { acmeView, grantViews, routeViews, viewsWithIngresses } from "./machine/route-views.ts";
 import type { AcmeRecord } from "./machine/routing-records.ts";
 import { RoutingState } from "./machine/routing-state.ts";
 import type { State } from "../../machine/state.ts";
@@ -28,8 +28,9 @@ export const routingRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/routes": async (context, { user, query }) => {
     const visible = await visibleServices(context, user, query.has("id") ? query.getAll("id").map((id) => resolveId(id)) : undefined);
     const late = query.get("lateIngresses");
+    const plainViews = query.get("ingresses") === "true" ? viewsWithIngresses : routeViews;
     const views = (state: State, id: string): RouteView[] | undefined =>
-      late === "true" || late === "absent" ? viewsWithLateIngresses(state, id, late === "absent") : routeViews(state, id);
+      late === "true" || late === "absent" ? viewsWithLateIngresses(state, id, late === "absent") : plainViews(state, id);
     return jsonList(visible.values().flatMap(({ id }) => context.services.machine.read((state) => views(state, id)) ?? []));
   },
   "GET /mesarch/v1/grants": async ({ services }, { user }) => {

@@ -38,6 +38,18 @@ export function routeViews(state: State, serviceId: string): RouteView[] | undef
   });
 }
 
+export function viewsWithIngresses(state: State, serviceId: string): RouteView[] | undefined {
+  const claims = state.of(RoutingState).claimsByService.get(serviceId) ?? [];
+  const ingresses = liveIngresses(state).sort((a, b) => (a.host < b.host ? -1 : 1));
+  return routeViews(state, serviceId)?.map((view, index) => {
+    const claim = claims[index]!;
+    const isForwarded = claim.route.host !== undefined && claim.route.redirect === undefined && isInEffect(state, claim);
+    const port = view.url.startsWith("https:") ? "httpsPort" : "httpPort";
+    const serving = ingresses.filter((ingress) => isForwarded && ingress[port] !== undefined);
+    return { ...view, viaIngresses: serving.map((ingress) => ({ host: ingress.host, url: httpView(state, claim, [ingress]).url })) };
+  });
+}
+
 function passwordStatus(state: State, { principal, route: { basicAuth } }: Claim): Pick<RouteView, "problem"> {
   const users = basicAuth && usersOf(state, principal, basicAuth.secret);
   if (users === undefined || users.ok) return {};

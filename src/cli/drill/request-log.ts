@@ -1,0 +1,109 @@
+/**
+ * Sums up the requests to one address, in constant memory.
+ *
+ *   requests     o o o x x x x x o o o       o: succeeded, x: failed
+ *   interval           |---------|           from the first failed request until the next success has arrived
+ *   outage           |-----------|           between two successful responses
+ *
+ * So a server that hangs for a second and then answers everything has an outage, although no request failed.
+ */
+import { longestIntervals, type Outage, reportLimits, type UrlReport } from "../../core/model/drill-application.ts";
+
+export const PERIOD_MS = 50;
+/** A URL works if all requests of two seconds have succeeded. One success is not enough, because one of its backends may be dead. */
+export const STEADY_REQUESTS: number = 2_000 / PERIOD_MS;
+/** Without a failed request, a shorter time between two responses is ordinary jitter. */
+const MIN_OUTAGE_MS = 250;
+/** Intervals that are closer are joined. */
+const JOIN_MS = 500;
+
+export interface LoggedRequest {
+  readonly sentAt: number;
+  result?: { readonly at: number; readonly failure: string | undefined };
+}
+
+export class RequestLog {
+  /** The oldest open request, and all later ones. Results are counted in the order of sending. */
+  readonly #queue: LoggedRequest[] = [];
+  #intervals: Outage[] = [];
+  #sent = 0;
+  #failed = 0;
+  #successesInARow = 0;
+  #countedUntil = -Infinity;
+  #lastFailure: string | undefined;
+  #lastSuccessAt: number | undefined;
+  #longestGapMs = 0;
+  #unmeasuredMs = 0;
+
+  begin(sentAt: number): LoggedRequest {
+    const request = { sentAt };
+    this.#queue.push(request);
+    return request;
+  }
+
+  end(request: LoggedRequest, at: number, failure?: string): void {
+    request.result = { at, failure };
+    if (failure === undefined) {
+      this.#longestGapMs = Math.max(this.#longestGapMs, at - (this.#lastSuccessAt ?? at));
+      this.#lastSuccessAt = at;
+    }
+    while (this.#queue[0]?.result !== undefined) this.#count(this.#queue.shift() as Required<LoggedRequest>);
+  }
+
+  /** The drill's own process has stalled. That is no outage, unless one was under way. */
+  skip(ms: number): void {
+    this.#unmeasuredMs += ms;
+    if (this.#successesInARow > 0 && this.#lastSuccessAt !== undefined) this.#lastSuccessAt += ms;
+  }
+
+  get lastFailure(): string | undefined {
+    return this.#lastFailure;
+  }
+
+  /** It grows with each failed request, and with each outage that is the longest so far. */
+  get harm(): number {
+    return this.#failed + this.#longestOutageMs();
+  }
+
+  /** Whether it works, judged by requests of which one was sent at `since` or later. */
+  isWorking(since: number): boolean {
+    return this.#countedUntil >= since && this.#successesInARow >= STEADY_REQUESTS;
+  }
+
+  /** Requests that are still open are left out. */
+  summary(): Omit<UrlReport, "url" | "address" | "recovered"> {
+    return {
+      sent: this.#sent,
+      failed: this.#failed,
+      longest_outage_ms: this.#longestOutageMs(),
+      outages: longestIntervals(this.#intervals, reportLimits.intervals),
+      unmeasured_ms: Math.round(this.#unmeasuredMs),
+    };
+  }
+
+  #longestOutageMs(): number {
+    const isFailing = this.#failed > 0 && this.#successesInARow === 0;
+    const ongoingMs = isFailing ? this.#intervals.at(-1)!.to_ms - (this.#lastSuccessAt ?? 0) : 0;
+    const longestMs = Math.round(Math.max(this.#longestGapMs, ongoingMs));
+    return this.#failed > 0 || longestMs >= MIN_OUTAGE_MS ? longestMs : 0;
+  }
+
+  #count({ sentAt, result: { at, failure } }: Required<LoggedRequest>): void {
+    const [last, wasFailing] = [this.#intervals.at(-1), this.#successesInARow === 0];
+    this.#sent += 1;
+    this.#countedUntil = sentAt;
+    this.#successesInARow = failure === undefined ? this.#successesInARow + 1 : 0;
+    if (failure === undefined) {
+      if (last !== undefined && wasFailing) this.#intervals[this.#intervals.length - 1] = { ...last, to_ms: Math.round(at) };
+      return;
+    }
+    this.#failed += 1;
+    this.#lastFailure = failure;
+    if (last !== undefined && (wasFailing || sentAt - last.to_ms < JOIN_MS)) {
+      this.#intervals[this.#intervals.length - 1] = { ...last, to_ms: Math.max(last.to_ms, Math.round(at)), failed: last.failed + 1 };
+      return;
+    }
+    if (this.#intervals.length >= 2 * reportLimits.intervals) this.#intervals = longestIntervals(this.#intervals, reportLimits.intervals);
+    this.#intervals.push({ from_ms: Math.round(sentAt), to_ms: Math.round(at), failed: 1, reason: failure });
+  }
+}

@@ -1,0 +1,136 @@
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import { createServer as createTlsServer } from "node:https";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "ava";
+import { Application } from "../../../src/cli/drill/application.ts";
+import { FaultNotCaused } from "../../../src/cli/drill/custom-round.ts";
+import { PERIOD_MS, RequestLog } from "../../../src/cli/drill/request-log.ts";
+import { findTargets, request } from "../../../src/cli/drill/request-targets.ts";
+import { runCli } from "../../../src/cli/program.ts";
+import { memoryIo } from "../../support/fakes/memory-io.ts";
+import { selfSigned } from "../../support/self-signed.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
+
+const { signal } = new AbortController();
+
+/** Each character is a request, which ends after 10 ms. "x" fails. */
+function logOf(pattern) {
+  const log = new RequestLog();
+  pattern.split("").forEach((each, index) => log.end(log.begin(index * PERIOD_MS), index * PERIOD_MS + 10, each === "x" ? "status 503" : undefined));
+  return log;
+}
+
+test("an outage is the time between two successful responses", (t) => {
+  const outages = [{ from_ms: 100, to_ms: 260, failed: 3, reason: "status 503" }];
+  t.deepEqual(logOf("ooxxxoo").summary(), { sent: 7, failed: 3, longest_outage_ms: 200, outages, unmeasured_ms: 0 });
+  t.is(logOf("ooooo").summary().longest_outage_ms, 0);
+  t.is(logOf("ooxxxx").summary().longest_outage_ms, 200, "one that has not ended counts too");
+});
+
+test("a hang is an outage although no request fails, and a stall of the drill is not", (t) => {
+  const [hung, stalled] = [logOf("oo"), logOf("oo")];
+  stalled.skip(1_000);
+  for (const log of [hung, stalled]) log.end(log.begin(100), 1_110);
+  t.like(hung.summary(), { failed: 0, longest_outage_ms: 1_050 });
+  t.like(stalled.summary(), { longest_outage_ms: 0, unmeasured_ms: 1_000 });
+});
+
+test("a URL of which some requests fail does not work, and neither does one with an old open request", (t) => {
+  t.false(logOf("oox".repeat(30) + "oo").isWorking(0));
+  const log = logOf(`x${"o".repeat(40)}`);
+  t.true(log.isWorking(0));
+  log.begin(3_000);
+  log.end(log.begin(3_050), 3_060);
+  t.false(log.isWorking(3_000));
+});
+
+test("the intervals are bounded, and the longest is kept", (t) => {
+  const { outages, failed } = logOf(`oxxxxx${`${"o".repeat(20)}x`.repeat(500)}`).summary();
+  t.deepEqual([outages.length, outages[0].failed, failed], [100, 5, 505]);
+});
+
+async function listen(t, server) {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.teardown(() => server.close().closeAllConnections());
+  return server.address().port;
+}
+
+function watch(url, more = {}) {
+  const origin = performance.now();
+  const requests = { urls: [new URL(url)], serviceIds: [], timeoutMs: WAIT_TIMEOUT_MS };
+  const operator = { findFramework: async () => ({ isConnected: false }) };
+  const recovery = { ms: WAIT_TIMEOUT_MS, longestMs: WAIT_TIMEOUT_MS };
+  return Application.watch({ requests, recovery, ...more }, { operator, note: () => {}, signal, now: () => performance.now() - origin });
+}
+
+test("another class of status fails a request, and the report has no password or query", async (t) => {
+  const [statuses, seen] = [[], new Set()];
+  const server = createServer(({ url, headers }, response) => {
+    seen.add(`${url} ${headers.authorization}`);
+    response.writeHead(statuses.shift() ?? 200, { location: "/elsewhere" }).end();
+  });
+  const port = await listen(t, server);
+  await using application = await watch(`http://me:secret@127.0.0.1:${port}/cart?key=secret`);
+  await application.beginRound();
+  statuses.push(204, 302, 404, 503);
+  await eventually("the fault", () => statuses.length === 0);
+  t.like(await application.endRound(() => {}), { wasAffected: true, findings: [] });
+  t.like(application.facts, { urls: [{ url: `http://127.0.0.1:${port}/cart`, address: "127.0.0.1", failed: 3, recovered: true }] });
+  t.deepEqual([...seen], [`/cart?key=secret Basic ${btoa("me:secret")}`]);
+});
+
+test("a URL that still fails at the end, and a failed check, break the application", async (t) => {
+  const server = createServer((_, response) => response.end());
+  const port = await listen(t, server);
+  await using application = await watch(`http://127.0.0.1:${port}/`, { recovery: { ms: 1, longestMs: 1 }, check: async () => "exited with code 3" });
+  await application.beginRound();
+  server.removeAllListeners("request").on("request", (_, response) => response.writeHead(500).end());
+  await eventually("a failed request", () => application.facts.urls[0].failed > 0);
+  const findings = [`requests to http://127.0.0.1:${port}/ still fail: status 500`, "the --check command exited with code 3"];
+  t.like(await application.endRound(() => {}), { check: "failed", findings });
+  t.like(application, { isBroken: true, facts: { urls: [{ recovered: false }] } });
+});
+
+test("a URL that fails at times before the fault prevents the drill", async (t) => {
+  let count = 0;
+  const port = await listen(
+    t,
+    createServer((_, response) => response.writeHead(++count % 5 === 0 ? 503 : 200).end()),
+  );
+  await t.throwsAsync(watch(`http://127.0.0.1:${port}/`), { instanceOf: FaultNotCaused, message: /already fails: status 503/ });
+});
+
+test("a response whose body does not arrive in time fails", async (t) => {
+  const port = await listen(
+    t,
+    createServer((_, response) => response.write("half")),
+  );
+  t.is(await request({ url: new URL(`http://127.0.0.1:${port}/`), address: "127.0.0.1" }, 100, signal), "no response within 100ms");
+});
+
+test("a route is requested at its ingress, also with a private certificate, which a typed URL may not have", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "mesarch-drill-"));
+  t.teardown(() => rmSync(directory, { recursive: true }));
+  const [cert, key] = await selfSigned(directory);
+  const seen = [];
+  const port = await listen(
+    t,
+    createTlsServer({ cert, key }, ({ socket, headers }, response) => response.end(void seen.push(socket.servername, headers.host))),
+  );
+  const search = (body) => ({ api: { call: async () => ({ body }) }, timeoutMs: WAIT_TIMEOUT_MS, note: () => {}, signal });
+  const routes = [{ viaIngresses: [{ host: "127.0.0.1", url: `https://shop.test:${port}` }] }];
+  t.like(await findTargets([], ["web"], search(routes)), [{ address: "127.0.0.1", status: 200 }]);
+  t.deepEqual(seen, ["shop.test", `shop.test:${port}`]);
+  await t.throwsAsync(findTargets([new URL(`https://127.0.0.1:${port}`)], [], search([])), { message: /SELF_SIGNED/ });
+  await t.throwsAsync(findTargets([], ["web"], search([{ viaIngresses: [] }])), { message: /no ingress forwards/ });
+  await t.throwsAsync(findTargets([], ["web"], search([{}])), { message: /earlier release/ });
+});
+
+test("flags that would measure nothing are rejected", async (t) => {
+  for (const flag of ["--url=shop", "--url=ftp://shop", "--url=", "--check=", "--routes-of=", "--max-outage=1s", "--request-timeout=1s"])
+    t.is(await runCli(["drill", "run", "--kind=crash", flag], memoryIo({})), 64, flag);
+});
