@@ -42,14 +42,14 @@ function leaving(evidence: Evidence, policy: Policy): Verdict {
     // An agent whose machine is down becomes unreachable as soon as it is vacated (17.2).
     if (mayBeDown(evidence, agent, commit.t)) continue;
     verdicts.push(commit);
-    const heardBy = decidedAt(evidence, commit) - commitDelayMs;
-    const response = contacts.lastResponse(agent, commit.epoch, heardBy);
+    const receivedBy = decidedAt(evidence, commit) - commitDelayMs;
+    const response = contacts.lastResponse(agent, commit.epoch, receivedBy);
     const times = [begun.get(commit.epoch ?? ""), response?.t, contacts.lastCommitted(agent, commit)?.t];
     const respondedAt = Math.max(...times.filter((time) => time !== undefined));
-    const since = Math.min(respondedAt, Math.max(times[0] ?? 0, diskFailedSince(evidence, agent, heardBy)));
+    const since = Math.min(respondedAt, Math.max(times[0] ?? 0, diskFailedSince(evidence, agent, receivedBy)));
     if (commit.t - since < policy.unreachableAfterMs - SLACK_MS) {
       tally.violated(`${agent} is unreachable at revision ${version.revision}, ${Math.round(commit.t - since)} ms after epoch ${commit.epoch} could hear it`, response, commit);
-    } else if (isUndisturbed(evidence, agent, commit, heardBy)) {
+    } else if (isUndisturbed(evidence, agent, commit, receivedBy)) {
       tally.violated(`${agent} is unreachable at revision ${version.revision}, although it obeyed epoch ${commit.epoch} and no fault followed`, commit);
     }
   }
@@ -69,10 +69,10 @@ function diskFailedSince(evidence: Evidence, agent: string, time: number): numbe
 
 /**
  * An agent that has reached the leader of a commit responds until a fault occurs. If there was no contact, the leader sent no pings.
- * A report after `heardBy` does not count, because it may be the agent's return from this very verdict.
+ * A report after `receivedBy` does not count, because it may be the agent's return from this very verdict.
  */
-function isUndisturbed(evidence: Evidence, agent: string, { epoch, t }: Commit, heardBy: number): boolean {
-  const obeyed = evidence.of("agentObeys").findLast((event) => event.value.agent === agent && event.epoch === epoch && event.t <= heardBy);
+function isUndisturbed(evidence: Evidence, agent: string, { epoch, t }: Commit, receivedBy: number): boolean {
+  const obeyed = evidence.of("agentObeys").findLast((event) => event.value.agent === agent && event.epoch === epoch && event.t <= receivedBy);
   return obeyed !== undefined && !evidence.faults.all.some(({ from, to }) => from <= t && to >= obeyed.t);
 }
 

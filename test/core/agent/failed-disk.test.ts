@@ -19,7 +19,7 @@ function withTasks() {
   return { world, leader, setDiskFailed, directKills };
 }
 
-test("8.23 with a failed disk, an agent obeys the kills of the newest leader that it has heard, and nothing else before it is confirmed", (t) => {
+test("8.23 with a failed disk, an agent obeys the kills of the newest leader that has reached it, and nothing else before it is confirmed", (t) => {
   const { world, leader, setDiskFailed, directKills } = withTasks();
   setDiskFailed(true);
   const successor = world.link();

@@ -9,8 +9,8 @@ const POLL_MS = 200;
 
 export interface DirectKillOptions {
   readonly clock: Clock;
-  /** Signals the run's control group, if it has one, except for the process group `told`. */
-  readonly signalControlGroup: (runId: string, signal: NodeJS.Signals, told?: number) => void;
+  /** Signals the run's control group, if it has one, except for the process group `spared`. */
+  readonly signalControlGroup: (runId: string, signal: NodeJS.Signals, spared?: number) => void;
   readonly onProblem: (runId: string, problem: unknown) => void;
 }
 

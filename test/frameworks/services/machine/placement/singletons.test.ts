@@ -61,7 +61,7 @@ test("8.23 of two singletons, only one is killed for a host with room for one", 
   t.deepEqual([killed().length, replacements()], [1, 1]);
 });
 
-test("8.23 a singleton is neither killed nor replaced because a new leader has not heard its agent yet", (t) => {
+test("8.23 a singleton is neither killed nor replaced because its agent has not answered a new leader yet", (t) => {
   const { cluster, report, killed } = failed();
   cluster.takeOver();
   cluster.run(0);
