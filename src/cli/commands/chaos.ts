@@ -24,7 +24,7 @@ export const define: Define = (command, io) => {
   command
     .argument("[action...]", "probe, run SCENARIO, check DIR or help; without one, random faults are injected")
     .option("--time <seconds>", "how long to inject faults (default 300)")
-    .option("--nemesis <names>", "the faults, separated by commas (default: all that this machine can inject)")
+    .option("--nemesis <names>", "the faults, separated by commas (default: all that this machine can inject, except kill-user-framework)")
     .option("--framework <command>", "shell command that starts your framework, which finds the masters in MESARCH_MASTERS")
     .option("--check <command>", "shell command that checks your framework's results after the faults, and must exit with 0")
     .option("--proof <kind>", "what your framework must do when a task is killed after the faults: acknowledge (default), replace or none")

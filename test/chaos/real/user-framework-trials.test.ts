@@ -139,7 +139,7 @@ test("a framework that scales up passes at any pace, whether or not it finishes 
   }
 });
 
-test("the summary says whether the growth was tested", (t) => {
+test("the summary states whether the growth was tested", (t) => {
   const finished = play(PLANS.frequent, [keeps(1), scales(10, 1, 3)]);
   t.deepEqual([finished.trials, finished.lines.at(-1)], [1, "It added long-running tasks, but not after a failover that followed a rest."]);
   const ongoing = play(PLANS.frequent, [keeps(1), scales(10, 1)]);
