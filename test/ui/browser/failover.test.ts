@@ -135,6 +135,11 @@ test.serial.skipIf(Chromium.missing)("a crash drill that is started on the leade
   // Whether the objective is met depends on the machine's load.
   await tab.shows(/^(Held|Missed)$/);
   await tab.shows("0 lost, 0 killed, 0 restarted, 0 duplicated");
+  await tab.page
+    .getByRole("group", { name: "Timeline of the drill" })
+    .getByRole("img", { name: `${leader.name} led` })
+    .waitFor();
+  await tab.shows("The services were not compared: the cluster has no services framework.");
   await rowsOf(tab, `${leader.name} →`, "Crash", "Drill").waitFor();
   const [download] = await Promise.all([tab.page.waitForEvent("download"), tab.page.getByRole("button", { name: "Download the report" }).click()]);
   t.like(JSON.parse(await readFile(await download.path(), "utf8")), {

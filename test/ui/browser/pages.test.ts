@@ -2,6 +2,7 @@
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { commandTask } from "../../../src/sdk/index.ts";
+import { sampleReport, sampleTraffic } from "../../support/fakes/drill-report.ts";
 import { eventually } from "../../support/time/eventually.ts";
 import { Chromium, Tab } from "../chromium.ts";
 import { navigate, rowsOf, UiCluster } from "../ui-cluster.ts";
@@ -93,6 +94,60 @@ test.serial.skipIf(Chromium.missing)("each page of an empty cluster explains how
   await tab.shows("Needs a standby master");
   await tab.shows("Needs masters with --allow-drills");
   t.deepEqual(await tab.accessibilityViolations(), []);
+});
+
+/** Stores a report, and opens it. */
+async function openReport(t, report, options = {}) {
+  await ui.cluster.operator.call({ $case: "storeDrillReport", value: { json: JSON.stringify(report) } });
+  const tab = await ui.open(t, "/drills", options);
+  await rowsOf(tab, report.name).getByRole("button", { name: "Show" }).click();
+  await tab.shows(`Report ${report.id}`);
+  return tab;
+}
+
+test.serial.skipIf(Chromium.missing)("a drill's timeline shows the fault, the leadership and each URL's failed requests on one axis", async (t) => {
+  const services = [
+    { id: "/shop/db", outcome: "degraded", ready_before: 1, ready_after: 0, down_ms: 40_900 },
+    { id: "/shop/web", outcome: "recovered", ready_before: 3, ready_after: 3, down_ms: 0 },
+  ];
+  const report = sampleReport("power", [{ effect_seen: true, services }], { ...sampleTraffic, name: "power of h1", max_outage_ms: 2_000 });
+  const tab = await openReport(t, report);
+  const lane = (name) => tab.page.getByRole("group", { name: "Timeline of the drill" }).getByRole("group", { name, exact: true });
+  const [first, second] = ["10.0.0.1", "10.0.0.2"].map((address) => lane(`https://shop.example/ at ${address}`));
+  const axis = await first.getByRole("img", { name: "860 requests" }).boundingBox();
+  const secondsOf = async (within, name) => {
+    const { x, width } = await within.getByRole("img", { name }).boundingBox();
+    return [x, x + width].map((pixel) => Math.round((450 * (pixel - axis.x)) / axis.width) / 10);
+  };
+  t.deepEqual(await secondsOf(lane("Fault"), "Fault of round 1"), [4, 34]);
+  t.deepEqual(await secondsOf(lane("Fault"), "Recovery"), [34, 41]);
+  t.deepEqual(await secondsOf(lane("Leader"), "No leader"), [4.1, 5.6]);
+  t.deepEqual(await secondsOf(lane("Leader"), "m2 led"), [5.6, 45]);
+  t.deepEqual(await secondsOf(first, "700 requests failed (no response within 2s)"), [4.1, 39.1]);
+  t.deepEqual(await secondsOf(second, "8 requests failed (status 503)"), [4.2, 4.6]);
+  await second.getByText("8 of 860 requests failed, longest outage 400 ms").waitFor();
+  await rowsOf(tab, "/shop/db", "Did not recover", "40.90 s").waitFor();
+  await rowsOf(tab, "/shop/web", "Recovered").waitFor();
+  t.deepEqual(await tab.accessibilityViolations(), []);
+});
+
+test.serial.skipIf(Chromium.missing)("a drill without an effect says so beside its verdict, and its texts stay text on a phone", async (t) => {
+  const urls = [{ ...sampleTraffic.urls[1], url: MARKUP.repeat(5), outages: [{ from_ms: -5, to_ms: 1e12, failed: 1, reason: MARKUP }] }];
+  const report = sampleReport("idle", [{ effect_seen: false }], { ...sampleTraffic, name: "no-op", urls, services_skipped: MARKUP });
+  const tab = await openReport(t, report, { viewport: { width: 390, height: 800 } });
+  await tab.shows("Held: no effect was seen");
+  await rowsOf(tab, "no-op", "Held", "No effect was seen").waitFor();
+  await tab.shows(`The services were not compared: ${MARKUP}.`);
+  await tab.shows(`${urls[0].url} at 10.0.0.2`);
+  t.deepEqual(await tab.clippedParts(), []);
+});
+
+test.serial.skipIf(Chromium.missing)("a drill's report of release 0.7.0 is shown without a timeline", async (t) => {
+  const tab = await openReport(t, sampleReport("old", [{}], { name: "of an earlier release", version: "0.7.0" }));
+  await tab.shows("0 lost, 0 killed, 0 restarted, 0 duplicated");
+  await tab.shows("The services were not compared.");
+  t.is(await tab.page.getByRole("group", { name: "Timeline of the drill" }).count(), 0);
+  t.is(await tab.page.getByText("Held: no effect").count(), 0);
 });
 
 test.serial.skipIf(Chromium.missing)("an address that leads nowhere shows a message", async (t) => {

@@ -9,26 +9,30 @@ import { phasesOf } from "../leadership/failovers.ts";
 import type { Leaders } from "../leadership/masters.tsx";
 import { Waterfall } from "../leadership/phases.tsx";
 import { Timeline } from "../leadership/timeline.tsx";
+import { AffectedServices } from "./affected-services.tsx";
 import type { DrillRun } from "./drill-run.ts";
+import { DrillTimeline } from "./drill-timeline.tsx";
 
 export const VERDICTS = {
   held: {
     tone: "good",
     title: "Held",
-    meaning: "The cluster recovered within the objective, and no task was harmed.",
+    meaning: "Everything that the drill checked works again, within the objectives.",
   },
   missed: {
     tone: "warn",
     title: "Missed",
-    meaning: "No task was harmed, but the recovery took longer than the objective.",
+    meaning: "Nothing was harmed, but the recovery or an outage took longer than its objective.",
   },
   failed: {
     tone: "bad",
     title: "Failed",
     meaning:
-      "A task was harmed, a framework did not come back, or the cluster did not recover in time.",
+      "A task was harmed, your check failed, or a service, URL, framework or the cluster did not recover in time.",
   },
 } as const;
+
+export const NO_EFFECT = "No effect was seen";
 
 /** The timeline starts this long before the drill. */
 const LEAD_IN_MS = 10_000;
@@ -85,14 +89,21 @@ export function DrillProgress({
 }
 
 export function Verdict({
-  report: { verdict, findings },
+  report: { verdict, effect_seen: effectSeen, findings },
 }: {
   readonly report: DrillReport;
 }): JSX.Element {
   const { tone, title, meaning } = VERDICTS[verdict];
+  const hasNoEffect = effectSeen === false;
   return (
-    <Notice tone={tone} title={title}>
+    <Notice
+      tone={hasNoEffect && tone === "good" ? "warn" : tone}
+      title={hasNoEffect ? `${title}: ${NO_EFFECT.toLowerCase()}` : title}
+    >
       {meaning}
+      {hasNoEffect && (
+        <p>The fault changed nothing that the drill observes, so check that it really happened.</p>
+      )}
       {findings.map((finding) => (
         <p>{sentence(finding)}</p>
       ))}
@@ -102,6 +113,7 @@ export function Verdict({
 
 export function Report({ report }: { readonly report: DrillReport }): JSX.Element {
   const { failover_ms: times, objective_ms: objectiveMs, tasks, phases_ms: at } = report;
+  const { timeline, urls = [], max_outage_ms: maxOutageMs, check } = report;
   const { running_before: checked, lost, killed, restarted, duplicated } = tasks;
   const harmed = { lost, killed, restarted, duplicated };
   const phases = phasesOf({
@@ -132,8 +144,32 @@ export function Report({ report }: { readonly report: DrillReport }): JSX.Elemen
             .map(([fate, count]) => `${count} ${fate}`)
             .join(", ")}
         </Stat>
+        {urls.length > 0 && (
+          <Stat
+            label="Longest outage"
+            value={formatMeasured(Math.max(...urls.map((url) => url.longest_outage_ms)))}
+          >
+            {maxOutageMs === undefined
+              ? "no objective"
+              : `objective ${formatMeasured(maxOutageMs)}`}
+          </Stat>
+        )}
+        {check !== undefined && <Stat label="Your check" value={sentence(check)} />}
       </div>
-      {phases.length > 0 && <Waterfall phases={phases} />}
+      {timeline && <DrillTimeline timeline={timeline} urls={urls} />}
+      {timeline && report.abridged && (
+        <p class="muted">
+          This report is abridged, so its timeline may lack later rounds, further URLs and shorter
+          outages.
+        </p>
+      )}
+      <AffectedServices report={report} />
+      {phases.length > 0 && (
+        <>
+          <h3>Phases of the failover</h3>
+          <Waterfall phases={phases} />
+        </>
+      )}
       <div>
         <button type="button" class="button" onClick={() => download(report)}>
           {report.abridged ? "Download the abridged report" : "Download the report"}

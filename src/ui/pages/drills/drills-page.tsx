@@ -36,7 +36,7 @@ export function DrillsPage(): JSX.Element {
   return (
     <Page
       title="Drills"
-      description="Inject a fault on purpose, measure the recovery, and check that no task was harmed."
+      description="Inject a fault on purpose, measure the recovery, and check that your tasks and services survive."
     >
       <div class="drill-kinds">
         {leaderDrillKinds.map((kind) => (

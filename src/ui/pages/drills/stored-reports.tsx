@@ -10,7 +10,7 @@ import { type Column, Table } from "../../components/table.tsx";
 import { query } from "../../data/client.ts";
 import { useLive } from "../../data/use-live.ts";
 import { formatMeasured, formatTime, NONE } from "../../format.ts";
-import { Report, Verdict, VERDICTS } from "./drill-progress.tsx";
+import { NO_EFFECT, Report, Verdict, VERDICTS } from "./drill-progress.tsx";
 import { drillRun } from "./drill-run.ts";
 
 const COLUMNS: readonly Column<DrillReport>[] = [
@@ -21,7 +21,12 @@ const COLUMNS: readonly Column<DrillReport>[] = [
   { header: "Fault", cell: ({ kind, name }) => <span class="truncate">{name ?? kind}</span> },
   {
     header: "Verdict",
-    cell: ({ verdict }) => <Badge tone={VERDICTS[verdict].tone}>{VERDICTS[verdict].title}</Badge>,
+    cell: ({ verdict, effect_seen: effectSeen }) => (
+      <span class="row">
+        <Badge tone={VERDICTS[verdict].tone}>{VERDICTS[verdict].title}</Badge>
+        {effectSeen === false && <Badge tone="warn">{NO_EFFECT}</Badge>}
+      </span>
+    ),
   },
   { header: "Rounds", align: "right", cell: ({ rounds }) => rounds },
   {
