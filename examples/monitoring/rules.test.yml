@@ -38,6 +38,53 @@ tests:
             exp_annotations:
               summary: m1 has no scheduled backups
               runbook_url: "docs/recover/cluster-state.md#automatic-backups"
+  - name: a bad drill is reported through a failover, until a later drill holds
+    interval: 10s
+    input_series:
+      - {
+          series: 'mesarch_drill_timestamp_seconds{job="mesarch",instance="m1",verdict="held"}',
+          values: "1x5 0x5 stale",
+        }
+      - {
+          series: 'mesarch_drill_timestamp_seconds{job="mesarch",instance="m1",verdict="failed"}',
+          values: "0x5 50x5 stale",
+        }
+      - {
+          series: 'mesarch_drill_timestamp_seconds{job="mesarch",instance="m2",verdict="held"}',
+          values: "_x15 0x4 190x5",
+        }
+      - {
+          series: 'mesarch_drill_timestamp_seconds{job="mesarch",instance="m2",verdict="failed"}',
+          values: "_x15 50x4 0x5",
+        }
+    alert_rule_test:
+      - { eval_time: 30s, alertname: MesarchDrillNotHeld }
+      - eval_time: 130s
+        alertname: MesarchDrillNotHeld
+        exp_alerts:
+          - exp_labels: { job: mesarch, verdict: failed, severity: warning }
+            exp_annotations:
+              summary: The verdict of the latest drill is failed
+              runbook_url: "docs/cluster/drills.md#drill-every-night"
+      - { eval_time: 210s, alertname: MesarchDrillNotHeld }
+  - name: an old drill is reported, but a cluster without drills is not
+    interval: 10s
+    input_series:
+      # The test's clock starts at 0, so this drill is 36 hours old after a minute.
+      - {
+          series: 'mesarch_drill_timestamp_seconds{job="mesarch",verdict="held"}',
+          values: "-129540x20",
+        }
+      - { series: 'mesarch_leader_status{job="other"}', values: "1x20" }
+    alert_rule_test:
+      - { eval_time: 50s, alertname: MesarchDrillOverdue }
+      - eval_time: 70s
+        alertname: MesarchDrillOverdue
+        exp_alerts:
+          - exp_labels: { job: mesarch, severity: warning }
+            exp_annotations:
+              summary: The latest drill is more than 36 hours old
+              runbook_url: "docs/cluster/drills.md#drill-every-night"
   - name: a failover within the patience of the alert is none of its business; three are
     interval: 10s
     input_series:

@@ -169,6 +169,22 @@ groups:
         annotations:
           summary: "The backup of {{ $labels.instance }} is overdue, or was not copied"
           runbook_url: docs/recover/cluster-state.md#automatic-backups
+      # Absent until a drill's report is stored. The range bridges a failover, and topk drops what a former leader reported.
+      - record: job:mesarch_drill_timestamp_seconds:latest
+        expr: topk by (job) (1, max by (job, verdict) (max_over_time(mesarch_drill_timestamp_seconds[15m])))
+      - alert: MesarchDrillNotHeld
+        expr: job:mesarch_drill_timestamp_seconds:latest{verdict!="held"}
+        labels: { severity: warning }
+        annotations:
+          summary: "The verdict of the latest drill is {{ $labels.verdict }}"
+          runbook_url: docs/cluster/drills.md#drill-every-night
+      # 36 hours suit a nightly drill.
+      - alert: MesarchDrillOverdue
+        expr: time() - max by (job) (job:mesarch_drill_timestamp_seconds:latest) > 36 * 3600
+        labels: { severity: warning }
+        annotations:
+          summary: The latest drill is more than 36 hours old
+          runbook_url: docs/cluster/drills.md#drill-every-night
       # The list of problems, as in mesarch status. The kinds that are left out have alerts of their own.
       - alert: MesarchProblem
         expr: >-

@@ -129,6 +129,8 @@ export function addIntegration(tree: Tree, build: Build): void {
     // The package does not own the files that the units read, so an upgrade never asks about changes to them.
     tree.write(`etc/mesarch/${daemon}.yaml.example`, exampleConfig(daemon));
   }
+  for (const unit of ["mesarch-drill.service", "mesarch-drill.timer"])
+    tree.write(`usr/lib/systemd/system/${unit}`, readFileSync(join(import.meta.dirname, "../../examples/monitoring", unit), "utf8"));
 }
 
 /** Adds the control files to a tree, and writes the archive. */

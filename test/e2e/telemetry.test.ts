@@ -6,6 +6,7 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { declarations, frameworkMetrics, ingressMetrics } from "../../src/telemetry/metrics/instruments.ts";
 import { failoverPhases, handoverPhases } from "../../src/telemetry/traces/spans.ts";
 import { formatTraceparent, parseTraceparent } from "../../src/telemetry/traces/traceparent.ts";
+import { sampleReport } from "../support/fakes/drill-report.ts";
 import { eventually } from "../support/time/eventually.ts";
 import { Collector, type ReceivedSpan } from "../telemetry/collector.ts";
 import { gaps } from "../telemetry/gaps.ts";
@@ -45,6 +46,8 @@ test.serial("metrics tell what the cluster is and does, and go on under the next
   delete env["OTEL_METRIC_EXPORT_INTERVAL"];
   await using scheduler = await cluster.scheduler();
   const ids = await services(cluster, scheduler, 3);
+  const drill = sampleReport();
+  await cluster.operator.call({ $case: "storeDrillReport", value: { json: JSON.stringify(drill) } });
   const leader = await cluster.leader();
   const standby = cluster.masters.find((each) => each !== leader)!;
   const [agent] = cluster.agents;
@@ -59,6 +62,7 @@ test.serial("metrics tell what the cluster is and does, and go on under the next
     [name, "agents", 0, { state: "unreachable" }],
     [name, "tasks", ids.length, { state: "TASK_RUNNING" }],
     [name, "frameworks", 1, { state: "connected" }],
+    [name, "drillTime", Date.parse(drill.started_at) / 1_000, { verdict: "held" }],
   ];
   const { epoch } = cluster.operator.leader!;
   await settled("the metrics of a running cluster", [

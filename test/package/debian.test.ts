@@ -66,6 +66,17 @@ test.skipIf(Overlay.missing)("a daemon's user can run the command, whatever the 
   expectOutput(t, "umask 077; dpkg -i /mnt/1.deb; chroot --userspec=mesarch-master / mesarch", ["0.2.1"]),
 );
 
+test.skipIf(Overlay.missing)("the drill's timer is installed but not enabled, and purging disables it", (t) =>
+  expectOutput(
+    t,
+    `units() { echo units $(find /usr/lib/systemd /etc/systemd -name 'mesarch-drill*' 2> /dev/null | sort); }
+     dpkg -i /mnt/1.deb; units
+     mkdir -p /etc/systemd/system/timers.target.wants; ln -s /usr/lib/systemd/system/mesarch-drill.timer /etc/systemd/system/timers.target.wants
+     dpkg --purge mesarch; units`,
+    ["units /usr/lib/systemd/system/mesarch-drill.service /usr/lib/systemd/system/mesarch-drill.timer", "units"],
+  ),
+);
+
 test.skipIf(Overlay.missing)("purging removes the program, and keeps keys and data", (t) =>
   expectOutput(
     t,

@@ -37,6 +37,7 @@ if [ "$1" = configure ]; then
         deb-systemd-invoke start "$unit" || :
       fi
     done
+    if [ $is_upgrade = no ] && systemctl --quiet is-enabled mesarch-drill.timer; then deb-systemd-invoke start mesarch-drill.timer || :; fi
   fi
   [ -n "$2" ] || echo "Next, run 'mesarch setup' on the first host, and 'mesarch join' on the others."
 fi

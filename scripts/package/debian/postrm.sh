@@ -9,6 +9,7 @@ if [ "$1" = purge ]; then
     rm -f "/etc/systemd/system/multi-user.target.wants/$unit"
     rm -rf "/var/cache/${unit%.service}"
   done
+  rm -f /etc/systemd/system/timers.target.wants/mesarch-drill.timer
   # Keys, etcd's data and persistent volumes cannot be recreated, and tasks may still use their sandboxes.
   rmdir /var/lib/mesarch 2>/dev/null || [ ! -d /var/lib/mesarch ] || echo "Keeping the data in /var/lib/mesarch and the keys in /etc/mesarch."
 fi

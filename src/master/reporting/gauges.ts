@@ -2,7 +2,9 @@
  * The present state of a master as metrics: read when they are collected, so that nothing is paid in between. What is
  * the cluster's is told by the leader alone, so that sums over masters are right.
  */
+import { verdicts } from "../../core/model/drill-report.ts";
 import { type Problem, problemSeries } from "../../core/model/problems/problem.ts";
+import { latestReport } from "../../core/registry/drill-reports.ts";
 import { shownStates } from "../../core/registry/task-view.ts";
 import { stateName } from "../../core/model/task-state.ts";
 import { type Instruments, taskStates } from "../../telemetry/metrics/instruments.ts";
@@ -44,6 +46,14 @@ export function observeMaster(instruments: Instruments, { follower, leadership, 
     }),
     instruments.problems.observe((report) => {
       for (const series of problemSeries(problems())) report(1, series);
+    }),
+    instruments.drillTime.observe((report) => {
+      const tables = leadership()?.machine.state.tables;
+      const latest = tables && latestReport(tables);
+      if (latest === undefined) return;
+      // A start that is not a date counts as very old.
+      const seconds = Math.max(1, Date.parse(latest.started_at) / 1_000 || 1);
+      for (const verdict of verdicts) report(verdict === latest.verdict ? seconds : 0, { verdict });
     }),
     ...observeCluster(instruments, leadership),
     ...observeStores(instruments, leadership),

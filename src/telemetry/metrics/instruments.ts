@@ -125,6 +125,9 @@ export const masterMetrics = Object.freeze({
     state: ["unconfigured", "disabled", "pending", "ok", "failing"],
   }),
   backupTime: gauge("mesarch.backup.timestamp", "s", "Unix time of this master's newest backup, or 0"),
+  drillTime: gauge("mesarch.drill.timestamp", "s", "Unix time at which the latest stored drill started, for its verdict; 0 for the others. Reported by the leader", {
+    verdict: ["held", "missed", "failed"],
+  }),
   mailboxDepth: gauge("mesarch.mailbox.depth", "{item}", "Inputs queued for the leader's state machine"),
   agents: upDownCounter("mesarch.agents", "{agent}", "Agents in the cluster, reported by the leader", {
     state: ["confirmed", "unconfirmed", "disconnected", "unreachable"],

@@ -1,6 +1,7 @@
 /** What a master tells of itself: gauges, the handover's trace, and lines that name their epoch. */
 import test from "ava";
 import type { Measurement } from "../../../src/telemetry/recorder.ts";
+import { sampleReport } from "../../support/fakes/drill-report.ts";
 import { AgentClient, confirmedAgent, Masters, type Node } from "../masters.ts";
 
 async function cluster(names: readonly string[]): Promise<Masters> {
@@ -52,6 +53,27 @@ test("gauges: each agent of the cluster is in one state, and strangers are in no
   await masters.run(50);
   const states = shown(masters.node("m1"), "mesarch.agents").map((each) => [each.attributes.state, each.value]);
   t.deepEqual(Object.fromEntries(states), { confirmed: 1, unconfirmed: 1, disconnected: 1, unreachable: 0 });
+});
+
+test("gauges: the time and verdict of the latest drill are reported by each leader, as soon as it leads", async (t) => {
+  await using masters = await cluster(["a", "b"]);
+  await masters.run(1_000);
+  const times = (name) => Object.fromEntries(shown(masters.node(name), "mesarch.drill.timestamp").map((each) => [each.attributes.verdict, each.value]));
+  const store = async (name, report) => {
+    const call = { $case: "storeDrillReport", value: { json: JSON.stringify(report) } };
+    const stored = masters.node(name).master.operators.call({ allowStale: false, call }, { principal: "" });
+    await masters.run(100);
+    await stored;
+  };
+  t.deepEqual(times("a"), {});
+  await store("a", sampleReport("second-by-id", [{}], { started_at: "1970-01-01T00:01:00Z" }));
+  t.deepEqual([times("a"), times("b")], [{ held: 60, missed: 0, failed: 0 }, {}]);
+  await store("a", sampleReport("first-by-id", [{ failover_ms: 5_000 }], { started_at: "1970-01-01T00:02:00Z" }));
+  masters.kill("a");
+  while (!masters.node("b").master.leading) await masters.run(10);
+  t.deepEqual(times("b"), { held: 0, missed: 120, failed: 0 });
+  await store("b", sampleReport("undated", [{}], { started_at: "never" }));
+  t.deepEqual(times("b"), { held: 1, missed: 0, failed: 0 });
 });
 
 test("a handover is called one even if the key is seen to go before the leader's own word arrives", async (t) => {
