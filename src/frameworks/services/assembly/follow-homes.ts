@@ -2,7 +2,7 @@
 import { repeat } from "../../../util/async/abort.ts";
 import type { SnapshotCache } from "../../common/waiting/snapshot.ts";
 import type { MachineAccess } from "../machine-access.ts";
-import { SeenRoom } from "../machine/room/full-homes.ts";
+import { SeenRoom } from "../machine/tasks/full-homes.ts";
 
 const POLL_MS = 2_000;
 

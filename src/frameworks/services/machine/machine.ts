@@ -46,7 +46,7 @@ import { isProbeAnswer, probeAgent, probeWhileWaiting, receiveProbeAnswer } from
 import { prepareVolumes } from "./volumes/volume-waits.ts";
 import { endRelease, releaseOffered } from "./volumes/volumes.ts";
 import { openNeedsAtHomes } from "./room/home-room.ts";
-import { followRoom } from "./room/full-homes.ts";
+import { followRoom } from "./tasks/full-homes.ts";
 
 /** Store the writes in order. Only then make the calls, publish the events, and answer the commands. */
 export interface Output {

@@ -14,7 +14,7 @@ import type { VolumeWait } from "../volumes/volume-state.ts";
 import { ImageHosts } from "./image-hosts.ts";
 import { ReplacementQueue } from "./replacement-queue.ts";
 import type { Amounts } from "../placement/amounts.ts";
-import type { HomeLack } from "../room/full-homes.ts";
+import type { HomeLack } from "../tasks/full-homes.ts";
 import type { Requirements } from "../tasks/task-requests.ts";
 
 export interface Instance {

@@ -6,7 +6,7 @@ import { hostPathsOf } from "../../definitions/host-paths.ts";
 import { isHomeInUse } from "../instances/home-records.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { HomeRecord } from "../records.ts";
-import type { HomeLack } from "../room/full-homes.ts";
+import type { HomeLack } from "../tasks/full-homes.ts";
 import { homeOf, needsSoleUse } from "../rules/homes.ts";
 import type { Service, State } from "../state.ts";
 

@@ -10,7 +10,7 @@
  *   not set          any         no                               is replaced     follows upgradeStrategy
  *   not set          any         unknown: an agent of 0.6.0       is replaced     stops first
  *
- * An instance that is replaced, and whose old instance need not stop first, also leaves a home that lacks room; see room/full-homes.ts.
+ * An instance that is replaced, and whose old instance need not stop first, also leaves a home that lacks room; see tasks/full-homes.ts.
  */
 import type { App } from "../../definitions/app.ts";
 import { hostPathsOf } from "../../definitions/host-paths.ts";

@@ -48,7 +48,7 @@ import { homeFirstRule, soleUseRule, withoutGrouping } from "../placement/home-r
 import { requiredHome } from "./required-homes.ts";
 import { afterWaiting, isCutOff, withLastChoice } from "../../../common/placement/last-choice.ts";
 import { isInClusterNetwork, isMissing } from "../instances/cut-off.ts";
-import { HomeLack } from "../room/full-homes.ts";
+import { HomeLack } from "./full-homes.ts";
 
 /** Estimated microseconds to look at one instance of the service. */
 const INSTANCE_COST = 0.05;

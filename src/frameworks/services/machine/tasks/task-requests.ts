@@ -24,7 +24,7 @@ import { hostPathsOf } from "../../definitions/host-paths.ts";
 import { homeFirstRule } from "../placement/home-rules.ts";
 import { homeOfCommands } from "./required-homes.ts";
 import { afterWaiting, withLastChoice } from "../../../common/placement/last-choice.ts";
-import { HomeLack } from "../room/full-homes.ts";
+import { HomeLack } from "./full-homes.ts";
 
 /** Estimated microseconds to render one character of a template. */
 const TEMPLATE_COST = 0.1;

@@ -22,7 +22,7 @@ import { requiredHome } from "../tasks/required-homes.ts";
 import { describeHomeWait, releaseAdvice } from "./home-views.ts";
 import { tryingLastChoice } from "../../../common/placement/last-choice.ts";
 import { isBehindCut, isMissing } from "../instances/cut-off.ts";
-import { FULL_HOME_MS, mayLeave } from "../room/full-homes.ts";
+import { FULL_HOME_MS, mayLeave } from "../tasks/full-homes.ts";
 
 const LEAVES_SOON = `Otherwise it starts elsewhere without those files, once that host has lacked room for ${FULL_HOME_MS / 1_000} s.`;
 

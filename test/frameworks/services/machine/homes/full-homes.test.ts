@@ -1,7 +1,7 @@
 import test from "ava";
 import { agentSnapshot } from "../../../../../src/frameworks/common/waiting/snapshot.ts";
 import { scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
-import { SeenRoom } from "../../../../../src/frameworks/services/machine/room/full-homes.ts";
+import { SeenRoom } from "../../../../../src/frameworks/services/machine/tasks/full-homes.ts";
 import { serviceProblems } from "../../../../../src/frameworks/services/problems.ts";
 import { updateQuotaRequest } from "../../../../../src/sdk/operator/quota.ts";
 import { DATABASE, HomeCluster, LOGGER, MINUTE } from "./home-cluster.ts";
