@@ -11,6 +11,7 @@ import { CONTAINER_AGENT, installBtrfs, installContainerTools } from "../support
 import { eventually } from "../support/time/eventually.ts";
 import { missingProgram } from "../support/hosts/host-programs.ts";
 import { isolatedHosts } from "../support/hosts/isolated-hosts.ts";
+import { drillShop } from "./shop-drills.ts";
 
 const Local = { missing: AppCluster.missing ?? missingProgram("python3") };
 const Shop = { missing: AppCluster.missing ?? missingPostgres };
@@ -25,13 +26,17 @@ function commandsIn(text) {
   return commands.filter(({ line }) => !INSTALLS.test(line));
 }
 
+async function installPrograms(host) {
+  await installContainerTools(host, ["containerd", "unbound", "curl"]);
+  await host.provide("haproxy");
+  await installBtrfs(host);
+}
+
 async function bootHosts(t, count) {
   const { hosts, end } = await isolatedHosts(count, { runsContainers: true });
   t.teardown(end);
   for (const host of hosts) {
-    await installContainerTools(host, ["containerd", "unbound", "curl"]);
-    await host.provide("haproxy");
-    await installBtrfs(host);
+    await installPrograms(host);
     await host.sh("ln -s /run/tests/examples .");
     host.write("/root/exports", ENVIRONMENT);
   }
@@ -76,11 +81,12 @@ test.serial.skipIf(Local.missing)("the tutorial runs, updates and breaks a servi
 });
 
 test.serial.skipIf(Shop.missing)("the tutorial deploys the shop on three hosts without a registry, and loses the database's host", async (t) => {
-  t.timeout(900_000);
+  t.timeout(1_500_000);
   const [h1, h2, h3, machine] = await bootHosts(t, 4);
   const places = { "your machine": [machine], "each host": [h1, h2, h3], h1: [h1], "h2 and h3": [h2, h3] };
   for (const host of [h1, h2, h3]) {
-    for (const [daemon, text] of Object.entries({ ...CONFIGS, agent: CONTAINER_AGENT })) host.write(`/etc/mesarch/${daemon}.yaml`, text);
+    const configs = { ...CONFIGS, master: `${CONFIGS.master}allow-drills: true\n`, agent: CONTAINER_AGENT };
+    for (const [daemon, text] of Object.entries(configs)) host.write(`/etc/mesarch/${daemon}.yaml`, text);
     host.write("/etc/resolv.conf", `nameserver ${machine.address}\n`);
   }
   let joinCommand, token;
@@ -109,4 +115,18 @@ test.serial.skipIf(Shop.missing)("the tutorial deploys the shop on three hosts w
     }
   }
   t.true(JSON.parse(await places["another host"][0].sh("curl http://localhost")).length >= 4, "the orders from before and after the loss");
+
+  const [victim] = places["that host"];
+  const powerOn = async () => {
+    await victim.boot();
+    victim.write("/etc/resolv.conf", `nameserver ${machine.address}\n`);
+    await installPrograms(victim);
+    await victim.sh(". ./exports; mesarch host start");
+  };
+  await powerOn();
+  await eventually("all hosts", async () => {
+    const [masters, agents] = await Promise.all([victim.json("master list"), victim.json("agent list")]);
+    return masters.items.length === 3 && agents.items.every(({ state }) => state === "confirmed");
+  });
+  await drillShop(t, { machine, hosts: [h1, h2, h3], victim, powerOn });
 });

@@ -1,10 +1,11 @@
 /** Drills of an operator's own faults, on three secured hosts. The admin is on a fourth. */
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
 import { ThreeHosts } from "../../support/clusters/three-hosts/cluster.ts";
 import { Isolation } from "../../support/hosts/isolated-hosts.ts";
 import { JournaledDisk } from "../../support/hosts/journaled-disk.ts";
+import { runDrill } from "../../support/hosts/run-drill.ts";
 import { eventually } from "../../support/time/eventually.ts";
 
 /** Long timeouts keep a busy machine from causing elections. */
@@ -28,23 +29,10 @@ test.before(async () => {
 
 test.after.always(() => cluster?.[Symbol.asyncDispose]());
 
-/** Only this process can switch hosts off. So each command of the drill creates a file, and waits until the test has acted and removed it. */
 async function drill(t, flags, actions, { rounds = 1, exitCode = 0 } = {}) {
-  const commands = Object.keys(actions).map((name) => `--${name} 'touch ${name}; while [ -e ${name} ]; do sleep 0.2; done'`);
   const connection = `--masters ${cluster.addresses.join()} --identity admin.pem --timeout 1min`;
-  const running = cluster.outside.run(
-    `mesarch drill run ${connection} --rounds ${rounds} --canaries 6 --hold 1s --objective 2min -o json ${flags} ${commands.join(" ")}`,
-  );
-  let hasEnded = false;
-  void running.then(() => (hasEnded = true));
-  for (const [name, act] of Array.from({ length: rounds }, () => Object.entries(actions)).flat()) {
-    const file = join(cluster.outside.disk, "root", name);
-    await eventually(`the ${name} command`, () => hasEnded || existsSync(file));
-    if (hasEnded) break;
-    await act();
-    rmSync(file);
-  }
-  const { code, out, err } = await running;
+  const commandLine = `mesarch drill run ${connection} --canaries 6 --hold 1s --objective 2min -o json ${flags}`;
+  const { code, out, err } = await runDrill(cluster.outside, commandLine, actions, rounds);
   t.log(err);
   t.is(code, exitCode, out);
   const { apiVersion: _, ...report } = JSON.parse(out);
