@@ -42,6 +42,8 @@ interface Context {
 }
 
 export const RECOVERY_MS = 60_000;
+/** A shorter wait is not announced. */
+const ANNOUNCE_MS = 3_000;
 const POLL_MS = 200;
 /** A long list is read less often. */
 const POLL_MS_PER_SERVICE = 4;
@@ -168,7 +170,7 @@ export class Application implements AsyncDisposable {
       if (this.#comparison?.isStarting) limitMs = Math.min(longestMs, elapsedMs + ms);
       // A service that returns just in time needs `STEADY_MS` more to count as recovered.
       if (elapsedMs >= limitMs + STEADY_MS) return isUnread;
-      if (isAnnounced || elapsedMs < 1_000) continue;
+      if (isAnnounced || elapsedMs < ANNOUNCE_MS) continue;
       isAnnounced = true;
       const longer = longestMs > ms ? ` (${formatDuration(longestMs)} while a service is starting)` : "";
       note(`waiting up to ${formatDuration(ms)}${longer} for ${someOf(awaited) || "the services framework"}`);

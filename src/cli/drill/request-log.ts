@@ -51,9 +51,9 @@ export class RequestLog {
   }
 
   /** The drill's own process has stalled. That is no outage, unless one was under way. */
-  skip(ms: number): void {
-    this.#unmeasuredMs += ms;
-    if (this.#successesInARow > 0 && this.#lastSuccessAt !== undefined) this.#lastSuccessAt += ms;
+  skip(from: number, to: number): void {
+    this.#unmeasuredMs += to - from;
+    if (this.#lastSuccessAt !== undefined && from - this.#lastSuccessAt < MIN_OUTAGE_MS) this.#lastSuccessAt += to - from;
   }
 
   get lastFailure(): string | undefined {

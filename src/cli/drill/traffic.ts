@@ -88,7 +88,7 @@ export class Traffic implements Disposable {
   #nowAfterStall(): number {
     const now = this.#now();
     if (now - this.#dueAt <= STALL_MS) return now;
-    for (const { log } of this.#measured) log.skip(now - this.#dueAt);
+    for (const { log } of this.#measured) log.skip(this.#dueAt, now);
     this.#dueAt = now;
     return now;
   }

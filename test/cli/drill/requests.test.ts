@@ -33,10 +33,18 @@ test("an outage is the time between two successful responses", (t) => {
 
 test("a hang is an outage although no request fails, and a stall of the drill is not", (t) => {
   const [hung, stalled] = [logOf("oo"), logOf("oo")];
-  stalled.skip(1_000);
+  stalled.skip(100, 1_100);
   for (const log of [hung, stalled]) log.end(log.begin(100), 1_110);
   t.like(hung.summary(), { failed: 0, longest_outage_ms: 1_050 });
   t.like(stalled.summary(), { longest_outage_ms: 0, unmeasured_ms: 1_000 });
+});
+
+test("a stall of the drill during a hang does not shorten the outage", (t) => {
+  const log = logOf("oo");
+  const hanging = log.begin(100);
+  log.skip(1_000, 2_000);
+  log.end(hanging, 3_060);
+  t.is(log.summary().longest_outage_ms, 3_000);
 });
 
 test("a URL of which some requests fail does not work, and neither does one with an old open request", (t) => {
