@@ -2,8 +2,8 @@
 import { eventually } from "../support/time/eventually.ts";
 import { runDrill } from "../support/hosts/run-drill.ts";
 
-/** Longer than the timeout of a request. */
-const HOLD_MS = 12_000;
+const TIMEOUT_MS = 10_000;
+const HOLD_MS = TIMEOUT_MS + 2_000;
 
 /** `victim` is a host without the database, and `powerOn` starts it again. */
 export async function drillShop(t, { machine, hosts, victim, powerOn }) {
@@ -15,7 +15,7 @@ export async function drillShop(t, { machine, hosts, victim, powerOn }) {
     await eventually("every ingress", async () => (await Promise.all(addresses.map(isServed))).every(Boolean));
     // The shop's other page starts a process for each request, which is too much for a small machine.
     const urls = addresses.map((address) => `--url http://${address}/health`).join(" ");
-    const common = `--canaries 3 --objective 2min --recovery-timeout 3min --request-timeout 10s ${urls} -o json`;
+    const common = `--canaries 3 --objective 2min --recovery-timeout 3min --request-timeout ${TIMEOUT_MS}ms ${urls} -o json`;
     await client.start(addresses, "http://shop/health", "GET", 50);
     const { code, out, err } = await runDrill(machine, `. ./exports; mesarch drill run ${common} ${flags}`, actions);
     const exchanges = await client.stop();
@@ -47,10 +47,10 @@ export async function drillShop(t, { machine, hosts, victim, powerOn }) {
   t.is(new Set(crash.report.timeline.leaders.map(({ master }) => master)).size, 2);
 }
 
-/** The longest time between two successful responses during the drill. */
+/** The longest time between two successful responses during the drill. As for the drill, a late response is no success. */
 function longestOutage(exchanges, address, { started_at, timeline }) {
   const times = exchanges
-    .filter(({ ingress, status }) => ingress === address && status === 200)
+    .filter(({ ingress, status, durationMs }) => ingress === address && status === 200 && durationMs <= TIMEOUT_MS)
     .map(({ sentAt, durationMs }) => sentAt + durationMs - Date.parse(started_at))
     .filter((at) => at > timeline.faults[0].fault_ms - 2_000 && at < timeline.end_ms)
     .sort((a, b) => a - b);
