@@ -25,7 +25,7 @@ export interface Feature {
   stop?(): Promise<void>;
 }
 
-/** What the loop shares with its features and its other parts. */
+/** The loop shares this with its features and its other parts. */
 export interface AgentContext {
   readonly settings: AgentSettings;
   readonly ports: AgentPorts;

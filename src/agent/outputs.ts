@@ -15,7 +15,7 @@ export type OutputOf<Kind extends Output["kind"]> = Extract<Output, { kind: Kind
 
 export type OutputHandlers = { readonly [Kind in Output["kind"]]: (output: OutputOf<Kind>) => void };
 
-/** Why the leader has told an agent to stop. */
+/** The leader's reason for stopping an agent. */
 export interface AgentLeft {
   readonly reason: "gone" | "duplicate";
   readonly message: string;

@@ -1,5 +1,5 @@
 /**
- * What an agent does before its loop begins. The machine has replayed the journal, so it knows which runs should exist. These steps find
+ * An agent recovers before its loop begins. The machine has replayed the journal, so it knows which runs should exist. These steps find
  * out what became of them while no agent ran:
  *
  *   step                                   why here

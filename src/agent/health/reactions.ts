@@ -1,5 +1,5 @@
 /**
- * What the agent does about a disk that has failed or is full (8.17). `HostHealth` detects the failure.
+ * Reacts to a disk that has failed or is full (8.17). `HostHealth` detects the failure.
  *
  *   event                                   reaction
  *   a disk fails, or works again            the machine gets the input `fault`, and the leader gets a pong

@@ -21,7 +21,7 @@
 
 export type VerdictKind = "alive" | "silent" | "dead" | "stuck" | "neverHeard";
 
-/** What this master knows about the process that holds a key. */
+/** Describes the process that holds a key. */
 export interface PeerFacts {
   /** When its latest heartbeat arrived. */
   readonly heartbeatAt: number;
@@ -37,7 +37,7 @@ export interface PeerFacts {
 /** Heartbeats with the key, or only those of a newer process with the same name, or neither. */
 export type Heard = PeerFacts | "replacement" | "nothing";
 
-/** What this master knows about itself. */
+/** Describes this master. */
 export interface OwnFacts {
   /** The minimum silence. */
   readonly silenceMs: number;

@@ -23,7 +23,7 @@ import * as history from "./history.ts";
 import { markRest } from "./kill.ts";
 import { alarm, freeUnaccounted, heardOnConfirmed } from "./updates.ts";
 
-/** What one task costs, in items of a step. */
+/** The cost of one task, in items of a step. */
 const TASK_COST = 5;
 
 export function received(state: MasterState, tx: Tx, { session, launchIds }: Extract<Input, { kind: "agentForgot" }>): void {

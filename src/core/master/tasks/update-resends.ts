@@ -15,7 +15,7 @@ import type { Tx } from "../step/tx.ts";
 /** One round requests the updates of about as many tasks as a leader can handle until the next. */
 const TASKS_PER_ROUND = 1_000;
 const ROUND_PAUSE_MS = 50;
-/** What one framework costs, in items of a step. */
+/** The cost of one framework, in items of a step. */
 const FRAMEWORK_COST = 5;
 
 export function resendFor(state: MasterState, tx: Tx, frameworkId: string): void {
