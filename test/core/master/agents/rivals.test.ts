@@ -4,7 +4,7 @@ import { findOpposition } from "../../../../src/core/master/agents/rivals.ts";
 const A = { starts: 1, nonce: "a" };
 const B = { starts: 2, nonce: "b" };
 const CLONE_OF_B = { starts: 2, nonce: "c" };
-const stream = (session, incarnation, phase, contest = undefined) => ({ session, phase, contest, greeting: { incarnation } });
+const stream = (session, incarnation, phase, contest?) => ({ session, phase, contest, greeting: { incarnation } });
 
 /** The rows of the table in rivals.ts. Process B reports in session 5. A number is the session that is to be probed. */
 const rows = [
