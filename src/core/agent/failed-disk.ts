@@ -14,12 +14,19 @@ export function setDiskFailed(state: AgentState, step: Step, isDiskFailed: boole
   if (isDiskFailed) for (const task of state.tasks.values()) killWithoutDisk(state, step, task);
 }
 
+/** Call it for a leader's kill. If the agent has ordered one for its own reason before, `orderKill` takes the leader's for a repetition. */
+export function confirmOwnKill(state: AgentState, step: Step, task: AgentTask): void {
+  if (task.killReason === undefined || task.isKillConfirmed === true) return;
+  task.isKillConfirmed = true;
+  killWithoutDisk(state, step, task);
+}
+
 /** Does nothing unless the disk has failed, and the task is to be killed. */
 export function killWithoutDisk(state: AgentState, step: Step, task: AgentTask): void {
   const { run, killGraceMs: graceMs, killReason } = task;
   if (!state.isDiskFailed || graceMs === undefined || task.ended || run.phase !== "running") return;
   // The agent's own reasons, such as a failed health check, may be effects of the disk.
-  if (killReason !== undefined && killReason !== HOLDER_ENDED) return;
+  if (killReason !== undefined && killReason !== HOLDER_ENDED && task.isKillConfirmed !== true) return;
   // The process of a custom executor has other tasks too.
   if (isMember(task)) return;
   // A holder is killed after its guests (24.3).

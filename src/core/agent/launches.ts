@@ -7,7 +7,7 @@ import { type FrameworkInfo, ExecutorInfo_Type as ExecutorType, FrameworkInfo_Ca
 import { refusalOf } from "./admission.ts";
 import { allowStart, addLaunch, shutDown } from "./executor/members.ts";
 import { killMember } from "./executor/session.ts";
-import { killWithoutDisk } from "./failed-disk.ts";
+import { confirmOwnKill, killWithoutDisk } from "./failed-disk.ts";
 import { acceptance, asBriefly } from "./fold.ts";
 import { holderFor } from "./guests.ts";
 import { mustWait } from "./operations.ts";
@@ -93,6 +93,7 @@ export function kill(state: AgentState, step: Step, order: Kill): void {
   if (task === undefined) return sayForgotten(state, step, order.launchId);
   if (task.ended) return;
   orderKill(state, step, task, order);
+  confirmOwnKill(state, step, task);
 }
 
 /** Without a grace it is the task's own. `reason`: of a kill that nobody asked for. */

@@ -116,6 +116,8 @@ export interface AgentTask {
   ownGrace: boolean | undefined;
   /** Why the agent itself ordered it. */
   killReason: string | undefined;
+  /** With `killReason`: a leader has ordered it too. It is not stored, because a leader repeats its kills to a restarted agent (8.23). */
+  isKillConfirmed?: true;
   /** Ports of the host for which it did, as the task listened there without holding them. */
   takenPorts: readonly number[];
   /** While it is checked: health checks that failed in a row, and until when failures do not count (7.7). */

@@ -58,3 +58,14 @@ test("8.23 a kill that waits for the disk is carried out when the failure is not
   world.run(1, exited(143, true));
   t.regex(world.take().join(), /update 1\.\d TASK_KILLED/);
 });
+
+test("8.23 a kill for the agent's own reason waits for the disk, but does not hold up the leader's kill of that task", (t) => {
+  const { world, leader, setDiskFailed, directKills } = withTasks();
+  for (const n of [1, 2]) world.step({ kind: "portsTaken", runId: launchId(n), ports: [8_000 + n] });
+  leader.kill(1);
+  setDiskFailed(true);
+  t.deepEqual(directKills(), [[launchId(1), 3_000]]);
+  world.take();
+  leader.kill(2);
+  t.deepEqual(directKills(), [[launchId(2), 3_000]]);
+});
