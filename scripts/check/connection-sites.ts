@@ -23,6 +23,7 @@ export const CONNECTION_SITES: ConnectionSites = {
     "src/agent/names/upstreams.ts": 1,
     "src/cli/cloud/aws.ts": 2,
     "src/cli/cloud/gce.ts": 1,
+    "src/cli/drill/request-targets.ts": 1,
     "src/frameworks/services/features/routes/acme/order-worker.ts": 9,
     "src/frameworks/services/features/notifications/channels/send-http.ts": 1,
     "src/frameworks/services/features/notifications/channels/send-mail.ts": 2,

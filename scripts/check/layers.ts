@@ -377,6 +377,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "ingress",
       "sdk",
       "cli/dev",
+      "cli/drill/request-targets",
       "cli/services/forward",
     ],
   },
