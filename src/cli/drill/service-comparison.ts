@@ -110,9 +110,10 @@ function readyOf({ counts, notices }: ServiceView): number {
   return notices?.some(({ code }) => code === "no_primary") ? 0 : counts.ready;
 }
 
-/** An autoscaler may remove instances, and a program without routes may finish its work. */
+/** An autoscaler may remove instances, and a program may finish its work. But a server that exits with 0, as most do on SIGTERM, is missing. */
 function wantedOf(before: ServiceView, now: ServiceView): number {
-  const finished = needsBackends(now) ? 0 : (now.ended ?? 0) - (before.ended ?? 0);
+  const isServer = needsBackends(now) || now.app.healthChecks.length > 0;
+  const finished = isServer ? 0 : (now.ended ?? 0) - (before.ended ?? 0);
   return Math.min(readyOf(before), before.desired - finished, now.app.autoscale === undefined ? Infinity : now.app.instances);
 }
 

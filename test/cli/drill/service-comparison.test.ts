@@ -3,9 +3,10 @@ import { ServiceComparison, STEADY_MS } from "../../../src/cli/drill/service-com
 import { reasonToSkip } from "../../../src/cli/drill/service-reader.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
 
-function web(ready, { counts, ...more } = {}) {
-  const facts = { id: "/web", version: "1", runVersion: "1", app: { instances: 2 }, status: "running", desired: 2, restarts: 0, waiting: [] };
-  return { ...facts, unstable: { crashing: [] }, health: { reason: "why" }, counts: { ready, running: ready, staged: 0, ...counts }, ...more };
+function web(ready, { counts, app, ...more } = {}) {
+  const facts = { id: "/web", version: "1", runVersion: "1", status: "running", desired: 2, restarts: 0, waiting: [], unstable: { crashing: [] } };
+  const parts = { app: { instances: 2, healthChecks: [], ...app }, counts: { ready, running: ready, staged: 0, ...counts } };
+  return { ...facts, ...parts, health: { reason: "why" }, ...more };
 }
 
 /** Each later state is observed a second after the previous one, and the last one stays. */
@@ -34,7 +35,8 @@ test("a service is degraded if it lacks one instance, its primary, or a server t
   t.deepEqual(compare(web(2), web(1)).findings, ["the service /web has 1 of 2 instances ready: why"]);
   t.is(outcome(web(2), web(2, { notices: [{ code: "no_primary" }] })), "degraded");
   t.is(outcome(web(2), web(1, { desired: 1, ended: 1, routes: [{}], app: { routes: [{}] } })), "degraded");
-  t.is(outcome(web(2), web(1, { desired: 1, ended: 1 })), undefined, "without routes, it has finished its work");
+  t.is(outcome(web(2), web(1, { desired: 1, ended: 1, app: { healthChecks: [{}] } })), "degraded");
+  t.is(outcome(web(2), web(1, { desired: 1, ended: 1 })), undefined, "without routes or a health check, it has finished its work");
 });
 
 test("a service that is ready between its crashes has not recovered", (t) => {
