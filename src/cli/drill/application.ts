@@ -109,11 +109,14 @@ export class Application implements AsyncDisposable {
   /** Call it when the cluster has recovered. */
   async endRound(note: (line: string) => void): Promise<ApplicationOutcome> {
     this.#isUnread = await this.#waitForRecovery(note);
-    await this.#polling?.stop();
-    const { reports: services, findings: ofServices = [], unsteady = [] } = this.#comparison ?? {};
+    const hasRecovered = !this.#isUnread && [...(this.#comparison?.findings ?? []), ...this.#traffic.findings].length === 0;
     const { check } = this.#options;
     if (check !== undefined) note("running the --check command");
     const failure = await check?.(this.#context.signal);
+    // The application may have failed during the check.
+    if (check !== undefined && hasRecovered) this.#isUnread = await this.#waitForRecovery(note);
+    await this.#polling?.stop();
+    const { reports: services, findings: ofServices = [], unsteady = [] } = this.#comparison ?? {};
     const failures = [...ofServices, ...this.#traffic.findings, ...(failure === undefined ? [] : [`the --check command ${failure}`])];
     this.#isBroken = this.#isUnread || failures.length > 0;
     return {

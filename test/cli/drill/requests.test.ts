@@ -103,6 +103,16 @@ test("a URL that still fails at the end, and a failed check, break the applicati
   t.like(application, { isBroken: true, facts: { urls: [{ recovered: false }] } });
 });
 
+test("a URL that begins to fail during the check breaks the application", async (t) => {
+  const server = createServer((_, response) => response.end());
+  const port = await listen(t, server);
+  const check = async () => void server.removeAllListeners("request").on("request", (_, response) => response.writeHead(500).end());
+  await using application = await watch(`http://127.0.0.1:${port}/`, { recovery: { ms: 1, longestMs: 1 }, check });
+  await application.beginRound();
+  t.like(await application.endRound(() => {}), { check: "passed", findings: [`requests to http://127.0.0.1:${port}/ still fail: status 500`] });
+  t.true(application.isBroken);
+});
+
 test("a URL that fails at times before the fault prevents the drill", async (t) => {
   let count = 0;
   const port = await listen(
