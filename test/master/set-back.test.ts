@@ -133,7 +133,7 @@ test("9.6 what was acted on and is there stops nobody; what nobody can prove sto
   t.true(liar.said("refusal"));
 });
 
-test("9.6, 3.5 a leadership has one name, though the batch that first wrote it down found no room", async (t) => {
+test("9.6, 3.5 a leader gives out no mark until its entry in the lineage is stored", async (t) => {
   await using masters = new Masters();
   await masters.start(["m1"], OPTIONS);
   const { store, master } = masters.leader();
@@ -162,13 +162,16 @@ test("9.6, 3.5 a leadership has one name, though the batch that first wrote it d
   const agent = new AgentClient(masters.leader());
   greet(agent);
   await masters.calm();
-  const { mark } = agent;
-  t.truthy(mark);
+  t.is(agent.mark, undefined);
   answer();
   await masters.run(6_000);
   new SchedulerClient(masters.leader(), "f2");
   await masters.run(100);
-  greet(new AgentClient(masters.leader()), "", mark);
+  const later = new AgentClient(masters.leader());
+  greet(later);
+  await masters.run(100);
+  t.truthy(later.mark);
+  greet(new AgentClient(masters.leader()), "", later.mark);
   await masters.run(2_000);
   t.deepEqual(masters.leaders(), ["m1"]);
 });

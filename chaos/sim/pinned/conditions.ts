@@ -14,6 +14,15 @@ const REPORTS_MS = 10_000;
 const ROUTED = /^(web|db)\./;
 const CHECKED = /^surge\./;
 
+export function leaderOnlyProbes(evidence: Evidence): boolean {
+  const earlier = [...Map.groupBy(evidence.of("commit"), ({ epoch }) => epoch).values()].slice(0, -1);
+  const fullTimes = evidence.faults.all.filter(({ name }) => name === "storeFull");
+  return earlier.some(([first, ...later]) => {
+    const isProbe = later.length === 0 && first!.value.rows.every(({ table }) => table === "meta");
+    return isProbe && fullTimes.some(({ from }) => from < first!.t);
+  });
+}
+
 export function holdIsMerged(evidence: Evidence): boolean {
   return evidence.of("commit").some(({ value: { atoms = [], rows } }) => {
     const held = atoms.flat().flatMap((row) => (row.table === "agent" && row.hold !== undefined ? row.id : []));

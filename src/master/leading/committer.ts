@@ -16,6 +16,7 @@ import { reportCommit } from "../reporting/commit-telemetry.ts";
 import { BatchLimit } from "./batch-limit.ts";
 import { FenceProof } from "./fence-proof.ts";
 import type { LeaderLoopOptions } from "./leader-contract.ts";
+import { listsLeadership } from "../../core/master/state/lineage.ts";
 import type { LeaderBatch } from "./uncommitted.ts";
 
 /** With `tooLarge`, no copy of the batch can commit any more. */
@@ -50,6 +51,8 @@ export class Committer {
   revision: number;
   headModRevision: number;
   bytesCommitted = 0;
+  /** Whether this leadership's batches are stored, but not its entry in the lineage (9.6). The probe of a full store precedes that entry. */
+  isUnlisted = false;
   /** Written to the head once this leadership has a mark of its own (5.7). */
   tracedUntil: number | undefined;
   readonly commitTimes = new DurationWindow();
@@ -170,6 +173,7 @@ export class Committer {
     this.bytesCommitted += batch.bytes;
     this.commitTimes.add(durationMs);
     follower.tables.head = head;
+    if (head.n === 1 || this.isUnlisted) this.isUnlisted = !(batch.changes ?? []).flat().some((change) => listsLeadership(change, epoch));
     for (const { change } of batch.writes) if (change?.table === "leaders") stalls?.stored(recordedUntilMs(change.record!));
     reportCommit(telemetry, batch.writes, { from: head.wallMs!, to: clock.wall(), revision, epoch }, updates);
   }

@@ -229,7 +229,8 @@ export class Leadership {
     return {
       epoch: loop.epoch,
       clusterId: this.#deps.follower.tables.meta!.clusterId,
-      mark: () => this.#marks.newest(),
+      // The tables may have an entry of the lineage that is undone later. A mark with it would look like proof of a rollback.
+      mark: () => (loop.committer.isUnlisted ? undefined : this.#marks.newest()),
       serviceDns: () => loop.machine.state.instances.serviceDns,
       servicesInstances: () => loop.machine.state.instances.servicesInstances,
       hostAccess: () => loop.machine.state.tables.agents.accessList.current(loop.machine.state.tables.meta).access,

@@ -3,7 +3,7 @@
  * registry that lacks the batch of such a mark was set back, and nothing may be concluded from what it holds.
  */
 import { assert } from "../../../util/base/assert.ts";
-import { epochText } from "../../../util/base/epoch.ts";
+import { type Epoch, epochText } from "../../../util/base/epoch.ts";
 import type { BatchMark, Lineage, MetaRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Change } from "../../registry/change.ts";
 import type { Tables } from "../../registry/tables.ts";
@@ -46,6 +46,10 @@ export function opening({ tables, epoch, reign, random }: MasterState): Change |
   reigns.push({ revision: epoch.revision, id: reign, batches: 0 });
   const key = meta.lineage?.key ?? bytesOf(random.hex(KEY_BYTES));
   return written(meta, { generation: meta.generation, key, reigns: reigns.slice(-REIGNS), setBack: lineage?.setBack ?? "" });
+}
+
+export function listsLeadership(change: Change | undefined, { revision }: Epoch): boolean {
+  return change?.table === "meta" && change.id === "" && lineageOf(change.record)?.reigns.at(-1)?.revision === revision;
 }
 
 /**
