@@ -45,7 +45,11 @@ function generations(evidence: Evidence, writers: Writers): Verdict {
     const before = previous?.start.value;
     if (before?.state === undefined || before.volume === volume) continue;
     tally.tested();
-    if ((state?.generation ?? 0) > before.state.generation) continue;
+    // A start that dissolves its set has no state any more, so the state at that step counts.
+    const dissolved = evidence
+      .of("setChanged")
+      .findLast(({ seq, value }) => previous!.start.seq < seq && seq < start.seq && value.volume === volume && value.change === "dissolve");
+    if (((state ?? dissolved?.value.state)?.generation ?? 0) > before.state.generation) continue;
     if (followsPurgedGeneration(evidence, writer)) {
       tally.exempted("I68: a restore revives an unsealed writer whose successors were all destroyed");
     } else {

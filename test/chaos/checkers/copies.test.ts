@@ -63,6 +63,16 @@ test("I68: a set keeps its lineage and its generation, and another set needs a h
   rejected(t, changed(written().history, "h-s2", "receive", stateOf("copy", 1, "other"), copied), "I68", /changed its lineage/);
 });
 
+test("I68: a start that dissolves its set is judged by the generation of that set", (t) => {
+  const dissolves = (generation: number): Story => {
+    const { history, all } = written();
+    changed(history, "h-s2", "dissolve", stateOf("writer", generation), all);
+    return history.observe("writerStart", "agent/h-s2", { task: "b", ...INDEX, host: "h-s2", volume: "h-s2", found: all });
+  };
+  accepted(t, dissolves(2), "I68");
+  rejected(t, dissolves(1), "I68", /without a higher generation/);
+});
+
 test("I69: only a recovery loses writes, and only once", (t) => {
   const { all, copied } = written();
   accepted(t, starts(written().history, "b", "h-s2", 2, all), "I69");
