@@ -1,7 +1,7 @@
 /** Decides the health of a service from its view. The first rule that applies gives the state and the reason. */
 import type { Health } from "../../core/model/workload-health.ts";
 import { isStateful, isStep } from "./definitions/app.ts";
-import type { Failure, Notice, ServiceView, Waiting } from "./views.ts";
+import type { FailingRequests, Failure, Notice, ServiceView, Waiting } from "./views.ts";
 
 type Facts = Omit<ServiceView, "health">;
 
@@ -107,6 +107,7 @@ function outsideRollout(view: Facts): Health {
       `${view.ended === 1 ? "an instance has" : `${view.ended} instances have`} ended with status 0 and will not restart, ${effect}`,
     );
   }
+  if (view.failingRequests !== undefined) return { state: "degraded", reason: describeFailingRequests(view.failingRequests) };
   if (rollout?.failure !== undefined) return { state: "degraded", reason: `the last change was rolled back: ${rollout.failure.message}` };
   const broken = routes.find(({ problem }) => problem !== undefined && problem.code !== "certificate_pending");
   if (broken !== undefined) return { state: "degraded", reason: `${broken.url}: ${broken.problem!.message}` };
@@ -117,6 +118,10 @@ function outsideRollout(view: Facts): Health {
   if (waiting[0] !== undefined) return { state: "waiting", reason: `an instance cannot be moved: ${waiting[0].message}` };
   if (view.ended === undefined) return { state: "healthy", reason: "all instances are ready" };
   return { state: "healthy", reason: `all instances ${desired > 0 ? "are ready or " : ""}have ended with status 0` };
+}
+
+export function describeFailingRequests({ percent, since, runVersion }: FailingRequests): string {
+  return `${percent}% of its requests fail with a 5xx status; that began at ${new Date(since).toISOString()}, with version ${runVersion}`;
 }
 
 /** The ingress answers a redirect by itself. */

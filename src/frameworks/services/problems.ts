@@ -6,7 +6,7 @@ import { systemClock } from "../../sdk/index.ts";
 import { formatDuration } from "../../util/base/units.ts";
 import { pacer } from "../common/machine-runner.ts";
 import type { IndexCopiesView } from "./copy-views.ts";
-import { commandWaitOf, hasEndedBehindRoutes, needsBackends } from "./health.ts";
+import { commandWaitOf, describeFailingRequests, hasEndedBehindRoutes, needsBackends } from "./health.ts";
 import { protectionOf } from "./protection.ts";
 import type { RouteProblem, ServiceView } from "./views.ts";
 import { fillingVolume } from "./volume-views.ts";
@@ -38,6 +38,7 @@ export function serviceProblems(view: ServiceView, now: number): Problem[] {
   const found = [
     ...rolloutProblem(view),
     ...routeProblems(view),
+    ...failingRequestsProblem(view),
     ...certificateProblems(view, now),
     ...volumeProblems(view, now),
     ...leftBehindProblems(view, now),
@@ -213,6 +214,15 @@ function routeProblems(view: ServiceView): Problem[] {
   if (health.state !== "suspended") return problems;
   const step = { remedy: "Start an instance, or remove its routes.", commands: [command("service scale", id, 1)] };
   return [...problems, { ...closed(`${routes[0]!.url} has no backend, because ${health.reason}`), ...step, severity: "warning", isExpected: true }];
+}
+
+function failingRequestsProblem(view: ServiceView): Problem[] {
+  const { id, failingRequests } = view;
+  if (failingRequests === undefined) return [];
+  const [title, cause] = [`Most requests to ${id} fail`, describeFailingRequests(failingRequests)];
+  const remedy = "Look at its output, and at the services that it needs. If a new version is the cause, roll it back.";
+  const commands = [command("service logs", id), command("service rollback", id)];
+  return [problemOf(view, { kind: "route", severity: "failure", title, cause, remedy, commands })];
 }
 
 function certificateProblems(view: ServiceView, now: number): Problem[] {

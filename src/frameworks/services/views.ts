@@ -58,10 +58,19 @@ export interface ServiceView {
   readonly stableAddress?: string;
   /** Set if `app.autoscale` is, which has the range and the targets. */
   readonly autoscaling?: AutoscaleView | undefined;
+  /** Set while most of the requests on its HTTP routes fail. */
+  readonly failingRequests?: FailingRequests | undefined;
   /** Undefined if the last rollout has succeeded. */
   readonly rollout?: RolloutView | undefined;
   /** The latest one. */
   readonly releaseStep?: StepView | undefined;
+}
+
+export interface FailingRequests {
+  readonly percent: number;
+  readonly since: number;
+  /** The version that served when the failures were first reported. */
+  readonly runVersion: string;
 }
 
 /** The last measurement of an autoscaled service. A figure is absent if it is unknown, or has no target. */

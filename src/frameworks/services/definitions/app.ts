@@ -115,6 +115,8 @@ export interface App {
   readonly progressDeadlineSeconds?: number | undefined;
   /** A rollout that fails returns to the version before it. */
   readonly autoRollback?: true | undefined;
+  /** It answers with 5xx statuses on purpose, so those do not make it `degraded`. */
+  readonly expectsErrors?: true | undefined;
 }
 
 /** Marathon has only the fractions. Each count takes the place of one of them, except for releases 0.2.0 and 0.3.0. */

@@ -105,6 +105,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     spread: fields.get("spread")?.boolean() === false ? false : undefined,
     rebalance: fields.get("rebalance")?.boolean() === false ? false : undefined,
     hostPathPolicy: fields.nonEmpty("hostPathPolicy")?.oneOf(["wait", "replace"]),
+    expectsErrors: fields.get("expectsErrors")?.boolean() || undefined,
     everyHost,
     autoscale: readAutoscale(fields.get("autoscale")),
     volumesFrom: readVolumesFrom(fields.nonEmpty("volumesFrom"), id),

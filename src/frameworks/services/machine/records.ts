@@ -27,7 +27,7 @@ import type { DiskFailure, LaunchOrigin, Owner, Project, Silence } from "../../.
 import type { ClockStamp } from "../../common/clock-stamps.ts";
 import type { App, Group, Network } from "../definitions/app.ts";
 import type { InstanceImage } from "../launch/image.ts";
-import type { Action, HistoryEvent, InstancePort, LeftBehind, RolloutFailure, StepView, StopReason } from "../views.ts";
+import type { Action, FailingRequests, HistoryEvent, InstancePort, LeftBehind, RolloutFailure, StepView, StopReason } from "../views.ts";
 import type { SeedRecord, SetRecord } from "./volumes/copies/set-records.ts";
 import type { PastInstances } from "./history/past-instances.ts";
 import type { LocalPath } from "../../../core/model/images/image-facts.ts";
@@ -73,6 +73,8 @@ export interface ServiceRecord {
   readonly pendingSteps?: readonly string[] | undefined;
   /** The latest release step, stored before it is launched. */
   readonly step?: StepRecord | undefined;
+  /** See failing-requests.ts of the usage. Releases up to 0.7.0 keep this field, and ignore it. */
+  readonly failingRequests?: FailingRequests | undefined;
   /** Until its volumes have the data of another service. */
   readonly seed?: SeedRecord | undefined;
   /** The lineage of the store in which a user last applied or scaled it while it had orphans. */

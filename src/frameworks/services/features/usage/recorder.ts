@@ -5,13 +5,14 @@ import { inTurns } from "../../../../util/async/in-turns.ts";
 import { TURN_MS } from "../../../common/steps.ts";
 import type { MachineAccess } from "../../machine-access.ts";
 import type { Service } from "../../machine/state.ts";
+import { FailingRequestsWatch, storeFailingRequests } from "./failing-requests.ts";
 import { History, type Sample, SAMPLE_MS } from "./history.ts";
 import type { LoadSource, ServiceLoad } from "./load.ts";
 import { Meter } from "./meter.ts";
 import type { UsageView } from "./usage-view.ts";
 
 export interface RecordedServices {
-  readonly machine: Pick<MachineAccess, "clock" | "read">;
+  readonly machine: Pick<MachineAccess, "clock" | "read" | "command">;
   /** While it is set, another instance may be the active one, and this one does not know which instances run. */
   readonly isCutOff: boolean;
 }
@@ -22,6 +23,7 @@ export class Recorder implements LoadSource {
   /** By service id. They outlast the term. */
   readonly #histories: Map<string, History>;
   readonly #meter = new Meter();
+  readonly #failingRequests = new FailingRequestsWatch();
   /** The version up to which each history has the rollouts. */
   readonly #markedVersions = new WeakMap<History, string>();
 
@@ -69,13 +71,19 @@ export class Recorder implements LoadSource {
     const traffic = this.#read((state) => this.#meter.currentTraffic(state));
     const services = this.#read((state) => state.services);
     await inTurns(clock, TURN_MS, services.values(), (service) => {
-      if (!signal.aborted) this.#read((state) => this.#add(service, this.#meter.sampleOf(state, service, traffic), state.now));
+      if (signal.aborted) return;
+      const [sample, now] = this.#read((state) => [this.#meter.sampleOf(state, service, traffic), state.now] as const);
+      this.#add(service, sample, now);
     });
     if (!signal.aborted) for (const id of this.#histories.keys()) if (!services.has(id)) this.#histories.delete(id);
   }
 
   #add(service: Service, sample: Sample, now: number): void {
     this.#historyOf(service, now).add(sample, now);
+    const failing = this.#failingRequests.judge(service, sample, now);
+    if (failing === service.record.failingRequests) return;
+    // If the term has ended, its successor judges again.
+    this.#services.machine.command((state) => storeFailingRequests(state, service, failing)).catch(() => {});
   }
 
   /** Returns the history with all rollouts so far. That of an earlier service with the same id is dropped. */

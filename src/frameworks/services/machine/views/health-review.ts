@@ -37,7 +37,8 @@ export function reviewHealth(state: State, queries: Queries): void {
 function recordHealth(state: State, service: Service, view: ServiceView): void {
   // The explanation of a wait depends on what its reader may see, so the history has none.
   const waiting = view.waiting.map((each) => (each.code === "offers" ? { ...each, message: "no agent can take an instance" } : each));
-  const { health } = withHealth({ ...view, waiting });
+  // Failing requests have events of their own, and must not keep the service from being rebalanced.
+  const { health } = withHealth({ ...view, waiting, failingRequests: undefined });
   const { history } = service;
   // Every launch waits briefly for an offer, and rollouts have events of their own.
   const isRecent = (time: number): boolean => state.now - time < 1_000;

@@ -126,6 +126,7 @@ export class Queries {
       ...(sharing && { sharing }),
       ...(hasMountAnnotations(app.container?.docker?.parameters) && { leftOutEdits: leftOutEditsOf(service) }),
       ...featureViews(this.#state, service),
+      ...(record.failingRequests && counts.ready > 0 && { failingRequests: record.failingRequests }),
       rollout: rolloutView(service),
       releaseStep: stepView(this.#state, service),
     });

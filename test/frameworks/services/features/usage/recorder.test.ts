@@ -3,6 +3,8 @@ import test from "ava";
 import * as commands from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { reportIngress } from "../../../../../src/frameworks/services/features/routes/machine/ingresses.ts";
 import { Recorder } from "../../../../../src/frameworks/services/features/usage/recorder.ts";
+import { isAtRest } from "../../../../../src/frameworks/services/machine/placement/rebalance-rules.ts";
+import { serviceProblems } from "../../../../../src/frameworks/services/problems.ts";
 import { ManualClock } from "../../../../support/time/manual-clock.ts";
 import { SilentCluster } from "../../silent-cluster.ts";
 
@@ -13,7 +15,7 @@ function start(t, fields = {}) {
   const clock = new ManualClock();
   const read = (run) => cluster.machine.command(cluster.now, run);
   const histories = new Map();
-  const recorder = new Recorder({ machine: { clock, read }, isCutOff: false }, histories);
+  const recorder = new Recorder({ machine: { clock, read, command: async (run) => cluster.command(run) }, isCutOff: false }, histories);
   const stop = new AbortController();
   t.teardown(() => stop.abort());
   cluster.apply({ instances: 2, constraints: [["hostname", "UNIQUE"]], ...fields }, { isAdmin: true });
@@ -35,8 +37,8 @@ function start(t, fields = {}) {
     },
     reportTask: ({ agentId, taskId }, cpus) => recorder.recordTasks({ agentId, tasks: [{ taskId, cpus, memoryBytes: 1_000 }] }),
     poll: (host, id = host) => read((state) => reportIngress(state, { id, host, httpPort: 80 })),
-    reportTraffic: (host, requestsPerSecond) =>
-      recorder.recordTraffic({ host, httpPort: 80, services: [{ id: "/web", requestsPerSecond, errorsPerSecond: 1 }] }),
+    reportTraffic: (host, requestsPerSecond, errorsPerSecond = 1) =>
+      recorder.recordTraffic({ host, httpPort: 80, services: [{ id: "/web", requestsPerSecond, errorsPerSecond }] }),
     latest: (series) => recorder.view("/web")[series].at(-1),
   };
 }
@@ -151,4 +153,54 @@ test("a service that is created again has no history, and that of a removed one 
   remove();
   await pass(5_000);
   t.is(histories.size, 0);
+});
+
+/** `send` passes time while one ingress reports these rates, or polls without reporting. */
+function startRouted(t, fields = {}) {
+  const { cluster, pass, poll, reportTraffic } = start(t, { ...ROUTED, ...fields });
+  const send = (ms, requests?, errors?) => pass(ms, () => [poll("a"), requests !== undefined && reportTraffic("a", requests, errors)]);
+  return { cluster, send, state: () => cluster.service().health.state };
+}
+
+test("a service whose requests have mostly failed for a minute is degraded, and nothing else changes", async (t) => {
+  const { cluster, send, state } = startRouted(t);
+  const tasks = cluster.liveTasks();
+  await send(40_000, 40, 39);
+  t.is(state(), "healthy");
+  await send(20_000, 40, 39);
+  const { health, runVersion, failingRequests } = cluster.service();
+  const began = new Date(failingRequests.since).toISOString();
+  const cause = `98% of its requests fail with a 5xx status; that began at ${began}, with version ${runVersion}`;
+  t.deepEqual(health, { state: "degraded", reason: cause });
+  t.deepEqual(
+    serviceProblems(cluster.service(), cluster.now).map((each) => [each.kind, each.cause]),
+    [["route", cause]],
+  );
+  t.deepEqual([cluster.liveTasks(), cluster.listed().length], [tasks, 2]);
+  t.true(cluster.command((machine) => isAtRest(machine, machine.services.get("/web"))));
+
+  cluster.takeOver();
+  await send(30_000);
+  t.is(state(), "degraded");
+  await send(10_000, 40, 1);
+  t.is(state(), "healthy");
+  const events = cluster.machine.queries.events("/web").filter(({ kind }) => kind === "health");
+  t.deepEqual(events.map((event) => event.state).slice(-2), ["degraded", "healthy"]);
+});
+
+test("a minority of failures, little traffic, missing reports and expected errors leave a service healthy", async (t) => {
+  for (const [fields, ...rates] of [[{}, 40, 15], [{}, 0.2, 0.2], [{}], [{ expectsErrors: true }, 40, 40]]) {
+    const { send, state } = startRouted(t, fields);
+    await send(120_000, ...rates);
+    t.is(state(), "healthy");
+  }
+});
+
+test("failing requests are no longer reported two minutes after the last ones", async (t) => {
+  const { send, state } = startRouted(t);
+  await send(60_000, 40, 40);
+  await send(110_000, 0, 0);
+  t.is(state(), "degraded");
+  await send(20_000, 0, 0);
+  t.is(state(), "healthy");
 });

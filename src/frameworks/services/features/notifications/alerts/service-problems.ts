@@ -46,8 +46,8 @@ function trackingOf({ kind, index, state }: Listed, facts: ServiceFacts, finding
   if (kind === "degraded") return { owner, hosts: ownHosts() };
   if (kind === "rollout") return { owner, hosts: view.rollout!.failure!.code === "deadline" && view.rollout!.state === "failed" ? ownHosts() : [] };
   if (kind === "route") {
-    const lacksIngress = view.routes!.some(({ problem }) => problem?.code === "no_ingress");
-    return { owner, hosts: lacksIngress ? absentIngresses().flatMap((address) => findings.hostsAt(address)) : [] };
+    const lacksIngress = view.routes?.some(({ problem }) => problem?.code === "no_ingress");
+    return { owner, hosts: lacksIngress === true ? absentIngresses().flatMap((address) => findings.hostsAt(address)) : [] };
   }
   if (kind !== "copy" && kind !== "backup") return { owner };
   const { host, copies } = view.copies!.find((each) => each.index === index)!;
