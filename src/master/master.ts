@@ -112,7 +112,7 @@ export class Master implements AsyncDisposable {
     this.#deps = deps;
     this.#incarnation = deps.random.hex(8);
     const { clock, telemetry, store, peers } = deps;
-    this.#follower = new Follower(store, clock, telemetry, deps.seal);
+    this.#follower = new Follower(store, clock, telemetry, deps.seal, options.recentTasks);
     this.#lease = new LeaseKeeper(store, options.leaseTtlSeconds * 1000, clock, telemetry.log);
     const { name: master, address, version, http } = options;
     const self = { master, incarnation: this.#incarnation, address, version, secret: peers.secret, http, seal: deps.seal?.id ?? "" };

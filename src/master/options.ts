@@ -43,6 +43,8 @@ export interface MasterOptions {
   readonly cutOffMs: number;
   /** The leaderships that a master runs on scratch tables after its start, so that the code of a takeover is already compiled. */
   readonly warmUpRounds: number;
+  /** How many of the tasks that changed last are not packed (4.7). The simulation lowers it, because it has few tasks. */
+  readonly recentTasks?: number;
   /** The format of the registry, if this master creates it (13.1). */
   readonly initialFormat: number;
   /** Weights for roles that have none in the registry. */

@@ -5,6 +5,7 @@ import { type Change, rowKey } from "../core/registry/change.ts";
 import { historyId, launchOfStateKey, withState } from "../core/registry/state-rows.ts";
 import type { Tables } from "../core/registry/tables.ts";
 import type { HeadRecord, TaskRecord, TaskStateRecord } from "../wire/gen/mesarch/v1/registry.ts";
+import { packTask } from "./packed-task.ts";
 import { type DecodedRow, decodeRow, type ForeignRow } from "./registry-codec.ts";
 
 export interface DecodedRevision {
@@ -140,7 +141,8 @@ export class RegistryLoader {
 
   #apply(change: Change): void {
     try {
-      this.#tables.apply(change);
+      if (change.table === "tasks") this.#tables.loadTask(change.record!, packTask);
+      else this.#tables.apply(change);
     } catch (error) {
       this.#onForeign({ kind: "foreign", key: rowKey(change), reason: String(error) });
     }

@@ -70,7 +70,7 @@ class Replica {
 function contents(tables: Tables): object {
   const hex = (writer: { finish(): Uint8Array }): string => Buffer.from(writer.finish()).toString("hex");
   return {
-    tasks: Object.fromEntries(tables.tasks.entries().map(([id, record]) => [id, hex(TaskRecord.encode(record))])),
+    tasks: Object.fromEntries(tables.tasks.values().map((record) => [record.launchId, hex(TaskRecord.encode(record))])),
     history: Object.fromEntries(tables.history.entries().map(([id, record]) => [id, hex(HistoryRecord.encode(record))])),
     live: Object.fromEntries([...tables.frameworksWithTasks].flatMap((id) => [...tables.frameworkIndex(id).live])),
   };

@@ -15,7 +15,7 @@ export function wholeRows(rows: readonly Row[]): Row[] {
   loader.finish();
   const changes = [
     ...tables.history.entries().map(([id, record]): Change => ({ table: "history", id, record: { ...record, slot: undefined } })),
-    ...tables.tasks.entries().map(([id, record]): Change => ({ table: "tasks", id, record })),
+    ...tables.tasks.values().map((record): Change => ({ table: "tasks", id: record.launchId, record })),
   ];
   return [...rows.filter((row) => !isTask(row)), ...changes.map((change) => encodeChange(change) as Row)];
 }

@@ -103,7 +103,7 @@ export class MasterNode {
     const random = new Chance(seed, life).random;
     const peers = new SimPeerLinks(network, process, this.address, (peer) => doorOf(peer, "peers"), new Chance(seed, `peers/${life}`).random);
     const master = new Master(
-      { ...defaultMasterOptions, warmUpRounds: 0, ...options, name: this.name, address: this.address, failedDisks: () => (this.isDiskFailed ? [FAILED_DISK] : []) },
+      { ...defaultMasterOptions, warmUpRounds: 0, recentTasks: 4, ...options, name: this.name, address: this.address, failedDisks: () => (this.isDiskFailed ? [FAILED_DISK] : []) },
       { store, peers, ...(hostChecks && { hostProber: new SimHostProber(network, process) }), clock: process.clock, random, telemetry: silentTelemetry(`master/${this.name}`, write, (message, epoch) => this.#heard(message, epoch)) },
     );
     this.#process = process;

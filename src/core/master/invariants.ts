@@ -79,7 +79,7 @@ function checkBooks(tables: Tables, report: Report): void {
     report("the live tasks of a framework are those of its rows", same, id);
     const running = rows.filter(mayRun);
     const executors = running.filter(isExecutor);
-    report("6.8 an executor is known by its id on its agent", executors.every((row) => tables.executorOn(row.agentId, id, executorIdOf(row)) === row), id);
+    report("6.8 an executor is known by its id on its agent", executors.every((row) => tables.executorOn(row.agentId, id, executorIdOf(row))?.launchId === row.launchId), id);
     const cpus = running.reduce((sum, task) => sum + resourcesOf(task).scalar("cpus"), 0);
     report("what a framework uses is counted right", (kept.used.get("cpus") ?? 0) === cpus && kept.running === running.length - executors.length, id);
     const agents = [...recount].filter(([, books]) => [...books.launches].some((launch) => tables.tasks.get(launch)!.frameworkId === id));

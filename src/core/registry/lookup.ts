@@ -4,6 +4,7 @@ import { idsNamed } from "../model/ids.ts";
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { isExecutor, type Tables, taskIdOf } from "./tables.ts";
 import type { OrderedRows } from "./tables/rows.ts";
+import { TaskSummary } from "./task-summary.ts";
 
 /** Of several tasks that an id may mean, this many are named. */
 const EXAMPLES = 3;
@@ -48,8 +49,8 @@ function* lookFor(tables: Tables, id: string, isMeant: IsMeant): Generator<undef
     const outcome = look();
     if (outcome.kind !== "none") return outcome;
   }
-  const live = choose(yield* begunWith(tables.tasks.values(), id, isMeant), false);
-  return live.kind === "none" ? choose(yield* begunWith(finishedTasks(tables), id, isMeant), true) : live;
+  const live = choose(yield* begunWith(tables.tasks.summaries(), id, isMeant), false);
+  return live.kind === "none" ? choose(yield* begunWith(finishedTasks(tables).map((task) => new TaskSummary(task)), id, isMeant), true) : live;
 }
 
 /** Tasks in history. */
@@ -87,13 +88,14 @@ function* named(tables: Tables, ofFramework: (frameworkId: string) => TaskRecord
 }
 
 /** Returns the first few tasks that have this prefix. */
-function* begunWith(records: Iterable<TaskRecord>, id: string, isMeant: IsMeant): Generator<undefined, TaskRecord[]> {
+function* begunWith(tasks: Iterable<TaskSummary>, id: string, isMeant: IsMeant): Generator<undefined, TaskRecord[]> {
   const found: TaskRecord[] = [];
   let examined = 0;
-  for (const record of records) {
-    const hasPrefix = !isExecutor(record) && (record.launchId.startsWith(id) || taskIdOf(record).startsWith(id));
-    if (hasPrefix && isMeant(record) && found.push(record) === EXAMPLES) break;
-    if (++examined % PREFIXES_PER_YIELD === 0) yield;
+  for (const task of tasks) {
+    const hasPrefix = !task.isExecutor && (task.launchId.startsWith(id) || task.taskId.startsWith(id));
+    const record = hasPrefix ? task.record() : undefined;
+    if (record !== undefined && isMeant(record) && found.push(record) === EXAMPLES) break;
+    if (hasPrefix || ++examined % PREFIXES_PER_YIELD === 0) yield;
   }
   return found;
 }

@@ -1,6 +1,6 @@
 /**
- * Tasks of one service differ by little more than their ids. Parts with equal content are held once, which leaves a
- * third of what rows take in memory. Rows are values, so nobody can tell.
+ * Tasks of one framework often differ by little more than their ids. Among the rows that are not packed, and in the history
+ * that they enter, parts with equal content are held once. Rows are values, so nobody can tell.
  */
 import { sameBytes, sameContent } from "../../util/base/same-content.ts";
 import { measure } from "../model/bounds/message-size.ts";
@@ -44,8 +44,8 @@ export class SharedParts {
   share(task: TaskRecord, before?: TaskRecord, agentId?: AgentID): TaskRecord {
     const row = { ...task };
     if (task.launchId === before?.launchId) row.launchId = before.launchId;
-    row.frameworkId = task.frameworkId === before?.frameworkId ? before.frameworkId : this.#string(task.frameworkId);
-    row.role = task.role === before?.role ? before.role : this.#string(task.role);
+    row.frameworkId = task.frameworkId === before?.frameworkId ? before.frameworkId : this.string(task.frameworkId);
+    row.role = task.role === before?.role ? before.role : this.string(task.role);
     if (task.agentId === agentId?.value) row.agentId = agentId.value;
     if (task.uuid.length === 0) row.uuid = EMPTY;
     if (task.info !== undefined) row.info = sameContent(task.info, before?.info) ? before?.info : this.#info(task.info, agentId);
@@ -55,11 +55,21 @@ export class SharedParts {
     return row;
   }
 
+  /** Returns an equal string that other rows have too. */
+  string(value: string): string {
+    const known = this.#strings.get(value);
+    if (known !== undefined) return known;
+    if (value.length > NAME_SIZE) return value;
+    this.#makeRoom(value);
+    this.#strings.set(value, value);
+    return value;
+  }
+
   #info(info: TaskInfo, agentId: AgentID | undefined): TaskInfo {
     const last = this.#last;
     return (this.#last = {
       ...info,
-      name: info.name === undefined ? undefined : this.#string(info.name),
+      name: info.name === undefined ? undefined : this.string(info.name),
       agentId: sameId(info.agentId, agentId),
       resources: this.#part(info.resources, last?.resources),
       executor: this.#part(info.executor, last?.executor),
@@ -81,7 +91,7 @@ export class SharedParts {
     if (status.agentId !== undefined) shared.agentId = sameId(status.agentId, info?.agentId);
     if (status.executorId !== undefined) shared.executorId = sameId(status.executorId, info?.executor?.executorId ?? info?.taskId);
     if (status.uuid !== uuid && sameBytes(status.uuid, uuid)) shared.uuid = uuid;
-    if (status.message !== undefined) shared.message = this.#string(status.message);
+    if (status.message !== undefined) shared.message = this.string(status.message);
     if (status.containerStatus !== undefined) shared.containerStatus = this.#container(status.containerStatus, launchId, info?.agentId);
     return shared;
   }
@@ -94,15 +104,6 @@ export class SharedParts {
     if (last !== undefined && sameContent(container.networkInfos, last)) shared.networkInfos = last;
     else this.#networks.set(agentId, container.networkInfos);
     return shared;
-  }
-
-  #string(value: string): string {
-    const known = this.#strings.get(value);
-    if (known !== undefined) return known;
-    if (value.length > NAME_SIZE) return value;
-    this.#makeRoom(value);
-    this.#strings.set(value, value);
-    return value;
   }
 
   /** `last`: what it may well be, too. */

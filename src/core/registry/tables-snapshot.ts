@@ -3,8 +3,9 @@
  * cluster reads from a snapshot, and can therefore span many steps (13.9).
  */
 import { limits } from "../model/bounds/limits.ts";
-import type { AgentRecord, FrameworkRecord, HistoryRecord, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
+import type { AgentRecord, FrameworkRecord, HistoryRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Tables } from "./tables.ts";
+import type { TaskSummary } from "./task-summary.ts";
 
 export interface FrameworkSnapshot {
   readonly id: string;
@@ -15,7 +16,7 @@ export interface FrameworkSnapshot {
 
 export class TablesSnapshot {
   /** Rows of tasks and executors. */
-  readonly launches: readonly TaskRecord[];
+  readonly launches: Iterable<TaskSummary>;
   readonly agents: ReadonlyMap<string, AgentRecord>;
   /** The frameworks that are not removed. */
   readonly frameworks: readonly FrameworkSnapshot[];
@@ -26,7 +27,7 @@ export class TablesSnapshot {
   /** @param withTasks pass false if the query needs no tasks, since there may be very many. */
   constructor(tables: Tables, withTasks = true) {
     this.#tables = tables;
-    this.launches = withTasks ? [...tables.tasks.values()] : [];
+    this.launches = withTasks ? tables.tasks.snapshot() : [];
     this.agents = new Map(tables.agents);
     const capture = (id: string): FrameworkSnapshot => ({
       id,

@@ -18,7 +18,8 @@ import { MaintenanceTable } from "./tables/maintenance.ts";
 import { QuotaTable } from "./tables/quota.ts";
 import { Rows } from "./tables/rows.ts";
 import { StoreEntryTable, StoreTable } from "./tables/stores.ts";
-import { resourcesOf, TaskTable } from "./tables/tasks.ts";
+import { RECENT_TASKS, resourcesOf, TaskTable } from "./tables/tasks.ts";
+import type { PackTask, TaskSummary } from "./task-summary.ts";
 
 export { type AgentStanding, executorIdOf, isExecutor, taskIdOf };
 
@@ -33,7 +34,7 @@ export class Tables {
   head: HeadRecord | undefined;
   readonly frameworks = new FrameworkTable();
   readonly agents = new AgentTable();
-  readonly tasks = new TaskTable(this.agents);
+  readonly tasks: TaskTable;
   readonly history = new HistoryTable();
   readonly maintenance = new MaintenanceTable();
   readonly operations = new OperationTable();
@@ -104,6 +105,20 @@ export class Tables {
     },
   };
 
+  /** @param recentTasks how many of the tasks that changed last are not packed. */
+  constructor(recentTasks: number = RECENT_TASKS) {
+    this.tasks = new TaskTable(this.agents, recentTasks);
+  }
+
+  /** Adds a task of a load. It is packed immediately, so its objects do not outlive the young generation. */
+  loadTask(record: TaskRecord, pack: PackTask): void {
+    const packed = this.tasks.has(record.launchId) ? undefined : pack(record);
+    if (packed === undefined) return void this.apply({ table: "tasks", id: record.launchId, record });
+    this.tasks.addPacked(record, packed);
+    this.#indexTask(record);
+    this.#reviewVerdicts(record.agentId);
+  }
+
   /** Applies one change and returns the change that undoes it (3.7). */
   apply({ table, id, record }: Change): Change {
     return { table, id, record: this.#apply[table](id, record as never) } as Change;
@@ -158,6 +173,11 @@ export class Tables {
   taskById(frameworkId: string, taskId: string): TaskRecord | undefined {
     const launch = this.#frameworkIndexes.get(frameworkId)?.live.get(taskId);
     return launch === undefined ? undefined : this.tasks.get(launch);
+  }
+
+  summaryById(frameworkId: string, taskId: string): TaskSummary | undefined {
+    const launch = this.#frameworkIndexes.get(frameworkId)?.live.get(taskId);
+    return launch === undefined ? undefined : this.tasks.summary(launch);
   }
 
   /** The row of an executor that has not ended. */

@@ -12,6 +12,9 @@ export interface AgentRows {
   readonly agents: { get(id: string): AgentRecord | undefined };
 }
 
+/** The fields of a row that its state follows from. A summary has no status, so its `Standing` lacks the reason and the message. */
+type StateFields = Pick<TaskRecord, "agentId" | "state" | "latestState" | "settled"> & Partial<Pick<TaskRecord, "status">>;
+
 /** A task as its framework is told of it, or as operators are shown it. */
 export interface Standing {
   readonly state: TaskState;
@@ -25,8 +28,11 @@ export interface Standing {
 }
 
 /** For frameworks: a task that ended stays as it ended; any other is as reachable as its agent. */
-export function toldState(tables: AgentRows, record: TaskRecord): Standing {
-  const state = record.state as TaskState;
+export function toldState(tables: AgentRows, record: StateFields): Standing {
+  return standingIn(tables, record, record.state as TaskState);
+}
+
+function standingIn(tables: AgentRows, record: StateFields, state: TaskState): Standing {
   const agent = tables.agents.get(record.agentId);
   if (isTerminal(state)) {
     // An agent repeats the end that it told until that is acknowledged; one that is lost does not.
@@ -50,8 +56,8 @@ export function toldState(tables: AgentRows, record: TaskRecord): Standing {
  * For operators, in lists, counts and news alike: what is. An agent says at once that a task has ended, which its
  * framework hears in turn, after what it has not acknowledged (7.1).
  */
-export function shownState(tables: AgentRows, record: TaskRecord): Standing {
-  return toldState(tables, record.state === record.latestState ? record : { ...record, state: record.latestState });
+export function shownState(tables: AgentRows, record: StateFields): Standing {
+  return standingIn(tables, record, record.latestState as TaskState);
 }
 
 /**

@@ -8,7 +8,7 @@ import type { Caller } from "../model/access/caller.ts";
 import { assignedUser, denial, type Policy } from "../authorization/policy.ts";
 import { storedReports } from "../registry/drill-reports.ts";
 import type { OrderedRows } from "../registry/tables/rows.ts";
-import { isExecutor, type Tables } from "../registry/tables.ts";
+import type { Tables } from "../registry/tables.ts";
 import { frameworkAddress } from "./framework-address.ts";
 import { dumpError, dumpPage } from "./registry-dump.ts";
 import { leadershipDetails } from "./details.ts";
@@ -16,7 +16,7 @@ import type { LiveFacts } from "./live-facts.ts";
 import { agentMaintenancePage } from "./maintenance.ts";
 import { agentView, frameworkView, statusView, taskView } from "./records.ts";
 import * as find from "../registry/lookup.ts";
-import { viewFilterFor, isTaskVisible } from "./view-filter.ts";
+import { viewFilterFor, isSummaryVisible, isTaskVisible } from "./view-filter.ts";
 import { withVisibleResources } from "./visible-resources.ts";
 import { quotaViews } from "./quota.ts";
 import { storeView } from "./stores.ts";
@@ -83,7 +83,7 @@ export function snapshotEvents(
     const room = count - events.length;
     const ids = tables[table].idsAfter(after, room);
     for (const id of ids) {
-      if (table === "tasks" && (isExecutor(tables.tasks.get(id)!) || !isTaskVisible(sight, tables.tasks.get(id)!))) continue;
+      if (table === "tasks" && (tables.tasks.summary(id)!.isExecutor || !isSummaryVisible(sight, tables.tasks.summary(id)!))) continue;
       if (table === "frameworks" && !sight.framework(id)) continue;
       const event = eventOf(tables, live, table, id);
       events.push({ epoch: { ...live.epoch }, revision: 0, event: table === "agents" ? withVisibleResources(event, sight) : event });

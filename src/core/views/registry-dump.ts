@@ -2,8 +2,9 @@
 import type { DumpRegistry, RegistryPage } from "../../wire/gen/mesarch/v1/operator.ts";
 import { keyPrefixes, type TableName } from "../registry/change.ts";
 import type { Tables } from "../registry/tables.ts";
-import { OrderedRows, type Rows } from "../registry/tables/rows.ts";
-import { SortedRows } from "../registry/tables/sorted-rows.ts";
+import type { Rows } from "../registry/tables/rows.ts";
+import type { SortedRows } from "../registry/tables/sorted-rows.ts";
+import type { TaskTable } from "../registry/tables/tasks.ts";
 import type { AgentRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { dumpedEntry } from "./stores.ts";
 import { redactField } from "./without-secrets.ts";
@@ -61,8 +62,8 @@ function withoutNonces(record: AgentRecord): AgentRecord {
 }
 
 /** The first `count` of the keys after this one, in their order. */
-function firstAfter(rows: Rows<unknown> | SortedRows<unknown>, after: string, count: number): string[] {
-  if (rows instanceof OrderedRows || rows instanceof SortedRows) return rows.idsAfter(after, count);
+function firstAfter(rows: Rows<unknown> | SortedRows<unknown> | TaskTable, after: string, count: number): string[] {
+  if ("idsAfter" in rows) return rows.idsAfter(after, count);
   return [...rows.keys()].filter((key) => key > after).sort().slice(0, count);
 }
 

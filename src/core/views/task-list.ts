@@ -1,7 +1,7 @@
 /** Lists of tasks for operators, newest launch first: what a list costs does not grow with the cluster (13.9). */
 import type { ListTasks, Tasks } from "../../wire/gen/mesarch/v1/operator.ts";
 import { launchesInOrder } from "./launch-order.ts";
-import { type ViewFilter, isTaskVisible } from "./view-filter.ts";
+import { type ViewFilter, isSummaryVisible } from "./view-filter.ts";
 import type { Tables } from "../registry/tables.ts";
 import { taskView } from "./records.ts";
 import { isSettled, shownState } from "../registry/task-view.ts";
@@ -25,17 +25,17 @@ export function* fillTasksPage(page: Tasks, tables: Tables, request: ListTasks, 
   let hidden = 0;
   for (const launchId of candidates(tables, request)) {
     yield;
-    const live = tables.tasks.get(launchId);
-    const record = live ?? (finished ? tables.history.ofLaunch(launchId)?.task : undefined);
-    if (record === undefined) continue;
-    if (frameworkId !== "" && record.frameworkId !== frameworkId) continue;
-    if (agentId !== "" && record.agentId !== agentId) continue;
-    if (!finished && isSettled(shownState(tables, record))) continue;
-    const isVisible = isTaskVisible(sight, record);
+    const live = tables.tasks.summary(launchId);
+    const task = live ?? (finished ? tables.history.summary(launchId) : undefined);
+    if (task === undefined) continue;
+    if (frameworkId !== "" && task.frameworkId !== frameworkId) continue;
+    if (agentId !== "" && task.agentId !== agentId) continue;
+    if (!finished && isSettled(shownState(tables, task))) continue;
+    const isVisible = isSummaryVisible(sight, task);
     if (!isVisible) hidden += 1;
     page.truncated = isVisible ? page.tasks.length === limit : hidden > MOST_HIDDEN;
     if (page.truncated) return;
-    if (isVisible) page.tasks.push(taskView(tables, record, live === undefined));
+    if (isVisible) page.tasks.push(taskView(tables, task.record(), live === undefined));
   }
 }
 
@@ -51,7 +51,7 @@ function* launchesOn(tables: Tables, agentId: string, withHistory: boolean): Gen
   const liveIds = new Set(launches).difference(executors);
   // Oldest first, so that `pop` returns the newest.
   const live = [...liveIds]
-    .map((id) => tables.tasks.get(id)!)
+    .map((id) => tables.tasks.summary(id)!)
     .sort((a, b) => b.launchedAt - a.launchedAt)
     .reverse();
   for (const launchId of withHistory ? tables.history.launches.newest("agentId", agentId) : []) {

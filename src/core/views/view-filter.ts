@@ -1,8 +1,9 @@
 /** Decides which objects a caller may see. Hidden objects are omitted from lists, and a lookup by id does not find them. */
 import { type ActionTarget, denial, isIngress, type Policy } from "../authorization/policy.ts";
 import type { Tables } from "../registry/tables.ts";
+import type { TaskSummary } from "../registry/task-summary.ts";
 import type { Caller } from "../model/access/caller.ts";
-import { ownerOfTask } from "../model/access/task-owner.ts";
+import { ownerOfTask, userOfTask } from "../model/access/task-owner.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 
 /** The subject of a visibility check: a framework, and optionally one of its tasks. As in Mesos, a task is visible only if its framework is. */
@@ -92,19 +93,18 @@ export function frameworkViewTarget(tables: Tables, id: string): ViewTarget {
 
 export function taskViewTarget(tables: Tables, frameworkId: string, info: TaskInfo | undefined): ViewTarget {
   const framework = frameworkTarget(tables, frameworkId);
-  return { framework, task: { ...framework, user: userOf(info) || framework.user, onBehalfOf: ownerOfTask(info) } };
+  return { framework, task: { ...framework, user: userOfTask(info) || framework.user, onBehalfOf: ownerOfTask(info) } };
 }
 
 export function isTaskVisible(
   filter: ViewFilter,
   { frameworkId, info }: { readonly frameworkId: string; readonly info?: TaskInfo | undefined },
 ): boolean {
-  return filter.isWhole || filter.task(frameworkId, userOf(info), ownerOfTask(info));
+  return filter.isWhole || filter.task(frameworkId, userOfTask(info), ownerOfTask(info));
 }
 
-/** Returns the user that a task runs as, if the task specifies one. */
-function userOf(info: TaskInfo | undefined): string | undefined {
-  return info?.command?.user ?? info?.executor?.command?.user;
+export function isSummaryVisible(filter: ViewFilter, { frameworkId, user, owner }: TaskSummary): boolean {
+  return filter.task(frameworkId, user, owner);
 }
 
 export function frameworkTarget({ frameworks }: Tables, id: string | undefined): ActionTarget {

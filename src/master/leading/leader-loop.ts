@@ -19,6 +19,7 @@ import { inTurns } from "../../util/async/in-turns.ts";
 import { Timer } from "../../util/async/timer.ts";
 import { type Epoch, epochText } from "../../util/base/epoch.ts";
 import { AllocationTimes } from "../reporting/allocation-times.ts";
+import { packTask } from "../packed-task.ts";
 import { tracedStep } from "../reporting/traced-step.ts";
 import { Committer, type TransactionResult } from "./committer.ts";
 import { FullStore } from "./full-store.ts";
@@ -242,6 +243,7 @@ export class LeaderLoop {
     const isReloaded = acls !== state.policy.acls || taskPrivileges !== state.policy.taskPrivileges || passwordGrants !== state.policy.passwordGrants;
     if (isReloaded) this.#handle({ kind: "acls", acls, taskPrivileges, passwordGrants }, now);
     this.#handle(input, now);
+    state.tables.tasks.packOldest(packTask);
   }
 
   #handle(input: Input, now: number): void {

@@ -174,7 +174,7 @@ export function wholeMs(phases: object): object {
 function carriedTraces(tables: Tables, clockBefore: number): string[] {
   const traces = new Map<string, string>();
   let looked = 0;
-  for (const { traceparent, launchedAt } of tables.tasks.values()) {
+  for (const { traceparent, launchedAt } of tables.tasks.summaries()) {
     looked += 1;
     const context = launchedAt <= clockBefore ? parseTraceparent(traceparent) : undefined;
     if (context?.sampled === true && !traces.has(context.traceId)) traces.set(context.traceId, traceparent);

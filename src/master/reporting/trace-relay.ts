@@ -96,9 +96,11 @@ export class TraceRelay {
     const lookAtEnd = (task: TaskRecord | undefined): void => {
       if (task?.call !== undefined && isTerminal(task.state) && ended.length < MOST_CALLS) ended.push(task);
     };
-    await inTurns(clock, TURN_MS, tables.tasks.values(), (task) => {
+    await inTurns(clock, TURN_MS, tables.tasks.summaries(), (summary) => {
+      if (!isTerminal(summary.state) && (summary.launchedAt < this.#from || summary.launchedAt > this.#until)) return;
+      const task = summary.record();
       look(task);
-      if ((task?.status?.timestamp ?? 0) >= this.#endedSince) lookAtEnd(task);
+      if ((task.status?.timestamp ?? 0) >= this.#endedSince) lookAtEnd(task);
     });
     await inTurns(clock, TURN_MS, tables.history.values(), ({ task, at }) => {
       look(task);

@@ -14,6 +14,7 @@ import { Tables } from "../../core/registry/tables.ts";
 import { afterLoss } from "../../core/master/state/set-back.ts";
 import type { RegistryPort, RevisionChanges } from "../../core/interfaces/registry.ts";
 import type { TaskSeal } from "../../core/interfaces/task-seal.ts";
+import { packTask } from "../packed-task.ts";
 import { decodeRevision, RegistryLoader } from "../registry-reader.ts";
 
 /** The follower yields to the event loop after this long, so that a master that is catching up still sends heartbeats (3.14). */
@@ -33,6 +34,7 @@ export class Follower {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #seal: TaskSeal | undefined;
+  readonly #recentTasks: number | undefined;
   readonly #foreignKeys = new Set<string>();
   #tables = new Tables();
   #position: FoldPosition = { revision: 0, headModRevision: 0 };
@@ -46,11 +48,12 @@ export class Follower {
   #cancelWatch: () => void = () => {};
   #loadMs = 0;
 
-  constructor(registry: RegistryPort, clock: Clock, telemetry: Telemetry, seal?: TaskSeal) {
+  constructor(registry: RegistryPort, clock: Clock, telemetry: Telemetry, seal?: TaskSeal, recentTasks?: number) {
     this.#registry = registry;
     this.#clock = clock;
     this.#log = telemetry.log;
     this.#seal = seal;
+    this.#recentTasks = recentTasks;
   }
 
   get tables(): Tables {
@@ -83,7 +86,7 @@ export class Follower {
 
   /** Loads all rows at one revision. Throws if the store cannot be read or has an unsupported format. */
   async load(signal: AbortSignal): Promise<void> {
-    const tables = new Tables();
+    const tables = new Tables(this.#recentTasks);
     const loader = new RegistryLoader(tables, ({ key, reason }) => this.#reportForeign(`${key}: ${reason}`), this.#seal);
     const startedAt = this.#clock.now();
     const loaded = await this.#registry.load((rows) => inTurns(this.#clock, TURN_MS, rows, (row) => loader.add(row)), signal);
@@ -181,6 +184,7 @@ export class Follower {
       const { foreign, ...batch } = decodeRevision(writes, this.#tables, this.#seal);
       for (const { key, reason } of foreign) this.#reportForeign(`${key}: ${reason}`);
       const result = fold(this.#tables, this.#position, { revision, ...batch });
+      this.#tables.tasks.packOldest(packTask);
       if (result.kind === "foreign") this.#reportForeign(result.detail);
       if (result.kind !== "gap") return this.#onProgress();
       this.#log.warn("the watch of the registry missed changes", { detail: result.detail });

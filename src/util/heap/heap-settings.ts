@@ -5,7 +5,7 @@ const MIB = 2 ** 20;
 /** V8 does not keep its flags stable, and prints an error for an unknown one. These were measured with the V8 of Node 24. */
 const MEASURED_V8_MAJOR = "13";
 
-/** The live heap of a master without tasks, and what a small task adds to it. */
+/** The live heap of a master without tasks, and what a small task adds to it. An instance of a service adds twice as much. */
 const BASE_BYTES = 50 * MIB;
 const TASK_BYTES = 1_200;
 

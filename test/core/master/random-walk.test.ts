@@ -158,7 +158,8 @@ for (let seed = 1; seed <= SEEDS; seed++) {
   });
 }
 
-const everything = (tables: Tables) => dumpPage(tables, { kinds: [], after: "", limit: 10_000 }, true).rows;
+/** The rows are parsed, because packing a task changes the order of its fields. */
+const everything = (tables: Tables) => dumpPage(tables, { kinds: [], after: "", limit: 10_000 }, true).rows.map(({ key, json }) => [key, JSON.parse(json)]);
 
 test("3.12 a standby that folds the writes has the leader's tables", (t) => {
   const walk = new Walk(77);

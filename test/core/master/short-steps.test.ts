@@ -8,6 +8,7 @@ import { seededRandom } from "../../../src/util/base/random.ts";
 import type { Input } from "../../../src/core/master/step/input.ts";
 import type { ClusterQuery } from "../../../src/core/views/mesos/queries.ts";
 import { limits } from "../../../src/core/model/bounds/limits.ts";
+import { packTask } from "../../../src/master/packed-task.ts";
 import { ListAgents, ListTasks, type OperatorRequest } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { TaskInfo, TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
@@ -212,6 +213,7 @@ test.serial("13.8 no input, and nothing that falls due, makes a step that is lon
 test.serial("5.1 7.5 a framework that subscribes again in a healthy cluster causes no scan of its agents", (t) => {
   const [small, large] = [3_000, 6_000].map((agents) => {
     const world = build({ agents, tasks: agents });
+    world.s.tables.tasks.packOldest(packTask);
     world.s.failover();
     return operationsOf(() => world.framework.subscribe());
   });

@@ -20,8 +20,8 @@ test("D15, 5.1 tasks carried over are looked at after the takeover, and not all 
   };
   add(1, 7, TRACED);
   for (let serial = 2; serial < 20_000; serial += 1) add(serial, 7, "");
-  const values = tables.tasks.values.bind(tables.tasks);
-  tables.tasks.values = () => values().map((record) => ((looked += 1), record));
+  const summaries = tables.tasks.summaries.bind(tables.tasks);
+  tables.tasks.summaries = () => summaries().map((record) => ((looked += 1), record));
 
   const telemetry = new TelemetryRecorder();
   const victory = { kind: "leading", revision: 5, cause: "crash", previous: undefined, gapStart: { earliestAt: 0, latestAt: 0 }, detectedAt: 0, electedAt: 0 } as const;

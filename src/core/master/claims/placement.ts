@@ -48,6 +48,7 @@ export function isHostTaken(state: MasterState, { frameworkId, message }: Claim,
 
 /** The cost of examining the agent for the claim, in units of about five microseconds. */
 export function costOf({ tables }: MasterState, { constraints, message, need }: Claim, agentId: string): number {
-  const perTask = 1 + (message.resources.length + need.ports) / 8;
+  // Decoding a packed task takes two units.
+  const perTask = 3 + (message.resources.length + need.ports) / 8;
   return (2 + tables.agentIndex(agentId).launches.size) * perTask + (constraints?.size ?? 0) / 10;
 }

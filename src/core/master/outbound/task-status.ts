@@ -3,7 +3,7 @@ import { fromMilliseconds } from "../../model/duration.ts";
 import { RECONCILED_LABELS } from "../../model/labels.ts";
 import { limits } from "../../model/bounds/limits.ts";
 import { stateFor } from "../../model/task-state.ts";
-import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
+import type { TaskSummary } from "../../registry/task-summary.ts";
 import {
   TaskState,
   type TaskStatus,
@@ -52,14 +52,9 @@ function truncated(message: string): string {
  * The master's answer about a task it has a row of: its last status under the state shown, without uuid, data and
  * labels (Mesos 9). The labels that hold the results of the agent's checks stay.
  */
-export function reconciledStatus(state: MasterState, now: number, record: TaskRecord, verdict: Verdict): TaskStatus {
-  const last = record.status;
-  const answer = masterStatus(
-    state,
-    now,
-    { taskId: record.info?.taskId?.value ?? "", agentId: record.agentId },
-    { ...verdict, reason: Reason.REASON_RECONCILIATION },
-  );
+export function reconciledStatus(state: MasterState, now: number, task: TaskSummary, verdict: Verdict): TaskStatus {
+  const last = task.lastStatus();
+  const answer = masterStatus(state, now, task, { ...verdict, reason: Reason.REASON_RECONCILIATION });
   if (last === undefined) return answer;
   const labels = RECONCILED_LABELS.flatMap((key) => last.labels?.labels.find((label) => label.key === key) ?? []);
   return {

@@ -11,6 +11,8 @@ import type { Tx } from "../step/tx.ts";
 
 /** Items handled in one step: each takes some microseconds. Fewer where they write so much that it fills a batch. */
 export const ITEMS_AT_ONCE = 500;
+/** Decoding so many bytes of packed tasks counts as one more item. */
+const DECODED_BYTES_PER_ITEM = 1_024;
 
 /** Handles items of a long piece of work up to a budget; returns what it spent, or undefined when more are left. */
 type Piece = (tx: Tx, budget: number) => number | undefined;
@@ -53,7 +55,11 @@ export class Unfinished {
 export function inSteps<T>(state: MasterState, tx: Tx, items: Iterable<T>, handle: (tx: Tx, item: T) => void, cost = 1): void {
   const left = items[Symbol.iterator]();
   add(state, tx, (next, budget) => {
-    for (let spent = 0; spent < budget && next.bytes < limits.batchBytes; spent += cost) {
+    const { tasks } = state.tables;
+    const decodedBefore = tasks.decodedBytes;
+    for (let items = 0; next.bytes < limits.batchBytes; items += 1) {
+      const spent = items * cost + (tasks.decodedBytes - decodedBefore) / DECODED_BYTES_PER_ITEM;
+      if (spent >= budget) break;
       const { done, value } = left.next();
       if (done === true) return spent;
       handle(next, value);

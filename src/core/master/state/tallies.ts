@@ -136,9 +136,7 @@ function countMessage({ tables, tallies }: MasterState, input: Input, outputs: r
   const name = nameOf(input);
   if (name === undefined) return;
   const isValid =
-    input.kind === "agentUpdate"
-      ? tables.tasks.get(input.update.launchId) !== undefined
-      : outputs.some(({ kind }) => kind === "agent" || kind === "event");
+    input.kind === "agentUpdate" ? tables.tasks.has(input.update.launchId) : outputs.some(({ kind }) => kind === "agent" || kind === "event");
   count(tallies.messages, `${isValid ? "valid" : "invalid"}_${name}`, 1);
 }
 

@@ -77,7 +77,7 @@ export function end(state: MasterState, tx: Tx, before: TaskRecord, ending: Endi
  * once that was surely received; with a crash, or the end of the stream, before that it is said again (7.5). Of removed
  * frameworks it goes without (prune.ts).
  */
-export function told(state: MasterState, tx: Tx, record: TaskRecord): void {
+export function told(state: MasterState, tx: Tx, record: Pick<TaskRecord, "launchId" | "frameworkId" | "agentId" | "settled">): void {
   if (!isEndedByMaster(state.tables, record)) return;
   const subscription = state.subscriptions.byFramework.get(record.frameworkId)?.id;
   if (subscription === undefined) return;
@@ -86,7 +86,7 @@ export function told(state: MasterState, tx: Tx, record: TaskRecord): void {
 }
 
 /** By a row of its own, or because its agent is gone (4.1). */
-export function isEndedByMaster({ agents }: Tables, { settled, agentId }: TaskRecord): boolean {
+export function isEndedByMaster({ agents }: Tables, { settled, agentId }: Pick<TaskRecord, "agentId" | "settled">): boolean {
   return settled || agents.get(agentId)?.standing?.$case === "goneAt";
 }
 

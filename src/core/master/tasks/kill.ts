@@ -48,7 +48,7 @@ export function markRest(state: MasterState, tx: Tx, { launchId, agentId, runId,
   const otherTasks = (tables.agentIndex(agentId).runningIn.get(runId) ?? 0) - (stored !== undefined && mayRun(stored) ? 1 : 0);
   const isIdle = otherTasks === 0 && !unaccounted.hasTasksOf(agentId, runId);
   const executor = isIdle ? tables.tasks.get(runId) : undefined;
-  const others = group === undefined ? [] : tables.tasksOf(agentId, group.id).filter((member) => member !== stored);
+  const others = group === undefined ? [] : tables.tasksOf(agentId, group.id).filter((member) => member.launchId !== launchId);
   // The default executor is over with its last task. Another one that was taken may have had some, and wait for more.
   const isOver = executor?.info?.executor?.type === ExecutorType.DEFAULT;
   for (const record of executor === undefined ? others : [executor]) {

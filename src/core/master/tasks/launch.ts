@@ -26,6 +26,7 @@ import { sayStatus } from "../outbound/to-framework.ts";
 import * as history from "./history.ts";
 import type { LaunchTrace } from "../step/input.ts";
 import * as notices from "../outbound/operator-events.ts";
+import { TaskSummary } from "../../registry/task-summary.ts";
 import * as reconcile from "./reconcile.ts";
 import { sameContent } from "../../../util/base/same-content.ts";
 import { EXECUTORS_FORMAT, RESOURCES_FORMAT } from "../../registry/formats.ts";
@@ -184,7 +185,7 @@ export function refuse(
 }
 
 export function answerTaken(state: MasterState, tx: Tx, subscription: Subscription, info: TaskInfo, known: TaskRecord): void {
-  if (isSameTask(known, info)) reconcile.answerKnown(state, tx, subscription, known);
+  if (isSameTask(known, info)) reconcile.answerKnown(state, tx, subscription, new TaskSummary(known));
   else refuse(state, tx, subscription, info, `Task ID '${info.taskId?.value ?? ""}' is in use by another task`);
 }
 

@@ -15,6 +15,7 @@ import { inSteps } from "../state/in-steps.ts";
 import * as mesosEvents from "../outbound/mesos-events.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as settled from "./ended-by-master.ts";
+import { TaskSummary } from "../../registry/task-summary.ts";
 import { toldState } from "../../registry/task-view.ts";
 import type { Subscription, MasterState } from "../state/state.ts";
 import { type Verdict, masterStatus, reconciledStatus } from "../outbound/task-status.ts";
@@ -25,8 +26,8 @@ export function reconcile(state: MasterState, tx: Tx, { id, frameworkId }: Subsc
   const { tables, subscriptions: { byId: subscriptions } } = state;
   if (call.tasks.length === 0) {
     return inSteps(state, tx, existingValues(tables.frameworkIndex(frameworkId).live), (next, launchId) => {
-      const [subscription, record] = [subscriptions.get(id), tables.tasks.get(launchId)];
-      if (subscription !== undefined && record !== undefined) answerKnown(state, next, subscription, record);
+      const [subscription, task] = [subscriptions.get(id), tables.tasks.summary(launchId)];
+      if (subscription !== undefined && task !== undefined) answerKnown(state, next, subscription, task);
     });
   }
   inSteps(state, tx, call.tasks, (next, { taskId, agentId, origin }) => {
@@ -50,7 +51,7 @@ export function answer(
   origin?: Origin,
 ): void {
   const arrived = origin && Arrival.ARRIVAL_CONFIRMED;
-  const known = state.tables.taskById(subscription.frameworkId, taskId);
+  const known = state.tables.summaryById(subscription.frameworkId, taskId);
   if (known !== undefined) return answerKnown(state, tx, subscription, known, arrived);
   const finished = state.tables.finishedById(subscription.frameworkId, taskId)?.task;
   if (finished !== undefined) return answerFinished(state, tx, subscription, finished, arrived);
@@ -67,15 +68,15 @@ function withArrival(status: TaskStatus, arrival: Arrival | undefined): TaskStat
 }
 
 /** The present state of a task there is a row of. */
-export function answerKnown(state: MasterState, tx: Tx, subscription: Subscription, record: TaskRecord, arrival?: Arrival): void {
-  const shown = toldState(state.tables, record);
-  sayStatus(tx, subscription, withArrival(latest(state, tx.now, record, shown.state, shown.unreachableTimeMs), arrival));
-  settled.told(state, tx, record);
+export function answerKnown(state: MasterState, tx: Tx, subscription: Subscription, task: TaskSummary, arrival?: Arrival): void {
+  const shown = toldState(state.tables, task);
+  sayStatus(tx, subscription, withArrival(latest(state, tx.now, task, shown.state, shown.unreachableTimeMs), arrival));
+  settled.told(state, tx, task);
 }
 
 /** The end of a task that is in history. */
 export function answerFinished(state: MasterState, tx: Tx, subscription: Subscription, record: TaskRecord, arrival?: Arrival): void {
-  sayStatus(tx, subscription, withArrival(latest(state, tx.now, record, record.state as TaskState), arrival));
+  sayStatus(tx, subscription, withArrival(latest(state, tx.now, new TaskSummary(record), record.state as TaskState), arrival));
 }
 
 /**
@@ -122,7 +123,7 @@ export function tellReturn(state: MasterState, tx: Tx, agentId: string): void {
 
 /** For a new instance of the framework, a task's return can be its first status, so that needs the address and the health. */
 function statusOf(state: MasterState, now: number, record: TaskRecord, verdict: Verdict): TaskStatus {
-  const details = verdict.reason === Reason.REASON_AGENT_REREGISTERED ? reconciledStatus(state, now, record, verdict) : undefined;
+  const details = verdict.reason === Reason.REASON_AGENT_REREGISTERED ? reconciledStatus(state, now, new TaskSummary(record), verdict) : undefined;
   return { ...details, ...masterStatus(state, now, { taskId: taskIdOf(record), agentId: record.agentId }, verdict) };
 }
 
@@ -165,11 +166,11 @@ function unknown(state: TaskState, text: string): Verdict {
 function latest(
   state: MasterState,
   now: number,
-  record: TaskRecord,
+  task: TaskSummary,
   shown: TaskState,
   unreachableTimeMs?: number,
 ): TaskStatus {
-  return reconciledStatus(state, now, record, {
+  return reconciledStatus(state, now, task, {
     state: shown,
     message: "Reconciliation: Latest task state",
     unreachableTimeMs,

@@ -12,3 +12,8 @@ export function labelledOwner(labels: Labels | undefined): string | undefined {
 export function ownerOfTask(info: Pick<TaskInfo, "labels" | "executor"> | undefined): string | undefined {
   return labelledOwner(info?.labels) ?? labelledOwner(info?.executor?.labels);
 }
+
+/** Returns the user that a task runs as, if the task specifies one. */
+export function userOfTask(info: TaskInfo | undefined): string | undefined {
+  return info?.command?.user ?? info?.executor?.command?.user;
+}

@@ -1,5 +1,6 @@
 import type { HistoryRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { Launches } from "../launches.ts";
+import { TaskSummary } from "../task-summary.ts";
 import { OrderedRows } from "./rows.ts";
 
 /** Tasks that are over, in a ring of each framework. */
@@ -20,6 +21,11 @@ export class HistoryTable extends OrderedRows<HistoryRecord> {
 
   keyOfLaunch(launchId: string): string | undefined {
     return this.#keys.get(launchId);
+  }
+
+  summary(launchId: string): TaskSummary | undefined {
+    const task = this.ofLaunch(launchId)?.task;
+    return task && new TaskSummary(task);
   }
 
   /** The row of a launch, as long as it is not overwritten. */

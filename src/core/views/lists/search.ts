@@ -30,7 +30,7 @@ export function* search(tables: Tables, call: ListCall, { policy, caller }: Aske
       const page = yield* scanList(taskSource(tables, call.value, filter), query);
       if (!page.ok) return { refused: "invalid", message: page.error };
       const { rows, next, scan } = page.value;
-      const tasks = rows.map(({ row, cursor }) => ({ ...taskView(tables, row.record, row.isInHistory), cursor }));
+      const tasks = rows.map(({ row, cursor }) => ({ ...taskView(tables, row.task.record(), row.isInHistory), cursor }));
       return { $case: "tasks", value: { tasks, truncated: next !== undefined, next, scan } };
     }
     case "listAgents": {

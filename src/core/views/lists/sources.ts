@@ -1,7 +1,7 @@
 /** Defines how tasks, agents and frameworks are searched, filtered and sorted. */
 import { memoized } from "../../../util/base/memoized.ts";
 import type { ListTasks } from "../../../wire/gen/mesarch/v1/operator.ts";
-import type { AgentRecord, FrameworkRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
+import type { AgentRecord, FrameworkRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { rolesOf } from "../../model/framework-info.ts";
 import { reservationsOf } from "../../model/resources/resource-traits.ts";
@@ -10,14 +10,14 @@ import { stateName } from "../../model/task-state.ts";
 import { drainStateOf, isUnderMaintenance } from "../../registry/agent-maintenance.ts";
 import { totalOf } from "../../registry/agent-total.ts";
 import type { SortKey } from "../../registry/sorted-ids.ts";
-import { isExecutor, type Tables, taskIdOf } from "../../registry/tables.ts";
+import type { Tables } from "../../registry/tables.ts";
 import type { OrderedRows } from "../../registry/tables/rows.ts";
+import type { TaskSummary } from "../../registry/task-summary.ts";
 import { isSettled, shownState } from "../../registry/task-view.ts";
 import { launchKeys } from "../launch-order.ts";
 import type { LiveFacts } from "../live-facts.ts";
 import { candidates } from "../task-list.ts";
-import { isTaskVisible, type ViewFilter } from "../view-filter.ts";
-import { displayName, instanceOf } from "../../model/task-name.ts";
+import { isSummaryVisible, type ViewFilter } from "../view-filter.ts";
 import { type ListSource, searchText, sortName } from "./scan.ts";
 
 /** Ids that are read from an index at a time. */
@@ -26,19 +26,19 @@ const BATCH = 1_000;
 const MAX_SEARCHED = 32;
 
 export interface TaskRow {
-  readonly record: TaskRecord;
+  readonly task: TaskSummary;
   readonly isInHistory: boolean;
   readonly state: TaskState;
 }
 
 export function taskSource(tables: Tables, request: ListTasks, filter: ViewFilter): ListSource<TaskRow> {
   const { frameworkId, agentId, finished } = request;
-  const hostOf = ({ record }: TaskRow): string | undefined => tables.agents.get(record.agentId)?.info?.hostname;
+  const hostOf = ({ task }: TaskRow): string | undefined => tables.agents.get(task.agentId)?.info?.hostname;
   return {
     states: Object.keys(TaskState).filter((name) => name.startsWith("TASK_")),
     sorts: {
-      launched: ({ record }) => record.launchedAt,
-      name: ({ record }) => sortName(displayName(record.info) || taskIdOf(record)),
+      launched: ({ task }) => task.launchedAt,
+      name: ({ task }) => sortName(task.instance || task.name || task.taskId),
       state: ({ state }) => stateName(state),
       host: (row) => sortName(hostOf(row)),
     },
@@ -48,20 +48,20 @@ export function taskSource(tables: Tables, request: ListTasks, filter: ViewFilte
         ? launchKeys(finished ? [tables.tasks, tables.history] : [tables.tasks], frameworkId || undefined, !descending, after)
         : undefined,
     row(launchId) {
-      const live = tables.tasks.get(launchId);
-      const record = live ?? (finished ? tables.history.ofLaunch(launchId)?.task : undefined);
-      if (record === undefined || isExecutor(record) || !isTaskVisible(filter, record)) return undefined;
-      if ((frameworkId !== "" && record.frameworkId !== frameworkId) || (agentId !== "" && record.agentId !== agentId)) return undefined;
-      if (live === undefined) return { record, isInHistory: true, state: record.latestState as TaskState };
-      const shown = shownState(tables, record);
-      return !finished && isSettled(shown) ? undefined : { record, isInHistory: false, state: shown.state };
+      const live = tables.tasks.summary(launchId);
+      const task = live ?? (finished ? tables.history.summary(launchId) : undefined);
+      if (task === undefined || task.isExecutor || !isSummaryVisible(filter, task)) return undefined;
+      if ((frameworkId !== "" && task.frameworkId !== frameworkId) || (agentId !== "" && task.agentId !== agentId)) return undefined;
+      if (live === undefined) return { task, isInHistory: true, state: task.latestState as TaskState };
+      const shown = shownState(tables, task);
+      return !finished && isSettled(shown) ? undefined : { task, isInHistory: false, state: shown.state };
     },
     isIn: ({ state }, name) => stateName(state) === name,
-    hasRole: ({ record }, role) => record.role === role,
+    hasRole: ({ task }, role) => task.role === role,
     text(row, launchId) {
-      const { record } = row;
-      const frameworkName = filter.framework(record.frameworkId) ? tables.frameworks.get(record.frameworkId)?.info?.name : undefined;
-      return searchText(taskIdOf(record), record.info?.name, instanceOf(record.info), launchId, hostOf(row), frameworkName);
+      const { task } = row;
+      const frameworkName = filter.framework(task.frameworkId) ? tables.frameworks.get(task.frameworkId)?.info?.name : undefined;
+      return searchText(task.taskId, task.name, task.instance, launchId, hostOf(row), frameworkName);
     },
   };
 }

@@ -19,11 +19,12 @@ import { isTerminal } from "../../model/task-state.ts";
 import { totalOf } from "../../registry/agent-total.ts";
 import { count } from "../../registry/count.ts";
 import { type FrameworkSnapshot, TablesSnapshot } from "../../registry/tables-snapshot.ts";
-import { isExecutor, type Tables } from "../../registry/tables.ts";
+import type { Tables } from "../../registry/tables.ts";
 import { standingOf } from "../../registry/tables/agents.ts";
 import { launchesInOrder } from "../launch-order.ts";
 import type { LiveFacts } from "../live-facts.ts";
-import { type ViewFilter, isTaskVisible, UNFILTERED } from "../view-filter.ts";
+import type { TaskSummary } from "../../registry/task-summary.ts";
+import { type ViewFilter, isSummaryVisible, isTaskVisible, UNFILTERED } from "../view-filter.ts";
 import type { RoleQuota } from "../../../wire/gen/mesarch/v1/quota.ts";
 import { roleQuotaOf } from "../../registry/tables/quota.ts";
 import { type QuotaLists, quotaRows } from "../quota.ts";
@@ -147,23 +148,23 @@ function* state(tables: Tables, live: LiveFacts): QueryRows {
 
 /** Unreachable and completed tasks are deferred until the active ones are listed. */
 function* tasks(snapshot: TablesSnapshot, live: LiveFacts): QueryRows {
-  const deferred: Record<Exclude<TaskList, "tasks">, TaskRecord[]> = { unreachableTasks: [], completedTasks: [] };
-  const toRow = (record: TaskRecord): Row => rowOf(liveTask(snapshot, record, live));
-  for (const record of snapshot.launches) {
-    const list = isExecutor(record) ? undefined : listOf(shownState(snapshot, record));
-    if (list !== undefined && list !== "tasks") deferred[list].push(record);
-    yield list === "tasks" ? toRow(record) : undefined;
+  const deferred: Record<Exclude<TaskList, "tasks">, TaskSummary[]> = { unreachableTasks: [], completedTasks: [] };
+  const toRow = (task: TaskSummary): Row => rowOf(liveTask(snapshot, task.record(), live));
+  for (const task of snapshot.launches) {
+    const list = task.isExecutor ? undefined : listOf(shownState(snapshot, task));
+    if (list !== undefined && list !== "tasks") deferred[list].push(task);
+    yield list === "tasks" ? toRow(task) : undefined;
   }
-  for (const record of deferred.unreachableTasks) yield toRow(record);
+  for (const task of deferred.unreachableTasks) yield toRow(task);
   for (const framework of [...snapshot.frameworks, ...snapshot.removed]) {
     yield undefined;
     for (const row of snapshot.finished(framework)) yield { list: "completedTasks", value: finishedTask(row, live) };
   }
-  for (const record of deferred.completedTasks) yield toRow(record);
+  for (const task of deferred.completedTasks) yield toRow(task);
 }
 
-function* executors(rows: Iterable<TaskRecord>): QueryRows {
-  for (const record of rows) yield isExecutor(record) ? { list: "executors", value: executorMessage(record) } : undefined;
+function* executors(rows: Iterable<TaskSummary>): QueryRows {
+  for (const row of rows) yield row.isExecutor ? { list: "executors", value: executorMessage(row.record()) } : undefined;
 }
 
 function* frameworks(tables: Tables, snapshot: TablesSnapshot, live: LiveFacts): QueryRows {
@@ -219,15 +220,14 @@ function* launches(tables: Tables, live: LiveFacts, query: Extract<ClusterQuery,
     ? launchesInOrder(tables, query.frameworkId, query.isOldestFirst)
     : launchesByTaskId(tables, taskId, query.frameworkId)) {
     if (passed === offset + limit) return;
-    const record = tables.tasks.get(launchId);
-    const past = record === undefined ? tables.history.ofLaunch(launchId) : undefined;
-    const { frameworkId, info } = record ?? past?.task ?? {};
-    if (frameworkId === undefined) continue;
-    const isVisible = isTaskVisible(filter, { frameworkId, info });
+    const task = tables.tasks.summary(launchId);
+    const past = task === undefined ? tables.history.ofLaunch(launchId) : undefined;
+    if (task === undefined && past?.task === undefined) continue;
+    const isVisible = task === undefined ? isTaskVisible(filter, past!.task!) : isSummaryVisible(filter, task);
     if (isVisible) passed += 1;
     if (!isVisible || passed <= offset) yield undefined;
     else if (past !== undefined) yield { list: "completedTasks", value: finishedTask(past, live) };
-    else yield rowOf(liveTask(tables, record!, live));
+    else yield rowOf(liveTask(tables, task!.record(), live));
   }
 }
 

@@ -6,6 +6,9 @@ import assert from "node:assert/strict";
 import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { type Random, seededRandom } from "../../../../src/util/base/random.ts";
 import type { TaskSeal } from "../../../../src/core/interfaces/task-seal.ts";
+import type { TaskSummary } from "../../../../src/core/registry/task-summary.ts";
+import { memoized } from "../../../../src/util/base/memoized.ts";
+import { packTask } from "../../../../src/master/packed-task.ts";
 import { Tables, taskIdOf } from "../../../../src/core/registry/tables.ts";
 import type { Input } from "../../../../src/core/master/step/input.ts";
 import { MasterMachine } from "../../../../src/core/master/machine.ts";
@@ -38,8 +41,11 @@ export interface FailoverOptions {
 /** Wall clock at the first promotion; nothing depends on it. */
 const WALL = Date.UTC(2030, 0, 1);
 
+/** A row that no step has written stays the same object, so tests can assert that. */
+const decodedOnce = memoized((summary: TaskSummary) => summary.record());
+
 export class Scenario {
-  readonly tables = new Tables();
+  readonly tables = new Tables(0);
   readonly random: Random = seededRandom(1);
   readonly settings: MasterSettings;
   /** Monotonic milliseconds. */
@@ -91,6 +97,8 @@ export class Scenario {
 
   #stepOnce(input: Input): Step {
     const step = this.machine.step(input, this.now);
+    // Nothing may depend on whether a row is packed.
+    this.tables.tasks.packOldest(packTask);
     this.steps.push(step);
     assert.equal(step.undo.length, step.atoms.length);
     const found = this.checking ? this.#recounts.after(this.state) : [];
@@ -198,7 +206,8 @@ export class Scenario {
   }
 
   taskRow(taskId: string): TaskRecord | undefined {
-    return this.tables.tasks.values().find((record) => taskIdOf(record) === taskId);
+    const summary = this.tables.tasks.summaries().find((each) => each.taskId === taskId);
+    return summary && decodedOnce(summary);
   }
 
   historyRow(taskId: string): TaskRecord | undefined {

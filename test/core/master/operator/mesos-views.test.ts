@@ -2,7 +2,7 @@
 import test from "ava";
 import { responseOf } from "../../../../src/api/master/mesos-responses.ts";
 import { runQuery, type ClusterQuery, type Row } from "../../../../src/core/views/mesos/queries.ts";
-import { FrameworkInfo_Capability_Type as Capability, TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
+import { DiscoveryInfo, FrameworkInfo_Capability_Type as Capability, TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { MesosSubscriber } from "../../../support/mesos-subscriber.ts";
 import { operationsOf } from "../../../support/operations.ts";
@@ -129,7 +129,7 @@ test("labels and discovery of a task, and labels of its statuses, are shown as t
   agent.update("t1", TaskState.TASK_RUNNING, { labels });
   t.deepEqual(framework.update().labels, labels);
   const [shown] = list(queryLeader(s, { about: "tasks" }), "tasks");
-  t.deepEqual([shown!.labels, shown!.discovery, shown!.statuses.at(-1)!.labels], [labels, discovery, labels]);
+  t.deepEqual([shown!.labels, shown!.discovery, shown!.statuses.at(-1)!.labels], [labels, DiscoveryInfo.fromPartial(discovery), labels]);
 });
 
 test("13.15 a task of a torn-down framework is listed in its actual state until it ends", (t) => {

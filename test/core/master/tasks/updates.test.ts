@@ -59,7 +59,8 @@ test("3.9 of a status too large for a row its gist is kept; its framework hears 
 
 test("3.9 a uuid that is none is not taken; the alarm belongs to the trace of the launch", (t) => {
   const { s, agent, framework } = running();
-  Object.assign(s.taskRow("t1")!, { traceparent: "trace" });
+  const row = s.taskRow("t1")!;
+  s.tables.apply({ table: "tasks", id: row.launchId, record: { ...row, traceparent: "trace" } });
   agent.update("t1", TaskState.TASK_FINISHED, { uuid: new Uint8Array(100) });
   t.is(s.taskRow("t1")!.state, TaskState.TASK_RUNNING);
   t.deepEqual(framework.receivedStates("t1"), ["RUNNING"]);

@@ -19,7 +19,7 @@ export function whyImpossible(state: MasterState, agentId: string, row: AgentRec
   const listed = new Set(report.held.map(({ launchId }) => launchId));
   let running = 0;
   for (const launchId of state.tables.agentIndex(agentId).launches) {
-    const task = state.tables.tasks.get(launchId);
+    const task = state.tables.tasks.summary(launchId);
     if (task === undefined || task.settled || task.latestState === TaskState.TASK_STAGING || isTerminal(task.latestState)) continue;
     if (listed.has(launchId)) return undefined;
     running += 1;

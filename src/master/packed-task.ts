@@ -1,0 +1,52 @@
+/** Encodes a task that the tables keep at rest (4.7). It has the task as it is in memory, so reading it needs no key. */
+import type { PackedTask } from "../core/registry/task-summary.ts";
+import { CopyingReader } from "../wire/counting-reader.ts";
+import { encoded } from "../wire/encoded.ts";
+import { TaskRecord } from "../wire/gen/mesarch/v1/registry.ts";
+import { TaskStatus } from "../wire/gen/mesos/v1/mesos.ts";
+
+/** A larger task would take long to decode, and often has a large part that it can share with others. */
+export const MAX_PACKED_BYTES = 8 * 1024;
+
+const scratch = Buffer.alloc(MAX_PACKED_BYTES);
+
+/** Each character of the strings is one byte. A typed array would take 200 bytes more, and memory outside the heap. */
+class EncodedTask implements PackedTask {
+  readonly #withoutStatus: string;
+  readonly #status: string | undefined;
+
+  constructor(withoutStatus: Uint8Array, status: Uint8Array | undefined) {
+    this.#withoutStatus = textOf(withoutStatus);
+    this.#status = status && textOf(status);
+  }
+
+  get bytes(): number {
+    return this.#withoutStatus.length + (this.#status?.length ?? 0);
+  }
+
+  record(): TaskRecord {
+    const record = TaskRecord.decode(readerOf(this.#withoutStatus));
+    record.status = this.status();
+    return record;
+  }
+
+  status(): TaskStatus | undefined {
+    return this.#status === undefined ? undefined : TaskStatus.decode(readerOf(this.#status));
+  }
+}
+
+export function packTask(record: TaskRecord): PackedTask | undefined {
+  const withoutStatus = encoded(TaskRecord, { ...record, status: undefined });
+  const status = record.status && encoded(TaskStatus, record.status);
+  return withoutStatus.length + (status?.length ?? 0) > MAX_PACKED_BYTES ? undefined : new EncodedTask(withoutStatus, status);
+}
+
+function textOf(bytes: Uint8Array): string {
+  scratch.set(bytes);
+  return scratch.toString("latin1", 0, bytes.length);
+}
+
+/** The reader copies what it reads, so the next call may overwrite its input. */
+function readerOf(text: string): CopyingReader {
+  return new CopyingReader(scratch.subarray(0, scratch.write(text, "latin1")));
+}
