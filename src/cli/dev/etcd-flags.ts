@@ -26,7 +26,7 @@ export function etcdFlags(
   { name, client, peer, formerPeer }: EtcdMemberAddress,
   all: readonly EtcdMemberAddress[],
   dataDirectory: string,
-  { heartbeatMs = 50, electionMs = 500, hasDefaultLimits = false }: EtcdTuning = {},
+  { heartbeatMs = 100, electionMs = 500, hasDefaultLimits = false }: EtcdTuning = {},
 ): string[] {
   return [
     `--name=${name}`,

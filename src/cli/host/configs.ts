@@ -36,7 +36,7 @@ export function etcdSettings({ name, address }: HostRecord, paths: HostPaths): S
     defaults: {
       "listen-client-urls": clientUrl(anyAddress),
       "listen-peer-urls": peerUrl(anyAddress),
-      "heartbeat-interval": 50,
+      "heartbeat-interval": 100,
       "election-timeout": 500,
       "pre-vote": true,
       "quota-backend-bytes": 4 * 1024 ** 3,

@@ -314,10 +314,21 @@ export class Campaign {
 
         const pauseMs = watchtower.leaderStuck() ? STUCK_PROOF_MS : untilTick(clock, idleBarrierMs);
         await delay(pauseMs, signal, clock);
+        while (this.#isAtRest() && lease.restFor(idleBarrierMs)) {
+          this.#sampleHead();
+          await delay(untilTick(clock, idleBarrierMs), signal, clock);
+        }
       } catch {
         if (!signal.aborted) await delay(RETRY_MS, signal, clock).catch(() => {});
       }
     }
+  }
+
+  /** This master waits behind a leader, nobody is suspected, and its copy has all that the leader has written. */
+  #isAtRest(): boolean {
+    const { watchtower, follower, report } = this.#deps;
+    const position = watchtower.candidates.findIndex((one) => one.createRevision === this.#fence.createRevision);
+    return position > 0 && watchtower.isCalm && follower.revision >= report.leaderWrote;
   }
 
   /**

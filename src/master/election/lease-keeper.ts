@@ -7,6 +7,9 @@ import type { Clock } from "../../util/async/clock.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { ElectionPort } from "../../core/interfaces/registry.ts";
 
+/** The share of the TTL for which a standby at rest may go without a transaction. The remainder is for a slow answer. */
+const REST_SHARE = 0.7;
+
 export class LeaseKeeper {
   readonly #election: ElectionPort;
   readonly #ttlMs: number;
@@ -15,6 +18,7 @@ export class LeaseKeeper {
   readonly #clock: Clock;
   readonly #log: Logger;
   #provedAt = -Infinity;
+  #restedAt = -Infinity;
   /** When the request was sent by which the store last gave the lease its whole TTL. */
   #renewedAt = -Infinity;
   /** A lease was granted, and the store did not say since that it is gone. */
@@ -36,6 +40,19 @@ export class LeaseKeeper {
   /** When the last transaction was sent that was answered. */
   get provedAt(): number {
     return this.#provedAt;
+  }
+
+  /** Returns whether the next transaction can wait for `ms` without endangering a renewal. If so, the caller sends none now. */
+  restFor(ms: number): boolean {
+    const now = this.#clock.now();
+    if (now + ms - this.#provedAt >= REST_SHARE * this.#ttlMs) return false;
+    this.#restedAt = now;
+    return true;
+  }
+
+  /** The last time at which no answer of the store was missing. */
+  get answeredUntil(): number {
+    return Math.max(this.#provedAt, this.#restedAt);
   }
 
   /** While false, a key that is gone was deleted: it did not end with its lease. */

@@ -138,6 +138,11 @@ export class Watchtower implements AsyncDisposable {
     return this.#suspicion.leaderStuck();
   }
 
+  /** Whether no master is suspected, hands over or is stuck. */
+  get isCalm(): boolean {
+    return this.#isCalm(this.#present()) && !this.leaderStuck();
+  }
+
   /** When another master last said that this one's store does not answer it. */
   get calledStuckAt(): number {
     return this.#suspicion.calledStuckAt;

@@ -66,7 +66,7 @@ export class EtcdClient {
   #closed = false;
   readonly #owner: EndpointOwner = {
     onStatus: (endpoint, status) => this.#onStatus(endpoint, status),
-    isSpare: (endpoint) => this.#leader?.healthy === true && endpoint !== this.#leader,
+    healthyLeader: () => (this.#leader?.healthy === true ? this.#leader : undefined),
     appliedIndexOf: (cluster) => Math.max(0, ...this.#endpoints.map(({ healthy, status }) => (healthy && status?.clusterId === cluster ? status.appliedIndex : 0))),
   };
 

@@ -5,6 +5,8 @@ import type { EtcdClient } from "./client.ts";
 import { ANSWER_MAX_MS } from "./endpoint.ts";
 
 const POLL_MS = 2_000;
+/** While three or more members are healthy, a new member is not needed soon. The loss of one restores the full rate. */
+const RESTING_POLLS = 5;
 
 /** Runs until the client is closed. */
 export async function followMembers(client: EtcdClient, onMembers: (endpoints: readonly string[]) => void): Promise<void> {
@@ -20,7 +22,9 @@ export async function followMembers(client: EtcdClient, onMembers: (endpoints: r
       onMembers(endpoints);
       reported = endpoints.join();
     }
+    const isAtRest = (): boolean => reported === endpoints.join() && endpoints.length >= 3 && client.members.every(({ healthy }) => healthy);
     await delay(POLL_MS, undefined, { ref: false });
+    for (let polls = 1; polls < RESTING_POLLS && isAtRest(); polls += 1) await delay(POLL_MS, undefined, { ref: false });
   }
 }
 

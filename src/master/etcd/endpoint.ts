@@ -28,14 +28,25 @@ const HASTY_PULSE_MS = 50;
 /** To a member that did not answer the last one: it has to start, and then takes part in an election, which takes longer. */
 const HASTY_RETRY_MS = 200;
 const HASTE_MS = 3_000;
-/** A healthy member that gets no requests and has no stream is polled this many times less often. */
+
+/**
+ * While etcd has a healthy leader, a healthy member is polled less often. A request that fails hastens all polls.
+ *
+ * | the member | periods between polls |
+ * | --- | --- |
+ * | has applied a few entries since its last poll, as in an idle cluster | 6 |
+ * | gets no requests, and has no stream | 4 |
+ * | is busy, so its database may fill up; or has applied nothing, so it may be stalled (3.22) | 1 |
+ */
+const RESTING_PULSE_FACTOR = 6;
 const SPARE_PULSE_FACTOR = 4;
+const MAX_RESTING_ENTRIES = 20;
 
 export interface EndpointOwner {
   /** Receives the member's status after each good pulse. */
   onStatus(endpoint: Endpoint, status: MemberStatus): void;
-  /** Whether requests go to another member, which is healthy and leads etcd. */
-  isSpare(endpoint: Endpoint): boolean;
+  /** The member that leads etcd, if it is healthy. */
+  healthyLeader(): Endpoint | undefined;
   /** The highest applied index among the healthy members of this cluster. */
   appliedIndexOf(clusterId: string): number;
 }
@@ -98,7 +109,7 @@ export class Endpoint {
     return this.#lost.signal;
   }
 
-  /** Keeps the pulse at its full rate for a stream, until the returned function is called. */
+  /** Counts a stream, until the returned function is called. */
   countStream(): () => void {
     this.#streams += 1;
     return () => void (this.#streams -= 1);
@@ -165,6 +176,7 @@ export class Endpoint {
 
   async #pulse(): Promise<void> {
     const startedAt = performance.now();
+    const appliedBefore = this.status?.appliedIndex ?? 0;
     const overdue = setInterval(() => this.#missedOne(), this.#pulseMs).unref();
     try {
       const status = await askStatus(this.etcd, callTimeout(ANSWER_MAX_MS));
@@ -190,9 +202,15 @@ export class Endpoint {
       clearInterval(overdue);
     }
     const hastyMs = this.trouble === undefined ? HASTY_PULSE_MS : HASTY_RETRY_MS;
-    const isSpare = this.healthy && this.#streams === 0 && this.#owner.isSpare(this);
-    const periodMs = isSpare ? SPARE_PULSE_FACTOR * this.#pulseMs : this.#pulseMs;
+    const periodMs = this.#pulseMs * this.#pulseFactor((this.status?.appliedIndex ?? 0) - appliedBefore);
     this.#schedule(performance.now() < this.#hastyUntil ? Math.min(hastyMs, this.#pulseMs) : untilTick(systemClock, periodMs));
+  }
+
+  #pulseFactor(appliedEntries: number): number {
+    const leader = this.#owner.healthyLeader();
+    if (!this.healthy || leader === undefined) return 1;
+    if (appliedEntries > 0 && appliedEntries <= MAX_RESTING_ENTRIES) return RESTING_PULSE_FACTOR;
+    return this.#streams === 0 && leader !== this ? SPARE_PULSE_FACTOR : 1;
   }
 
   #open(): Etcd3 {

@@ -25,7 +25,11 @@ export interface MemberReport {
 }
 
 export async function inspectMember(address: string, options: EtcdOptions): Promise<MemberReport> {
-  const endpoint = new Endpoint(address, compileEtcdOptions(options), { onStatus: () => {}, isSpare: () => false, appliedIndexOf: () => 0 });
+  const endpoint = new Endpoint(address, compileEtcdOptions(options), {
+    onStatus: () => {},
+    healthyLeader: () => undefined,
+    appliedIndexOf: () => 0,
+  });
   const { etcd } = endpoint;
   try {
     const status = await askStatus(etcd, callTimeout(ANSWER_MAX_MS));

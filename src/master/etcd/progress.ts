@@ -6,7 +6,7 @@ import type { MemberStatus } from "./status.ts";
 
 /** As long as a request waits for its response. It is less than a lease, which a hung leader does not renew. */
 const STALL_MS = 3_000;
-/** Three polls. After a longer gap this master was paused, or no member was healthy, which says nothing about etcd's leader. */
+/** Three polls of a master whose requests fail. After a longer gap, it was paused or at rest, or no member was healthy. */
 const MAX_GAP_MS = 1_500;
 
 /**

@@ -13,7 +13,7 @@ const SILENT_MS = 3_000;
 export async function tellOutages({ clock, telemetry: { log }, storeTrouble }: MasterDeps, views: LeaderViews, lease: LeaseKeeper, signal: AbortSignal): Promise<void> {
   const startedAt = clock.now();
   for (let said = ""; !signal.aborted && storeTrouble !== undefined; await delay(untilTick(clock, LOOK_MS), signal, clock).catch(() => {})) {
-    const reason = clock.now() - Math.max(lease.provedAt, startedAt) > SILENT_MS ? storeTrouble() : "";
+    const reason = clock.now() - Math.max(lease.answeredUntil, startedAt) > SILENT_MS ? storeTrouble() : "";
     if (reason === said) continue;
     if (reason === "") log.info("etcd can be reached again");
     else log.warn(reason);

@@ -57,6 +57,16 @@ test("2.7 the lease is renewed each third of its TTL while transactions are answ
   t.is(keeper.store.grants, 1);
 });
 
+test("2.6 a standby rests only while its last proof lasts, and that time is no silence of the store", async (t) => {
+  await using keeper = keeping();
+  await keeper.lease.ensure(keeper.signal);
+  await keeper.run(3_000);
+  t.true(keeper.lease.restFor(1_000));
+  await keeper.run(1_000);
+  t.false(keeper.lease.restFor(1_000));
+  t.deepEqual([keeper.lease.provedAt, keeper.lease.answeredUntil], [0, 3_000]);
+});
+
 test("2.7 without a transaction answered that was sent within a TTL it is not renewed, however well renewals are answered", async (t) => {
   await using keeper = keeping();
   await keeper.lease.ensure(keeper.signal);

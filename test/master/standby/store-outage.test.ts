@@ -11,12 +11,12 @@ test("who waits for a leader hears that the store has no quorum, once it was sil
   const clock = new ManualClock();
   const views = new LeaderViews("m1", clock);
   const telemetry = new TelemetryRecorder();
-  const lease = { provedAt: clock.now() };
+  const lease = { answeredUntil: clock.now() };
   const over = new AbortController();
   const pass = async (seconds: number, answers: boolean): Promise<string | undefined> => {
     for (let i = 0; i < seconds; i++) {
       clock.advance(1_000);
-      if (answers) lease.provedAt = clock.now();
+      if (answers) lease.answeredUntil = clock.now();
       await turn();
     }
     return views.view.obstacle;
