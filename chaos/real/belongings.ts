@@ -35,6 +35,7 @@ const TRIES = 20;
 const PAUSE_MS = 100;
 
 export class Belongings {
+  static #lastOpenedAt = 0;
   /** For data that goes with the run. */
   readonly directory: string;
   readonly #book: string;
@@ -46,7 +47,9 @@ export class Belongings {
 
   /** A new book; `root` is for tests. */
   static open(root = ROOT): Belongings {
-    const directory = join(ownDirectory(root), `run-${process.pid}-${Date.now().toString(36)}`);
+    // A process may open two in the same millisecond.
+    Belongings.#lastOpenedAt = Math.max(Date.now(), Belongings.#lastOpenedAt + 1);
+    const directory = join(ownDirectory(root), `run-${process.pid}-${Belongings.#lastOpenedAt.toString(36)}`);
     mkdirSync(directory, { recursive: true, mode: 0o755 });
     const belongings = new Belongings(directory);
     appendFileSync(belongings.#book, `${JSON.stringify(identify(process.pid))}\n`, { mode: 0o600 });

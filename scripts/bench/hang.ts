@@ -25,6 +25,7 @@ export const hang: Benchmark = async (context) => {
   const summary = summarize(done.map(({ running }) => running));
   return {
     report: { hang_ms: summary, hang_rounds: details(done) },
+    figures: { "until a new task runs, median ms": summary.p50 },
     lines: [
       {
         name: "hang: SIGSTOP until a new task runs",

@@ -3,12 +3,13 @@
  *
  *     npm run bench -- [--only crash,launches] [--rounds N] [--quick] [--parts NAME[,NAME]] [--agents N[,N]] [--json FILE] [--chart FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]
  *
- * `--agents` sets the cluster sizes of `growth`, `reregister` and `scale`, and the size of `priorities`.
+ * `--agents` sets the cluster sizes of `growth`, `reregister` and `scale`, and the size of `priorities` and `instances`.
+ * `--rounds` sets the minutes of `host-at-rest`.
  * `--quick` shortens `host-loss` to one round, and half a minute with busy cores. It shortens `copies` to one pair of 2 s,
  * and `traffic` to the comparison of proxies. `scale` and `growth` begin with running tasks, and `--against` runs each checkout once.
- * `--parts` selects parts of `host-loss`: new-task, ordinary, leader, framework, both, busy. Those of `scale` are steady, crash, restart,
- * hang and private-ports.
- * `--chart` draws the failovers of `scale` by cluster size, as an SVG image.
+ * `--parts` selects parts of `host-loss`: new-task, ordinary, leader, framework, both, busy. Those of `scale` are steady, reads, crash,
+ * restart, hang and private-ports.
+ * `--chart` draws the failovers of `scale-secured` or `scale` by cluster size, as an SVG image.
  * `--against` measures the masters and agents of another, built checkout in turn with these, and prints ratios.
  * `--etcd-defaults` starts etcd without `--max-txn-ops`. With `--against`, both sides get the same etcd flags.
  * `MESARCH_BENCH_MASTER_ARGS`: options for Node, such as `--cpu-prof`, to look into a master.
@@ -22,7 +23,7 @@ import { errorChain } from "../../src/util/base/errors.ts";
 import { allocation } from "./allocation.ts";
 import type { Benchmark, BenchmarkContext, Findings } from "./kit/benchmark.ts";
 import { compiledTree, compiledTreeOf } from "./kit/build.ts";
-import { compare } from "./kit/compare.ts";
+import { compare, type Order } from "./kit/compare.ts";
 import { failoverChart, type Report } from "./kit/failover-chart.ts";
 import { crash } from "./crash.ts";
 import { cron } from "./cron.ts";
@@ -35,6 +36,7 @@ import { hang } from "./hang.ts";
 import { http } from "./http.ts";
 import { idle } from "./idle.ts";
 import { images } from "./images.ts";
+import { instances } from "./instances.ts";
 import { java } from "./java.ts";
 import { json } from "./json.ts";
 import { kinds } from "./kinds.ts";
@@ -64,6 +66,8 @@ interface Entry {
   readonly profile: ProfileKind;
   /** If true, it runs only when `--only` names it. */
   readonly optional?: boolean;
+  /** The order of the checkouts with `--against`, whatever `--quick` says. */
+  readonly order?: Order;
 }
 
 const benchmarks: Readonly<Record<string, Entry>> = {
@@ -101,9 +105,15 @@ const benchmarks: Readonly<Record<string, Entry>> = {
   priorities: { run: priorities, profile: "cpu", optional: true },
   scale: { run: scale, profile: "cpu", optional: true },
   "scale-secured": { run: scaleSecured, profile: "cpu", optional: true },
+  instances: { run: instances, profile: "cpu", optional: true },
   growth: { run: growth, profile: "cpu", optional: true },
   nomad: { run: nomad, profile: "cpu", optional: true },
-  "host-at-rest": { run: onIsolatedHosts(async () => (await import("./host-at-rest.ts")).hostAtRest), profile: "cpu", optional: true },
+  "host-at-rest": {
+    run: onIsolatedHosts(async () => (await import("./host-at-rest/host-at-rest.ts")).hostAtRest),
+    profile: "cpu",
+    optional: true,
+    order: "together",
+  },
   "host-loss": { run: onIsolatedHosts(async () => (await import("./host-loss/host-loss.ts")).hostLoss), profile: "cpu", optional: true },
 };
 
@@ -111,6 +121,7 @@ const benchmarks: Readonly<Record<string, Entry>> = {
 const COMPARABLE = [
   "crash",
   "handover",
+  "hang",
   "launches",
   "lives",
   "lives-traced",
@@ -122,7 +133,9 @@ const COMPARABLE = [
   "growth",
   "scale",
   "scale-secured",
+  "instances",
   "host-at-rest",
+  "host-loss",
 ];
 
 /** Enough to see where the time goes. */
@@ -162,9 +175,11 @@ if (
   console.error(`benchmarks: ${available.join(", ")}`);
   process.exit(values.help === true ? 0 : 2);
 }
-const hasChartData = names.includes("scale") && new Set(agents).size > 1 && (parts?.includes("crash") ?? true) && values.against === undefined;
+const isSecuredChart = names.includes("scale-secured");
+const hasChartData =
+  (isSecuredChart || names.includes("scale")) && new Set(agents).size > 1 && (parts?.includes("crash") ?? true) && values.against === undefined;
 if (values.chart !== undefined && !hasChartData) {
-  console.error("--chart needs --only scale with its part crash, two or more sizes in --agents, and no --against");
+  console.error("--chart needs --only scale-secured or scale with its part crash, two or more sizes in --agents, and no --against");
   process.exit(2);
 }
 
@@ -198,7 +213,7 @@ console.log(table(machine, findings));
 if (failures.length > 0) console.log(`failed:\n${failures.join("\n")}`);
 const report = Object.assign({ machine }, ...findings.map((each) => each.report)) as Report;
 if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(report, undefined, 2)}\n`);
-if (values.chart !== undefined && failures.length === 0) writeFileSync(values.chart, failoverChart(report));
+if (values.chart !== undefined && failures.length === 0) writeFileSync(values.chart, failoverChart(report, isSecuredChart));
 process.exit(failures.length > 0 ? 1 : 0);
 
 /** Loads a benchmark late, because the tests' isolated hosts check for namespaces when they are loaded. */
@@ -221,7 +236,7 @@ async function withOtherLoad(name: string, run: () => Promise<Findings>): Promis
 
 /** Runs a benchmark. With `--profile`, one that misses a goal runs once more, with its masters under a profiler. */
 async function measure(name: string): Promise<Findings> {
-  const { run, profile } = benchmarks[name]!;
+  const { run, profile, order = values.quick === true ? "once" : "alternating" } = benchmarks[name]!;
   const context: BenchmarkContext = {
     build,
     rounds,
@@ -234,7 +249,7 @@ async function measure(name: string): Promise<Findings> {
   };
   if (baseline !== undefined) {
     const ofBaseline: BenchmarkContext = { ...context, measuredBuild: baseline, progress: (text) => say(`${name}, baseline  ${text}`) };
-    return compare(name, Number(values.repeat), (isBaseline) => run(isBaseline ? ofBaseline : context), values.quick);
+    return compare(name, Number(values.repeat), (isBaseline) => run(isBaseline ? ofBaseline : context), order);
   }
   const found = await run(context);
   const missed = found.lines.filter(({ met }) => met === false);

@@ -3,7 +3,7 @@ import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { limits } from "../../src/core/model/bounds/limits.ts";
-import type { Benchmark, BenchmarkContext, Findings, Line } from "./kit/benchmark.ts";
+import type { Benchmark, BenchmarkContext, Findings } from "./kit/benchmark.ts";
 import type { MasterProcess } from "./kit/cluster.ts";
 import { makeIdentities } from "./kit/identities.ts";
 import { runtimeOf, stepOf } from "./kit/master-queries.ts";
@@ -11,6 +11,7 @@ import { PartialFindings } from "./kit/partial-findings.ts";
 import { processorSeconds, residentMb } from "./kit/processes.ts";
 import { percentile, round, spread, summarize } from "./kit/samples.ts";
 import { PAGE_ROWS, PageReader, type Timing } from "./kit/scale-load.ts";
+import { measureReads } from "./kit/scale-reads.ts";
 import { addLatencies, addPauses, addTaskCounts, type Clients, measureSteadyState, type Run } from "./kit/scale-rows.ts";
 import { type Failover, ScaleScene, sceneConditions } from "./kit/scale-scene.ts";
 import { AGENTS_PER_PRINCIPAL } from "./kit/simulated.ts";
@@ -24,7 +25,7 @@ const LAUNCHES_PER_SECOND = 20;
 const STEADY_MS = 15_000;
 /** These launches come before any measurement, so that the code of a launch is compiled. */
 const WARM_UP_LAUNCHES = 60;
-const PARTS: readonly string[] = ["steady", "crash", "restart", "hang", "private-ports"];
+const PARTS: readonly string[] = ["steady", "reads", "crash", "restart", "hang", "private-ports"];
 
 /** `prefix` begins the keys in the report. */
 const FAULTS = {
@@ -43,7 +44,8 @@ const CONDITIONS = [
   `scale: ${sceneConditions}; masters have their default settings`,
   `scale: after the tasks have started, ${LAUNCHES_PER_SECOND} short tasks a second, and a page of ${PAGE_ROWS} tasks or agents every 100 ms; ` +
     "steps in processor time, stalls and collections in wall-clock time",
-  `scale: with each signal to the leader, ${AFFECTED_TASKS} tasks crash and ${AFFECTED_TASKS} are killed; their medians are compared`,
+  `scale: with each signal to the leader, ${AFFECTED_TASKS} tasks crash and ${AFFECTED_TASKS} are killed; their medians are compared. ` +
+    "Their agents have a process of their own, with the gRPC client and the priority of real agents",
 ];
 
 export const scale: Benchmark = (context) => measureSizes("scale", context, context.agents ?? [AGENTS]);
@@ -62,24 +64,25 @@ async function measureSizes(name: string, context: BenchmarkContext, sizes: read
   if (unknown !== undefined) throw new Error(`no such part: ${unknown}. The parts are ${PARTS.join(", ")}`);
   const runs: Findings[] = [];
   for (const size of sizes) runs.push(await measureSize(size === sizes.at(-1) ? name : `${name}_${size}`, context, size, identities));
-  const growth = runs.length > 1 ? growthLines(`${sizes.at(-1)} against ${sizes[0]} agents`, runs[0]!, runs.at(-1)!) : [];
-  for (const line of growth) context.progress(`* ${line.name}: ${line.value}`);
+  const growth = runs.length > 1 ? growthOf(`${sizes.at(-1)} against ${sizes[0]} agents`, runs[0]!, runs.at(-1)!) : [];
+  const growthLines = growth.map(([what, factor]) => ({ name: `scale: ${what}`, value: `${factor.toFixed(2)} x` }));
+  for (const line of growthLines) context.progress(`* ${line.name}: ${line.value}`);
   const figures = runs.flatMap((run, index) =>
     Object.entries(run.figures!).map(([key, value]) => [`${sizes[index]} agents, ${key}`, value] as const),
   );
   return {
     report: Object.fromEntries(runs.flatMap(({ report }) => Object.entries(report))),
-    lines: [...runs.flatMap(({ lines }) => lines), ...growth],
-    figures: Object.fromEntries(figures),
+    lines: [...runs.flatMap(({ lines }) => lines), ...growthLines],
+    figures: Object.fromEntries([...figures, ...growth]),
     conditions: CONDITIONS,
     failure: runs.find(({ failure }) => failure !== undefined)?.failure,
   };
 }
 
-function growthLines(title: string, small: Findings, large: Findings): Line[] {
+function growthOf(title: string, small: Findings, large: Findings): (readonly [name: string, factor: number])[] {
   return Object.entries(large.figures!)
     .filter(([name]) => EVENTS.values().some((event) => name.includes(event)))
-    .map(([name, value]) => ({ name: `scale: ${title}, ${name}`, value: `${(value / small.figures![name]!).toFixed(2)} x` }));
+    .map(([name, value]) => [`${title}, ${name.replace(/, ms$/, "")}`, value / small.figures![name]!]);
 }
 
 async function measureSize(name: string, context: BenchmarkContext, agents: number, identities: string | undefined): Promise<Findings> {
@@ -145,6 +148,7 @@ async function measureParts(run: Run, clients: Clients, { parts = PARTS, rounds 
     run.figures["a launch in steady operation, p99 ms"] = percentile(latencies, 0.99);
   };
   await measureSteady("before");
+  if (parts.includes("reads")) await measureReads(run);
 
   const hasPrivatePorts = parts.includes("private-ports");
   const hasCrash = parts.includes("crash") || parts.includes("restart") || hasPrivatePorts;
@@ -160,7 +164,7 @@ async function measureParts(run: Run, clients: Clients, { parts = PARTS, rounds 
 async function failOver(run: Run, clients: Clients, fault: keyof typeof FAULTS): Promise<Failover> {
   const { scene, findings, figures } = run;
   const { signal, title, prefix } = FAULTS[fault];
-  const events = new TaskEvents(scene.long);
+  const events = new TaskEvents(scene.long, scene.agents.timedIds);
   await Promise.all(scene.cluster.masters.map((master) => stepOf(master).then(() => runtimeOf(master))));
   // A framework holds a limited number of offers, so it cannot get one of each agent in a larger cluster.
   const awaitedOffers = scene.agents.count <= limits.offersPerFramework ? scene.agents.count : 0;
@@ -220,6 +224,7 @@ async function restart(run: Run, master: MasterProcess): Promise<void> {
     { restart_s: elapsed, restart_processor_s: used },
   );
   figures["restart until the master is a standby, s"] = elapsed;
+  figures["restart, the master's processor s"] = used;
   await addPauses(run, "restart", await scene.cluster.leader());
 }
 

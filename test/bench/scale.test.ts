@@ -48,7 +48,7 @@ test("the events of a failover are pending until every crashed or killed task ha
   const tasks = ["a", "b"].map((agentId) => ({ agentId, taskId: `on-${agentId}`, frameworkId: "f" }));
   const [killed, crashed] = [[], []];
   const long = { running: 2, lost: 0, sample: () => tasks, expectEnd() {}, replaceOn() {}, kill: (task) => killed.push(task) };
-  const events = new TaskEvents(long);
+  const events = new TaskEvents(long, ["a", "b"]);
   events.start({ crash: (some) => crashed.push(...some) });
   t.deepEqual([crashed, killed], [[tasks[0]], [tasks[1]]]);
   for (const [value, state] of [

@@ -1,6 +1,6 @@
 /** Measures what the client of a service sees when a host loses power, and counts false alarms on a busy machine. */
 import { availableParallelism, devNull } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { eventually } from "../../../test/support/time/eventually.ts";
 import { missingProgram } from "../../../test/support/hosts/host-programs.ts";
@@ -10,7 +10,7 @@ import { cutPower, type PowerCut } from "../../../test/support/clusters/three-ho
 import type { Benchmark, BenchmarkContext } from "../kit/benchmark.ts";
 import { Child } from "../kit/child.ts";
 import { PartialFindings } from "../kit/partial-findings.ts";
-import { round, summarize } from "../kit/samples.ts";
+import { round, summarize, type Summary } from "../kit/samples.ts";
 import * as IngressClient from "./ingress-client.ts";
 import type * as Launcher from "./new-task.ts";
 import { findNomad, type HostLoss, loseNomadHost, loseNomadLeader } from "./nomad-hosts.ts";
@@ -49,7 +49,7 @@ const PARTS = ["new-task", ORDINARY.key, ...LEADING.map(({ key }) => key), "busy
 export const hostLoss: Benchmark = async (context) => {
   const missing = Isolation.missing ?? missingProgram("haproxy");
   if (missing) return { report: {}, lines: [{ name: "host-loss", value: `skipped: needs ${missing}` }], conditions: [] };
-  const { parts = PARTS } = context;
+  const { parts = PARTS, measuredBuild } = context;
   if (!parts.every((part) => PARTS.includes(part))) throw new Error(`--parts accepts only ${PARTS.join(", ")}`);
   const mode = context.isQuick === true ? QUICK : FULL;
   const rounds = context.rounds ?? mode.rounds;
@@ -62,12 +62,12 @@ export const hostLoss: Benchmark = async (context) => {
     "host-loss, new task: it is launched on the new leader's first offer; Nomad's job is submitted as soon as a server leads, and excludes the lost host",
     "host-loss: the share of other programs includes the hosts' daemons, because processes that end in a power cut report no processor time",
   ];
-  return findings.collect(conditions, async () => {
+  const found = await findings.collect(conditions, async () => {
     if (findNomad() === undefined) findings.add({ name: "host-loss: Nomad", value: "skipped: no `nomad` on the PATH" }, {});
     const nomad = parts.includes(ORDINARY.key) ? await measureNomad(context, rounds, loseNomadHost) : [];
     const nomadTasks = parts.includes("new-task") ? await measureNomad(context, rounds, loseNomadLeader) : [];
     context.progress("setting up three hosts");
-    await using cluster = await ThreeHosts.start({}, { hasIngresses: true });
+    await using cluster = await ThreeHosts.start({}, { hasIngresses: true, hostOptions: { checkout: measuredBuild && dirname(measuredBuild) } });
     const instances = await cluster.deploy("web", { routes: [{ host: ROUTE }] });
     const hosts = cluster.hosts.filter((host) => instances.some((each) => isOn(host, each))).length;
     const nomadHosts = nomad.map((each) => each.hosts);
@@ -84,6 +84,10 @@ export const hostLoss: Benchmark = async (context) => {
     }
     if (parts.includes("busy")) await countFalseAlarms(cluster, context, mode.busyMinutes, findings);
   });
+  const times = Object.entries(found.report["host-loss"] as Record<string, Summary>).filter(
+    ([key]) => key.endsWith("_ms") && !key.startsWith("nomad_"),
+  );
+  return { ...found, figures: Object.fromEntries(times.map(([key, { p50 }]) => [key, p50])) };
 };
 
 async function measureNomad<Result>(

@@ -2,6 +2,8 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, globSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
+import type { BenchmarkContext } from "./benchmark.ts";
+import type { ChildOptions } from "./child.ts";
 
 const root = join(import.meta.dirname, "../../..");
 
@@ -10,6 +12,20 @@ export function programIn(tree: string, name: string): string {
   const processes = join(tree, "scripts/bench/processes");
   const folder = existsSync(processes) ? processes : join(tree, "scripts/bench");
   return join(folder, `${name}.js`);
+}
+
+/** Returns the options that run this checkout's version of a program with the modules of the measured checkout. */
+export function ownProgram(
+  { build, measuredBuild, masterArgs }: Pick<BenchmarkContext, "build" | "measuredBuild" | "masterArgs">,
+  name: string,
+): Pick<ChildOptions, "module" | "execArgv" | "env"> {
+  const module = programIn(build, name);
+  if (measuredBuild === undefined) return { module, execArgv: masterArgs };
+  return {
+    module,
+    execArgv: [...masterArgs, "--import", programIn(build, "import-from")],
+    env: { MESARCH_BENCH_AS: programIn(measuredBuild, name) },
+  };
 }
 
 /** Returns the compiled tree of another checkout. It is not built here, because it has its own packages. */

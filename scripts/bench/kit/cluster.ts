@@ -7,9 +7,9 @@ import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { OperatorClient, type Epoch, type LeaderRecord, type MasterView } from "../../../src/sdk/index.ts";
 import { type ClusterDaemon, Launcher } from "../../../src/testing/launcher.ts";
 import type { BenchmarkContext } from "./benchmark.ts";
-import { programIn } from "./build.ts";
+import { ownProgram, programIn } from "./build.ts";
 import { Child, type ChildOptions } from "./child.ts";
-import { identityFile, type Role } from "./identities.ts";
+import { AUTHORITY_KEY, identityFile, type Role } from "./identities.ts";
 import { totalProcessorSeconds } from "./processes.ts";
 import type { LongestSteps } from "../processes/step-times.ts";
 
@@ -116,11 +116,15 @@ export class BenchCluster extends Launcher<MasterProcess> {
   #spawnMaster({ name, address, httpPort }: MasterProcess): Promise<Child<LongestSteps>> {
     const { build, measuredBuild = build, masterArgs, masterEnv } = this.#options;
     const identity = this.identity("master");
+    // The program of an older checkout would not encrypt tasks.
+    const program: Omit<ChildOptions, "args" | "logFile"> =
+      identity === undefined
+        ? { module: programIn(measuredBuild, "master-process"), execArgv: masterArgs }
+        : ownProgram(this.#options, "master-process");
     return this.#startChild({
-      module: programIn(measuredBuild, "master-process"),
-      args: [name, address, String(httpPort), this.etcd.endpoints.join(","), ...(identity === undefined ? [] : [identity])],
-      execArgv: masterArgs,
-      ...(masterEnv && { env: masterEnv }),
+      ...program,
+      args: [name, address, String(httpPort), this.etcd.endpoints.join(","), ...(identity === undefined ? [] : [identity, AUTHORITY_KEY])],
+      env: { ...program.env, ...masterEnv },
       logFile: join(this.directory, `${name}.log`),
     });
   }

@@ -3,9 +3,19 @@ import type { Findings, Line } from "./benchmark.ts";
 import { percentile, round } from "./samples.ts";
 import { alternateRuns, type Both } from "./side-by-side.ts";
 
-/** Each round measures the other checkout, this one twice, and the other one again. `isQuick` measures each only once. */
-export async function compare(name: string, rounds: number, measure: (isBaseline: boolean) => Promise<Findings>, isQuick = false): Promise<Findings> {
-  const runs = isQuick ? { off: [await measure(true)], on: [await measure(false)] } : await alternateRuns(rounds, (side) => measure(side === "off"));
+/**
+ * | order       | runs                                                                    |
+ * | ----------- | ----------------------------------------------------------------------- |
+ * | alternating | in each round: the other checkout, this one twice, the other one again  |
+ * | once        | the other checkout, then this one                                       |
+ * | together    | both at the same time, for a benchmark that mostly waits                |
+ */
+export type Order = "alternating" | "once" | "together";
+
+type Measure = (isBaseline: boolean) => Promise<Findings>;
+
+export async function compare(name: string, rounds: number, measure: Measure, order: Order = "alternating"): Promise<Findings> {
+  const runs = await runBoth(rounds, measure, order);
   const failure = [...runs.off, ...runs.on].find((run) => run.failure !== undefined)?.failure;
   if (failure !== undefined) throw new Error(failure);
   const names = Object.keys(runs.on[0]!.figures ?? {});
@@ -13,10 +23,22 @@ export async function compare(name: string, rounds: number, measure: (isBaseline
   const valuesOf = (findings: readonly Findings[], figure: string): number[] => findings.map(({ figures }) => figures![figure]!);
   const samples = names.map((figure) => [figure, { off: valuesOf(runs.off, figure), on: valuesOf(runs.on, figure) }] as const);
   return {
-    report: { [`${name}_compared`]: Object.fromEntries(samples.map(([figure, { off, on }]) => [figure, { baseline: off, own: on }])) },
+    report: {
+      [`${name}_compared`]: Object.fromEntries(samples.map(([figure, { off, on }]) => [figure, { baseline: off, own: on }])),
+      [`${name}_reports`]: { baseline: runs.off.map(({ report }) => report), own: runs.on.map(({ report }) => report) },
+    },
     lines: samples.map(([figure, both]) => ratioLine(`${name}: ${figure}`, both)),
     conditions: runs.on[0]!.conditions,
   };
+}
+
+async function runBoth(rounds: number, measure: Measure, order: Order): Promise<Both<Findings[]>> {
+  if (order === "alternating") return alternateRuns(rounds, (side) => measure(side === "off"));
+  if (order === "once") return { off: [await measure(true)], on: [await measure(false)] };
+  const [baseline, own] = [measure(true), measure(false)];
+  // If one fails, the other must still remove its cluster.
+  await Promise.allSettled([baseline, own]);
+  return { off: [await baseline], on: [await own] };
 }
 
 /** The ratio is that of the medians. All runs are shown, so that a reader can tell a difference from noise. */

@@ -27,8 +27,9 @@ text { fill: #1f2328 } .note { fill: #59636e; font-size: 12px } rect { fill: #ff
 </style>`;
 
 /** Throws unless the report has at least two sizes, and the times of the part `crash` for each. */
-export function failoverChart(report: Report): string {
-  const runs = Object.entries(report).flatMap(([name, run]) => (/^scale(_\d+)?$/.test(name) ? [run as Run] : []));
+export function failoverChart(report: Report, isSecured: boolean = false): string {
+  const runName = isSecured ? /^scale_secured(_\d+)?$/ : /^scale(_\d+)?$/;
+  const runs = Object.entries(report).flatMap(([name, run]) => (runName.test(name) ? [run as Run] : []));
   const times = runs.flatMap((run) => SERIES.map(({ key }) => run[key]));
   if (runs.length < 2 || !times.every((ms) => ms > 0)) throw new Error("the chart needs the part crash of scale, at two or more sizes");
   runs.sort((a, b) => a.agents - b.agents);
@@ -47,7 +48,12 @@ export function failoverChart(report: Report): string {
     ...ticks.map((ms) => `<line x1="${PLOT.left}" x2="${PLOT.right}" y1="${y(ms)}" y2="${y(ms)}"/>`),
     ...ticks.map((ms) => axisLabel(PLOT.left - 12, y(ms) + 4, "end", seconds(ms))),
     ...runs.map(({ agents }) => axisLabel(x(agents), PLOT.bottom + 22, "middle", agents.toLocaleString("en-US"))),
-    axisLabel((PLOT.left + PLOT.right) / 2, PLOT.bottom + 43, "middle", "simulated agents, each with ten tasks"),
+    axisLabel(
+      (PLOT.left + PLOT.right) / 2,
+      PLOT.bottom + 43,
+      "middle",
+      `simulated agents${isSecured ? " with TLS" : ""}, each with ten service instances`,
+    ),
     ...curves(runs, x, y),
     ...curveLabels(runs.at(-1)!, y),
     "</svg>\n",

@@ -9,6 +9,9 @@ import { saveIdentity } from "../../../src/security/identity-file.ts";
 import { StoredIdentity } from "../../../src/security/stored-identity.ts";
 import type { Grant } from "../../../src/core/model/access/caller.ts";
 
+/** The contents of the masters' key file. It encrypts only the tasks of a benchmark. */
+export const AUTHORITY_KEY = "the key file of a benchmark cluster";
+
 const grants = {
   master: { kind: "master", principal: "masters" },
   agent: { kind: "agent", principal: "agents" },

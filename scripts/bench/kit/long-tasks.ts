@@ -1,8 +1,10 @@
 /** The tasks that fill a large cluster, as their frameworks see them. */
-import { isTerminal, TaskState, type TaskStatus } from "../../../src/sdk/index.ts";
-import { LONG_ROLE, TASKS_PER_FRAMEWORK } from "../processes/preloaded.ts";
+import { amounts, isTerminal, type Offer, type TaskInfo, TaskState, type TaskStatus } from "../../../src/sdk/index.ts";
+import { TaskStatus_Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import { instanceId, LONG_ROLE, TASKS_PER_FRAMEWORK } from "../processes/preloaded.ts";
 import type { BenchCluster } from "./cluster.ts";
 import { HoldingFramework, type LongTask } from "./scale-load.ts";
+import { instanceInfo } from "./service-instances.ts";
 
 const MAX_PER_FRAMEWORK = 90_000;
 /** Launches that are not running yet. More would only wait in queues. */
@@ -18,6 +20,7 @@ export class LongTasks implements AsyncDisposable {
   readonly #running: Map<string, LongTask>;
   readonly #starting = new Set<string>();
   readonly #expectedEnds = new Map<string, TaskState>();
+  #unreconciled = new Set<string>();
   #updatedAt = performance.now();
 
   constructor(preloaded: readonly LongTask[]) {
@@ -28,6 +31,11 @@ export class LongTasks implements AsyncDisposable {
     return this.#running.size;
   }
 
+  /** The tasks about which the latest `reconcile` has brought no update yet. */
+  get unreconciled(): number {
+    return this.#unreconciled.size;
+  }
+
   get isStarting(): boolean {
     return this.#starting.size > 0 && performance.now() - this.#updatedAt <= LOST_LAUNCH_MS;
   }
@@ -36,7 +44,7 @@ export class LongTasks implements AsyncDisposable {
   async subscribe(cluster: BenchCluster, tasks: number): Promise<void> {
     for (let number = 1; number <= Math.ceil(tasks / TASKS_PER_FRAMEWORK); number += 1) {
       const id = `long-${number}`;
-      const framework = await HoldingFramework.start(cluster, id, LONG_ROLE);
+      const framework = await HoldingFramework.start(cluster, id, LONG_ROLE, (offer, launched) => instancesOn(offer, id, launched));
       framework.onUpdate = (status) => this.#update(id, status);
       this.#frameworks.set(id, framework);
     }
@@ -46,7 +54,7 @@ export class LongTasks implements AsyncDisposable {
     if (!this.isStarting) this.#starting.clear();
     for (const framework of this.#frameworks.values()) {
       while (this.#starting.size < MAX_STARTING && framework.offers > 0) {
-        for (const id of framework.launch("run")) this.#starting.add(id);
+        for (const id of framework.launch()) this.#starting.add(id);
         if (framework.launched >= MAX_PER_FRAMEWORK) framework.retire();
       }
     }
@@ -55,15 +63,19 @@ export class LongTasks implements AsyncDisposable {
   /** From now on, each offer of these agents is used immediately. */
   replaceOn(agentIds: ReadonlySet<string>): void {
     for (const framework of this.#frameworks.values()) {
-      framework.onOffer = (offer) => void (agentIds.has(offer.agentId?.value ?? "") && framework.launchOn(offer, "run"));
+      framework.onOffer = (offer) => void (agentIds.has(offer.agentId?.value ?? "") && framework.launchOn(offer));
     }
   }
 
-  /** Returns one task from each of `count` agents, which are evenly spread over the cluster. */
-  sample(count: number): LongTask[] {
-    const perAgent = [...new Map(this.#running.values().map((task) => [task.agentId, task])).values()];
-    const length = Math.min(count, perAgent.length);
-    return Array.from({ length }, (_, index) => perAgent[Math.floor(((index + 0.5) * perAgent.length) / length)]!);
+  /** Returns one task from each of these agents. */
+  sample(agentIds: readonly string[]): LongTask[] {
+    const byAgent = new Map(this.#running.values().map((task) => [task.agentId, task]));
+    return agentIds.flatMap((id) => byAgent.get(id) ?? []);
+  }
+
+  reconcile(): void {
+    this.#unreconciled = new Set(this.#running.keys());
+    for (const framework of this.#frameworks.values()) framework.reconcile();
   }
 
   expectEnd({ taskId }: LongTask, state: TaskState): void {
@@ -82,6 +94,7 @@ export class LongTasks implements AsyncDisposable {
     const { state } = status;
     const taskId = status.taskId?.value ?? "";
     const expected = this.#expectedEnds.get(taskId);
+    if (status.reason === TaskStatus_Reason.REASON_RECONCILIATION) this.#unreconciled.delete(taskId);
     this.#starting.delete(taskId);
     this.#updatedAt = performance.now();
     if (expected !== undefined && !isTerminal(state)) return;
@@ -91,4 +104,19 @@ export class LongTasks implements AsyncDisposable {
     } else if (this.#running.delete(taskId) && state !== expected) this.lost += 1;
     this.onUpdate(status);
   }
+}
+
+/** Each instance takes one core, and the lowest free port. */
+function instancesOn(offer: Offer, frameworkId: string, launched: number): TaskInfo[] {
+  const count = Math.floor(amounts(offer)["cpus"] ?? 0);
+  const offered = offer.resources.find(({ name }) => name === "ports");
+  const ports = (offered?.ranges?.range ?? []).flatMap(({ begin, end }) =>
+    Array.from({ length: Math.min(count, Number(end) - Number(begin) + 1) }, (_, index) => Number(begin) + index),
+  );
+  return ports.slice(0, count).map((port, index) => {
+    const serial = launched + index;
+    const [host, hostAddress] = [offer.hostname ?? "", offer.url?.address?.ip ?? ""];
+    const task = instanceInfo({ serial, taskId: instanceId(serial, frameworkId), host, hostAddress, port });
+    return { ...task, resources: [...task.resources, { ...offered!, ranges: { range: [{ begin: BigInt(port), end: BigInt(port) }] } }] };
+  });
 }

@@ -1,25 +1,31 @@
 /** The clients of a large cluster: frameworks that fill it, a framework that launches short tasks, and an operator that reads pages. */
 import { setTimeout as delay } from "node:timers/promises";
 import {
+  type Campaign,
+  campaign,
   commandTask,
-  connectScheduler,
   fits,
   isTerminal,
   type Offer,
   type OperatorClient,
   type SchedulerSession,
+  type TaskInfo,
   TaskState,
   type TaskStatus,
 } from "../../../src/sdk/index.ts";
-import { LONG_ROLE, TASKS_PER_AGENT } from "../processes/preloaded.ts";
+import { assert } from "../../../src/util/base/assert.ts";
+import { FIRST_PORT, LONG_ROLE, PORTS, TASKS_PER_AGENT } from "../processes/preloaded.ts";
 import type { BenchCluster } from "./cluster.ts";
 
 const SHORT_ROLE = "short";
 /** Long tasks use up their reservation, so their frameworks get an offer only when one ends. One short task fits the other. */
-export const AGENT_RESOURCES: string = `cpus(${LONG_ROLE}):${TASKS_PER_AGENT};mem(${LONG_ROLE}):${TASKS_PER_AGENT * 1024};cpus(${SHORT_ROLE}):1;mem(${SHORT_ROLE}):1024`;
+export const AGENT_RESOURCES: string =
+  `cpus(${LONG_ROLE}):${TASKS_PER_AGENT};mem(${LONG_ROLE}):${TASKS_PER_AGENT * 1024};ports(${LONG_ROLE}):[${FIRST_PORT}-${FIRST_PORT + PORTS - 1}];` +
+  `cpus(${SHORT_ROLE}):1;mem(${SHORT_ROLE}):1024`;
 export const PAGE_ROWS = 100;
+export const CALL_TIMEOUT_MS = 120_000;
 
-const CALL_TIMEOUT_MS = 120_000;
+const SHORT_TASK = commandTask({ command: "sleep 0.1", cpus: 1, mem: 1024 });
 const TICK_MS = 5;
 const READ_PAUSE_MS = 100;
 
@@ -29,9 +35,16 @@ export interface LongTask {
   readonly frameworkId: string;
 }
 
-/** Keeps its offers until it is asked to launch, and acknowledges every update. */
+/** Returns the tasks that fill an offer. `launched` counts the earlier tasks of the framework. */
+export type FillOffer = (offer: Offer, launched: number) => TaskInfo[];
+
+/**
+ * Keeps its offers until it is asked to launch, and acknowledges every update. Like the built-in frameworks it has a store, so a secured
+ * cluster encrypts its tasks.
+ */
 export class HoldingFramework implements AsyncDisposable {
-  readonly #name: string;
+  readonly #campaign: Campaign;
+  readonly #fill: FillOffer;
   readonly #session: SchedulerSession;
   readonly #following: Promise<void>;
   /** An iterator that stays at the oldest offer, so that taking one does not scan the deleted entries. */
@@ -45,16 +58,20 @@ export class HoldingFramework implements AsyncDisposable {
   onUpdate: (status: TaskStatus) => void = () => {};
   onOffer: (offer: Offer) => void = () => {};
 
-  private constructor(name: string, session: SchedulerSession) {
-    this.#name = name;
+  private constructor(name: string, instance: Campaign, session: SchedulerSession, fill: FillOffer) {
+    this.#campaign = instance;
+    this.#fill = fill;
     this.#session = session;
     this.#following = this.#follow().catch((error: unknown) => console.error(`framework ${name} failed: ${String(error)}`));
   }
 
-  static async start(cluster: BenchCluster, name: string, role: string): Promise<HoldingFramework> {
+  static async start(cluster: BenchCluster, name: string, role: string, fill: FillOffer): Promise<HoldingFramework> {
     const [masters, identity] = [cluster.addresses, cluster.identity("framework")];
     const framework = { id: name, name, roles: [role], failoverTimeoutSeconds: 3600 };
-    return new HoldingFramework(name, await connectScheduler({ masters, identity, framework, timeoutMs: CALL_TIMEOUT_MS, maxPendingCalls: 100_000 }));
+    const instance = campaign({ masters, identity, framework, timeoutMs: CALL_TIMEOUT_MS, maxPendingCalls: 100_000 });
+    const term = await instance[Symbol.asyncIterator]().next();
+    assert(term.done !== true, "only the framework closes its campaign");
+    return new HoldingFramework(name, instance, term.value.session, fill);
   }
 
   get offers(): number {
@@ -71,26 +88,29 @@ export class HoldingFramework implements AsyncDisposable {
   }
 
   /** Fills the oldest offer with tasks, and returns their ids. */
-  launch(command: string): string[] {
+  launch(): string[] {
     const offer = (this.#oldest ??= this.#offers.values()).next().value;
     if (offer === undefined) {
       this.#oldest = undefined;
       return [];
     }
-    return this.launchOn(offer, command);
+    return this.launchOn(offer);
   }
 
-  launchOn(offer: Offer, command: string): string[] {
+  launchOn(offer: Offer): string[] {
     this.#offers.delete(offer.id?.value ?? "");
-    const template = commandTask({ command, cpus: 1, mem: 1024 });
-    const ids = Array.from({ length: fits(offer, template) }, () => `${this.#name}-${(this.launched += 1)}`);
-    const tasks = ids.map((value) => ({ ...template, taskId: { value } }));
+    const tasks = this.#fill(offer, this.launched);
+    this.launched += tasks.length;
     this.#count(this.#session.launch(offer, tasks, { refuseSeconds: 0 }));
-    return ids;
+    return tasks.map(({ taskId }) => taskId!.value!);
   }
 
   kill(taskId: string): void {
     this.#count(this.#session.kill(taskId));
+  }
+
+  reconcile(): void {
+    this.#count(this.#session.reconcile());
   }
 
   /** Leaves its offers, and all later ones, to other frameworks. */
@@ -103,6 +123,7 @@ export class HoldingFramework implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#session.close({ timeoutMs: 0 });
+    await this.#campaign.close();
     await this.#following;
   }
 
@@ -156,7 +177,9 @@ export class ShortTasks implements AsyncDisposable {
   }
 
   static async start(cluster: BenchCluster): Promise<ShortTasks> {
-    return new ShortTasks(await HoldingFramework.start(cluster, "short", SHORT_ROLE));
+    const fill: FillOffer = (offer, launched) =>
+      Array.from({ length: fits(offer, SHORT_TASK) }, (_, index) => ({ ...SHORT_TASK, taskId: { value: `short-${launched + index}` } }));
+    return new ShortTasks(await HoldingFramework.start(cluster, "short", SHORT_ROLE, fill));
   }
 
   /** A launch that is due while the framework has no offer is skipped. */
@@ -165,7 +188,7 @@ export class ShortTasks implements AsyncDisposable {
     let dueAt = performance.now();
     this.#timer = setInterval(() => {
       for (const now = performance.now(); dueAt <= now; dueAt += 1_000 / perSecond) {
-        for (const id of this.framework.launch("sleep 0.1")) this.#launchedAt.set(id, now);
+        for (const id of this.framework.launch()) this.#launchedAt.set(id, now);
       }
     }, TICK_MS);
   }

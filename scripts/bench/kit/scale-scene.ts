@@ -6,10 +6,12 @@ import { TASKS_PER_AGENT, TASKS_PER_FRAMEWORK } from "../processes/preloaded.ts"
 import type { BenchmarkContext } from "./benchmark.ts";
 import { BenchCluster, type MasterProcess } from "./cluster.ts";
 import { LongTasks } from "./long-tasks.ts";
-import { preload } from "./preload.ts";
+import { ETCD_QUOTA_BYTES, preload } from "./preload.ts";
 import { lowerPriority, processorSeconds, residentMb, totalProcessorSeconds } from "./processes.ts";
 import { AGENT_RESOURCES, type LongTask, ShortTasks } from "./scale-load.ts";
+import { instanceConditions } from "./service-instances.ts";
 import { Simulated } from "./simulated.ts";
+import { AFFECTED_TASKS } from "./task-events.ts";
 
 /** After this long, the benchmark continues with the tasks that run. */
 const FILL_TIMEOUT_MS = 600_000;
@@ -20,8 +22,6 @@ const PROGRESS_MS = 3_000;
 const AGENTS_NICE = 5;
 const MAX_INCIDENTS = 30;
 const RECORD_TIMEOUT_MS = 30_000;
-/** The quota that `mesarch setup` configures. */
-const ETCD_QUOTA_BYTES = 4 * 2 ** 30;
 
 export interface Failover {
   readonly killed: MasterProcess;
@@ -62,15 +62,16 @@ export class ScaleScene implements AsyncDisposable {
     const isPreloaded = context.isQuick === true;
     let tasks: LongTask[] = [];
     const prepareEtcd = async (endpoints: readonly string[]): Promise<void> => {
-      if (isPreloaded) tasks = await preload(endpoints, count);
+      if (isPreloaded) tasks = await preload(endpoints, count, { isSecured: identities !== undefined });
       context.progress(`starting the masters with ${tasks.length} tasks`);
     };
     await using cleanup = new AsyncDisposableStack();
     const cluster = cleanup.use(await BenchCluster.start({ ...context, identities, prepareEtcd, etcdQuotaBytes: ETCD_QUOTA_BYTES }));
     if (!isPreloaded) await cluster.rested();
-    const agents = await Simulated.start(cluster, count, { resources: AGENT_RESOURCES, light: true, hasOwnAddresses: true, isPreloaded });
+    const options = { resources: AGENT_RESOURCES, light: true, hasOwnAddresses: true, isPreloaded };
+    const agents = await Simulated.start(cluster, count, options, 2 * AFFECTED_TASKS);
     const scene = new ScaleScene(cluster, agents, new LongTasks(tasks), context.progress);
-    for (const pid of scene.agents.pids) lowerPriority(pid, AGENTS_NICE);
+    for (const pid of agents.crowdPids) lowerPriority(pid, AGENTS_NICE);
     cleanup.move();
     return scene;
   }
@@ -239,5 +240,6 @@ export class ScaleScene implements AsyncDisposable {
 
 export const sceneConditions: string =
   `${TASKS_PER_AGENT} running tasks on each agent, of one framework for each ${TASKS_PER_FRAMEWORK} tasks; three masters and three etcd members. ` +
+  `The tasks are ${instanceConditions}; a secured cluster encrypts them. ` +
   "Simulated agents run the real state machine and protocol with a stream to each master, but have no journal and no processes, " +
   "open and close their streams gradually, and have a lower priority than masters. Unless the cluster is secured, 1,000 share a connection";

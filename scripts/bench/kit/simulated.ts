@@ -4,7 +4,7 @@ import type { Child } from "./child.ts";
 import type { LongTask } from "./scale-load.ts";
 import type { BenchCluster } from "./cluster.ts";
 import type { SimulationOptions } from "../processes/simulated-agents.ts";
-import type { Counts } from "../processes/simulated-process.ts";
+import type { Counts, Report } from "../processes/simulated-process.ts";
 
 /** Agents that share one connection to each master. */
 export const AGENTS_PER_CONNECTION = 1_000;
@@ -20,33 +20,49 @@ const TIMEOUT_MS = 180_000;
 export class Simulated {
   readonly count: number;
   readonly pids: number[] = [];
-  readonly #children: Child<Counts>[] = [];
-  readonly #latest = new Map<number, Counts>();
+  readonly #latest = new Map<Child<Report>, Report>();
+  /** The process of the timed agents. */
+  #timed: Child<Report> | undefined;
 
   private constructor(count: number) {
     this.count = count;
   }
 
-  static async start(cluster: BenchCluster, count: number, options: Partial<SimulationOptions>): Promise<Simulated> {
-    const hasOwnConnections = options.light === true && cluster.identity("agent") !== undefined;
-    const perProcess = hasOwnConnections ? AGENTS_PER_PRINCIPAL : AGENTS_PER_PROCESS;
+  /**
+   * `timed` of the agents, which are evenly spread over the cluster, get one more process, with the gRPC client of real agents. In a
+   * crowd, they would wait for the work of thousands of others.
+   */
+  static async start(cluster: BenchCluster, count: number, options: Partial<SimulationOptions>, timed: number = 0): Promise<Simulated> {
+    const hasOwnPrincipals = options.light === true && cluster.identity("agent") !== undefined;
+    const perProcess = hasOwnPrincipals ? AGENTS_PER_PRINCIPAL : AGENTS_PER_PROCESS;
     const simulated = new Simulated(count);
-    for (let i = 0; i * perProcess < count; i += 1) {
-      const settings: SimulationOptions = {
-        masters: cluster.addresses,
-        first: i * perProcess,
-        count: Math.min(perProcess, count - i * perProcess),
-        agentsPerConnection: AGENTS_PER_CONNECTION,
-        name: `sim-${i + 1}`,
-        identity: cluster.identity(hasOwnConnections ? `agent-${i}` : "agent"),
-        ...options,
-      };
-      const child = await cluster.spawn<Counts>("simulated-process", [JSON.stringify(settings)], options.light === true ? [SMALL_HEAP] : []);
-      simulated.pids.push(child.pid);
-      simulated.#children.push(child);
-      child.onMessage((counts) => void simulated.#latest.set(i, counts));
+    const timedCount = Math.min(timed, count);
+    const timedNumbers = Array.from({ length: timedCount }, (_, index) => Math.floor(((index + 0.5) * count) / timedCount));
+    const crowd = Array.from({ length: count }, (_, number) => number).filter((number) => !timedNumbers.includes(number));
+    for (let i = 0; i * perProcess < crowd.length; i += 1) {
+      const identity = cluster.identity(hasOwnPrincipals ? `agent-${i}` : "agent");
+      await simulated.#spawn(cluster, crowd.slice(i * perProcess, (i + 1) * perProcess), { name: `sim-${i + 1}`, identity, ...options });
     }
+    const timedOptions = { ...options, name: "timed", identity: cluster.identity("agent"), light: false, hasOwnConnections: true };
+    if (timedCount > 0) simulated.#timed = await simulated.#spawn(cluster, timedNumbers, timedOptions);
     return simulated;
+  }
+
+  async #spawn(cluster: BenchCluster, numbers: readonly number[], options: Partial<SimulationOptions>): Promise<Child<Report>> {
+    const settings: SimulationOptions = { masters: cluster.addresses, numbers, count: numbers.length, agentsPerConnection: AGENTS_PER_CONNECTION, ...options };
+    const child = await cluster.spawn<Report>("simulated-process", [JSON.stringify(settings)], options.light === true ? [SMALL_HEAP] : []);
+    this.pids.push(child.pid);
+    child.onMessage((report) => void this.#latest.set(child, report));
+    return child;
+  }
+
+  /** The processes of all agents that are not timed. */
+  get crowdPids(): number[] {
+    return this.pids.filter((pid) => pid !== this.#timed?.pid);
+  }
+
+  get timedIds(): readonly string[] {
+    return (this.#timed && this.#latest.get(this.#timed)?.ids) ?? [];
   }
 
   /** Whether the counts of every process are newer than this wall-clock time. */
@@ -54,8 +70,9 @@ export class Simulated {
     return this.#latest.values().every(({ at }) => at > time);
   }
 
+  /** The tasks must be those of timed agents. */
   crash(tasks: readonly LongTask[]): void {
-    for (const child of this.#children) child.send({ crash: tasks.map(({ agentId, taskId }) => [agentId, taskId]) });
+    this.#timed?.send({ crash: tasks.map(({ agentId, taskId }) => [agentId, taskId]) });
   }
 
   /** What all processes said last, summed up; `at` is the latest of their times. */

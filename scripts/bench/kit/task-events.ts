@@ -18,8 +18,8 @@ export class TaskEvents {
   readonly #runningBefore: number;
 
   /** It chooses the tasks, which takes too long to be part of the measurement. */
-  constructor(long: LongTasks) {
-    const tasks = long.sample(2 * AFFECTED_TASKS);
+  constructor(long: LongTasks, timedAgentIds: readonly string[]) {
+    const tasks = long.sample(timedAgentIds);
     this.#long = long;
     this.#crashing = tasks.filter((_, index) => index % 2 === 0);
     this.#killed = tasks.filter((_, index) => index % 2 === 1);

@@ -1,4 +1,7 @@
-/** A simulated agent that is already registered and runs its tasks. The registry's rows and the agent's journal both come from here. */
+/**
+ * A simulated agent that is already registered and runs its tasks. The registry's rows and the agent's journal both come from here.
+ * Only the rows also get the definitions of `service-instances.ts`: those would fill the memory of a process with thousands of agents.
+ */
 import { hash } from "node:crypto";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { commandTask } from "../../../src/sdk/index.ts";
@@ -6,7 +9,15 @@ import { frameworkInfo } from "../../../src/sdk/scheduler/framework.ts";
 import { assert } from "../../../src/util/base/assert.ts";
 import { type JournalRecord, TaskAccepted } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import type { Incarnation } from "../../../src/wire/gen/mesarch/v1/registry.ts";
-import { type AgentInfo, type FrameworkInfo, type TaskInfo, TaskState, TaskStatus, TaskStatus_Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import {
+  type AgentInfo,
+  type FrameworkInfo,
+  type Resource,
+  type TaskInfo,
+  TaskState,
+  TaskStatus,
+  TaskStatus_Source,
+} from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
 export const CLUSTER_ID: string = hexOf("cluster");
 export const BOOT_ID: string = hexOf("boot");
@@ -14,13 +25,15 @@ export const LONG_ROLE = "long";
 export const TASKS_PER_AGENT = 10;
 /** A framework may have 100,000 tasks, and offers are not divided evenly. */
 export const TASKS_PER_FRAMEWORK = 50_000;
+export const SERVICES = 200;
+export const FIRST_PORT = 31_000;
+export const PORTS = 1_000;
 /** The list for private ports has room for little more than this many hosts. */
 const ADDRESSES = 4_096;
 
 const TASK = commandTask({ command: "run", cpus: 1, mem: 1024 });
-const RESOURCES = parseResources(`cpus(${LONG_ROLE}):1;mem(${LONG_ROLE}):1024`)
-  .toMesos()
-  .map((resource) => ({ ...resource, allocationInfo: { role: LONG_ROLE } }));
+/** The resources of a task, for each port. */
+const RESOURCES = Array.from({ length: PORTS }, (_, index) => resourcesWith(FIRST_PORT + index));
 const ACCEPTED = TaskAccepted.fromPartial({ bootId: BOOT_ID, starts: 1, role: LONG_ROLE });
 const RUNNING = TaskStatus.fromPartial({
   state: TaskState.TASK_RUNNING,
@@ -44,15 +57,26 @@ export function hostOf(number: number): string {
   return `127.1.${(number % ADDRESSES) >> 8}.${number & 255}`;
 }
 
+/** An id as the services framework forms it. `serial` counts the instances of all services, and `origin` makes the id unique. */
+export function instanceId(serial: number, origin: string): string {
+  return `site_web${serial % SERVICES}.${hexOf(`${origin}-${serial}`)}`;
+}
+
+/** The tasks of one agent get different ports, from all over its range. */
+export function portOf(serial: number): number {
+  return FIRST_PORT + ((serial * 97) % PORTS);
+}
+
 export function preloadedAgent(number: number, resources: Resources): PreloadedAgent {
   const agentId = { value: `1-1-${CLUSTER_ID.slice(0, 8)}-S${number}` };
   const name = `long-${Math.floor((number * TASKS_PER_AGENT) / TASKS_PER_FRAMEWORK) + 1}`;
   const tasks = Array.from({ length: TASKS_PER_AGENT }, (_, index) => {
-    const taskId = { value: `${name}-${number}.${index}` };
+    const serial = number * TASKS_PER_AGENT + index;
+    const taskId = { value: instanceId(serial, "preloaded") };
     const launchId = hexOf(taskId.value);
     const containerStatus = { ...RUNNING.containerStatus!, containerId: { value: launchId } };
     const status = { ...RUNNING, taskId, agentId, executorId: taskId, uuid: Buffer.from(launchId, "hex"), containerStatus };
-    return { launchId, info: { ...TASK, taskId, agentId, resources: RESOURCES }, status };
+    return { launchId, info: { ...TASK, taskId, agentId, resources: RESOURCES[portOf(serial) - FIRST_PORT]! }, status };
   });
   const registrationNonce = hexOf(agentId.value);
   return {
@@ -78,6 +102,12 @@ export function parseResources(text: string): Resources {
   const parsed = Resources.parse(text);
   assert(parsed.ok, `${text} is a valid list of resources`);
   return parsed.value;
+}
+
+function resourcesWith(port: number): Resource[] {
+  return parseResources(`cpus(${LONG_ROLE}):1;mem(${LONG_ROLE}):1024;ports(${LONG_ROLE}):[${port}-${port}]`)
+    .toMesos()
+    .map((resource) => ({ ...resource, allocationInfo: { role: LONG_ROLE } }));
 }
 
 function hexOf(text: string): string {

@@ -17,6 +17,7 @@ import { type Epoch, NO_EPOCH, epochText } from "../../../src/util/base/epoch.ts
 import type { Input } from "../../../src/core/agent/input.ts";
 import { AgentMachine } from "../../../src/core/agent/machine.ts";
 import type { Output } from "../../../src/core/agent/output.ts";
+import { latestUpdate } from "../../../src/core/agent/state.ts";
 import { defaultAgentTimings } from "../../../src/core/agent/settings.ts";
 import { Deadlines } from "../../../src/core/deadlines.ts";
 import { identityCredentials, masterTlsOptions } from "../../../src/security/channel-credentials.ts";
@@ -50,8 +51,10 @@ export interface SimulationOptions {
   readonly identity?: string | undefined;
   /** Connect with `LightDialer` instead of the gRPC client of real agents, or with `TlsDialer` if there is an identity. */
   readonly light?: boolean;
-  /** The number of agents in earlier processes. */
-  readonly first?: number;
+  /** Each agent's number in the whole cluster. Default: from 0. */
+  readonly numbers?: readonly number[];
+  /** Each link of the gRPC client has its own connection, as that of a real agent has. */
+  readonly hasOwnConnections?: boolean;
   /** The agents advertise different loopback addresses. */
   readonly hasOwnAddresses?: boolean;
   /** The agents begin with the ids and tasks of `preloaded.ts`. */
@@ -143,8 +146,8 @@ class SimulatedAgent {
     this.#hive = hive;
     this.#key = `a${number}`;
     const { resources } = hive;
-    const { first = 0, hasOwnAddresses = false, isPreloaded = false } = hive.options;
-    const preloaded = isPreloaded ? preloadedAgent(first + number, resources) : undefined;
+    const { hasOwnAddresses = false, isPreloaded = false } = hive.options;
+    const preloaded = isPreloaded ? preloadedAgent(number, resources) : undefined;
     for (const { launchId } of preloaded?.tasks ?? []) this.#runs.set(launchId, RUNNING);
     hive.counts.running += this.#runs.size;
     this.#machine = new AgentMachine({
@@ -153,7 +156,7 @@ class SimulatedAgent {
         info: { hostname: `${hive.name}-${number}`, port: 5051, resources: resources.toMesos(), attributes: [] },
         resources,
         // The leader checks hosts by connecting to this address. A refusal shows that the host is alive.
-        address: `${hasOwnAddresses ? hostOf(first + number) : "127.0.0.1"}:1`,
+        address: `${hasOwnAddresses ? hostOf(number) : "127.0.0.1"}:1`,
         ip: "127.0.0.1",
         bootId: hive.bootId,
         incarnation: { starts: 1, nonce: systemRandom.hex(8) },
@@ -201,6 +204,8 @@ class SimulatedAgent {
         return this.links.close(output.link, output.reason);
       case "start":
         return this.#start(output.task);
+      case "check":
+        return this.#passFirstCheck(output);
       case "cancel": {
         const won = (this.#runs.get(output.runId) ?? { kind: "absent" }).kind === "absent";
         return queueMicrotask(() => this.step({ kind: "cancelled", runId: output.runId, won }));
@@ -212,6 +217,12 @@ class SimulatedAgent {
         this.#runs.delete(output.runId);
         return;
     }
+  }
+
+  /** Later checks get no result, so they are not repeated. Their results would never reach a master. */
+  #passFirstCheck({ which, task: { launchId } }: Extract<Output, { kind: "check" }>): void {
+    if (which !== "health" || latestUpdate(this.#machine.state.tasks.get(launchId)!)?.status?.healthy === true) return;
+    queueMicrotask(() => this.step({ kind: "checked", launchId, which, finding: { kind: "connected" } }));
   }
 
   #start({ launchId, task }: TaskAccepted): void {
@@ -279,12 +290,12 @@ export class SimulatedAgents implements AsyncDisposable {
     const credentials = material && identityCredentials({ material, server: "master" });
     const perConnection = options.agentsPerConnection ?? 1000;
     const openDialer = (): MasterDialer & Disposable => {
-      if (options.light !== true) return new GrpcMasterDialer({ shared: true, credentials });
+      if (options.light !== true) return new GrpcMasterDialer({ shared: options.hasOwnConnections !== true, credentials });
       return material === undefined ? new LightDialer() : new TlsDialer(masterTlsOptions(material)(true)!);
     };
     for (let i = 0; i < options.count; i += 1) {
       if (i % perConnection === 0) this.#dialers.push(openDialer());
-      const agent = new SimulatedAgent(this.#hive, i, options.masters, this.#dialers.at(-1)!, log);
+      const agent = new SimulatedAgent(this.#hive, options.numbers?.[i] ?? i, options.masters, this.#dialers.at(-1)!, log);
       this.#agents.push(agent);
       this.#running.push(agent.links.run(agent.stop.signal));
     }

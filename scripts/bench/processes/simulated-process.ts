@@ -21,17 +21,24 @@ export interface Counts {
   readonly handshakeBytes: number;
 }
 
+export interface Report extends Counts {
+  /** The agents' ids, if they have their own connections. Such a process has few agents. */
+  readonly ids: readonly string[];
+}
+
 const TELL_MS = 200;
 
 // Ten thousand agents lose a stream at once, and each error's stack would be written down.
 Error.stackTraceLimit = 0;
 
-const agents = new SimulatedAgents(JSON.parse(process.argv[2] ?? "{}") as SimulationOptions);
+const options = JSON.parse(process.argv[2] ?? "{}") as SimulationOptions;
+const agents = new SimulatedAgents(options);
 const stop = (): void => void agents[Symbol.asyncDispose]().then(() => process.exit(0));
 process.once("SIGTERM", stop);
 process.on("message", ({ crash }: { crash: [agentId: string, taskId: string][] }) => agents.crash(new Map(crash)));
 process.on("disconnect", () => process.exit(0));
 process.send?.({ ready: true });
 setInterval(() => {
-  process.send?.({ at: Date.now(), ...agents.counts, ...traffic } satisfies Counts);
+  const ids = options.hasOwnConnections === true ? agents.agents.map(({ id }) => id) : [];
+  process.send?.({ at: Date.now(), ...agents.counts, ...traffic, ids } satisfies Report);
 }, TELL_MS);

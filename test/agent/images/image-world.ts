@@ -20,7 +20,8 @@ import { missingUnless, Root } from "../../support/prerequisites.ts";
 export const run = promisify(execFile);
 /** scripts/test installs the tools that the host lacks here. */
 const tools = join(import.meta.dirname, "../../../.tools");
-const busybox = ["/bin/busybox", `${tools}/bin/busybox`].find((path) => existsSync(path));
+/** The unpacked one comes first: that of the system may need shared libraries, which the images lack. */
+const busybox = [`${tools}/bin/busybox`, "/bin/busybox"].find((path) => existsSync(path));
 
 /** The prerequisite of the image tests that this host lacks, if any. */
 export const missingPrerequisite = Root.missing ?? missingProgram("containerd", "docker-registry") ?? missingUnless(busybox !== undefined, "busybox");

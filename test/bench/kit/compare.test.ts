@@ -11,3 +11,15 @@ test("two checkouts run in alternating order, and the ratio is that of their med
   t.deepEqual(lines, [{ name: "lives: rate", value: "1.41 x  (here 150, 170, 160, 5; baseline 100, 900, 120, 80)" }]);
   t.deepEqual(report.lives_compared.rate.baseline, [100, 900, 120, 80]);
 });
+
+test("checkouts that run together have both started before either ends, and both reports are kept", async (t) => {
+  const bothStarted = Promise.withResolvers();
+  const measure = async (isBaseline) => {
+    if (!isBaseline) bothStarted.resolve();
+    await bothStarted.promise;
+    return { report: { isBaseline }, lines: [], conditions: [], figures: { mb: isBaseline ? 100 : 60 } };
+  };
+  const { lines, report } = await compare("rest", 1, measure, "together");
+  t.deepEqual(lines, [{ name: "rest: mb", value: "0.60 x  (here 60; baseline 100)" }]);
+  t.deepEqual(report.rest_reports, { baseline: [{ isBaseline: true }], own: [{ isBaseline: false }] });
+});

@@ -45,3 +45,9 @@ test("a report with one size, or with a size that lacks its times, has no chart"
   t.throws(() => failoverChart({ machine, scale: run(100) }), { message: /two or more sizes/ });
   t.throws(() => failoverChart({ ...REPORT, scale: { agents: 50_000 } }), { message: /the part crash/ });
 });
+
+test("the chart of a secured cluster has only the sizes of scale-secured", (t) => {
+  const svg = failoverChart({ ...REPORT, scale_secured_2: run(2) }, true);
+  t.deepEqual(svg.match(/With [\d,]+ agents/g), ["With 2 agents", "With 5 agents"]);
+  t.regex(svg, /agents with TLS/);
+});

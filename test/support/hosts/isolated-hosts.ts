@@ -106,6 +106,11 @@ export class IsolatedHost {
     if (this.ownDisk === undefined) this.write("/etc/mesarch/environment", variables.join(""));
   }
 
+  /** The process of this machine that all of the host's processes descend from, while it is powered on. */
+  get pid(): number {
+    return this.#init!.pid!;
+  }
+
   async boot(): Promise<void> {
     await this.setLink("up");
     await this.ownDisk?.mount();
@@ -194,7 +199,7 @@ async function removeControlGroups(hosts: readonly IsolatedHost[]): Promise<void
   for (const runId of directories.flatMap((path) => readdirSync(path))) await groups?.remove(runId);
 }
 
-interface IsolatedHostsOptions {
+export interface IsolatedHostsOptions {
   /** The hosts share this machine's control groups. */
   readonly runsContainers?: boolean;
   /** Each host gets a journaled file system of this size. */
@@ -205,10 +210,12 @@ interface IsolatedHostsOptions {
   readonly savesCpu?: boolean;
 }
 
+let sites = 0;
+
 /** Boots hosts named h1, h2 and so on, in one subnet. */
 export async function isolatedHosts(count: number, options: IsolatedHostsOptions = {}): Promise<{ hosts: IsolatedHost[]; end(): Promise<void> }> {
   const belongings = Belongings.open();
-  const plan = { prefix: `hosts-${process.pid}`, nodes: Array.from({ length: count }, (_, index) => `h${index + 1}`) };
+  const plan = { prefix: `hosts-${process.pid}-${(sites += 1)}`, nodes: Array.from({ length: count }, (_, index) => `h${index + 1}`) };
   await makeNamespaces(plan, belongings);
   const hosts = plan.nodes.map((name) => new IsolatedHost(name, plan, belongings.directory, options));
   // For an interrupted run. The hosts end by themselves, because their standard input closes.

@@ -6,7 +6,7 @@ import { SYSTEM_PATH } from "../../../../src/util/programs/environment.ts";
 import { CONTAINER_AGENT, ContainerHosts, installBtrfs, installContainerTools } from "../../hosts/container-tools.ts";
 import { eventually } from "../../time/eventually.ts";
 import { missingProgram } from "../../hosts/host-programs.ts";
-import { type IsolatedHost, isolatedHosts } from "../../hosts/isolated-hosts.ts";
+import { type IsolatedHost, isolatedHosts, type IsolatedHostsOptions } from "../../hosts/isolated-hosts.ts";
 import type { Remote } from "../../hosts/remote-module.ts";
 import { HostCluster } from "../three-hosts/host-cluster.ts";
 import type * as Client from "./client.ts";
@@ -33,6 +33,9 @@ export interface AppClusterOptions {
   /** More lines for the configuration files, by daemon. */
   readonly configs?: Readonly<Record<string, string>>;
   readonly setupFlags?: string;
+  /** Leaves out the long timeouts of `CONFIGS`. */
+  readonly hasDefaultTiming?: boolean;
+  readonly hostOptions?: IsolatedHostsOptions;
   /** Runs on each host before `mesarch setup`. */
   readonly install?: (host: IsolatedHost, cluster: AppCluster) => Promise<void>;
 }
@@ -44,13 +47,15 @@ export class AppCluster extends HostCluster {
   readonly client: Remote<typeof Client> = this.outside.load(import.meta.resolve("./client.ts"));
   readonly #registry: Remote<typeof Registry> = this.outside.load(import.meta.resolve("./registry.ts"));
 
-  static async start({ hosts = 1, masters = hosts, without, configs = {}, setupFlags, install }: AppClusterOptions = {}): Promise<AppCluster> {
+  static async start(options: AppClusterOptions = {}): Promise<AppCluster> {
+    const { hosts = 1, masters = hosts, without, configs = {}, setupFlags, install, hasDefaultTiming = false, hostOptions } = options;
+    const defaults: typeof CONFIGS = hasDefaultTiming ? { agent: CONFIGS["agent"]! } : CONFIGS;
     await using onFailure = new AsyncDisposableStack();
-    const cluster = onFailure.use(new AppCluster(await isolatedHosts(hosts + 1, { runsContainers: true }), masters));
+    const cluster = onFailure.use(new AppCluster(await isolatedHosts(hosts + 1, { ...hostOptions, runsContainers: true }), masters));
     await cluster.#registry.start(cluster.outside.address, [REGISTRY, "outside.example"]);
-    const extended = Object.entries(configs).map(([daemon, text]) => [daemon, (CONFIGS[daemon] ?? "") + text]);
+    const extended = Object.entries(configs).map(([daemon, text]) => [daemon, (defaults[daemon] ?? "") + text]);
     for (const host of cluster.hosts) await install?.(host, cluster);
-    await cluster.setUp({ ...CONFIGS, ...Object.fromEntries(extended) }, without, setupFlags);
+    await cluster.setUp({ ...defaults, ...Object.fromEntries(extended) }, without, setupFlags);
     await eventually("the services framework", () => cluster.admin.callServices("GET", "/v2/deployments"));
     onFailure.move();
     return cluster;
