@@ -82,7 +82,7 @@ export class BenchCluster extends Launcher<MasterProcess> {
     const cluster = new BenchCluster(options);
     const quota = options.etcdQuotaBytes !== undefined && { quotaBackendBytes: options.etcdQuotaBytes };
     const hasDefaultLimits = options.hasEtcdDefaults === true;
-    const etcd = { ...quota, hasDefaultLimits, members: 3, dataDir: join(cluster.directory, "etcd"), heartbeatMs: 50, electionMs: 500 };
+    const etcd = { ...quota, hasDefaultLimits, members: 3, dataDir: join(cluster.directory, "etcd") };
     return cluster.launch(etcd, () => cluster.#setUp());
   }
 

@@ -35,7 +35,7 @@ const COMMITS = 300;
 const WARM_UP = 50;
 
 async function measureCommits(): Promise<Summary> {
-  await using etcd = await EtcdCluster.start({ members: 3, heartbeatMs: 50, electionMs: 500 });
+  await using etcd = await EtcdCluster.start({ members: 3 });
   const client = new Etcd3({ hosts: [...etcd.endpoints] });
   const samples: number[] = [];
   for (let n = 0; n < WARM_UP + COMMITS; n += 1) {
