@@ -11,6 +11,7 @@ import { copyBugs } from "./seeds/copies.ts";
 import { diskBugs } from "./seeds/disks.ts";
 import { everyHostBugs } from "./seeds/every-host.ts";
 import { executorBugs } from "./seeds/executors.ts";
+import { canaryBugs } from "./seeds/canaries.ts";
 import { hostPathBugs } from "./seeds/host-paths.ts";
 import { hostBugs } from "./seeds/hosts.ts";
 import { monitoringBugs } from "./seeds/monitoring.ts";
@@ -44,6 +45,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...diskBugs,
   ...hostPathBugs,
   ...monitoringBugs,
+  ...canaryBugs,
   { ...resourceBugs.reservationLost, plan: "volumes", seeds: 5 },
   { ...resourceBugs.operationAppliedTwice, plan: "volumes", seeds: 5, inRotation: true },
   { ...resourceBugs.volumeDestroyedInUse, plan: "volumes", seeds: 5 },

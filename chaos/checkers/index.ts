@@ -55,6 +55,7 @@ import { serviceData } from "./service-data.ts";
 import { services } from "./services.ts";
 import { snapshots } from "./snapshots.ts";
 import { stableAddresses } from "./stable-addresses.ts";
+import { canaries } from "./canaries.ts";
 import { starts } from "./starts.ts";
 import { states } from "./states.ts";
 import { updates } from "./updates.ts";
@@ -128,6 +129,7 @@ const CHECKERS: readonly Checker[] = [
   bounds,
   diskProblems,
   starts,
+  canaries,
   coverage,
 ];
 
@@ -190,6 +192,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I88",
   "I91",
   "I92",
+  "I93",
   ...Array.from({ length: 9 }, (_, index) => `I${index + 67}`),
 ]);
 

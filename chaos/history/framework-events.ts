@@ -101,6 +101,15 @@ export interface FrameworkObservations {
     /** `dataOn`: the agents that may have data without which the instance must not start. */
     readonly instances: readonly { readonly service: string; readonly isRunning: boolean; readonly dataOn: readonly string[] }[];
   };
+  /** The user has applied a release with a canary. A faulty one answers each request with an error. */
+  readonly canaryRelease: { readonly release: string; readonly instances: number; readonly seconds?: number; readonly isFaulty: boolean };
+  /** The user has asked for its promotion. */
+  readonly canaryPromote: { readonly release: string };
+  /** It has answered enough requests for a verdict without an error. */
+  readonly canaryServed: { readonly release: string };
+  /** The framework has rolled it back for its errors. */
+  readonly canaryRejected: { readonly release: string };
+  readonly canaryProcess: WitnessedProcess & { readonly release: string; readonly index: number };
   /** The agents of the healed cluster, and the release that each should run. */
   readonly everyHostWanted: { readonly agents: readonly string[]; readonly release: string };
   /** `dueAt` is in milliseconds since 1970, and the first attempt is 1. */

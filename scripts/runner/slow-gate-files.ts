@@ -43,6 +43,8 @@ export const SLOW_GATE_FILES: readonly string[] = [
   "e2e/failover/faults",
   "frameworks/cron/machine",
   "frameworks/services/features/backups/backups",
+  "frameworks/services/features/canary/canary",
+  "frameworks/services/features/canary/failures",
   "frameworks/services/features/images/owners",
   "frameworks/services/features/images/uploads",
   "frameworks/services/features/notifications/alerts/alerts",

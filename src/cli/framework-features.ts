@@ -93,6 +93,7 @@ const CAPABILITIES: Readonly<Record<Capability, Row>> = {
     ignored: /\]\.hostPathPolicy: /,
     message: `${OLD}, in which an instance does not stay with its host paths. ${REAPPLY}`,
   },
+  canary: { since: "0.8.0", message: `${OLD}, which has no canary releases; nothing was changed` },
   duplicateWrites: {
     since: "0.6.0",
     refused: /\]\.(allowDuplicateWrites): /,

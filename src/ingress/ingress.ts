@@ -1,4 +1,5 @@
 /** Keeps one HAProxy running with the latest routing table. */
+import type { InstanceTotals } from "../core/model/usage-reports.ts";
 import { join } from "node:path";
 import type { ReceivedTable } from "../frameworks/routing/feed-copy.ts";
 import { type FeedPosition, UNKNOWN_POSITION } from "../frameworks/routing/feed.ts";
@@ -244,6 +245,11 @@ export class Ingress {
     const before = this.#traffic.http;
     await this.traffic();
     return this.#traffic.http === before ? undefined : this.#traffic.http;
+  }
+
+  /** Resolves with undefined if HAProxy cannot be read. */
+  instanceTotals(serviceIds: ReadonlySet<string>): Promise<InstanceTotals | undefined> {
+    return this.#exclusively(async () => await this.#worker?.instanceTotals(serviceIds).catch(() => undefined));
   }
 
   /** Returns the instances of busy pools that do not get writes on reused connections yet; see write-reuse.ts. */

@@ -5,6 +5,7 @@ import {
   pauseAfterResponse,
   type Reading,
   recentReadings,
+  type ReportResponse,
   type ServiceRates,
   TRAFFIC_PATH,
   type TrafficReport,
@@ -17,7 +18,7 @@ import type { Ingress } from "./ingress.ts";
 import type { Column, Traffic } from "./traffic.ts";
 
 export interface TrafficReporterOptions {
-  readonly ingress: Pick<Ingress, "table" | "status" | "currentTraffic">;
+  readonly ingress: Pick<Ingress, "table" | "status" | "currentTraffic" | "instanceTotals">;
   readonly client: Pick<ApiClient, "call">;
   readonly clock: Clock;
   readonly onError: (error: unknown) => void;
@@ -32,6 +33,7 @@ interface TrafficReading extends Reading {
 export async function reportTraffic({ ingress, client, clock, onError }: TrafficReporterOptions, signal: AbortSignal): Promise<void> {
   let readings: TrafficReading[] = [];
   let pauseMs = MIN_REPORT_INTERVAL_MS;
+  let counted = new Set<string>();
   await repeat(signal, clock, async () => {
     try {
       const routed: RoutingTable["services"] = ingress.table?.services ?? new Map();
@@ -49,8 +51,11 @@ export async function reportTraffic({ ingress, client, clock, onError }: Traffic
         httpPort,
         httpsPort,
         services: services.filter((each) => each.requestsPerSecond + each.errorsPerSecond > 0),
+        instances: counted.size === 0 ? undefined : await ingress.instanceTotals(counted),
       };
-      pauseMs = pauseAfterResponse((await client.call({ method: "POST", path: TRAFFIC_PATH, body, signal })).body);
+      const response = (await client.call({ method: "POST", path: TRAFFIC_PATH, body, signal })).body as ReportResponse | undefined;
+      counted = new Set(response?.countInstancesOf);
+      pauseMs = pauseAfterResponse(response);
     } catch (error) {
       if (!signal.aborted) onError(error);
       pauseMs = pauseAfterError(error, pauseMs);

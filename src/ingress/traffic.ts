@@ -1,4 +1,5 @@
 /** Sums HAProxy's statistics for each service. A new worker counts from zero, so the totals are built from differences. */
+import { addCounts, NO_REQUESTS, type RequestCounts } from "../core/model/usage-reports.ts";
 import type { StatRow } from "./haproxy/control.ts";
 import type { Plan } from "./plan.ts";
 
@@ -14,6 +15,11 @@ const RTIME_SAMPLES = 1_024;
 const ZERO = Object.fromEntries(TRAFFIC_COLUMNS.map((column) => [column, 0])) as ServiceTraffic;
 
 const responses = (row: ServiceTraffic): number => row.hrsp_1xx + row.hrsp_2xx + row.hrsp_3xx + row.hrsp_4xx + row.hrsp_5xx;
+
+/** For the row of a server, whose responses are only those that the instance has sent. */
+export function requestCountsOf(row: ServiceTraffic): RequestCounts {
+  return { requests: responses(row) + row.eresp, errors: row.hrsp_5xx, unanswered: row.eresp };
+}
 
 export class Traffic {
   services: ReadonlyMap<string, ServiceTraffic> = new Map();
@@ -52,8 +58,12 @@ export class KeepAliveTraffic {
   /** By `backend/server`. */
   readonly #previous = new Map<string, ServiceTraffic>();
   readonly #totals = new Map<string, ServiceTraffic>();
+  /** By the `slot/name` of an instance. The worker deletes an entry together with that server. */
+  readonly byInstance = new Map<string, RequestCounts>();
 
-  record(slot: string, row: StatRow<Column>): void {
+  /** `path` is the `slot/name` of the instance that has the server. */
+  record(path: string, row: StatRow<Column>): void {
+    const slot = path.split("/", 1)[0]!;
     const server = `${row.proxy}/${row.server}`;
     const previous = this.#previous.get(server) ?? ZERO;
     const total = this.#totals.get(slot) ?? { ...ZERO };
@@ -63,6 +73,7 @@ export class KeepAliveTraffic {
     total.rtime += (row.rtime - total.rtime) * share;
     for (const column of COUNTERS) total[column] += row[column] - previous[column];
     total.scur += row.scur - previous.scur;
+    this.byInstance.set(path, addCounts(this.byInstance.get(path) ?? NO_REQUESTS, addCounts(requestCountsOf(row), requestCountsOf(previous), -1)));
     this.#previous.set(server, row);
     this.#totals.set(slot, total);
   }

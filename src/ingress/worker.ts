@@ -1,12 +1,14 @@
 /** The current HAProxy worker, which is changed without a reload. */
+import { randomUUID } from "node:crypto";
 import { parseHostPort } from "../core/model/network/host-port.ts";
+import { addCounts, type InstanceTotals, NO_REQUESTS, type RequestCounts } from "../core/model/usage-reports.ts";
 import { AccessMap } from "./access-lists.ts";
 import { type Command, commandsBetween, serversOnlyIn } from "./haproxy/commands.ts";
 import { type Control, MAX_SEPARATE_QUERIES, type StatRow } from "./haproxy/control.ts";
 import { BUSY_RATE } from "./haproxy/keep-alive-config.ts";
 import { KeepAliveServers } from "./keep-alive.ts";
-import type { Plan } from "./plan.ts";
-import { type Column, KeepAliveTraffic, TRAFFIC_COLUMNS } from "./traffic.ts";
+import { instanceOf, type Plan } from "./plan.ts";
+import { type Column, KeepAliveTraffic, requestCountsOf, TRAFFIC_COLUMNS } from "./traffic.ts";
 import type { Candidate } from "./write-reuse.ts";
 
 /** A request that waits between two connection attempts still refers to its server, although HAProxy does not count it. */
@@ -23,6 +25,7 @@ export class Worker {
   readonly #writes = KeepAliveServers.forWrites();
   readonly #lanes: readonly KeepAliveServers[];
   readonly #keepAliveTraffic = new KeepAliveTraffic();
+  readonly #epoch = randomUUID();
   /** By `backend/server`: when a removed server was first seen without connections. */
   readonly #disabled = new Map<string, number | undefined>();
   /** The number of requests of each backend that was idle at the last reading. Its servers need no new reading while that stays. */
@@ -103,13 +106,31 @@ export class Worker {
     return rows.map((row) => this.#keepAliveTraffic.addTo(row));
   }
 
+  /** Returns the requests that this worker has sent to each instance of these services, on their HTTP routes. */
+  async instanceTotals(serviceIds: ReadonlySet<string>): Promise<InstanceTotals> {
+    const totals = new Map<string, RequestCounts>();
+    for (const [slot, { serviceId, poolKey, servers }] of this.plan.backends) {
+      if (poolKey === undefined || !serviceIds.has(serviceId)) continue;
+      await this.#readKeepAlive(
+        this.#lanes,
+        servers.keys().map((name) => `${slot}/${name}`),
+      );
+      for (const row of await this.#control.stats({ of: "servers", backend: slot, columns: TRAFFIC_COLUMNS })) {
+        if (!servers.has(row.server)) continue;
+        const counts = addCounts(requestCountsOf(row), this.#keepAliveTraffic.byInstance.get(`${slot}/${row.server}`) ?? NO_REQUESTS);
+        totals.set(instanceOf(row.server), addCounts(totals.get(instanceOf(row.server)) ?? NO_REQUESTS, counts));
+      }
+    }
+    return { epoch: this.#epoch, totals: Array.from(totals, ([id, counts]) => ({ id, ...counts })) };
+  }
+
   async #deleteIdle(now: number): Promise<void> {
     const count = this.#disabled.size;
     for (const [path, idleSince = now] of this.#disabled) {
       if (now - idleSince < DELETE_AFTER_MS) continue;
       for (const lane of this.#lanes) await this.#run(lane.release(path));
       await this.#control.run({ line: `del server ${path}`, success: /Server deleted|No such server/ }).then(
-        () => this.#disabled.delete(path),
+        () => [this.#disabled, this.#keepAliveTraffic.byInstance].forEach((each) => each.delete(path)),
         () => this.#disabled.set(path, undefined),
       );
     }
@@ -127,7 +148,7 @@ export class Worker {
       for (const row of await this.#control.stats({ of: "servers", backend, columns: TRAFFIC_COLUMNS })) {
         const path = instances.get(`${backend}/${row.server}`);
         if (path === undefined) continue;
-        this.#keepAliveTraffic.record(backendOf(path), row);
+        this.#keepAliveTraffic.record(path, row);
         if (row.scur > 0) busy.add(path);
       }
     }

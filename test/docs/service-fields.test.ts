@@ -31,7 +31,7 @@ const SAMPLES = [
     ],
   },
   { resourceLimits: {}, upgradeStrategy: {}, unreachableStrategy: {}, residency: {}, imageHealthCheck: {}, imageVolumes: {} },
-  { autoscale: { max: 2, cpuPercent: 50 }, releaseStep: { cmd: "x" }, allowFrom: [{ owner: "x", group: "x" }] },
+  { autoscale: { max: 2, cpuPercent: 50 }, releaseStep: { cmd: "x" }, canary: {}, allowFrom: [{ owner: "x", group: "x" }] },
   { portDefinitions: [{}, { name: "http-api" }], healthChecks: [{}], readinessChecks: [{}] },
   { healthChecks: [{ command }], primaryCheck: { path: "/" } },
   { primaryCheck: { command } },

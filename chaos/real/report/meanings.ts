@@ -90,5 +90,6 @@ export const meanings: Readonly<Record<string, string>> = {
   I87: "A standby soon replaces an instance that was lost with its host",
   I91: "A clone of an agent is refused and listed, and the original is not",
   I92: "After the faults, an instance that fits on a sound host runs, unless it waits for its data",
+  I93: "Only the canary's instances run an unpromoted version, and no working version is rolled back for errors",
   I88: "The gaps in the history of leaders agree with what a client experienced",
 };

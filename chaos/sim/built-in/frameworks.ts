@@ -1,5 +1,6 @@
 /** Services and cron in a simulated cluster, from their start to their teardown. */
 import { Evidence } from "../../checkers/evidence.ts";
+import { CanariesWorkload } from "../canaries/workload.ts";
 import type { SimCluster } from "../cluster.ts";
 import { COPY_SERVICES, GUEST_SERVICES } from "../copies/services.ts";
 import { CopiesWorkload } from "../copies/workload.ts";
@@ -64,7 +65,8 @@ export class BuiltInFrameworks {
     const work = plan.work && new WorkWorkload(cluster, this.#services, plan.work);
     const main = autoscale === undefined ? [this.#releases ?? this.#services, this.#copies ?? work ?? this.#cron, ...everyHost] : [autoscale];
     const hostPaths = plan.hostPaths === undefined ? [] : [new HostPathsWorkload(this.#services.framework, cluster, plan.hostPaths)];
-    this.#workloads = [...main, ...stable, ...alerts, ...hostPaths];
+    const canaries = plan.canaries === undefined ? [] : [new CanariesWorkload(this.#services.framework, cluster, plan.canaries)];
+    this.#workloads = [...main, ...stable, ...alerts, ...hostPaths, ...canaries];
     this.frameworks = [...new Set(this.#workloads.map(({ framework }) => framework))];
     this.instances = this.frameworks.flatMap(({ all }) => all);
   }

@@ -1,6 +1,7 @@
 /** Adds the services and cron frameworks to a drawn plan: their users' commands, and faults of their instances. */
 import { Chance } from "../world/chance.ts";
 import { type CopyCommand, withCopies } from "../copies/plan.ts";
+import { type CanariesPlan, withCanaries } from "../canaries/plan.ts";
 import { type HostPathsPlan, withHostPaths } from "../host-paths/plan.ts";
 import { withHostEpisodes } from "../hosts/plan.ts";
 import { type AlertsPlan, type AutoscalePlan, withHostAlerts, withMonitoring } from "../monitoring/plan.ts";
@@ -75,6 +76,8 @@ export interface BuiltInPlan {
   readonly work?: readonly WorkCommand[];
   /** If this is set, services that write to host paths run beside the others. */
   readonly hostPaths?: HostPathsPlan;
+  /** If this is set, a service with canary releases runs beside the others. */
+  readonly canaries?: CanariesPlan;
   readonly volumeRetentionMs: number;
   readonly commands: readonly UserCommand[];
 }
@@ -108,7 +111,7 @@ export function planOfSeed(seed: number, kind: PlanKind = "mixed", durationMs?: 
   // These have few tasks, and their delays need the whole time.
   if (kind === "monitoring" || (isMixed && seed % 16 === 14))
     return withMonitoring(withBuiltIn({ ...plan, durationMs: plan.durationMs / SIZE.durationShare }));
-  if (kind === "releases" || (isMixed && seed % 16 === 11)) return withReleases(withBuiltIn(plan));
+  if (kind === "releases" || (isMixed && seed % 16 === 11)) return withCanaries(withReleases(withBuiltIn(plan)));
   if (kind === "copies" || (isMixed && seed % 32 === 7)) return withCopies(withBuiltIn(plan));
   if (kind === "stable" || (isMixed && seed % 16 === 12)) return withStableAddresses(withBuiltIn(plan));
   if (kind === "clones" || (isMixed && seed % 32 === 10)) return withClones(plan);

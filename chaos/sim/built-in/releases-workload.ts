@@ -79,7 +79,8 @@ export class ReleasesWorkload implements BuiltInWorkload {
     for (const { witnessed, environment, startedAt } of processes) {
       const release = environment["RELEASE"];
       const isStep = witnessed.task.includes(".release-");
-      if (release !== undefined) this.framework.observe("releaseProcess", { ...witnessed, release, isStep }, startedAt);
+      const isOwn = Object.values(MEMBERS).some((ids) => ids.some((id) => id === environment["MARATHON_APP_ID"]));
+      if (release !== undefined && (isStep || isOwn)) this.framework.observe("releaseProcess", { ...witnessed, release, isStep }, startedAt);
     }
   }
 

@@ -78,7 +78,7 @@ function drawAutoscale(plan: Plan): AutoscalePlan {
 }
 
 /** Each ends when the cluster is healed, at the latest. */
-function drawWindows(plan: Plan, concern: string): Window[] {
+export function drawWindows(plan: Plan, concern: string): Window[] {
   const chance = new Chance(plan.seed, `monitoring/${concern}`);
   return drawTimes(plan, chance, 0.7, [50_000, 90_000]).map((at) => ({
     at,

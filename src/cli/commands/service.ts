@@ -16,7 +16,7 @@ import { isInteractive } from "../confirm.ts";
 import { waitWhileClone } from "../daemons/clone-guard.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { frameworkApi } from "../framework-api.ts";
-import { explainMissing, explainWarnings, missingFeature, requireFields } from "../framework-features.ts";
+import { explainMissing, explainWarnings, lacksFeature, missingFeature, requireFields } from "../framework-features.ts";
 import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
 import type { PreparedFiles } from "../services/apply-files.ts";
@@ -33,6 +33,7 @@ import { defineImagesCommand } from "../services/images.ts";
 import { chooseStreams, printServiceLogs } from "../services/logs.ts";
 import { API, call, details, outputSource, pathOf } from "../services/requests.ts";
 import { noteLateIngresses } from "../services/late-ingresses.ts";
+import { promotedText } from "../services/canary.ts";
 import { followRollout } from "../services/rollout.ts";
 import { noteRoutes } from "../services/routes.ts";
 import { defineRun } from "../services/run.ts";
@@ -65,6 +66,8 @@ type ChangeCall = ApiCall &
     readonly query?: Readonly<Record<string, string>>;
     readonly source?: string;
     readonly mayRemove?: boolean;
+    /** Earlier releases lack its endpoint. */
+    readonly feature?: "canary" | "backups";
   };
 type ChangeRequest = (args: string[], flags: Record<string, unknown>, client: Client) => ChangeCall | Promise<ChangeCall>;
 
@@ -128,6 +131,16 @@ export const define: Define = (command, io) => {
     method: "POST",
     path: pathOf("restart", id),
   }));
+  change(
+    "promote <id> [version]",
+    "finish a release whose canary is running; with a version, only that release",
+    async ([id = "", version], _, client) => ({
+      method: "POST",
+      path: pathOf("promote", id),
+      query: { version: version ?? ((await call(client, { path: pathOf("services", id) })) as ServiceView).runVersion },
+      feature: "canary",
+    }),
+  );
   change("rollback <id> [version]", "return to a version; default: the last other one that had a ready instance", ([id = "", version]) => ({
     method: "POST",
     path: pathOf("rollback", id),
@@ -233,7 +246,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
         command,
         io,
         async (client, { wait: waitMs }) => {
-          const flags = command.opts<{ dryRun?: boolean; detach?: boolean; yes?: boolean }>();
+          const flags = command.opts<{ dryRun?: boolean; detach?: boolean; yes?: boolean; wait?: unknown }>();
           const {
             path,
             query,
@@ -246,6 +259,8 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             httpPorts,
             isCompose,
             needsDurability,
+            needsCanary,
+            feature = query?.["from"] === undefined ? undefined : "backups",
             keptImages,
             ...rest
           } = await request(command.args, flags, client);
@@ -259,12 +274,13 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
                 await requireFields(api, error, new TextDecoder().decode(body as Uint8Array));
                 throw new MesarchError("invalid", `${source}: ${error.message}`, { remedy: error.remedy });
               }
-              return query?.["from"] === undefined ? Promise.reject(error) : explainMissing(api, "backups")(error);
+              return feature === undefined ? Promise.reject(error) : explainMissing(api, feature)(error);
             });
             return [reply.body as ChangeReport, reply];
           };
-          const [preview] = needsDurability === true ? await send(true) : [];
-          if (preview !== undefined && preview.uncopied === undefined) throw missingFeature("durability");
+          const [preview, previewReply] = needsDurability === true || needsCanary === true ? await send(true) : [];
+          if (needsDurability === true && preview!.uncopied === undefined) throw missingFeature("durability");
+          if (needsCanary === true && (await lacksFeature(api, "canary", previewReply))) throw missingFeature("canary");
           for (const warning of preview?.fullVolumes ?? []) client.note(`warning: ${warning}`);
           if (mayRemove === true && flags.yes !== true && flags.dryRun !== true && isInteractive(io)) await confirmRemoval(io, (await send(true))[0]);
           if (storeSecrets !== undefined && flags.dryRun !== true) await send(true).then(storeSecrets);
@@ -274,7 +290,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           const explained = await explainWarnings(api, reply, report.warnings, isCompose === true);
           const others = report.warnings.slice(printedWarnings).filter((warning) => !explained.has(warning));
           for (const warning of new Set([...explained.values(), ...others])) client.note(`warning: ${warning}`);
-          if (isForPeople(client)) io.stdout.write(changesText(report));
+          if (isForPeople(client)) io.stdout.write(feature === "canary" ? promotedText(report) : changesText(report));
           else await client.document({ kind: "ServiceChange", ...report });
           if (source !== undefined) noteUncopied(client, report.uncopied ?? [], isCompose === true);
           if (flags.dryRun !== true && flags.detach === true) await noteWaits(client, report);
@@ -288,7 +304,15 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           const isScaling = query?.["instances"] !== undefined;
           const done: ServiceView[] = [];
           const onDone = (view: ServiceView): void => void done.push(view);
-          await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note, operator: outputSource(client), isScaling, onDone });
+          await followRollout(api, report, {
+            waitMs,
+            extendsWait: flags.wait === undefined,
+            signal: stop.signal,
+            note: client.note,
+            operator: outputSource(client),
+            isScaling,
+            onDone,
+          });
           if (source !== undefined) noteSharing(client, done);
           if (source !== undefined) await noteCopies(client, report, done, { isCompose: isCompose === true, signal: stop.signal });
           await noteLateIngresses(client, report);

@@ -32,6 +32,8 @@ export interface PreparedFiles {
   readonly isCompose?: boolean;
   /** A framework that does not know `durability` must not get this request. */
   readonly needsDurability?: boolean;
+  /** The same for `canary`. */
+  readonly needsCanary?: boolean;
   /** The services whose tags are not resolved again. */
   readonly keptImages?: readonly string[] | undefined;
   readonly httpPorts?: Translation["httpPorts"];
@@ -45,7 +47,7 @@ export async function prepareFiles(client: Client, paths: readonly string[], fla
   printNotes(client.io, files);
   const document = await withLocalArchives(client, files.document, paths[0]!, flags);
   const original = document === files.document ? files.original : undefined;
-  return { body: original ?? encode(document), printedWarnings: files.readerWarnings, needsDurability: hasDurability(document) };
+  return { body: original ?? encode(document), printedWarnings: files.readerWarnings, ...requiredFeatures(document) };
 }
 
 export async function convertFiles(io: Io, paths: readonly string[], flags: FileFlags & { readonly output: string }): Promise<void> {
@@ -100,7 +102,7 @@ async function prepareCompose(
     httpPorts,
     keptImages,
     isCompose: true,
-    needsDurability: hasDurability(group),
+    ...requiredFeatures(group),
   };
   if (secrets.size === 0) return common;
   const storeSecrets = async (): Promise<void> => {
@@ -140,11 +142,17 @@ function asksForDurability(durability: unknown): boolean {
   return copies !== 0 || Object.values(others).some((value) => value !== undefined);
 }
 
-function hasDurability(document: unknown): boolean {
-  if (Array.isArray(document)) return document.some(hasDurability);
-  const { durability, app, apps, groups } = (document ?? {}) as Record<string, unknown>;
-  if (asksForDurability(durability)) return true;
-  return [app, apps, groups].some((part) => part !== undefined && hasDurability(part));
+function requiredFeatures(document: unknown): Pick<PreparedFiles, "needsDurability" | "needsCanary"> {
+  return {
+    needsDurability: someService(document, ({ durability }) => asksForDurability(durability)),
+    needsCanary: someService(document, ({ canary }) => Boolean(canary)),
+  };
+}
+
+function someService(document: unknown, matches: (fields: Record<string, unknown>) => boolean): boolean {
+  if (Array.isArray(document)) return document.some((each) => someService(each, matches));
+  const fields = (document ?? {}) as Record<string, unknown>;
+  return matches(fields) || [fields["app"], fields["apps"], fields["groups"]].some((part) => part !== undefined && someService(part, matches));
 }
 
 function printNotes(io: Io, remarks: Pick<Translation, "warnings"> & Partial<Pick<Translation, "notes" | "differences">>): void {

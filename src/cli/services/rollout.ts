@@ -11,11 +11,14 @@ import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { age } from "../output/render.ts";
 import { lastOutput, outputLines } from "../task/last-output.ts";
 import { restoreError } from "../data/backup-queries.ts";
+import { awaitsPromotion, promotionLine, requestsLine } from "./canary.ts";
 import { hasEnded, rolloutError, stepLine } from "./release.ts";
 import { failureLine, noticeLine, progressOf, waitLine } from "./views.ts";
 
 export interface RolloutOptions {
   readonly waitMs: number;
+  /** The time for which a canary is observed is added to `waitMs`. Default false. */
+  readonly extendsWait?: boolean;
   readonly signal: AbortSignal;
   readonly note: (line: string) => void;
   readonly operator: Pick<OperatorClient, "logs">;
@@ -35,12 +38,16 @@ const PENDING_MS = 3_000;
 const PORT_WAIT_MS = 3_000;
 /** More ids than these do not fit a URL. */
 const MAX_NAMED = 20;
+const CANARY_COUNTS_MS = 15_000;
 
-/** Resolves when every service has all its instances ready, or is removed. The rollout continues whatever this reports. */
+/** Resolves when every service has all its instances ready, is removed, or waits for a user to promote a canary. The rollout continues whatever this reports. */
 export async function followRollout(api: ApiClient, { changes, steps = [] }: ChangeReport, options: RolloutOptions): Promise<void> {
   const { waitMs, signal, note } = options;
   const watches = new Map(changes.map(({ id, action }) => [id, new Watch(id, action, steps.includes(id), options)]));
-  const deadline = performance.now() + waitMs;
+  const startedAt = performance.now();
+  let deadline = startedAt + waitMs;
+  const extended = new Set<string>();
+  let hasWaitingCanary = false;
   let unmet: MesarchError | undefined;
   while (watches.size > 0) {
     const query = watches.size > MAX_NAMED ? "" : `?${new URLSearchParams([...watches.keys()].map((id): [string, string] => ["id", id]))}`;
@@ -51,11 +58,22 @@ export async function followRollout(api: ApiClient, { changes, steps = [] }: Cha
     });
     if (reply !== undefined) {
       const views = new Map((reply.body as ServiceView[]).map((view) => [view.id, view]));
+      if (hasWaitingCanary && watches.keys().every((id) => views.get(id)?.rollout?.state === "blocked")) {
+        for (const id of watches.keys()) note(`${id}: its rollout waits for the promotion`);
+        watches.clear();
+      }
       for (const [id, watch] of watches) {
+        const { canary, app } = views.get(id) ?? {};
+        if (canary !== undefined && options.extendsWait === true && !extended.has(id)) {
+          extended.add(id);
+          deadline += (app!.canary?.seconds ?? 0) * 1_000;
+        }
         await watch.showStep(views.get(id));
         await watch.showProgress(views.get(id));
         if (!watch.isDone(views.get(id))) continue;
         watches.delete(id);
+        if (canary !== undefined) note(printable(`${id}: ${promotionLine(views.get(id)!)}`));
+        hasWaitingCanary ||= canary !== undefined;
         if (views.has(id)) options.onDone?.(views.get(id)!);
         unmet ??= unmetConstraint(changes, views.get(id));
       }
@@ -69,7 +87,7 @@ export async function followRollout(api: ApiClient, { changes, steps = [] }: Cha
     if (late === undefined) return;
     if (performance.now() > deadline) {
       const { reason } = watches.get(late)!;
-      const message = `${late} is not ready after ${age(waitMs)}; its rollout continues${reason === undefined ? "" : `: ${printable(reason)}`}`;
+      const message = `${late} is not ready after ${age(deadline - startedAt)}; its rollout continues${reason === undefined ? "" : `: ${printable(reason)}`}`;
       throw new MesarchError("timed_out", message, { remedy: remedyFor(late) });
     }
     await delay(POLL_MS * Math.ceil(watches.size / 100), signal);
@@ -113,6 +131,8 @@ class Watch {
   readonly #shownWaits = new Set<string>();
   #lastFailure: Failure | undefined;
   #hasShownOutput = false;
+  #canary: Pick<ServiceView, "canary" | "runVersion"> | undefined;
+  #countsShownAt = -Infinity;
 
   constructor(id: string, action: ServiceChange["action"], runsStep: boolean, { note, operator, isScaling = false }: RolloutOptions) {
     this.#isScaling = isScaling;
@@ -138,13 +158,26 @@ class Watch {
 
   /** Prints what is new. */
   async showProgress(view: ServiceView | undefined): Promise<void> {
+    if (view !== undefined) this.#showCanary(view);
     const lines = view === undefined ? ["removed"] : linesOf(view);
     for (const line of lines) if (!this.#shown.includes(line)) this.#note(printable(`${this.#id}: ${line}`));
     this.#shown = lines;
     if (view === undefined) return;
-    this.reason = view.health?.state === "deploying" ? view.notices?.find(({ code }) => !code.startsWith("host_path"))?.message : view.health?.reason;
+    const notice = view.notices?.find(({ code }) => !code.startsWith("host_path"));
+    this.reason = view.health?.state === "deploying" ? (view.canary ?? notice)?.message : view.health?.reason;
     await this.#showFailure(view);
     this.#showWaits(view);
+  }
+
+  /** Prints the counts now and then, and at the promotion. Those of a failure are in its message. */
+  #showCanary({ canary, runVersion, rollout }: ServiceView): void {
+    const isPromoted = canary === undefined && this.#canary?.runVersion === runVersion && rollout?.state === "rolling";
+    const requests = (isPromoted ? this.#canary!.canary : canary)?.requests;
+    this.#canary = canary && { canary, runVersion };
+    if (isPromoted) return this.#note(`${this.#id}: the canary was promoted${requests ? `; ${requestsLine(requests)}` : ""}`);
+    if (requests === undefined || requests.canary.requests === 0 || performance.now() - this.#countsShownAt < CANARY_COUNTS_MS) return;
+    this.#countsShownAt = performance.now();
+    this.#note(`${this.#id}: ${requestsLine(requests)}`);
   }
 
   /** Prints each wait once. A backoff only repeats the failure, and most waits without a known cause end within moments. */
@@ -194,6 +227,7 @@ class Watch {
       return this.#action === "scale" && working >= view.app.instances;
     }
     if ((this.#version ??= runVersion) !== runVersion) throw new MesarchError("conflict", `${id} was changed again during its rollout`);
+    if (awaitsPromotion(view)) return !this.#isScaling || counts.ready >= view.desired;
     if (rollout?.rollsBack === true) return false;
     if (counts.updated > this.#updated) this.#failures.clear();
     this.#updated = Math.max(this.#updated, counts.updated);
@@ -240,6 +274,7 @@ function linesOf(view: ServiceView): string[] {
   return [
     ...(rollout?.state === "rolling_back" ? [`rolling back: ${rollout.failure!.message}`] : []),
     ...(isStep(app) ? [] : [progressOf(view)]),
+    ...(view.canary ? [view.canary.message] : []),
     ...notices.map(noticeLine),
   ];
 }

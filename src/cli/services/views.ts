@@ -11,6 +11,7 @@ import type { Failure, InstanceView, Notice, ServiceView, Waiting } from "../../
 import { describeSaves } from "../output/protection.ts";
 import { age, type Column, type Kind, table } from "../output/render.ts";
 import { autoscaleLines, rangeOf } from "./autoscaling.ts";
+import { canaryLines } from "./canary.ts";
 import { releaseLines } from "./release.ts";
 import { sharingLines } from "./sharing.ts";
 import { volumeUsageLines } from "./volume-usage.ts";
@@ -61,6 +62,7 @@ export function statusText(service: ServiceDetails, output: readonly string[] = 
     ...(app.imageDigest === undefined ? [] : [`image: ${withDigest(app.container!.docker!.image, app.imageDigest)}`]),
     `versions: ${newest.join(", ")}${versions.length > 5 ? ", …" : ""}`,
     ...releaseLines(service),
+    ...canaryLines(service, Date.now()),
     ...problemsOf(service),
     ...transferLines(service),
     ...sharingLines(service),

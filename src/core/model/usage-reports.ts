@@ -46,6 +46,31 @@ export interface TrafficReport {
   readonly httpsPort?: number | undefined;
   /** Services without traffic are left out. */
   readonly services: readonly ServiceRates[];
+  /** For the services that the last response named in `countInstancesOf`. Releases up to 0.7.0 do not send it. */
+  readonly instances?: InstanceTotals | undefined;
+}
+
+/** Totals, and not averages: the framework subtracts those of the previous report, so a lost or repeated one changes no sum. */
+export interface InstanceTotals {
+  /** Only totals with the same value can be compared. It changes when HAProxy's counters begin again. */
+  readonly epoch: string;
+  /** `id` is that of the instance's backend. */
+  readonly totals: readonly (RequestCounts & { readonly id: string })[];
+}
+
+export interface RequestCounts {
+  /** Those that reached an instance. A failed connection is not counted. */
+  readonly requests: number;
+  /** Those of them that it answered with a 5xx status. */
+  readonly errors: number;
+  /** Those of them that it did not answer. */
+  readonly unanswered: number;
+}
+
+export const NO_REQUESTS: RequestCounts = { requests: 0, errors: 0, unanswered: 0 };
+
+export function addCounts(a: RequestCounts, b: RequestCounts, sign: 1 | -1 = 1): RequestCounts {
+  return { requests: a.requests + sign * b.requests, errors: a.errors + sign * b.errors, unanswered: a.unanswered + sign * b.unanswered };
 }
 
 export interface ServiceRates {
@@ -57,6 +82,8 @@ export interface ServiceRates {
 export interface ReportResponse {
   /** The time until the next report. */
   readonly intervalMs: number;
+  /** For an ingress: the ids of the services that have a canary. */
+  readonly countInstancesOf?: readonly string[] | undefined;
 }
 
 export interface Reading {

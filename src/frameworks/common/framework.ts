@@ -12,7 +12,12 @@ export interface Log {
 
 /** Its ids are W3C traceparents, and its times are milliseconds since 1970. */
 export interface FrameworkSpan {
-  readonly name: `mesarch.call ${string}` | "mesarch.deployment" | "mesarch.deployment.instance" | "mesarch.deployment.step";
+  readonly name:
+    | `mesarch.call ${string}`
+    | "mesarch.deployment"
+    | "mesarch.deployment.instance"
+    | "mesarch.deployment.step"
+    | "mesarch.deployment.canary";
   readonly identity: string;
   readonly parent: string | undefined;
   readonly tracestate: string | undefined;

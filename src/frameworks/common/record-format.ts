@@ -14,8 +14,16 @@ const KEY = "format";
  *
  * While etcd is nearly full, a write that adds bytes waits, and all later writes wait behind it, also those that free space. So a
  * missing number is stored only after another write has made the store grow.
+ *
+ * @param onRead receives the number that the store had.
  */
-export async function withRecordFormat(term: Term, framework: string, format: number, readable: number = format): Promise<Term> {
+export async function withRecordFormat(
+  term: Term,
+  framework: string,
+  format: number,
+  readable: number = format,
+  onRead?: (stored: number) => void,
+): Promise<Term> {
   const { store } = term;
   const entry = await store.get(KEY);
   const stored = entry === undefined ? 1 : Number(new TextDecoder().decode(entry.value));
@@ -28,6 +36,7 @@ export async function withRecordFormat(term: Term, framework: string, format: nu
       },
     );
   }
+  onRead?.(stored);
   const writeFormat = (): Promise<number> => store.write([{ key: KEY, value: String(format) }]);
   // A higher number must be durable before the first record that needs it.
   if (stored < format) await writeFormat();

@@ -90,6 +90,13 @@ function duringRollout(view: Facts): Health {
   const { slow } = view.unstable;
   const lost = lostHosts(view);
   if (lost !== undefined && counts.ready < desired) return shortage(view, lost);
+  // A canary can last for days, so its rollout must not hide an outage.
+  const { canary, failingRequests } = view;
+  if (canary !== undefined && canary.state !== "starting") {
+    if (counts.ready < desired) return shortage(view, causeOfShortage(view));
+    if (failingRequests !== undefined) return { state: "degraded", reason: describeFailingRequests(failingRequests) };
+    return { state: "deploying", reason: canary.message };
+  }
   const held = slow.length > 0 ? (failingCheck(view) ?? restarting(view) ?? `instance #${slow[0]} is still starting`) : undefined;
   const obstacle = waiting[0]?.message ?? noticeOf(view, "loopback_holds_rollout", "every_host") ?? held;
   if (obstacle !== undefined) return { state: "waiting", reason: obstacle };
@@ -98,8 +105,7 @@ function duringRollout(view: Facts): Health {
 
 function outsideRollout(view: Facts): Health {
   const { counts, desired, waiting, rollout, routes = [] } = view;
-  if (counts.ready < desired)
-    return shortage(view, waiting[0]?.message ?? lostHosts(view) ?? failingCheck(view) ?? restarting(view) ?? "an instance is not ready");
+  if (counts.ready < desired) return shortage(view, causeOfShortage(view));
   if (hasEndedBehindRoutes(view)) {
     const effect = desired > 0 ? "so its routes have fewer backends" : `so ${routes[0]!.url} has no backend`;
     return shortage(
@@ -139,6 +145,10 @@ function shortage(view: Facts, reason: string): Health {
   const survives = !isStateful(view.app) && noticeOf(view, "listed_despite_disk") !== undefined;
   const isDown = view.counts.ready === 0 && !survives && noticeOf(view, "listed_while_failing") === undefined;
   return { state: isDown ? "down" : "degraded", reason };
+}
+
+function causeOfShortage(view: Facts): string {
+  return view.waiting[0]?.message ?? lostHosts(view) ?? failingCheck(view) ?? restarting(view) ?? "an instance is not ready";
 }
 
 function lostHosts(view: Facts): string | undefined {

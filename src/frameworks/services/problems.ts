@@ -37,6 +37,7 @@ export function serviceProblems(view: ServiceView, now: number): Problem[] {
   if (view.status === "removing") return [];
   const found = [
     ...rolloutProblem(view),
+    ...canaryProblem(view),
     ...routeProblems(view),
     ...failingRequestsProblem(view),
     ...certificateProblems(view, now),
@@ -59,7 +60,8 @@ export function serviceProblems(view: ServiceView, now: number): Problem[] {
   if (outage !== undefined) return [outage, ...others].sort(byImportance);
   if (same !== undefined) return others.sort(byImportance);
   // A rollout that does not end by itself fails, which is a problem of its own.
-  const degraded: Problem = { ...general, kind: "degraded", severity: "warning", ...(view.status === "deploying" && { isExpected: true }) };
+  const isExpected = view.status === "deploying" && (view.canary?.state ?? "starting") === "starting";
+  const degraded: Problem = { ...general, kind: "degraded", severity: "warning", ...(isExpected && { isExpected }) };
   return [{ ...degraded, ...nextStepOf(view) }, ...others].sort(byImportance);
 }
 
@@ -199,6 +201,14 @@ function rolloutProblem(view: ServiceView): Problem[] {
   const cause = hasFailedRollout(view) ? health.reason : `the last change was rolled back: ${rollout.failure.message}`;
   const remedy = view.lastFailure?.remedy ?? view.waiting[0]?.remedy ?? "Correct the definition, and apply it again.";
   return [problemOf(view, { kind: "rollout", title: `The rollout of ${id} has failed`, cause, remedy, occurrence: rollout.failure.runVersion })];
+}
+
+function canaryProblem(view: ServiceView): Problem[] {
+  const { id, canary, runVersion } = view;
+  if (canary?.isOverdue !== true) return [];
+  const [title, remedy] = [`The canary of ${id} is undecided`, "Remove the cause, or decide yourself."];
+  const commands = [command("service promote", id, runVersion), command("service rollback", id)];
+  return [problemOf(view, { kind: "rollout", title, cause: canary.message, remedy, commands, occurrence: `canary ${runVersion}` })];
 }
 
 function routeProblems(view: ServiceView): Problem[] {

@@ -18,7 +18,7 @@ import type { Feature } from "./machine/feature.ts";
 import { ServicesMachine } from "./machine/machine.ts";
 import { killOneOff, type OneOffRequest, renewOneOff, startOneOff } from "./machine/tasks/one-offs.ts";
 import type { Queries } from "./machine/views/queries.ts";
-import { COPIES_FORMAT, RECORD_FORMAT } from "./machine/records.ts";
+import { CANARY_FORMAT, RECORD_FORMAT } from "./machine/records.ts";
 import { putSecret, removeSecret } from "./machine/secrets/secrets.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { State } from "./machine/state.ts";
@@ -91,7 +91,8 @@ export class Services {
   static async start(given: Term, options: ServicesOptions): Promise<Services> {
     const { clock = systemClock, newUuid = randomUUID } = options;
     const now = steadyWallTime(clock);
-    const term = await withRecordFormat(given, "services", RECORD_FORMAT, COPIES_FORMAT);
+    let storedFormat = RECORD_FORMAT;
+    const term = await withRecordFormat(given, "services", RECORD_FORMAT, CANARY_FORMAT, (stored) => (storedFormat = stored));
     const lineage = await lineageOf(term, newUuid, now());
     const settings = {
       ...defaultSettings,
@@ -103,6 +104,7 @@ export class Services {
     };
     const machine = new ServicesMachine(settings, options.features, now());
     machine.clockOffset = clockOffsetOf(term, now());
+    machine.storedFormat = storedFormat;
     machine.isStoreFull = term.store.usage.bytes > term.store.usage.maxBytes * FULL_SHARE_OF_STORE;
     await loadStore(term.store, machine.loadOrder, machine, clock);
     machine.finishLoading();

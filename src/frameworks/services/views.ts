@@ -1,6 +1,7 @@
 /** The views and events of the services framework. Times are milliseconds since 1970; versions are ISO 8601 times, as in Marathon. */
 import type { RequestTrace } from "../common/framework.ts";
 import type { LeftOutEdits } from "../../core/model/containers/local-mounts.ts";
+import type { RequestCounts } from "../../core/model/usage-reports.ts";
 import type { Health, HealthState } from "../../core/model/workload-health.ts";
 import type { Owner, Project, Silence, TaskStateName } from "../../sdk/index.ts";
 import type { Cause } from "../common/waiting/explanation.ts";
@@ -62,6 +63,8 @@ export interface ServiceView {
   readonly failingRequests?: FailingRequests | undefined;
   /** Undefined if the last rollout has succeeded. */
   readonly rollout?: RolloutView | undefined;
+  /** Set while a rollout keeps its version on a few instances. */
+  readonly canary?: CanaryView | undefined;
   /** The latest one. */
   readonly releaseStep?: StepView | undefined;
 }
@@ -125,8 +128,24 @@ export interface RolloutView {
   readonly failure?: RolloutFailure | undefined;
 }
 
+export interface CanaryView {
+  /** `waiting`: it is ready, and only a user promotes it. `undecided`: its requests allow no decision yet. */
+  readonly state: "starting" | "observing" | "waiting" | "undecided";
+  /** It has no figures that change with each report. */
+  readonly message: string;
+  /** The number of instances that may run the new version. */
+  readonly instances: number;
+  readonly earlierVersion: string;
+  /** Absent without HTTP routes. A takeover begins the counts again. */
+  readonly requests?: { readonly canary: RequestCounts; readonly earlier: RequestCounts } | undefined;
+  /** The earliest time of its automatic promotion. */
+  readonly promotesAt?: number | undefined;
+  /** It has been undecided for so long that a user should look at it. */
+  readonly isOverdue?: true | undefined;
+}
+
 export interface RolloutFailure {
-  readonly code: "deadline" | "crash_loop" | "step_failed" | "step_unknown" | "dependency";
+  readonly code: "deadline" | "crash_loop" | "step_failed" | "step_unknown" | "dependency" | "canary";
   readonly message: string;
   readonly at: number;
   /** The version that was being rolled out. */

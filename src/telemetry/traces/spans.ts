@@ -63,6 +63,7 @@ export const spanKinds = Object.freeze({
   "mesarch.deployment": "internal",
   "mesarch.deployment.instance": "internal",
   "mesarch.deployment.step": "internal",
+  "mesarch.deployment.canary": "internal",
   "mesarch.failover": "internal",
   "mesarch.failover.detected": "internal",
   "mesarch.failover.deposed": "internal",
@@ -112,6 +113,10 @@ export type AttributeName =
   | "mesarch.update.acknowledged"
   | "mesarch.deployment.id"
   | "mesarch.deployment.outcome"
+  | "mesarch.canary.requests"
+  | "mesarch.canary.errors"
+  | "mesarch.canary.baseline.requests"
+  | "mesarch.canary.baseline.errors"
   | "mesarch.service.id"
   | "mesarch.instance.index"
   | "mesarch.registry.revision"

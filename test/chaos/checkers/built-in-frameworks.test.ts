@@ -163,6 +163,20 @@ test("I37: the number of a term repeats only in another generation", (t) => {
   rejected(t, terms(1), "I37", /active in term 1/);
 });
 
+test("I93: a release gets further instances only after its promotion, and a working one is not rolled back", (t) => {
+  const record = (history: History, op, more = {}): History => history.observe(op, "framework/services", { release: "1", ...more });
+  const start = (history: History, index, more = {}): History => record(history, "canaryProcess", { task: `t${index}`, index, ...more });
+  const canary = (more = {}): History => start(record(calm(), "canaryRelease", { instances: 1, isFaulty: false, ...more }), 0);
+  accepted(t, start(canary(), 0, { task: "replacement" }), "I93");
+  rejected(t, start(canary(), 1), "I93", /one of 2 instances of the unpromoted release 1/);
+  accepted(t, start(record(canary(), "canaryPromote"), 1), "I93");
+  accepted(t, start(record(canary({ seconds: 0 }), "canaryServed"), 1), "I93");
+  rejected(t, start(canary({ seconds: 0 }), 1), "I93", /unpromoted/);
+  rejected(t, start(record(canary({ seconds: 3_600 }), "canaryServed"), 1), "I93", /unpromoted/);
+  accepted(t, record(canary({ isFaulty: true }), "canaryRejected"), "I93");
+  rejected(t, record(canary(), "canaryRejected"), "I93", /working release 1 was rolled back/);
+});
+
 test("I58: a step needs an attempt of its own, and an instance needs a step of its release that has succeeded", (t) => {
   const attempt = (history: History): History => history.observe("releaseAttempt", "framework/services", { release: "1" });
   const start = (history: History, more = {}): History =>

@@ -46,7 +46,7 @@ test("a correct history is accepted", (t) => {
 test("correct histories put most invariants to the test", (t) => {
   const results = Array.from({ length: 20 }, (_, seed) => check(randomHistory(seededRandom(seed), 60), options));
   const idle = combined(results).filter(({ outcome }) => outcome === "untested");
-  t.deepEqual(idle.map(({ invariant }) => invariant), ["I88", "I33", "I34", "I39", "I40", "I41", "I42", "I46", "I20", "I21", "I25", "I32", "I36", "I37", "I38", "I43", "I44", "I47", "I48", "I65", "I67", "I68", "I69", "I70", "I71", "I72", "I73", "I74", "I75", "I80", "I58", "I62", "I63", "I64", "I76", "I77", "I78", "I81", "I79", "I45", "I49", "I50", "I51", "I87", "I83", "I84", "I89", "I52", "I53", "I54", "I55", "I56", "I57", "I91", "I59", "I60", "I61", "I66", "I27", "I28", "I30", "I85", "I92"]);
+  t.deepEqual(idle.map(({ invariant }) => invariant), ["I88", "I33", "I34", "I39", "I40", "I41", "I42", "I46", "I20", "I21", "I25", "I32", "I36", "I37", "I38", "I43", "I44", "I47", "I48", "I65", "I67", "I68", "I69", "I70", "I71", "I72", "I73", "I74", "I75", "I80", "I58", "I62", "I63", "I64", "I76", "I77", "I78", "I81", "I79", "I45", "I49", "I50", "I51", "I87", "I83", "I84", "I89", "I52", "I53", "I54", "I55", "I56", "I57", "I91", "I59", "I60", "I61", "I66", "I27", "I28", "I30", "I85", "I92", "I93"]);
 });
 
 for (const kind of ["drop", "duplicate", "swap", "epoch"] as const) {

@@ -283,6 +283,11 @@ test("the data of an image's volumes is kept, unless the file declares it dispos
   t.false(web("x-mesarch: { imageVolumes: false }").imageVolumes);
 });
 
+test("x-mesarch sets a canary, and a mistake in it is refused at its position", (t) => {
+  t.like(web("x-mesarch: { canary: { seconds: 300 } }"), { canary: { seconds: 300 } });
+  t.throws(() => web("x-mesarch: { canary: { second: 300 } }"), { message: /x-mesarch\.canary\.second: is not a field of canary/ });
+});
+
 test("an autoscaled service mounts a named volume as several replicas do, and is warned of the default reservation", (t) => {
   const autoscale = "x-mesarch: { autoscale: { max: 5, cpuPercent: 70 } }";
   const { apps, warnings } = translate(project(`volumes: ["data:/data"], ${autoscale}`, "volumes: { data: }"));

@@ -308,6 +308,22 @@ test("the reported traffic has the requests that arrive at an old worker, and no
   t.is((await rig.ingress.currentTraffic()).get("web").stot, 2);
 });
 
+test("30.2: the totals of an instance have its reads and writes, its 5xx responses, and no failed connection", async (t) => {
+  const rig = await openRig(t);
+  const [web, other] = [await rig.instance("web"), await rig.instance("other")];
+  const dead = { id: "d".repeat(32), address: LOOPBACK, port: (await freePorts(1))[0] };
+  await rig.apply({ web: service(["a.test"], web, dead), other: service(["b.test"], other) });
+  for (const more of [{}, {}, { method: "POST" }, { method: "POST" }]) t.is(await rig.get("a.test", more), "web");
+  const failed = rig.get("a.test/hold");
+  (await eventually("the request", () => rig.held[0])).writeHead(500).end();
+  t.is(await failed, 500);
+  const { totals } = await rig.ingress.instanceTotals(new Set(["web"]));
+  t.deepEqual(Object.fromEntries(totals.map(({ id, ...counts }) => [id, counts])), {
+    [web.id]: { requests: 5, errors: 1, unanswered: 0 },
+    [dead.id]: { requests: 0, errors: 0, unanswered: 0 },
+  });
+});
+
 test("the response time of a service includes the wait for its instance", async (t) => {
   const rig = await openRig(t);
   await rig.apply({ web: service(["a.test"], await rig.instance("web")) });

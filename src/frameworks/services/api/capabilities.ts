@@ -2,7 +2,7 @@
 export const CAPABILITIES = [
   ...["health", "events", "usage", "pastInstances", "notifications", "renewal", "images", "uploads", "backups", "copies", "durability"],
   ...["sharedVolumes", "networkAccess", "isolation", "stableAddresses", "autoscale", "restartPolicy", "routeFields"],
-  ...["passthrough", "rewrites", "loopbackPorts", "dockerNames", "openFiles", "runVolumes", "duplicateWrites", "hostPaths"],
+  ...["passthrough", "rewrites", "loopbackPorts", "dockerNames", "openFiles", "runVolumes", "duplicateWrites", "hostPaths", "canary"],
 ] as const;
 
 export type Capability = (typeof CAPABILITIES)[number];

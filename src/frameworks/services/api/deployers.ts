@@ -17,6 +17,7 @@ const SHARED_ROUTES: ReadonlySet<string> = new Set([
   "PUT /mesarch/v1/services",
   "POST /mesarch/v1/restart/*",
   "POST /mesarch/v1/rollback/*",
+  "POST /mesarch/v1/promote/*",
   `POST ${IMAGES_PATH}/missing`,
   `PUT ${IMAGES_PATH}/blobs/:digest`,
   `PUT ${IMAGES_PATH}/manifests/:digest`,

@@ -4,6 +4,7 @@ import type { Routes } from "../../common/routes.ts";
 import { NETWORK_ACCESS_PATH, SERVICE_ACCESS_PATH } from "../../common/service-access.ts";
 import { coreRoutes, respond } from "../api/api.ts";
 import { backupRoutes } from "../features/backups/endpoints.ts";
+import { canaryRoutes } from "../features/canary/endpoints.ts";
 import { channelRoutes, type ChannelsContext } from "../features/notifications/endpoints.ts";
 import { discoveryRoutes, type NamesContext } from "../features/names/endpoints.ts";
 import { failingJobRoutes, type FailingJobsContext } from "../features/notifications/failing-jobs.ts";
@@ -21,6 +22,7 @@ export const allRoutes: Routes<Context> = {
   ...applyRoutes,
   ...healthRoutes,
   ...backupRoutes,
+  ...canaryRoutes,
   ...discoveryRoutes,
   ...channelRoutes,
   ...failingJobRoutes,

@@ -117,6 +117,16 @@ export interface App {
   readonly autoRollback?: true | undefined;
   /** It answers with 5xx statuses on purpose, so those do not make it `degraded`. */
   readonly expectsErrors?: true | undefined;
+  readonly canary?: Canary | undefined;
+}
+
+/** A new version runs on a few instances until it is promoted. */
+export interface Canary {
+  readonly instances: number;
+  /** Without it, only a user promotes. */
+  readonly seconds?: number | undefined;
+  /** A fraction of the requests. */
+  readonly maxErrorRate: number;
 }
 
 /** Marathon has only the fractions. Each count takes the place of one of them, except for releases 0.2.0 and 0.3.0. */

@@ -75,6 +75,7 @@ const FIELDS: Readonly<Record<keyof App, FieldTraits>> = {
   releaseStep: { restarts: true, inMarathon: false },
   progressDeadlineSeconds: { restarts: false, inMarathon: false },
   autoRollback: { restarts: false, inMarathon: false },
+  canary: { restarts: false, inMarathon: false },
   expectsErrors: { restarts: false, inMarathon: false },
 };
 

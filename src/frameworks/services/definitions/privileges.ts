@@ -27,7 +27,7 @@ const HARMLESS_FIELDS: ReadonlySet<string> = new Set<keyof App>([
   ...(["upgradeStrategy", "backoffSeconds", "backoffFactor", "maxLaunchDelaySeconds", "killSelection", "unreachableStrategy"] as const),
   ...(["taskKillGracePeriodSeconds", "startOrder", "refillsVolumes", "minReadySeconds", "awaitOnlyStartOf", "restartPolicy", "autoscale"] as const),
   ...(["marathonVariables", "stableAddresses", "releaseStep", "progressDeadlineSeconds", "autoRollback", "outbound"] as const),
-  ...(["aliasGroups", "links", "dockerNames", "raiseOpenFileLimit", "hostPathPolicy", "expectsErrors"] as const),
+  ...(["aliasGroups", "links", "dockerNames", "raiseOpenFileLimit", "hostPathPolicy", "expectsErrors", "canary"] as const),
   // A service on the host's network could forward these ports itself.
   "loopbackPorts",
 ]);

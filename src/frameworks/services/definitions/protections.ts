@@ -57,6 +57,7 @@ export function lostProtection({ before, after, otherRoutes, rollbackTargets }: 
     const changed = apps.get(app.id);
     const lost = lostDurability(app, changed) ?? (changed && lostCopyHosts(app, changed, oldGuests.get(app.id), guests.get(app.id)));
     if (lost !== undefined) return lost;
+    if (changed !== undefined && weakensCanary(app, changed)) return `remove or weaken the canary of ${app.id}`;
     for (const route of routesOf(app)) {
       if (route.tls !== undefined && lacksTls(byHost.get(route.host), restorableByHost.get(route.host))) return `turn off TLS for ${route.host}`;
       if (!isProtected(route)) continue;
@@ -97,6 +98,13 @@ export function lostDurability(before: App, after: App | undefined): string | un
   if (current.onHostLoss !== old.onHostLoss) return `change onHostLoss of ${id}`;
   // A longer lease delays the recovery, and a shorter one stops the instance in a brief outage.
   return old.onHostLoss === "recover" && current.leaseSeconds !== old.leaseSeconds ? `change leaseSeconds of ${id}` : undefined;
+}
+
+/** A token may promote one release. It may not change how all later ones are judged. */
+export function weakensCanary({ canary: before }: App, { canary: after }: App): boolean {
+  if (before === undefined) return false;
+  if (after === undefined || after.instances > before.instances || after.maxErrorRate > before.maxErrorRate) return true;
+  return (after.seconds ?? Infinity) < (before.seconds ?? Infinity);
 }
 
 export function hasCopies({ durability }: App): boolean {

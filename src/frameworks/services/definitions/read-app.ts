@@ -5,6 +5,7 @@ import { parentOf, readDependencies, readId, ROOT } from "./ids.ts";
 import { labelRoutesOf } from "./label-routes.ts";
 import { limits } from "./limits.ts";
 import { checkAutoscale, readAutoscale } from "./read-autoscale.ts";
+import { checkCanary, readCanary } from "./read-canary.ts";
 import { readChecks } from "./read-checks.ts";
 import { readConstraints } from "../../common/read-constraints.ts";
 import { readPriority } from "../../common/read-priority.ts";
@@ -111,8 +112,10 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     volumesFrom: readVolumesFrom(fields.nonEmpty("volumesFrom"), id),
     routes: routesIn(fields.get("routes"), { networks, ports, labels }),
     ...release,
+    canary: readCanary(fields.get("canary")),
   };
   checkStep(fields, app);
+  checkCanary(fields, app);
   if (everyHost) checkEveryHost(fields, app);
   checkRoles(fields, app);
   checkSharing(fields, app);

@@ -40,6 +40,8 @@ export const RECORD_FORMAT = 1;
  * beside its copy, and a guest on any host.
  */
 export const COPIES_FORMAT = 2;
+/** The format of a store in which a canary awaits its promotion. Releases up to 0.7.0 would give its version to all instances. */
+export const CANARY_FORMAT = 3;
 
 export interface GroupRecord extends Group {
   readonly owner: Owner;
@@ -71,6 +73,8 @@ export interface ServiceRecord {
   readonly deployment?: DeploymentPart | undefined;
   /** The run versions whose release steps have not succeeded. */
   readonly pendingSteps?: readonly string[] | undefined;
+  /** The run versions that began as canaries, and were not promoted; see rules/canary.ts. */
+  readonly unpromoted?: readonly string[] | undefined;
   /** The latest release step, stored before it is launched. */
   readonly step?: StepRecord | undefined;
   /** See failing-requests.ts of the usage. Releases up to 0.7.0 keep this field, and ignore it. */

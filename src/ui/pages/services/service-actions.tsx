@@ -126,6 +126,26 @@ export function RollBack({
   );
 }
 
+export function Promote({ service }: { readonly service: ServiceReport }): JSX.Element {
+  const { id, may, counts, runVersion: version } = service;
+  const run = async (fields: FormData): Promise<string> => {
+    fields.set("version", version);
+    await change("POST", "promote", id, fields);
+    return `Promoting the canary of ${id}.`;
+  };
+  return (
+    <Action
+      label="Promote"
+      title={`Promote the canary of ${id}?`}
+      permitted={may.change && counts.updated > 0}
+      small
+      run={run}
+    >
+      <p>All instances get the version of {formatTime(Date.parse(version))}.</p>
+    </Action>
+  );
+}
+
 export function Restart({ service }: { readonly service: ServiceReport }): JSX.Element {
   const { id, app, may, status } = service;
   const run = async (fields: FormData): Promise<string> => {

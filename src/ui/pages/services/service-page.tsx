@@ -12,6 +12,7 @@ import { useLive } from "../../data/use-live.ts";
 import { formatAmount, formatCount, formatNumber } from "../../format.ts";
 import { pageUrl } from "../../links.ts";
 import { AutoscalingStat } from "./autoscaling.tsx";
+import { CanaryCard } from "./canary.tsx";
 import { Instances } from "./instances.tsx";
 import { Restart, RollBack, Scale, SuspendOrResume } from "./service-actions.tsx";
 import { ServiceEvents } from "./service-events.tsx";
@@ -97,7 +98,8 @@ function Details({ service }: Props): JSX.Element {
       </div>
       {service.routes && <ServiceRoutes routes={service.routes} />}
       <ServiceVolumes service={service} />
-      {status === "deploying" && desired > 0 && <Rollout service={service} />}
+      {service.canary && <CanaryCard service={service} />}
+      {status === "deploying" && desired > 0 && !service.canary && <Rollout service={service} />}
       <Tabs tabs={TABS} />
       {tab === "instances" && <Instances service={service} />}
       {tab === "usage" && <ServiceUsage service={service} />}

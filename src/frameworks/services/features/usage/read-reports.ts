@@ -1,5 +1,5 @@
 /** Reads the bodies of usage reports. They are frequent and can be large, so they do not go through the reader of definitions. */
-import type { TaskUsageReport, TrafficReport, VolumeUsage } from "../../../../core/model/usage-reports.ts";
+import type { InstanceTotals, TaskUsageReport, TrafficReport, VolumeUsage } from "../../../../core/model/usage-reports.ts";
 import { type ApiRequest, MesarchError } from "../../../../sdk/index.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -23,7 +23,7 @@ export function readTaskUsageReport(request: ApiRequest): TaskUsageReport {
 }
 
 export function readTrafficReport(request: ApiRequest): TrafficReport {
-  const { host, httpPort, httpsPort, services } = readBody(request);
+  const { host, httpPort, httpsPort, services, instances } = readBody(request);
   return {
     host: text(host),
     httpPort: optionalAmount(httpPort),
@@ -32,6 +32,19 @@ export function readTrafficReport(request: ApiRequest): TrafficReport {
       id: text(id),
       requestsPerSecond: amount(requestsPerSecond),
       errorsPerSecond: amount(errorsPerSecond),
+    })),
+    ...(instances !== undefined && { instances: readInstanceTotals(object(instances)) }),
+  };
+}
+
+function readInstanceTotals({ epoch, totals }: Fields): InstanceTotals {
+  return {
+    epoch: text(epoch),
+    totals: list(totals).map(({ id, requests, errors, unanswered }) => ({
+      id: text(id),
+      requests: amount(requests),
+      errors: amount(errors),
+      unanswered: amount(unanswered),
     })),
   };
 }

@@ -5,6 +5,7 @@ import { inTurns } from "../../../../util/async/in-turns.ts";
 import { TURN_MS } from "../../../common/steps.ts";
 import type { MachineAccess } from "../../machine-access.ts";
 import type { Service } from "../../machine/state.ts";
+import { countRequests } from "../canary/counting.ts";
 import { FailingRequestsWatch, storeFailingRequests } from "./failing-requests.ts";
 import { History, type Sample, SAMPLE_MS } from "./history.ts";
 import type { LoadSource, ServiceLoad } from "./load.ts";
@@ -38,7 +39,10 @@ export class Recorder implements LoadSource {
   }
 
   recordTraffic(report: TrafficReport): ReportResponse {
-    return this.#read((state) => this.#meter.recordTraffic(state, report));
+    return this.#read((state) => {
+      const countInstancesOf = countRequests(state, report);
+      return { ...this.#meter.recordTraffic(state, report), ...(countInstancesOf.length > 0 && { countInstancesOf }) };
+    });
   }
 
   hasInstancesOn(agentId: string): boolean {

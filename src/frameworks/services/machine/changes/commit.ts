@@ -5,7 +5,7 @@ import type { Action, ChangeOptions, ChangeResult, ServiceChange } from "../../v
 import { forgetInstance, reviewInstance, stopInstance } from "../instances/instances.ts";
 import { type DeploymentPart, keys } from "../records.ts";
 import { awaitDependencies, emitDeployment, joinDeployment, leaveDeployment } from "../rollout/deployments.ts";
-import { attemptFor, pendingStepsAfter, scalesUpdate, tokenProjectAfter } from "./rollout-attempts.ts";
+import { attemptFor, pendingStepsAfter, scalesUpdate, tokenProjectAfter, unpromotedAfter } from "./rollout-attempts.ts";
 import { stopAbandonedDependents } from "../rollout/rollout-failures.ts";
 import { progressAfterScaling } from "../rollout/rollout-progress.ts";
 import { isHalted, rulesFor } from "../rules/rollout-rules.ts";
@@ -16,6 +16,7 @@ import { recordEvent } from "../history/history.ts";
 import { transferVolumes } from "../volumes/removals.ts";
 import { skipFutileRestarts } from "../volumes/volume-constraints.ts";
 import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
+import { keepEarlierReleasesOut } from "../rollout/canary-format.ts";
 import { summarizeChange } from "./change-summary.ts";
 import { pinVersion } from "./image-digests.ts";
 import { renewOwner } from "./owners.ts";
@@ -152,6 +153,8 @@ function buildDeployment(
 function storeVersion(state: State, { service, existing, proposed }: ChangedService, app: App, next: NextDeployment): void {
   const { deployment, indexes, pendingSteps, isStepPending, isScaling } = next;
   const { version } = deployment;
+  const unpromoted = unpromotedAfter(service, proposed);
+  if (app.canary !== undefined && unpromoted?.includes(proposed.runVersion) === true) keepEarlierReleasesOut(state, service);
   if (existing !== undefined) countCurrent(state, service, -1);
   // An owner without room for another version can still scale down or remove routes.
   const overwritesCurrent = onlyGivesUp(proposed) && !hasRoomFor(state, service, app);
@@ -160,7 +163,7 @@ function storeVersion(state: State, { service, existing, proposed }: ChangedServ
   const record = { version: stored, runVersion: proposed.runVersion, app, isScaling: isExtra || undefined };
   addVersion(state, service, record, storedBytes(app));
   writeVersion(state, service, record, isStepPending);
-  updateService(state, service, { version: stored, deployment, pendingSteps, indexes });
+  updateService(state, service, { version: stored, deployment, pendingSteps, unpromoted, indexes });
   countCurrent(state, service, 1);
   pruneVersions(state, service);
   resetBackoffs(service, isScaling ? indexes : []);

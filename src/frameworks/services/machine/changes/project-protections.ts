@@ -2,7 +2,7 @@
 import { MesarchError, type Project } from "../../../../sdk/index.ts";
 import { printable } from "../../../../util/base/printable.ts";
 import type { App } from "../../definitions/app.ts";
-import { hasCopies, lostDurability, lostProtection, protectionInSecret } from "../../definitions/protections.ts";
+import { hasCopies, lostDurability, lostProtection, protectionInSecret, weakensCanary } from "../../definitions/protections.ts";
 import { type Route, routeKey, routesOf } from "../../definitions/routes.ts";
 import { secretName } from "../records.ts";
 import { rollbackToAfter } from "./rollout-attempts.ts";
@@ -38,7 +38,8 @@ export function requireUnprotectedSecret(state: State, project: Project, name: s
 }
 
 /** Returns what an automatic rollback restores. A token can make any rollout fail, so the protections of `current` must outlast that. */
-export function withProtections(state: State, project: Project, target: App, current: App): App {
+export function withProtections(state: State, project: Project, earlier: App, current: App): App {
+  const target = weakensCanary(current, earlier) ? { ...earlier, canary: current.canary } : earlier;
   const { durability, instances } = current;
   const holder = current.volumesFrom === undefined ? current : liveApps(state, project, [current.volumesFrom])[0];
   const placed = holder !== undefined && hasCopies(holder) ? { ...target, constraints: current.constraints } : target;

@@ -79,3 +79,11 @@ export function pendingStepsAfter(service: Service | undefined, { after, runVers
   const kept = service?.record.pendingSteps?.filter((each) => service.versions.has(each));
   return after?.releaseStep === undefined || service?.versions.has(runVersion) ? kept : [...(kept ?? []), runVersion];
 }
+
+/** Only a new run version gets a canary, so a rollback skips it, unless that returns to a version which was never promoted. */
+export function unpromotedAfter(service: Service, { after, runVersion }: Proposed): string[] | undefined {
+  const { unpromoted, proven, indexes } = service.record;
+  const kept = unpromoted?.filter((each) => service.versions.has(each));
+  const begins = after?.canary !== undefined && !service.versions.has(runVersion) && proven.length > 0 && indexes.length > 0;
+  return begins ? [...(kept ?? []), runVersion] : kept;
+}

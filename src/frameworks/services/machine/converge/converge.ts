@@ -39,9 +39,10 @@ import { awaitDependencies, leaveDeployment, wakeDependentsAfterStart } from "..
 import { advanceStep, giveUpStep } from "../rollout/release-steps.ts";
 import { rollBackIfAsked, watchProgress } from "./rollout-deadline.ts";
 import { followDependencies } from "../rollout/rollout-failures.ts";
+import { canaryIndexesOf, hasCanary, runsBeside } from "../rules/canary.ts";
 import { fallbackIndexesOf, isHalted, modeOf } from "../rules/rollout-rules.ts";
 import { isStopped, needsStep } from "../rules/rollout-view.ts";
-import { type Member, type Mode, type Plan, planRollout } from "../rules/rollout.ts";
+import { type Member, type Mode, type Plan, planBeside, planRollout } from "../rules/rollout.ts";
 import { awaitsRoom, awaitsWriters, isUpdateHeld, replacesInPlace, reviewHomes, successorOf } from "./home-waits.ts";
 import { indexesWithoutReachableHost, reviewLastChoices, unreachableSuccessors } from "./cut-off-hosts.ts";
 
@@ -233,7 +234,9 @@ function planOf(state: State, service: Service, mode: Mode, uncounted?: Readonly
   const counted = (instance: Instance): InstanceMember => ({ ...memberOf(instance), ...(uncounted?.has(instance) === true && { isReady: false }) });
   const isProven = ({ record }: Instance): number => Number(record.runVersion === proven[0]);
   if (mode !== "rolling") instances.sort((a, b) => isProven(b) - isProven(a));
-  return planRollout({
+  const canary = hasCanary(service) ? { indexes: canaryIndexesOf(service), proven } : undefined;
+  const plan = canary !== undefined && mode === "rolling" && runsBeside(service) ? planBeside : planRollout;
+  return plan({
     mode,
     defersScaling: mode === "blocked" && deployment!.defersScaling === true,
     indexes,
@@ -243,6 +246,7 @@ function planOf(state: State, service: Service, mode: Mode, uncounted?: Readonly
     strategy: app.upgradeStrategy,
     isStateful: isStateful(app) || service.volumes.size > 0 || stopsFirst(app) || replacesInPlace(service),
     mayFallBack: (index) => fallbackIndexes.has(index),
+    canary,
   });
 }
 
@@ -284,6 +288,7 @@ function endedMember(ended: EndedRecord): InstanceMember {
 function hasConverged(service: Service): boolean {
   const { runVersion } = currentVersion(service);
   const missing = new Set(service.record.indexes);
+  if (missing.size > 0 && hasCanary(service) && !isHalted(service)) return false;
   for (const { index } of isHalted(service) ? service.ended.values() : endedAtCurrent(service)) missing.delete(index);
   for (const { record, isAvailable, isLost } of service.instances.values()) {
     if (record.stopReason === "lent") continue;

@@ -12,16 +12,21 @@ import { giveUpStep } from "../rollout/release-steps.ts";
 import { wasScaledDuring } from "../changes/rollout-attempts.ts";
 import { clearFailure, failRollout } from "../rollout/rollout-failures.ts";
 import { scoreOf } from "../rollout/rollout-progress.ts";
+import { hasCanary, isBaselineUnstable, isCanaryAvailable } from "../rules/canary.ts";
 import { attemptOf, failureOf, isStopped, liveStep, needsStep, rollsBack, stepView } from "../rules/rollout-view.ts";
 import { pastTime } from "../past-times.ts";
 
 const DEFAULT_DEADLINE_SECONDS = 600;
-const CRASH_LOOP_FAILURES = 5;
+export const CRASH_LOOP_FAILURES = 5;
 
 /** Only a new best counts as progress, so instances that become ready and fail again do not postpone the deadline. */
 export function watchProgress(state: State, service: Service): void {
   const { app, runVersion } = currentVersion(service);
   const { indexes, proven } = service.record;
+  if (awaitsVerdict(state, service)) {
+    service.progress = undefined;
+    return clearFailure(state, service, "deadline");
+  }
   const score = scoreOf(service, indexes, service.progress?.awaited);
   const progress = (service.progress ??= { best: service.record.deployment!.failedAtProgress ?? score, at: state.now });
   if (score > progress.best) {
@@ -33,7 +38,7 @@ export function watchProgress(state: State, service: Service): void {
   }
   if (failureOf(service) !== undefined) return;
   // The default deadline would delay an obvious rollback by ten minutes.
-  if (rollsBack(service) && app.progressDeadlineSeconds === undefined && isCrashLooping(service)) {
+  if (rollsBack(service) && !hasCanary(service) && app.progressDeadlineSeconds === undefined && isCrashLooping(service)) {
     const message = `an instance failed ${CRASH_LOOP_FAILURES} times in a row: ${causeOf(state, service)}`;
     return failRollout(state, service, { code: "crash_loop", message, isStopped: true });
   }
@@ -43,6 +48,11 @@ export function watchProgress(state: State, service: Service): void {
   progress.deadlineAt = since + seconds * 1_000 + plannedWaitMs(state, service);
   if (progress.deadlineAt > state.now) state.deadlines.setEarlier(`service:${app.id}`, progress.deadlineAt);
   else expire(state, service, seconds);
+}
+
+/** A canary that has started waits for its promotion. Nor is it to blame while the earlier version fails too. */
+function awaitsVerdict(state: State, service: Service): boolean {
+  return hasCanary(service) && !needsStep(service) && (isCanaryAvailable(service) || isBaselineUnstable(state, service));
 }
 
 function isCrashLooping(service: Service): boolean {
@@ -75,7 +85,8 @@ function expire(state: State, service: Service, seconds: number): void {
     giveUpStep(state, service, message);
     if (step.attemptId === attemptOf(service)) return;
   }
-  const stops = (progressDeadlineSeconds ?? autoRollback) !== undefined && service.record.deployment!.rollbackTo !== undefined;
+  const stops =
+    ((progressDeadlineSeconds ?? autoRollback) !== undefined || hasCanary(service)) && service.record.deployment!.rollbackTo !== undefined;
   const message = `no progress for ${seconds} s: ${causeOf(state, service)}`;
   failRollout(state, service, { code: "deadline", message, isStopped: stops || needsStep(service) });
 }

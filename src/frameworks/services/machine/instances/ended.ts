@@ -7,7 +7,8 @@ import { limits } from "../../definitions/limits.ts";
 import type { InstanceView } from "../../views.ts";
 import { guestsOf, holderOf } from "../volumes/guests/holders.ts";
 import { type EndedRecord, keys } from "../records.ts";
-import { backoffKey, currentVersion, isDeploying, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
+import { noteWorkingVersion } from "../rules/canary.ts";
+import { backoffKey, currentVersion, isDeploying, runsOnEveryHost, type Service, type State } from "../state.ts";
 import { recordInstanceEvent } from "../history/history.ts";
 import type { Instance } from "./instance-state.ts";
 import { holdsIndex, isStaying } from "./lifecycle.ts";
@@ -34,8 +35,7 @@ export function acceptExit(state: State, instance: Instance, status: TaskStatus 
   service.healthRestarts.delete(index);
   if (runVersion !== current.runVersion) return true;
   service.failureSeries.delete(index);
-  const [latest] = service.record.proven;
-  if (latest !== runVersion) updateService(state, service, { proven: latest === undefined ? [runVersion] : [runVersion, latest] });
+  noteWorkingVersion(state, service);
   return true;
 }
 

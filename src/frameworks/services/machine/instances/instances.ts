@@ -10,13 +10,14 @@ import { backendsChanged, instancesChanged } from "../feature.ts";
 import { guestInstancesOf, hasDrainingGuests, recordHolderEnd } from "../volumes/guests/guest-instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { type InstanceRecord, keys } from "../records.ts";
+import { noteWorkingVersion } from "../rules/canary.ts";
 import { availableAt } from "../rules/rollout-rules.ts";
 import { DRAIN_CHECK_MS, isDraining, newDrain } from "./drains.ts";
 import { endOneOff } from "./one-off-ends.ts";
 import { keptUntil, noteDiskReport } from "./disk-stops.ts";
 import { failedDiskOf } from "./failed-disks.ts";
 import { reviewPrimary } from "./primary.ts";
-import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
+import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance } from "../state.ts";
 import { recordInstanceEvent, recordPastInstance } from "../history/history.ts";
 import { healthOf, instanceView } from "../views/instance-view.ts";
 import { isCreated } from "../rules/lifecycle.ts";
@@ -296,10 +297,7 @@ function setAvailable(state: State, instance: Instance, isAvailable: boolean): v
   const { service, record } = instance;
   if (instance.isAvailable !== isAvailable) state.dirty.add(service);
   instance.isAvailable = isAvailable;
-  const [latest] = service.record.proven;
-  if (isAvailable && record.runVersion !== latest && record.runVersion === currentVersion(service).runVersion) {
-    updateService(state, service, { proven: latest === undefined ? [record.runVersion] : [record.runVersion, latest] });
-  }
+  if (isAvailable && record.runVersion === currentVersion(service).runVersion) noteWorkingVersion(state, service);
 }
 
 function readyAt(state: State, instance: Instance): number | undefined {

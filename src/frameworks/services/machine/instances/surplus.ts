@@ -5,6 +5,7 @@
  * A's host has been stable for a while, so that a flapping link needs no second replacement. Then A stops, or B if only A is ready.
  * If B's host is the silent one by then, B is marked as replaced, and A takes its index back without a launch.
  */
+import { hasCanary, runsBeside } from "../rules/canary.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { isBehindCut } from "./cut-off.ts";
 import type { Instance } from "./instance-state.ts";
@@ -35,6 +36,7 @@ export function resolveSurplus(state: State, service: Service, isPaused: boolean
     const replacement = holders.find((each) => isPaused || each.record.runVersion === record.runVersion);
     const isUpdated =
       record.runVersion !== runVersion &&
+      !(hasCanary(service) && runsBeside(service)) &&
       holders.some((each) => each.isAvailable && each.record.runVersion === runVersion && !isBehindCut(state, each));
     const isStopping = record.stopReason !== undefined;
     if (!isStopping && !indexes.has(record.index)) stopInstance(state, instance, "scaled");

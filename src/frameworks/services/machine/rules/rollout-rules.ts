@@ -1,6 +1,7 @@
 /** Fixes the rules of a rollout when it begins, and applies them to instances. */
 import { isStateful } from "../../definitions/app.ts";
 import { awaitedPortsOf, lacksAwaitedPort } from "./awaited-ports.ts";
+import { hasCanary } from "./canary.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { RolloutRules, VersionRecord } from "../records.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
@@ -62,7 +63,7 @@ export function indexesRunning(service: Service, runVersion: string | undefined)
 export function fallbackIndexesOf(service: Service): Set<number> {
   const { app, runVersion } = currentVersion(service);
   const [proven] = service.record.proven;
-  const indexes = proven === runVersion ? [] : (activeRules(service).fallbackIndexes ?? []);
+  const indexes = proven === runVersion ? [] : hasCanary(service) ? service.record.indexes : (activeRules(service).fallbackIndexes ?? []);
   // A newer version may have changed the data of an index.
   return new Set(isStateful(app) ? indexes.filter((index) => (service.volumes.get(index)?.runVersion ?? proven) === proven) : indexes);
 }

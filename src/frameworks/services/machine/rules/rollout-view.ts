@@ -3,6 +3,7 @@ import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import type { RolloutFailure, RolloutView, StepView } from "../../views.ts";
 import type { StepRecord } from "../records.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
+import { hasCanary } from "./canary.ts";
 
 /** The current version must not get instances yet. */
 export function needsStep(service: Service): boolean {
@@ -38,7 +39,7 @@ export function servingVersion(service: Service): string {
 }
 
 export function rollsBack(service: Service): boolean {
-  return currentVersion(service).app.autoRollback === true && service.record.deployment?.rollbackTo !== undefined;
+  return (currentVersion(service).app.autoRollback === true || hasCanary(service)) && service.record.deployment?.rollbackTo !== undefined;
 }
 
 export function rolloutView(service: Service): RolloutView | undefined {

@@ -51,6 +51,8 @@ export interface Situation<M extends Member> {
   readonly isStateful: boolean;
   /** Whether this index may return to the fallback. */
   readonly mayFallBack: (index: number) => boolean;
+  /** Until the target is promoted, only these indexes get it. The others keep any version that is `proven`, or else get the fallback. */
+  readonly canary?: { readonly indexes: ReadonlySet<number>; readonly proven: readonly string[] } | undefined;
 }
 
 export interface Plan<M extends Member> {
@@ -77,6 +79,16 @@ export function capacityOf(count: number, strategy: App["upgradeStrategy"], isSt
 
 export function planRollout<M extends Member>(situation: Situation<M>): Plan<M> {
   return new Planner(situation).plan();
+}
+
+/** Plans a canary that runs in addition to the instance of its index. The two versions are planned like two services. */
+export function planBeside<M extends Member>({ canary, members, ...situation }: Situation<M>): Plan<M> {
+  const { added = [], earlier = [] } = Object.groupBy(members, ({ runVersion }) => (runVersion === situation.target ? "added" : "earlier"));
+  const plans = [
+    planRollout({ ...situation, members: earlier, canary: { indexes: new Set(), proven: canary!.proven } }),
+    planRollout({ ...situation, members: added, fallback: undefined }),
+  ];
+  return { stops: plans.flatMap(({ stops }) => stops), launches: plans.flatMap(({ launches }) => launches) };
 }
 
 class Planner<M extends Member> {
@@ -169,8 +181,13 @@ class Planner<M extends Member> {
     if (!this.#situation.isStateful) for (const slot of restoring) this.#launchCurrent(slot);
   }
 
-  #mayKeepVersion({ runVersion }: M): boolean {
-    return this.#situation.mode !== "rolling" || runVersion === this.#situation.target;
+  #mayKeepVersion({ index, runVersion }: M): boolean {
+    const { mode, target, canary } = this.#situation;
+    return mode !== "rolling" || (this.#awaitsPromotion(index) ? canary!.proven.includes(runVersion) : runVersion === target);
+  }
+
+  #awaitsPromotion(index: number): boolean {
+    return this.#situation.canary?.indexes.has(index) === false;
   }
 
   #rank({ isReady, isOutOfContact, mayRecover, isDisplaced, isLaunched, runVersion }: M): number {
@@ -184,8 +201,9 @@ class Planner<M extends Member> {
   #keepFallback(slots: readonly Slot<M>[], missing: number): Set<Slot<M>> {
     const { mode, fallback, isStateful, mayFallBack } = this.#situation;
     if (mode !== "rolling" || fallback === undefined || missing <= 0) return new Set();
-    const starting = slots.filter(({ index, outdated }) => outdated?.runVersion === fallback && !outdated.isReady && mayFallBack(index));
-    const vacant = slots.filter(({ index, current, outdated }) => outdated === undefined && current?.isReady !== true && mayFallBack(index));
+    const open = slots.filter(({ index }) => !this.#awaitsPromotion(index));
+    const starting = open.filter(({ index, outdated }) => outdated?.runVersion === fallback && !outdated.isReady && mayFallBack(index));
+    const vacant = open.filter(({ index, current, outdated }) => outdated === undefined && current?.isReady !== true && mayFallBack(index));
     const empty = vacant.filter(({ current }) => current === undefined);
     const taken = isStateful ? [] : vacant.filter(({ current }) => current !== undefined);
     const chosen = [...starting, ...empty, ...taken].slice(0, missing);
@@ -201,7 +219,7 @@ class Planner<M extends Member> {
   #launchCurrent(slot: Slot<M>): void {
     const { mode, target, fallback, mayFallBack } = this.#situation;
     if (slot.current !== undefined) return;
-    if (mode !== "rolling" && mayFallBack(slot.index)) this.#launch(slot, fallback);
+    if (this.#awaitsPromotion(slot.index) || (mode !== "rolling" && mayFallBack(slot.index))) this.#launch(slot, fallback);
     else this.#launch(slot, mode === "blocked" ? undefined : target);
   }
 

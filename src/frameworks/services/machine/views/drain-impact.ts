@@ -3,6 +3,7 @@ import type { DrainImpact } from "../../drain-views.ts";
 import { drainTargetOf } from "../volumes/copies/drains.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { mayServe } from "../instances/orphan-traffic.ts";
+import { hasCanary } from "../rules/canary.ts";
 import { currentVersion, isRemoving, runsOnEveryHost, type State } from "../state.ts";
 import { countReady, DrainCapacity } from "../placement/drain-capacity.ts";
 
@@ -51,7 +52,7 @@ export function drainImpact(state: State, id: string, agentIds: ReadonlySet<stri
   if (counts.remaining >= counts.minimum) return undefined;
   if (capacity.isStateful) return withMessage({ ...counts, cause: "replicas" });
   const [proven] = service.record.proven;
-  const isUnproven = proven !== undefined && proven !== currentVersion(service).runVersion;
+  const isUnproven = proven !== undefined && proven !== currentVersion(service).runVersion && !hasCanary(service);
   if (isUnproven && service.record.deployment?.phase === "rolling") return withMessage({ ...counts, cause: "rollout" });
   return withMessage({ ...counts, cause: "replacements" });
 }

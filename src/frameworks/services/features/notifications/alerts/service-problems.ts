@@ -44,7 +44,7 @@ function trackingOf({ kind, index, state }: Listed, facts: ServiceFacts, finding
   const owner = view.owner.principal;
   if (kind === "service") return { owner, ...trackingOfOutage(facts, state === "failing") };
   if (kind === "degraded") return { owner, hosts: ownHosts() };
-  if (kind === "rollout") return { owner, hosts: view.rollout!.failure!.code === "deadline" && view.rollout!.state === "failed" ? ownHosts() : [] };
+  if (kind === "rollout") return { owner, hosts: view.rollout?.failure?.code === "deadline" && view.rollout.state === "failed" ? ownHosts() : [] };
   if (kind === "route") {
     const lacksIngress = view.routes?.some(({ problem }) => problem?.code === "no_ingress");
     return { owner, hosts: lacksIngress === true ? absentIngresses().flatMap((address) => findings.hostsAt(address)) : [] };

@@ -9,6 +9,7 @@
  */
 import { type TaskChange, taskStateName } from "../../../../../sdk/index.ts";
 import type { ChangeOrigin } from "../../../machine/feature.ts";
+import type { CanaryView } from "../../../views.ts";
 import type { DeploymentTrace } from "../../../machine/records.ts";
 import { failureOf, liveStep } from "../../../machine/rules/rollout-view.ts";
 import { isDeploying, type Service, type State } from "../../../machine/state.ts";
@@ -62,6 +63,25 @@ export function beginTask(
       "mesos.agent.id": agentId,
     },
   });
+}
+
+/** Records the span of a canary when it is decided. */
+export function recordCanary(state: State, service: Service, startTime: number, outcome: Outcome, requests: CanaryView["requests"]): void {
+  const trace = activeTrace(service);
+  if (trace?.isRecorded !== true) return;
+  const { id, owner, deployment } = service.record;
+  const attributes = {
+    "mesarch.deployment.id": deployment!.id,
+    "mesarch.service.id": id,
+    "mesarch.canary.requests": requests?.canary.requests,
+    "mesarch.canary.errors": requests && requests.canary.errors + requests.canary.unanswered,
+    "mesarch.canary.baseline.requests": requests?.earlier.requests,
+    "mesarch.canary.baseline.errors": requests && requests.earlier.errors + requests.earlier.unanswered,
+  };
+  const { traceparent: parent, tracestate } = trace;
+  const identity = childOf(state, parent);
+  beginSpan(state, { name: "mesarch.deployment.canary", owner: owner.principal, subject: id, identity, parent, tracestate, startTime, attributes });
+  endSpan(state, id, outcome);
 }
 
 export function endTask(state: State, { task, outcome, status }: Extract<TaskChange, { type: "ended" }>): void {

@@ -19,7 +19,7 @@ export interface SpanRecord extends FrameworkSpan {
 }
 
 export interface Outcome {
-  readonly name: "succeeded" | "superseded" | "failed" | "ready" | "finished" | "stopped" | "unknown";
+  readonly name: "succeeded" | "superseded" | "failed" | "ready" | "finished" | "stopped" | "promoted" | "unknown";
   /** A code and never a message, which could quote a secret of the definition. */
   readonly error?: string;
 }

@@ -6,7 +6,7 @@ import type { State } from "../../state.ts";
 export function raiseFormat(state: State): void {
   if (state.copies.isFormatStored) return;
   state.copies.isFormatStored = true;
-  state.writes.push({ key: keys.format, value: String(COPIES_FORMAT) });
+  if (!state.rollouts.isCanaryFormatStored) state.writes.push({ key: keys.format, value: String(COPIES_FORMAT) });
 }
 
 /** Call it before the writes are taken. The number goes first, because a term that still finds a writer raises it again. */
@@ -15,6 +15,7 @@ export function lowerFormat(state: State): void {
   if (!copies.isFormatStored || copies.writers.size > 0 || !guests.services.isEmpty) return;
   if (features.some((feature) => feature.needsCopiesFormat?.(state))) return;
   copies.isFormatStored = false;
+  if (state.rollouts.isCanaryFormatStored) return;
   const position = writes.findLastIndex(({ key }) => key === keys.format) + 1;
   writes.splice(position, 0, { key: keys.format, value: String(RECORD_FORMAT) });
 }

@@ -1,0 +1,83 @@
+/** Adds the reports of ingresses to the counts of both versions. */
+import { addCounts, NO_REQUESTS, type RequestCounts, type TrafficReport } from "../../../../core/model/usage-reports.ts";
+import { routesOf } from "../../definitions/routes.ts";
+import { hasBaseline } from "../../machine/rules/canary.ts";
+import { currentVersion, type Service, type State } from "../../machine/state.ts";
+import { areIngressesKnown, backendId, liveIngresses } from "../routes/machine/ingresses.ts";
+import { ingressKey } from "../routes/machine/known-ingresses.ts";
+import type { Comparison, Traffic } from "./decision.ts";
+import { type LastReport, NO_COMPARISON, type Observation, Observations } from "./observation.ts";
+
+/** An ingress usually reports every 5 s. */
+const SILENCE_MS = 30_000;
+/** A lost host or link leaves only its open requests unanswered, which can fall into this many reports. */
+const EXCUSED_LAPSES = 2;
+
+/** Returns the ids of the services whose instances the next report should count. It ignores an ingress that does not follow the table. */
+export function countRequests(state: State, report: TrafficReport): string[] {
+  const { byService } = state.of(Observations);
+  if (byService.size === 0) return [];
+  const live = new Set(liveIngresses(state).map(ingressKey));
+  const key = ingressKey(report);
+  if (!live.has(key)) return [];
+  const byBackend = new Map(report.instances?.totals.map(({ id, ...counts }) => [id, counts]));
+  for (const [service, observation] of byService) {
+    for (const each of observation.reports.keys()) if (!live.has(each)) observation.reports.delete(each);
+    if (report.instances === undefined) continue;
+    const totals = new Map(
+      service.instances.keys().flatMap((taskId) => (byBackend.has(backendId(taskId)) ? [[taskId, byBackend.get(backendId(taskId))!]] : [])),
+    );
+    const { epoch } = report.instances;
+    const last = observation.reports.get(key);
+    const { canary, earlier } = last?.epoch === epoch ? differences(service, last, totals) : {};
+    const lapses = canary === undefined ? 0 : last!.lapses + Number(canary.unanswered > 0);
+    const added = canary === undefined ? NO_COMPARISON : comparisonOf(service, canary, earlier, lapses);
+    observation.total = sumOf([observation.total, added]);
+    const recent = added.canary.requests > 0 ? added : (last?.recent ?? NO_COMPARISON);
+    observation.reports.set(key, { at: state.now, epoch, totals, recent, lapses });
+  }
+  return Array.from(byService.keys(), ({ record }) => record.id);
+}
+
+/** Both versions must be counted for the same time. So an instance counts only if it was ready throughout, and none counts without a canary. */
+function differences(service: Service, last: LastReport, totals: ReadonlyMap<string, RequestCounts>): Partial<Comparison> {
+  const { runVersion } = currentVersion(service);
+  const sums: { canary?: RequestCounts; earlier?: RequestCounts } = {};
+  for (const [taskId, total] of totals) {
+    const { isReady, readinessSince, record } = service.instances.get(taskId)!;
+    const before = last.totals.get(taskId);
+    if (before === undefined || !isReady || readinessSince > last.at) continue;
+    const added = addCounts(total, before, -1);
+    // Its counters have begun again, as after a change of its address.
+    if (Math.min(added.errors, added.unanswered, added.requests - added.errors - added.unanswered) < 0) continue;
+    const side = record.runVersion === runVersion ? "canary" : "earlier";
+    sums[side] = addCounts(sums[side] ?? NO_REQUESTS, added);
+  }
+  return sums;
+}
+
+/** Only the canary's `errors` can cause a rollback, so they get exactly the failures for which its version is to blame. */
+function comparisonOf(service: Service, canary: RequestCounts, earlier: RequestCounts | undefined, lapses: number): Comparison {
+  const failed = canary.errors + canary.unanswered;
+  // If no earlier instance was ready, that may have the same cause.
+  const errors = earlier === undefined && hasBaseline(service) ? 0 : lapses > EXCUSED_LAPSES ? failed : canary.errors;
+  return { canary: { requests: canary.requests, errors, unanswered: failed - errors }, earlier: earlier ?? NO_REQUESTS };
+}
+
+/** Returns undefined if the ingress counts none of the service's requests. `until` is the oldest of the ingresses' last reports. */
+export function trafficOf(state: State, service: Service, { total, reports }: Observation): (Traffic & { readonly until: number }) | undefined {
+  const routes = routesOf(currentVersion(service).app);
+  if (!routes.some(({ host, redirect, tls }) => host !== undefined && redirect === undefined && tls !== "passthrough")) return undefined;
+  const live = areIngressesKnown(state) ? liveIngresses(state) : [];
+  const times = live.map((ingress) => reports.get(ingressKey(ingress))?.at ?? -Infinity);
+  const until = live.length === 0 ? -Infinity : Math.min(...times);
+  const silent = live.length === 0 ? "an ingress" : `the ingress on ${live[times.indexOf(until)]!.host}`;
+  const recent = sumOf(reports.values().map((report) => report.recent));
+  return { total, recent, until, silentIngress: state.now - until > SILENCE_MS ? silent : undefined };
+}
+
+function sumOf(comparisons: Iterable<Comparison>): Comparison {
+  let { canary, earlier } = NO_COMPARISON;
+  for (const each of comparisons) [canary, earlier] = [addCounts(canary, each.canary), addCounts(earlier, each.earlier)];
+  return { canary, earlier };
+}

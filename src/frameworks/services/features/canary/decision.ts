@@ -1,0 +1,104 @@
+/**
+ * Decides whether a canary is promoted or rolled back (30.2). The first row that applies gives the verdict:
+ *
+ *     | the canary                                    | the earlier version | verdict                     |
+ *     | --------------------------------------------- | ------------------- | --------------------------- |
+ *     | is not ready                                  | is unstable         | undecided                   |
+ *     | keeps crashing                                |                     | fail                        |
+ *     | fails clearly more often, in 100 requests     |                     | fail                        |
+ *     | is not ready                                  |                     | starting                    |
+ *     | has no HTTP route                             |                     | pass, when its time is over |
+ *     | lacks an ingress's report, or 100 requests    |                     | undecided                   |
+ *     | fails more often than its limit               | does so too         | undecided, and begins again |
+ *     | fails more often than its limit               |                     | undecided                   |
+ *     | has stayed within its limit, and still does   |                     | pass, when its time is over |
+ *
+ * An unanswered request only delays a promotion, because the loss of a host has the same effect. If that recurs, counting.ts makes it an error.
+ */
+import type { RequestCounts } from "../../../../core/model/usage-reports.ts";
+import type { Canary } from "../../definitions/app.ts";
+
+export interface Comparison {
+  readonly canary: RequestCounts;
+  readonly earlier: RequestCounts;
+}
+
+export interface Traffic {
+  readonly total: Comparison;
+  /** From the last reports in which the canary had requests. */
+  readonly recent: Comparison;
+  /** Completes "waiting for a report from …". */
+  readonly silentIngress: string | undefined;
+}
+
+export interface Facts {
+  readonly isReady: boolean;
+  readonly isCrashLooping: boolean;
+  /** `absent`: the canary has replaced the only instance. `unstable`: the earlier instances crash, or none passes its checks. */
+  readonly baseline: "stable" | "unstable" | "absent";
+  /** For how long the canary has been ready. With traffic, this ends at the oldest of the ingresses' last reports. */
+  readonly observedMs: number;
+  /** Undefined without HTTP routes. */
+  readonly traffic: Traffic | undefined;
+}
+
+export type Verdict =
+  | { readonly kind: "pass" | "starting" | "observing" | "waiting" }
+  | { readonly kind: "fail"; readonly cause: "crashes" | "errors" }
+  | { readonly kind: "undecided"; readonly cause: "unstable" | "silence" | "few_requests" | "both_fail" | "unclear" };
+
+export const MIN_REQUESTS = 100;
+const MIN_BASELINE_REQUESTS = 20;
+/** In standard errors. The counts are tested after every report, so the usual 2 would often be exceeded by chance. */
+const MIN_DISTANCE = 4;
+/** If both versions have just failed this often, that is an outage, however good their totals are. */
+const OUTAGE_RATE = 0.5;
+
+export function judge({ seconds, maxErrorRate }: Canary, { isReady, isCrashLooping, baseline, observedMs, traffic }: Facts): Verdict {
+  if (!isReady && baseline === "unstable") return { kind: "undecided", cause: "unstable" };
+  if (isCrashLooping) return { kind: "fail", cause: "crashes" };
+  if (traffic !== undefined && isClearlyWorse(traffic, baseline, maxErrorRate)) return { kind: "fail", cause: "errors" };
+  if (!isReady) return { kind: "starting" };
+  const doubt = traffic && doubtOf(traffic, baseline, maxErrorRate);
+  if (doubt !== undefined) return { kind: "undecided", cause: doubt };
+  if (seconds === undefined) return { kind: "waiting" };
+  // An outage that has just begun hardly shows in the totals.
+  const isFailingNow = traffic !== undefined && failureRate(traffic.recent.canary) > maxErrorRate;
+  return { kind: observedMs >= seconds * 1_000 && !isFailingNow ? "pass" : "observing" };
+}
+
+function isClearlyWorse({ total, recent }: Traffic, baseline: Facts["baseline"], limit: number): boolean {
+  const { canary, earlier } = total;
+  if (canary.requests < MIN_REQUESTS) return false;
+  if (baseline === "absent") return errorRate(canary) > limit;
+  if (earlier.requests < MIN_BASELINE_REQUESTS) return false;
+  // If the versions' shares of the requests have changed, the totals can differ although both failed alike at every time.
+  if (excessOf(total) <= limit || excessOf(recent) <= limit) return false;
+  const pooled = (canary.errors + earlier.errors) / (canary.requests + earlier.requests);
+  return excessOf(total) > MIN_DISTANCE * Math.sqrt(pooled * (1 - pooled) * (1 / canary.requests + 1 / earlier.requests));
+}
+
+function doubtOf(
+  { total, recent, silentIngress }: Traffic,
+  baseline: Facts["baseline"],
+  limit: number,
+): (Verdict & { kind: "undecided" })["cause"] | undefined {
+  if (silentIngress !== undefined) return "silence";
+  if (total.canary.requests < MIN_REQUESTS) return "few_requests";
+  if (Math.min(failureRate(recent.canary), failureRate(recent.earlier)) > Math.max(limit, OUTAGE_RATE)) return "both_fail";
+  if (failureRate(total.canary) <= limit) return undefined;
+  return baseline === "unstable" || failureRate(total.earlier) > limit ? "both_fail" : "unclear";
+}
+
+/** In an outage, the earlier version may hang where the canary answers with an error. */
+function excessOf({ canary, earlier }: Comparison): number {
+  return errorRate(canary) - failureRate(earlier);
+}
+
+function errorRate({ requests, errors }: RequestCounts): number {
+  return errors / Math.max(1, requests);
+}
+
+function failureRate({ requests, errors, unanswered }: RequestCounts): number {
+  return (errors + unanswered) / Math.max(1, requests);
+}

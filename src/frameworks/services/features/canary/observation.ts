@@ -1,0 +1,49 @@
+/** One term's observations of a canary. They are not stored, so a takeover begins the counts and the time again. */
+import { NO_REQUESTS, type RequestCounts } from "../../../../core/model/usage-reports.ts";
+import { hasCanary } from "../../machine/rules/canary.ts";
+import { modeOf } from "../../machine/rules/rollout-rules.ts";
+import { attemptOf } from "../../machine/rules/rollout-view.ts";
+import { isDeploying, type Service, type State } from "../../machine/state.ts";
+import type { Comparison } from "./decision.ts";
+
+export interface Observation {
+  readonly attemptId: string;
+  readonly startedAt: number;
+  /** Since when the canary has been ready, or since the counts began again. */
+  readySince: number | undefined;
+  total: Comparison;
+  /** The last counts that were dropped because both versions failed. It is cleared when new ones allow a verdict. */
+  outage: Comparison | undefined;
+  undecidedSince: number | undefined;
+  /** By `ingressKey`. */
+  readonly reports: Map<string, LastReport>;
+}
+
+export interface LastReport {
+  readonly at: number;
+  readonly epoch: string;
+  /** By task id. */
+  readonly totals: ReadonlyMap<string, RequestCounts>;
+  /** The last differences in which the canary had requests. */
+  readonly recent: Comparison;
+  /** The number of reports in which the canary has left requests unanswered, since it became ready. */
+  readonly lapses: number;
+}
+
+export const NO_COMPARISON: Comparison = { canary: NO_REQUESTS, earlier: NO_REQUESTS };
+
+export class Observations {
+  readonly byService = new Map<Service, Observation>();
+}
+
+/** Returns undefined unless the service's rollout is running a canary. */
+export function observationOf(state: State, service: Service): Observation | undefined {
+  const { byService } = state.of(Observations);
+  if (!hasCanary(service) || !isDeploying(service) || modeOf(service) !== "rolling") return void byService.delete(service);
+  const attemptId = attemptOf(service);
+  if (byService.get(service)?.attemptId !== attemptId) {
+    const empty = { readySince: undefined, total: NO_COMPARISON, outage: undefined, undecidedSince: undefined };
+    byService.set(service, { ...empty, attemptId, startedAt: state.now, reports: new Map() });
+  }
+  return byService.get(service);
+}

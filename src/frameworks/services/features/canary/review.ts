@@ -1,0 +1,99 @@
+/** Collects the facts about a canary for decision.ts, and carries out its verdict. */
+import { MesarchError } from "../../../../sdk/index.ts";
+import { causeOf } from "../../health.ts";
+import { liveService } from "../../machine/commands/commands.ts";
+import { CRASH_LOOP_FAILURES } from "../../machine/converge/rollout-deadline.ts";
+import { recordEvent } from "../../machine/history/history.ts";
+import { stopInstance } from "../../machine/instances/instances.ts";
+import { openSeries } from "../../machine/instances/stability.ts";
+import { failRollout } from "../../machine/rollout/rollout-failures.ts";
+import { hasBaseline, isBaselineUnstable, isCanaryAvailable, markProven } from "../../machine/rules/canary.ts";
+import { currentVersion, type Service, type State } from "../../machine/state.ts";
+import type { ChangeOptions, ChangeResult } from "../../views.ts";
+import { recordCanary } from "../traces/machine/deployment-spans.ts";
+import { trafficOf } from "./counting.ts";
+import { type Comparison, type Facts, judge } from "./decision.ts";
+import { NO_COMPARISON, type Observation, observationOf } from "./observation.ts";
+
+/** Reports do not wake the machine. */
+const REVIEW_MS = 1_000;
+
+export function factsOf(state: State, service: Service, observation: Observation): Facts {
+  const traffic = trafficOf(state, service, observation);
+  const isReady = isCanaryAvailable(service);
+  // A definition with a deadline gives an instance that has never been ready all of that time.
+  const hasDeadline = currentVersion(service).app.progressDeadlineSeconds !== undefined;
+  const series = [...openSeries(state, service).values()].filter(({ probationMs }) => probationMs > 0 || !hasDeadline);
+  return {
+    isReady,
+    isCrashLooping: series.some(({ failures }) => failures >= CRASH_LOOP_FAILURES),
+    baseline: !hasBaseline(service) ? "absent" : isBaselineUnstable(state, service) ? "unstable" : "stable",
+    observedMs: (traffic?.until ?? state.now) - (observation.readySince ?? Infinity),
+    traffic,
+  };
+}
+
+export function reviewCanary(state: State, service: Service): void {
+  const observation = observationOf(state, service);
+  if (observation === undefined) return;
+  state.deadlines.set(`canary:${service.record.id}`, state.now + REVIEW_MS);
+  if (service.instances.values().some(({ phase }) => phase === "unconfirmed")) return;
+  observation.readySince = isCanaryAvailable(service) ? (observation.readySince ?? state.now) : undefined;
+  const facts = factsOf(state, service, observation);
+  const verdict = judge(currentVersion(service).app.canary!, facts);
+  const requests = facts.traffic?.total;
+  observation.undecidedSince = verdict.kind === "undecided" ? (observation.undecidedSince ?? state.now) : undefined;
+  if (verdict.kind === "pass") return promoteCanary(state, service, observation, undefined);
+  if (verdict.kind === "fail") {
+    const crashes = (): string => `the canary failed ${CRASH_LOOP_FAILURES} times in a row: ${causeOf(service.lastFailure!)}`;
+    return rejectCanary(state, service, observation, verdict.cause === "errors" ? describeRequests(requests!) : crashes());
+  }
+  if (verdict.kind !== "undecided" || verdict.cause === "unclear") observation.outage = undefined;
+  // A common outage must count neither for nor against the canary afterwards.
+  if (verdict.kind === "undecided" && verdict.cause === "both_fail")
+    Object.assign(observation, { outage: requests, total: NO_COMPARISON, readySince: state.now });
+  if (facts.baseline === "unstable") service.failureSeries.clear();
+}
+
+/** The command of a user. It names the version, so that a late request cannot promote the next release. Repeating it changes nothing. */
+export function promote(state: State, id: string, version: string, { dryRun, author }: ChangeOptions): ChangeResult {
+  const service = liveService(state, id);
+  const { app, runVersion } = currentVersion(service);
+  const { owner, proven, deployment } = service.record;
+  const observation = observationOf(state, service);
+  const refuse = (reason: string): never => {
+    throw new MesarchError("conflict", `${id} cannot be promoted: ${reason}`, { remedy: `See mesarch service status ${id}.` });
+  };
+  if (version !== runVersion) refuse(`its current version is ${runVersion}, and not ${JSON.stringify(version.slice(0, 40))}`);
+  if (observation === undefined && (proven[0] !== version || app.canary === undefined)) refuse("it is not running a canary");
+  const hasWorked = ({ runVersion: own }: { runVersion: string }): boolean => own === runVersion;
+  const isReady = service.instances.values().some((each) => each.isReady && hasWorked(each.record)) || service.ended.values().some(hasWorked);
+  if (observation !== undefined && !isReady) refuse("its canary is not ready");
+  if (observation !== undefined && dryRun !== true) promoteCanary(state, service, observation, { author });
+  const change = { id, action: observation ? "update" : "none", owner, before: app, after: app, differences: [] } as const;
+  return { deploymentId: dryRun === true ? undefined : deployment?.id, version: service.record.version, changes: [change], groups: [], warnings: [] };
+}
+
+/** `command` is undefined for an automatic promotion. */
+function promoteCanary(state: State, service: Service, observation: Observation, command: Pick<ChangeOptions, "author"> | undefined): void {
+  const requests = trafficOf(state, service, observation)?.total;
+  const how = command === undefined ? `the canary was promoted after ${currentVersion(service).app.canary!.seconds} s` : "promoted the canary";
+  markProven(state, service);
+  recordEvent(state, service, { kind: "rollout", message: requests ? `${how}: ${describeRequests(requests)}` : how, author: command?.author });
+  recordCanary(state, service, observation.startedAt, { name: "promoted" }, requests);
+  state.dirty.add(service);
+}
+
+/** The rollback alone would let the canary serve until its replacement is ready. */
+function rejectCanary(state: State, service: Service, observation: Observation, message: string): void {
+  const { runVersion } = currentVersion(service);
+  recordCanary(state, service, observation.startedAt, { name: "failed", error: "canary" }, trafficOf(state, service, observation)?.total);
+  failRollout(state, service, { code: "canary", message, isStopped: true });
+  if (!hasBaseline(service)) return;
+  const canaries = [...service.instances.values()].filter(({ record }) => record.runVersion === runVersion && record.stopReason === undefined);
+  for (const instance of canaries) stopInstance(state, instance, "updated");
+}
+
+function describeRequests({ canary, earlier }: Comparison): string {
+  return `the canary failed ${canary.errors + canary.unanswered} of ${canary.requests} requests, and the earlier version ${earlier.errors + earlier.unanswered} of ${earlier.requests}`;
+}
