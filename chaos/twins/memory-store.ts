@@ -198,6 +198,10 @@ export class MemoryStore implements Store {
     });
   }
 
+  async oldestRevision(from: number, signal: AbortSignal): Promise<number> {
+    return this.#read("history", signal, () => Math.max(from, this.#server.compactRevision));
+  }
+
   async size(signal: AbortSignal): Promise<{ usedBytes: number; quotaBytes: number }> {
     return this.#read("size", signal, () => ({ usedBytes: this.#server.usedBytes, quotaBytes: this.#server.quotaBytes }));
   }

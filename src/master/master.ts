@@ -344,6 +344,7 @@ export class Master implements AsyncDisposable {
   #ownState(): OwnState {
     const now = this.#deps.clock.now();
     const loop = this.#roles.leadership?.loop;
+    const { etcdCompactedAt } = this.#report;
     return {
       master: this.#options.name,
       incarnation: this.#incarnation,
@@ -361,6 +362,8 @@ export class Master implements AsyncDisposable {
       failedDisks: this.#report.ownFailedDisks(),
       telemetryFailure: this.#deps.telemetry.exportFailure(),
       clientWarnings: this.#report.ownClientWarnings(),
+      failingChores: this.#report.ownFailingChores(),
+      etcdCompactedMsAgo: loop === undefined || etcdCompactedAt === undefined ? undefined : Math.round(now - etcdCompactedAt),
       handingOver: this.#roles.leadership?.handover.isReleased ?? false,
       clusterId: this.#follower.tables.meta?.clusterId ?? "",
       address: this.#options.address,

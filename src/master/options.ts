@@ -5,6 +5,7 @@ import type { DiskSpace } from "../core/model/volumes/disk-space.ts";
 import type { RateLimits } from "../core/model/bounds/rate-limits.ts";
 import { type BatchLimitSettings, defaultBatchLimit } from "./leading/batch-limit.ts";
 import { defaultPacing, type PacingSettings } from "./leading/pacer.ts";
+import type { ChoreFailures } from "./reporting/chore-failures.ts";
 import { STATE_ROWS_FORMAT } from "../core/registry/formats.ts";
 import type { BackupStatus } from "../wire/gen/mesarch/v1/backup.ts";
 import type { FailedDisk, Warning } from "../wire/gen/mesarch/v1/overview.ts";
@@ -37,6 +38,10 @@ export interface MasterOptions {
   readonly sessionQueue: SessionQueueSettings;
   /** History of the store older than this is compacted (13.3). */
   readonly compactAfterMs: number;
+  /** False leaves compaction to the store's operator. */
+  readonly compactsStore: boolean;
+  /** Has the failures of the chores that the process does beside this master. The leader adds its own. */
+  readonly chores?: ChoreFailures | undefined;
   /** A stopping leader without a successor leads on for this long (2.15). */
   readonly stopGraceMs: number;
   /** A leader hearing under half as many agents as its best peer for this long hands over (2.16). */
@@ -88,6 +93,7 @@ export const defaultMasterOptions: Omit<MasterOptions, "name" | "address"> = Obj
   pacing: defaultPacing,
   sessionQueue: defaultSessionQueue,
   compactAfterMs: 5 * 60_000,
+  compactsStore: true,
   stopGraceMs: 10_000,
   cutOffMs: 5_000,
   warmUpRounds: 40,

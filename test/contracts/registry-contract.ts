@@ -181,6 +181,7 @@ export function registryContract(test: TestFn, open: () => Promise<StoreWorld>):
     await master.commit(...rows(1, "two"));
     await master.store.compact(master.head, never());
     await master.store.compact(from, never());
+    t.deepEqual([await master.store.oldestRevision(1, never()), await master.store.oldestRevision(master.head, never())], [master.head, master.head]);
     t.deepEqual(await world.connect().watch(from, () => {}, never()), { kind: "compacted", compactRevision: master.head });
     const { revision } = await loadAll(master.store);
     t.is((await world.connect().watch(revision + 100, () => {}, never())).kind, "wentBack");

@@ -7,6 +7,7 @@ import test from "ava";
 import { serveIdentities } from "../../src/api/grpc/identity-service.ts";
 import { openServer } from "../../src/api/grpc/listen.ts";
 import { keepEtcdCertificate } from "../../src/cli/daemons/etcd-upkeep.ts";
+import { ChoreFailures } from "../../src/master/reporting/chore-failures.ts";
 import { authentication } from "../../src/security/authentication.ts";
 import { Authority } from "../../src/security/authority.ts";
 import { grantOf } from "../../src/security/certificate-grants.ts";
@@ -110,7 +111,7 @@ test("a master keeps its certificate for etcd valid for twelve years, with the s
   for (const [name, text] of Object.entries(texts)) writeFileSync(files[name], text);
   const [original, ca] = [new X509Certificate(texts.etcdCert), new X509Certificate(authority.certificate)];
   const renewals: string[] = [];
-  await keepEtcdCertificate(files, { info: (message) => renewals.push(message), warn: (message) => t.fail(message) }, clock);
+  await keepEtcdCertificate(files, { info: (message) => renewals.push(message), warn: (message) => t.fail(message) }, new ChoreFailures("h1"), clock);
   for (let quarter = 0; quarter < 48; quarter += 1) {
     clock.setWall(clock.wall() + 91 * DAY);
     t.true(new X509Certificate(readFileSync(files.etcdCert)).validToDate.getTime() > clock.wall());
@@ -122,6 +123,17 @@ test("a master keeps its certificate for etcd valid for twelve years, with the s
   t.true(last.verify(ca.publicKey) && last.publicKey.equals(original.publicKey) && ca.validToDate > last.validToDate);
   t.deepEqual([last.subject, last.subjectAltName], [original.subject, original.subjectAltName]);
   t.is(statSync(files.etcdCert).mode & 0o777, 0o644);
+
+  // A renewal that keeps failing is logged once, and listed until it works.
+  const [chores, warnings, retries] = [new ChoreFailures("h1"), [], new ManualClock(0, clock.wall())];
+  const retry = () => (retries.advance(60_000), eventually("the next attempt to be scheduled", () => retries.nextDue()));
+  rmSync(files.etcdCaKey);
+  await keepEtcdCertificate(files, { info: () => {}, warn: (message) => warnings.push(message) }, chores, retries);
+  await retry();
+  t.like(chores.list(), [{ chore: "certificate", master: "h1", cause: "there is no such file or directory (ENOENT)" }]);
+  writeFileSync(files.etcdCaKey, texts.etcdCaKey);
+  await retry();
+  t.deepEqual([chores.list(), warnings.length], [[], 1]);
 });
 
 test("only the framework certificate that an admin obtains for the same principal may mark drills", async (t) => {

@@ -87,6 +87,7 @@ function defineSave(command: Command, io: Io): void {
       const { renderSnapshot } = await import("../snapshot/summary.ts");
       io.stdout.write(await renderSnapshot(file, snapshot, output));
     }
+    if (snapshot.scope === "cluster") io.stderr.write("etcd gives a full snapshot only to its root, so this file has only the cluster's own keys\n");
     io.stderr.write(`saved and verified ${file}: cluster ${meta.clusterId}, ${counted(rows.size, "row")}, ${measuredSize(bytes)}\n`);
   });
 }

@@ -56,6 +56,11 @@ export const masterOptions = {
     doc: "PEM file with the private key of etcd-ca, as mesarch setup creates it; the master then renews etcd-cert itself, and admits new masters that have a token",
     group: etcdOptions.etcdCa.group,
   }),
+  etcdCompaction: onOff({
+    doc: "Discard etcd's history after five minutes, including that of other applications; turn it off if etcd's operator compacts",
+    default: true,
+    group: etcdOptions.etcdCa.group,
+  }),
   ...backupOptions,
   ...masterSecurityOptions,
 

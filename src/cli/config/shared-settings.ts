@@ -19,6 +19,7 @@ export const INHERITED_OPTIONS = [
   "httpRelay",
   "allowDrills",
   "expectSpareMaster",
+  "etcdCompaction",
   "backupInterval",
   "backupKeep",
   "leaseTtl",

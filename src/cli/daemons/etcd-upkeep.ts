@@ -5,6 +5,7 @@ import { fileTrouble } from "../../util/base/file-errors.ts";
 import { replaceFile } from "../../util/files/replace-file.ts";
 import type { EtcdOptions } from "../../master/etcd/options.ts";
 import type { MasterOptions } from "../../master/options.ts";
+import type { ChoreFailures } from "../../master/reporting/chore-failures.ts";
 import type { ClusterAuthorityOptions } from "../../security/cluster-authority.ts";
 import { type EtcdAuthority, renewedEtcdCertificate } from "../../security/etcd-authority.ts";
 import type { MasterConfig } from "../config/master-options.ts";
@@ -13,6 +14,7 @@ import { etcdEndpoints } from "./etcd-access.ts";
 import type { ReloadContext } from "./watch-files.ts";
 
 const CHECK_INTERVAL_MS = 3_600_000;
+const RETRY_MS = 60_000;
 
 type Log = ReloadContext["log"];
 type CertificateFiles = Pick<MasterConfig, "etcdCa" | "etcdCaKey" | "etcdCert" | "etcdKey">;
@@ -21,9 +23,10 @@ type CertificateFiles = Pick<MasterConfig, "etcdCa" | "etcdCaKey" | "etcdCert" |
  * Renews the file of `etcd-cert` now and whenever that is due. The key stays the same, so one rename completes a renewal.
  * The master reloads the file, and an etcd member that shares it reads it for each new connection.
  */
-export async function keepEtcdCertificate(config: CertificateFiles, log: Log, clock: Clock = backgroundClock): Promise<void> {
+export async function keepEtcdCertificate(config: CertificateFiles, log: Log, chores: ChoreFailures, clock: Clock = backgroundClock): Promise<void> {
   if (config.etcdCaKey === undefined) return;
   const path = config.etcdCert!;
+  let pauseMs = CHECK_INTERVAL_MS;
   try {
     const [authority, current, key] = await Promise.all([readAuthority(config), readFile(path, "utf8"), readFile(config.etcdKey!, "utf8")]);
     const renewed = await renewedEtcdCertificate(authority, current, key, clock.wall());
@@ -32,10 +35,13 @@ export async function keepEtcdCertificate(config: CertificateFiles, log: Log, cl
       await replaceFile(path, renewed, { mode: 0o644, isDurable: true });
       log.info("the certificate for etcd was renewed", { path });
     }
+    chores.clear("certificate");
   } catch (error) {
-    log.warn(`the certificate for etcd cannot be renewed: ${fileTrouble(error)}`, { path });
+    const cause = fileTrouble(error);
+    if (chores.add("certificate", cause)) log.warn(`the certificate for etcd cannot be renewed: ${cause}`, { path });
+    pauseMs = RETRY_MS;
   }
-  clock.after(CHECK_INTERVAL_MS, () => void keepEtcdCertificate(config, log, clock));
+  clock.after(pauseMs, () => void keepEtcdCertificate(config, log, chores, clock));
 }
 
 /**

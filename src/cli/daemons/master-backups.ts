@@ -38,8 +38,10 @@ function noBackups(status: BackupStatus): MasterBackups {
   return { status: () => status, run: async () => {}, isSaving: false };
 }
 
-async function databaseBytes(config: EtcdConfig): Promise<number> {
+/** Undefined if the backup will have only the cluster's keys, which may be a small part of a shared etcd. */
+async function databaseBytes(config: EtcdConfig): Promise<number | undefined> {
   using admin = await EtcdAdmin.connect(await etcdAccess(config));
+  if (!(await admin.isAdministrator())) return undefined;
   const { fileBytes } = await admin.status().catch((cause: unknown) => {
     throw new MesarchError("unavailable", `${admin.endpoint} did not report its size`, { cause });
   });

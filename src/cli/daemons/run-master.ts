@@ -10,6 +10,7 @@ import { checkIntervalFor, defaultMasterSettings } from "../../core/master/step/
 import { expiryWarnings, validities } from "../../master/etcd/expiry.ts";
 import type { EtcdTls } from "../../master/etcd/options.ts";
 import { AttachedFiles } from "../../api/host/attached-files.ts";
+import { ChoreFailures } from "../../master/reporting/chore-failures.ts";
 import type { OwnFacts } from "../../master/reporting/mesos-report.ts";
 import { defaultMasterOptions } from "../../master/options.ts";
 import { domainOf } from "../../core/model/domains.ts";
@@ -63,7 +64,8 @@ export async function runMaster(
     log.warn("this master connects to etcd without a client certificate: any process that reaches etcd, such as a task, can take over the cluster");
   const audit = logDenials(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup));
   const reloadContext = { log, onHangup };
-  await keepEtcdCertificate(config, log);
+  const chores = new ChoreFailures(config.name);
+  await keepEtcdCertificate(config, log, chores);
   const configured = await processOptions(config, reloadContext);
   let { zooKeeper } = configured;
   const warnings = (): readonly string[] => [...(configured.security?.doubts?.() ?? []), ...(zooKeeper?.tls ? expiryWarnings(validities(zooKeeper.tls, "zk"), Date.now()) : [])];
@@ -76,7 +78,7 @@ export async function runMaster(
   const files = [config.logFile, config.auditLog, config.etcdMembersFile].map((file) => file && dirname(file));
   using watch = new DiskWatch([...(isInstalled("master", configFile) ? writtenDirectories() : []), config.backupDir, ...files]);
   const failedDisks = await checkMasterDisks(config, log, upkeep.signal);
-  const reports = { open, disks: () => watch.disks, failedDisks, hasMasterPerEtcdMember, etcdPeerPort, doubts: warnings, jwtWarning: jwtWarning(config), backup: () => backups.status() };
+  const reports = { open, chores, disks: () => watch.disks, failedDisks, hasMasterPerEtcdMember, etcdPeerPort, doubts: warnings, jwtWarning: jwtWarning(config), backup: () => backups.status() };
   const http = configured.http && { ...configured.http, waitsForPort: isInstalled("master", configFile) };
   const options = { ...configured, ...(http && { http }), audit, master: { ...configured.master, ...reports } };
   const onStoreError = (error: StoreUnavailable): void => log.debug("etcd", { error });
@@ -104,7 +106,7 @@ export async function runMaster(
     if (other !== undefined) log.warn(`this master advertises the address ${running.address}, but ${other}: set --advertise-host to an address that reaches it`);
   });
   void backups.run(() => running.master.views.view.clusterId);
-  void keepEtcdDefragmented(config, { backups, log, signal: upkeep.signal });
+  void keepEtcdDefragmented(config, { backups, chores, log, signal: upkeep.signal });
   const stopped = Promise.withResolvers<void>();
   signal.addEventListener("abort", () => stopped.resolve(), { once: true });
   if (signal.aborted) stopped.resolve();
@@ -151,6 +153,7 @@ async function processOptions(config: MasterConfig, reloadContext: ReloadContext
       advertiseHost: advertisedHost(config),
       expectsSpareMaster: config.expectSpareMaster,
       memberCounts,
+      compactsStore: config.etcdCompaction,
       leaseTtlSeconds: config.leaseTtl / 1000,
       heartbeatMs: config.peerHeartbeat,
       suspicion: { ...defaultSuspicionSettings, silenceMs: config.peerSilence },

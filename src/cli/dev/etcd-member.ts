@@ -1,4 +1,7 @@
+import { once } from "node:events";
 import { readFile } from "node:fs/promises";
+import { get, type IncomingMessage } from "node:http";
+import { json } from "node:stream/consumers";
 import { LocalProcess } from "./local-process.ts";
 import { timeoutSignal } from "../../util/async/abort.ts";
 
@@ -44,8 +47,10 @@ export class EtcdMember extends LocalProcess {
   /** True once this member serves and sees an etcd leader. */
   async healthy(): Promise<boolean> {
     try {
-      const response = await fetch(`${this.endpoint}/health`, { signal: timeoutSignal(1_000) });
-      return ((await response.json()) as { health?: unknown }).health === "true";
+      // With NODE_USE_ENV_PROXY, `fetch` and the default agent use a proxy even for loopback addresses.
+      const request = get(`${this.endpoint}/health`, { agent: false, signal: timeoutSignal(1_000) }).on("error", () => {});
+      const [response] = (await once(request, "response")) as [IncomingMessage];
+      return ((await json(response)) as { health?: unknown }).health === "true";
     } catch {
       return false;
     }

@@ -17,6 +17,7 @@ export type Check =
   | "certificates"
   | "etcd-members"
   | "etcd-space"
+  | "etcd-history"
   | "etcd-sync"
   | "etcd-batches"
   | "etcd-security"
@@ -71,6 +72,7 @@ const OPTIONAL_CHECKS: readonly Check[] = [
   "isolation",
   "private-ports",
   "backups",
+  "etcd-history",
   "etcd-upgrade",
   "master-settings",
 ];

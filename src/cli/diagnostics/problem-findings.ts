@@ -1,10 +1,12 @@
 /** Turns the list of problems into findings of `mesarch doctor`. */
+import { isHistoryProblem } from "../../core/model/problems/chores.ts";
 import { describeProblem, type Problem, VOLUME_KINDS } from "../../core/model/problems/problem.ts";
 import type { ProblemList } from "../../core/model/problems/workloads.ts";
 import { type Check, type Finding, warning } from "./finding.ts";
 
 export function clusterFinding(problem: Problem): Finding {
   if (problem.kind === "cluster" && problem.subject === "libmesos") return findingOf(problem, "clients");
+  if (isHistoryProblem(problem)) return findingOf(problem, "etcd-history");
   if (problem.kind === "link") return findingOf(problem, problem.isMinor === true ? "firewall" : "links");
   return findingOf(problem, problem.kind === "host" ? "agents" : problem.kind === "disk" ? "disk-space" : "cluster");
 }

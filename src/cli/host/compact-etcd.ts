@@ -2,6 +2,7 @@
 import { MesarchError } from "../../util/base/errors.ts";
 import { adminFailure, EtcdAdmin } from "../../master/etcd/admin.ts";
 import { defragmentMember, roomToDefragment } from "../../master/etcd/defragment.ts";
+import { isDenied } from "../../master/etcd/faults.ts";
 import { QUOTA_METRIC, readMemberMetrics } from "../../master/etcd/member-metrics.ts";
 import type { EtcdOptions } from "../../master/etcd/options.ts";
 import { measuredSize } from "../output/render.ts";
@@ -85,8 +86,13 @@ async function findMembers(first: EtcdAdmin, etcd: EtcdOptions, connections: Dis
 
 export function explained<T>({ endpoint }: EtcdAdmin, call: Promise<T>): Promise<T> {
   return call.catch((error: unknown) => {
+    if (isDenied(error)) {
+      throw new MesarchError("refused", `the etcd member at ${endpoint} allows this only to its root`, {
+        remedy: "Ask etcd's operator, or repeat this command with root's certificate in --etcd-cert and --etcd-key.",
+      });
+    }
     throw new MesarchError("unavailable", `the etcd member at ${endpoint} ${adminFailure(error)}`, {
-      remedy: "Check its log and its free disk space, and repeat this command. If etcd has users, connect as its root.",
+      remedy: "Check its log and its free disk space, and repeat this command.",
     });
   });
 }

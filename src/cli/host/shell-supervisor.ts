@@ -7,6 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parseEnv } from "node:util";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { SYSTEM_PATH } from "../../util/programs/environment.ts";
+import { WITHOUT_PROXY } from "../../util/net/proxy.ts";
 import { startLogRotator } from "../dev/log-rotator.ts";
 import { STOP_MAX_MS } from "../io.ts";
 import { type Account, type HostFiles, readText } from "./files.ts";
@@ -55,6 +56,7 @@ export function shellSupervisor(paths: HostPaths, files: HostFiles, etcd: string
       PATH: SYSTEM_PATH,
       ...(daemon === "etcd" && process.arch === "arm64" && { ETCD_UNSUPPORTED_ARCH: "arm64" }),
       ...parseEnv((await readText(paths.environment)) ?? ""),
+      ...(daemon === "etcd" && WITHOUT_PROXY),
     };
     await makeDirectory(dirname(paths.log(daemon)), 0o755);
     await using log = await open(paths.log(daemon), "a", 0o600);

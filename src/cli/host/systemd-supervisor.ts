@@ -63,6 +63,8 @@ StartLimitIntervalSec=0
 Type=exec
 ExecStart=${quoted(program)} --config-file /etc/mesarch/etcd.yaml
 ${process.arch === "arm64" ? "Environment=ETCD_UNSUPPORTED_ARCH=arm64\n" : ""}User=${USERS.etcd}
+# The members connect directly, even if systemd's DefaultEnvironment= names a proxy.
+Environment=NO_PROXY=* no_proxy=*
 Restart=always
 RestartSec=1
 # A member that has lost its peers may not finish its shutdown. Killing it loses no data.

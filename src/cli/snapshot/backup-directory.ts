@@ -27,8 +27,8 @@ export interface SavedSnapshot {
 }
 
 export interface SnapshotSource {
-  /** Rejects with `unavailable` while etcd has no quorum. */
-  expectedBytes(): Promise<number>;
+  /** Undefined if etcd's size says nothing about it. Rejects with `unavailable` while etcd has no quorum. */
+  expectedBytes(): Promise<number | undefined>;
   /** Writes a verified, durable snapshot that only this user can read. */
   save(path: string): Promise<SavedSnapshot>;
 }
@@ -63,7 +63,7 @@ export class BackupDirectory {
     await makeDirectory(this.path, 0o700);
     const earlier = await this.list();
     this.#refuseOtherCluster(earlier, clusterId);
-    await this.#makeSpace(earlier, await source.expectedBytes());
+    await this.#makeSpace(earlier, (await source.expectedBytes()) ?? earlier.at(-1)?.bytes ?? 0);
     await makeDirectory(staging, 0o700);
     try {
       const staged = join(staging, "snapshot");

@@ -9,6 +9,6 @@ export function progressLines(sink: Sink): Progress {
   return (activity, done, total) => {
     if (performance.now() - last < INTERVAL_MS) return;
     last = performance.now();
-    sink.write(`${activity}: ${Math.floor((100 * done) / total)}%\n`);
+    sink.write(`${activity}: ${total === undefined ? `${done} rows` : `${Math.floor((100 * done) / total)}%`}\n`);
   };
 }

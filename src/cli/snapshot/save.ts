@@ -1,14 +1,20 @@
-/** Saves a snapshot of etcd. The file gets its name only after it is verified and durable. */
-import { link, lstat, open, rename, rm } from "node:fs/promises";
+/** Saves a snapshot of etcd, or the cluster's own keys if etcd refuses that. The file gets its name only after it is verified and durable. */
+import { type FileHandle, link, lstat, open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { MesarchError } from "../../util/base/errors.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { syncDirectory } from "../../util/files/replace-file.ts";
 import { EtcdAdmin } from "../../master/etcd/admin.ts";
-import { DEFAULT_PREFIX } from "../../master/etcd/keys.ts";
+import { isDenied, keysDenied, storeError } from "../../master/etcd/faults.ts";
+import { DEFAULT_PREFIX, KeySpace } from "../../master/etcd/keys.ts";
 import type { EtcdOptions } from "../../master/etcd/options.ts";
+import { StoreCompacted } from "../../core/interfaces/store-errors.ts";
 import { RESTORING_FORMAT } from "../../core/registry/formats.ts";
+import { writeKeysFile } from "./keys-file.ts";
 import { type Progress, readSnapshot, type Snapshot } from "./snapshot-file.ts";
+
+/** Another application may compact the revision that is being read. */
+const MAX_KEY_READS = 3;
 
 export interface SaveOptions {
   /** Accepts a member without a quorum, whose data may be outdated. */
@@ -26,9 +32,9 @@ export async function saveSnapshot(etcd: EtcdOptions, path: string, options: Sav
   }
   using admin = await EtcdAdmin.connect(etcd, isStale);
   const partial = `${path}.${process.pid}.partial`;
+  const prefix = etcd.prefix ?? DEFAULT_PREFIX;
   try {
-    await download(admin, partial, options);
-    const prefix = etcd.prefix ?? DEFAULT_PREFIX;
+    await download(admin, prefix, partial, options);
     const snapshot = await readSnapshot(partial, prefix, progress, `the snapshot from ${admin.endpoint}`);
     if (snapshot.meta.format === RESTORING_FORMAT) {
       throw new MesarchError("conflict", "the restore of a snapshot into etcd has not finished, so there is no complete state to save", {
@@ -43,6 +49,7 @@ export async function saveSnapshot(etcd: EtcdOptions, path: string, options: Sav
     signal.throwIfAborted();
     if (error instanceof MesarchError) throw error;
     if ("syscall" in (error as Error)) throw new MesarchError("invalid", `${path} cannot be written: ${fileTrouble(error)}`);
+    if (isDenied(error)) throw keysDenied(prefix);
     throw new MesarchError("unavailable", `${admin.endpoint} did not send a complete snapshot`, { cause: error, remedy: "Run the command again." });
   } finally {
     await rm(partial, { force: true }).catch(() => {});
@@ -58,14 +65,45 @@ async function refuseOtherCluster(path: string, prefix: string, clusterId: strin
   });
 }
 
-async function download(admin: EtcdAdmin, path: string, { progress, signal }: SaveOptions): Promise<void> {
-  await using file = await open(path, "wx", 0o600);
+async function download(admin: EtcdAdmin, prefix: string, path: string, options: SaveOptions): Promise<void> {
+  await using file = await open(path, "ax", 0o600);
+  try {
+    await downloadDatabase(admin, file, options);
+  } catch (error) {
+    if (!isDenied(error)) throw error;
+    await downloadKeys(admin, prefix, file, options);
+  }
+  await file.sync();
+}
+
+async function downloadKeys(admin: EtcdAdmin, prefix: string, file: FileHandle, { isStale = false, progress, signal }: SaveOptions): Promise<void> {
+  for (let reads = 1; ; reads += 1) {
+    await file.truncate();
+    let done = 0;
+    try {
+      return await writeKeysFile(file, prefix, (append) => {
+        const onPage: typeof append = (rows) => {
+          progress("saving", (done += rows.length));
+          return append(rows);
+        };
+        return admin.loadRows(new KeySpace(prefix), onPage, isStale, signal);
+      });
+    } catch (error) {
+      if (!(storeError("load", admin.endpoint, error) instanceof StoreCompacted)) throw error;
+      if (reads < MAX_KEY_READS) continue;
+      throw new MesarchError("conflict", `etcd was compacted during each of ${reads} attempts to read the cluster's keys`, {
+        remedy: "Ask etcd's operator to keep at least five minutes of history.",
+      });
+    }
+  }
+}
+
+async function downloadDatabase(admin: EtcdAdmin, file: FileHandle, { progress, signal }: SaveOptions): Promise<void> {
   let done = 0;
   for await (const { bytes, remaining } of admin.snapshot(signal)) {
     await file.appendFile(bytes);
     progress("saving", (done += bytes.length), done + remaining);
   }
-  await file.sync();
 }
 
 /** A hard link fails if the target has appeared meanwhile. Some file systems have no hard links. */

@@ -1,4 +1,4 @@
-/** Verifies and reads a snapshot of etcd: its database, followed by the SHA-256 digest of the database. */
+/** Verifies and reads a snapshot: etcd's database or [one cluster's keys](keys-file.ts), followed by the SHA-256 digest of that. */
 import { createHash } from "node:crypto";
 import { constants, readSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
@@ -8,6 +8,7 @@ import { CANDIDATES, HEAD, META } from "../../master/etcd/keys.ts";
 import { decodeEtcdKeyValue } from "../../wire/etcd-key-value.ts";
 import { HeadRecord, MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { bucketEntries, META_BYTES, type ReadAt, readMeta } from "./bolt.ts";
+import { isKeysFile, keysFileEntries, type KeyVersion } from "./keys-file.ts";
 
 const DIGEST_BYTES = 32;
 const CHUNK_BYTES = 1024 * 1024;
@@ -15,6 +16,8 @@ const CHUNK_BYTES = 1024 * 1024;
 const REVISION_BYTES = 17;
 
 export interface Snapshot {
+  /** `etcd`: the file has all of etcd. `cluster`: it has only this cluster's keys. */
+  readonly scope: "etcd" | "cluster";
   readonly bytes: number;
   readonly sha256: string;
   readonly revision: number;
@@ -24,8 +27,8 @@ export interface Snapshot {
   readonly rows: ReadonlyMap<string, Uint8Array>;
 }
 
-/** Reports the bytes or rows that are done. */
-export type Progress = (activity: string, done: number, total: number) => void;
+/** Reports the bytes or rows that are done. Without a total, they are rows. */
+export type Progress = (activity: string, done: number, total?: number) => void;
 
 /** Rejects with `invalid` if the file is not a complete snapshot, and with `not_found` if it has no registry below the prefix. */
 export async function readSnapshot(path: string, prefix: string, progress: Progress = () => {}, name = path): Promise<Snapshot> {
@@ -39,19 +42,24 @@ export async function readSnapshot(path: string, prefix: string, progress: Progr
   if (!stats.isFile()) throw invalid("is not a regular file");
   const bytes = stats.size;
   const readAt = reader(file);
-  const problem = sizeProblem(readAt(0, Math.min(bytes, META_BYTES)), bytes);
+  const start = readAt(0, Math.min(bytes, META_BYTES));
+  const scope = isKeysFile(start) ? "cluster" : "etcd";
+  const problem = scope === "etcd" ? sizeProblem(start, bytes) : bytes <= DIGEST_BYTES ? "is truncated" : undefined;
   if (problem !== undefined) throw invalid(problem);
   const sha256 = await digestOf(file, bytes - DIGEST_BYTES, progress);
-  if (sha256 !== readAt(bytes - DIGEST_BYTES, DIGEST_BYTES).toString("hex")) throw invalid("is corrupt: its checksum does not match its contents");
+  if (sha256 !== readAt(bytes - DIGEST_BYTES, DIGEST_BYTES).toString("hex")) {
+    throw invalid(`is ${scope === "etcd" ? "corrupt" : "truncated or corrupt"}: its checksum does not match its contents`);
+  }
   try {
-    const { rows, revision, prefixes } = currentRows(readAt, prefix);
+    const versions = scope === "etcd" ? databaseEntries(readAt) : keysFileEntries(readAt, bytes - DIGEST_BYTES);
+    const { rows, revision, prefixes } = currentRows(versions, prefix);
     const meta = rows.get(META);
     if (meta === undefined) {
       const remedy = prefixes.length === 0 ? "Check that it was saved from this cluster's etcd." : `Try --etcd-prefix ${prefixes.join(" or ")}`;
       throw new MesarchError("not_found", `${name} contains no registry with the prefix ${prefix}`, { remedy });
     }
     rows.delete(META);
-    return { bytes, sha256, revision, meta: MetaRecord.decode(meta), head: HeadRecord.decode(rows.get(HEAD) ?? new Uint8Array()), rows };
+    return { scope, bytes, sha256, revision, meta: MetaRecord.decode(meta), head: HeadRecord.decode(rows.get(HEAD) ?? new Uint8Array()), rows };
   } catch (error) {
     throw error instanceof MesarchError ? error : invalid(`is corrupt: ${(error as Error).message}`);
   }
@@ -88,19 +96,25 @@ async function digestOf(file: FileHandle, bytes: number, progress: Progress): Pr
   return hash.digest("hex");
 }
 
+function* databaseEntries(readAt: ReadAt): Generator<KeyVersion> {
+  for (const [version, message] of bucketEntries(readAt, "key")) {
+    const { key, value } = decodeEtcdKeyValue(message);
+    yield { revision: Number(version.readBigUInt64BE(0)), key, value: version.length > REVISION_BYTES ? undefined : value };
+  }
+}
+
 /** Replays the revisions in order. The keys of candidates are left out: they belong to masters that have stopped. */
-function currentRows(readAt: ReadAt, prefix: string): { rows: Map<string, Uint8Array>; revision: number; prefixes: string[] } {
+function currentRows(versions: Iterable<KeyVersion>, prefix: string): { rows: Map<string, Uint8Array>; revision: number; prefixes: string[] } {
   const rows = new Map<string, Uint8Array>();
   const prefixes = new Set<string>();
   const decoder = new TextDecoder();
   let revision = 0;
-  for (const [version, message] of bucketEntries(readAt, "key")) {
-    revision = Number(version.readBigUInt64BE(0));
-    const entry = decodeEtcdKeyValue(message);
+  for (const entry of versions) {
+    revision = entry.revision;
     const key = decoder.decode(entry.key);
     if (key.endsWith(`/${META}`) && prefixes.size < 10) prefixes.add(key.slice(0, -META.length));
     if (!key.startsWith(prefix) || key.startsWith(CANDIDATES, prefix.length)) continue;
-    if (version.length > REVISION_BYTES) rows.delete(key.slice(prefix.length));
+    if (entry.value === undefined) rows.delete(key.slice(prefix.length));
     // The copy keeps the value from retaining its whole page.
     else rows.set(key.slice(prefix.length), Buffer.from(entry.value));
   }

@@ -5,6 +5,8 @@ import { decodeRow } from "../../master/registry-codec.ts";
 import { type Form, measuredSize, renderDocument, table } from "../output/render.ts";
 import type { Snapshot } from "./snapshot-file.ts";
 
+const ONLY_OWN_KEYS = "only this cluster's keys; etcd's own tools cannot restore this file";
+
 interface TableSummary {
   readonly name: string;
   rows: number;
@@ -16,11 +18,12 @@ export function lastWrite({ head }: Snapshot): string | undefined {
 }
 
 export async function renderSnapshot(file: string, snapshot: Snapshot, form: Form): Promise<string> {
-  const { bytes, sha256, revision, meta } = snapshot;
+  const { scope, bytes, sha256, revision, meta } = snapshot;
   const { clusterId, generation, format } = meta;
   const tables = tablesOf(snapshot);
   const facts = {
     file,
+    scope,
     bytes,
     sha256,
     revision,
@@ -33,6 +36,7 @@ export async function renderSnapshot(file: string, snapshot: Snapshot, form: For
   if (form === "json" || form === "yaml") return renderDocument({ kind: "Snapshot", ...facts, tables }, form);
   const lines = [
     `File:        ${file} (${measuredSize(bytes)}, checksum verified)`,
+    ...(scope === "cluster" ? [`Contents:    ${ONLY_OWN_KEYS}`] : []),
     `Cluster:     ${clusterId} (generation ${generation}, format ${format})`,
     `Last write:  ${facts.lastWrite ?? "unknown"} (etcd revision ${revision})`,
   ];

@@ -133,8 +133,11 @@ export interface RegistryPort {
   /** A fenced transaction that writes nothing (2.6). Repeats itself until answered or aborted. */
   barrier(fence: Fence, signal: AbortSignal): Promise<BarrierResult>;
 
-  /** Forgets history before `revision` (13.3). */
+  /** Forgets history before `revision` (13.3). Throws StoreRefused if the store lets only its administrator do that. */
   compact(revision: number, signal: AbortSignal): Promise<void>;
+
+  /** Returns the first revision from `from` on that has not been compacted. `from` is at least 1, and not in the future. */
+  oldestRevision(from: number, signal: AbortSignal): Promise<number>;
 
   /** Throws StoreUnavailable. */
   size(signal: AbortSignal): Promise<StoreSize>;

@@ -2,6 +2,7 @@
 import type { LeaderViews } from "../../api/master/leader-views.ts";
 import { delay } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import { StoreRefused } from "../../core/interfaces/store-errors.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Follower } from "../standby/follower.ts";
 import type { MasterDeps } from "../master.ts";
@@ -29,14 +30,29 @@ export async function bootstrap(format: number, views: LeaderViews, deps: Master
   const meta: MetaRecord = { clusterId: random.hex(16), generation: 1, format, lastEpochBefore: undefined };
   const head: HeadRecord = { epoch: undefined, master: "", n: 0, ops: 0, clusterClock: 0 };
   const [metaBytes, headBytes] = [MetaRecord.encode(meta).finish(), HeadRecord.encode(head).finish()];
-  const cancel = startTimeout(STORE_SILENT_MS, () => views.obstacleIs(`etcd does not answer master ${views.view.master}: a majority of its members must be running`, "store"), clock);
+  const noteSilence = (): void => views.obstacleIs(`etcd does not answer master ${views.view.master}: a majority of its members must be running`, "store");
+  const cancel = startTimeout(STORE_SILENT_MS, noteSilence, clock);
+  let wasRefused = false;
+  const noteFailure = (error: unknown): never => {
+    if (error instanceof StoreRefused) {
+      cancel();
+      views.obstacleIs(describeRefusal(error), "store");
+    } else if (wasRefused) noteSilence();
+    wasRefused = error instanceof StoreRefused;
+    throw error;
+  };
   try {
-    const found = await patiently(deps, signal, () => store.bootstrap(metaBytes, headBytes, signal));
+    const found = await patiently(deps, signal, () => store.bootstrap(metaBytes, headBytes, signal).catch(noteFailure));
     return MetaRecord.decode(found.meta);
   } finally {
     cancel();
     views.obstacleIs("", "store");
   }
+}
+
+/** The master keeps trying, because etcd's operator may still grant the permission. */
+function describeRefusal({ message }: StoreRefused): string {
+  return `etcd refuses this master (${message}): its user needs a role that covers --etcd-prefix, or root with etcd 3.6.0 to 3.6.11`;
 }
 
 async function patiently<T>({ clock, telemetry }: MasterDeps, signal: AbortSignal, ask: () => Promise<T>): Promise<T> {
@@ -45,7 +61,7 @@ async function patiently<T>({ clock, telemetry }: MasterDeps, signal: AbortSigna
       return await ask();
     } catch (error) {
       if (signal.aborted || (error instanceof MesarchError && error.code === "refused")) throw error;
-      if (attempt % TRIES_PER_WARNING === 0) telemetry.log.warn("etcd does not answer; trying again", { error });
+      if (attempt % TRIES_PER_WARNING === 0) telemetry.log.warn(error instanceof StoreRefused ? describeRefusal(error) : "etcd does not answer; trying again", { error });
       await delay(STORE_RETRY_MS, signal, clock);
     }
   }

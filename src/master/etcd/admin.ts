@@ -1,12 +1,17 @@
 /** The administrative calls of etcd: membership, snapshots and disk space. Each goes to one member and is sent once. */
 import type { CallOptions } from "@grpc/grpc-js";
 import type { Etcd3, IAlarmMember, IHashKVResponse, IMember } from "etcd3";
+import { abortable } from "../../util/async/abort.ts";
 import { describeConnectionError, withoutGrpcText } from "../../util/base/connection-errors.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import type { Row } from "../../core/interfaces/registry.ts";
 import { StoreCompacted } from "../../core/interfaces/store-errors.ts";
+import type { Call } from "./client.ts";
 import { openEtcd } from "./endpoint.ts";
 import { grpcStreamOf, poolOf } from "./etcd3-internals.ts";
-import { storeError } from "./faults.ts";
+import { isDenied, storeError } from "./faults.ts";
+import type { KeySpace } from "./keys.ts";
+import { loadRows } from "./load.ts";
 import type { EtcdOptions, EtcdTls } from "./options.ts";
 import { askStatus, type MemberStatus } from "./status.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
@@ -42,7 +47,7 @@ export class EtcdAdmin implements Disposable {
     this.#etcd = openEtcd(endpoint, tls);
   }
 
-  /** Connects to the first member that has a quorum, or with `isStale` to any that responds. Rejects with `unavailable`. */
+  /** Connects to the first member that has a quorum, or with `isStale` to any that responds. Rejects with `unavailable` or `refused`. */
   static async connect({ endpoints, tls }: Pick<EtcdOptions, "endpoints" | "tls">, isStale = false): Promise<EtcdAdmin> {
     const all = endpoints.map((endpoint) => new EtcdAdmin(endpoint, tls));
     let chosen: EtcdAdmin | undefined;
@@ -50,7 +55,13 @@ export class EtcdAdmin implements Disposable {
       chosen = await Promise.any(all.map((admin) => admin.#check(isStale).then(() => admin)));
       return chosen;
     } catch (error) {
-      const reasons = (error as AggregateError).errors.map(
+      const { errors } = error as AggregateError;
+      if (errors.some(isDenied)) {
+        throw new MesarchError("refused", "etcd does not let this user read its status", {
+          remedy: "Check --etcd-cert. etcd 3.6.0 to 3.6.11 show their status only to root, so upgrade such an etcd.",
+        });
+      }
+      const reasons = errors.map(
         ({ message }: Error, index) =>
           `${endpoints[index]} ${message === NO_QUORUM ? message : (describeConnectionError(message) ?? `fails (${withoutGrpcText(message)})`)}`,
       );
@@ -70,7 +81,7 @@ export class EtcdAdmin implements Disposable {
     if (!serves) throw new Error(NO_QUORUM);
     // After a linearizable read, this member has applied everything that was committed before.
     await this.#etcd.kv.range({ key: Buffer.from("health"), count_only: true }, deadline()).catch((error: Error) => {
-      if (!/permission denied/i.test(error.message)) throw new Error(NO_QUORUM, { cause: error });
+      if (!isDenied(error)) throw new Error(NO_QUORUM, { cause: error });
     });
   }
 
@@ -177,6 +188,20 @@ export class EtcdAdmin implements Disposable {
       signal.removeEventListener("abort", cancel);
       cancel();
     }
+  }
+
+  /** Whether etcd's access control allows administrative calls, such as `snapshot`. It tries one that changes nothing. */
+  async isAdministrator(): Promise<boolean> {
+    return this.#etcd.auth.userList(deadline()).then(
+      () => true,
+      (error: unknown) => !isDenied(error),
+    );
+  }
+
+  /** Reads a registry in pages, all at the revision that it returns. It needs no permission beyond these keys. */
+  async loadRows(keys: KeySpace, onPage: (rows: readonly Row[]) => Promise<void>, isStale: boolean, signal: AbortSignal): Promise<number> {
+    const send = <T>(call: Call<T>): Promise<T> => abortable(call(this.#etcd, callTimeout(SNAPSHOT_IDLE_MS)), signal);
+    return (await loadRows({ send, isStale }, keys, onPage)).revision;
   }
 
   [Symbol.dispose](): void {

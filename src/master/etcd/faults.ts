@@ -9,6 +9,7 @@ import {
   GRPCResourceExhastedError,
   GRPCUnauthenticatedError,
 } from "etcd3";
+import { MesarchError } from "../../util/base/errors.ts";
 import { LeaseLost, StoreCompacted, StoreError, StoreFull, StoreRefused, StoreUnavailable } from "../../core/interfaces/store-errors.ts";
 
 /** Refusals that repeating cannot change. FAILED_PRECONDITION is none: since 3.6 a single member says so of itself. */
@@ -51,6 +52,17 @@ export function storeError(operation: string, endpoint: string, cause: unknown):
   if (reason.includes(LEASE_EXISTS)) return new StoreRefused(operation, endpoint, reason, false, options);
   if (REFUSALS.some((kind) => cause instanceof kind)) return new StoreRefused(operation, endpoint, reason, false, options);
   return new StoreUnavailable(operation, endpoint, reason, !(cause instanceof Unseen) && !NOT_SENT.test(reason), options);
+}
+
+/** etcd's access control has refused the call. Before 3.6, administrative calls have no status code for that. */
+export function isDenied(cause: unknown): boolean {
+  return cause instanceof Error && /(etcdserver|auth): (permission denied|user (name )?not found|user name is empty)/.test(cause.message);
+}
+
+export function keysDenied(prefix: string): MesarchError {
+  return new MesarchError("refused", `etcd gives this user no permission for the keys below ${prefix}`, {
+    remedy: `Check --etcd-prefix and --etcd-cert, or have etcd's operator run etcdctl role grant-permission ROLE readwrite --prefix ${prefix}`,
+  });
 }
 
 /** etcd says that its quota is reached. Of a transaction that says nothing yet: see `putting`. */

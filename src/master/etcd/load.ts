@@ -1,6 +1,6 @@
 import type { IRangeRequest } from "etcd3";
 import type { Row } from "../../core/interfaces/registry.ts";
-import type { EtcdClient } from "./client.ts";
+import type { Call } from "./client.ts";
 import { HEAD, META, STORE_ENTRIES, type KeySpace } from "./keys.ts";
 import { LoadPlan } from "./load-plan.ts";
 import { type Page, readPage } from "./read-page.ts";
@@ -26,15 +26,20 @@ export interface Loaded {
   readonly clusterId: string;
 }
 
-/** Reads all rows as of one revision. Throws StoreUnavailable or StoreCompacted. */
+export interface RowSource {
+  /** It may repeat the call. */
+  readonly send: <T>(call: Call<T>) => Promise<T>;
+  /** Reads the member's own data, which needs no quorum. */
+  readonly isStale?: boolean;
+}
+
+/** Reads all rows as of one revision. Rejects as `send` does. */
 export async function loadRows(
-  client: EtcdClient,
+  { send, isStale: serializable = false }: RowSource,
   keys: KeySpace,
   onChunk: (rows: readonly Row[]) => void | Promise<void>,
-  signal: AbortSignal,
 ): Promise<Loaded> {
-  const repeat = { signal, patienceMs: client.config.readPatienceMs };
-  const first = await client.repeat("load", (etcd, options) => etcd.kv.range({ key: keys.key(HEAD) }, options), repeat);
+  const first = await send((etcd, options) => etcd.kv.range({ key: keys.key(HEAD), serializable }, options));
   const at = revision(first.header.revision);
   const entries = keys.below(STORE_ENTRIES);
   const plan = new LoadPlan(keys);
@@ -49,9 +54,9 @@ export async function loadRows(
     let attempts = 0;
     const nextRequest = (): IRangeRequest => {
       if (attempts++ > 0) window = RETRY_PAGE_ROWS;
-      return { key: start, range_end: end, limit: Math.min(limit, maxRows, window), revision: at };
+      return { key: start, range_end: end, limit: Math.min(limit, maxRows, window), revision: at, serializable };
     };
-    const page = await client.repeat("load", (etcd, options) => readPage(etcd, nextRequest(), options), repeat);
+    const page = await send((etcd, options) => readPage(etcd, nextRequest(), options));
     if (page.rows.length >= window) window *= 2;
     if (page.rows.length > 0) limit = nextLimit(page.rows);
     plan.advance({ keys: page.rows.map(({ key }) => key), count: page.count }, Math.min(limit, maxRows));

@@ -1,9 +1,10 @@
+import type { IRangeResponse } from "etcd3";
 import { fateOf } from "./batch-fate.ts";
 import type { BatchResult, Fence, RegistryPort } from "../../core/interfaces/registry.ts";
 import { StoreCompacted, StoreFull, StoreRefused, StoreUnavailable } from "../../core/interfaces/store-errors.ts";
 import type { EtcdClient } from "./client.ts";
 import { Unseen } from "./faults.ts";
-import { META, type KeySpace } from "./keys.ts";
+import { META, NEVER, type KeySpace } from "./keys.ts";
 import { loadRows } from "./load.ts";
 import { putting } from "./putting.ts";
 import { countedBytes, QuotaReader } from "./size.ts";
@@ -40,7 +41,7 @@ export function etcdRegistry(client: EtcdClient, keys: KeySpace): RegistryPort {
     },
 
     async load(onChunk, signal) {
-      const loaded = await loadRows(client, keys, onChunk, signal);
+      const loaded = await loadRows({ send: (call) => client.repeat("load", call, reading(signal)) }, keys, onChunk);
       history.clusterId = loaded.clusterId;
       Object.assign(history.writtenAt, { meta: loaded.metaModRevision, head: loaded.headModRevision });
       return { revision: loaded.revision, headModRevision: loaded.headModRevision };
@@ -99,6 +100,22 @@ export function etcdRegistry(client: EtcdClient, keys: KeySpace): RegistryPort {
       } catch (error) {
         if (!(error instanceof StoreCompacted)) throw error; // compacted further already
       }
+    },
+
+    // A binary search with reads of an absent key. A watch would report the revision, but might first read all history.
+    async oldestRevision(from, signal) {
+      const readAt = (at: number): Promise<IRangeResponse> =>
+        client.repeat("history", (etcd, options) => etcd.kv.range({ key: keys.key(NEVER), revision: at }, options), reading(signal));
+      const exists = (at: number): Promise<boolean> =>
+        readAt(at).then(() => true, (error: unknown) => (error instanceof StoreCompacted ? false : Promise.reject(error)));
+      if (await exists(from)) return from;
+      let [compacted, oldest] = [from, revision((await readAt(0)).header.revision)];
+      while (oldest - compacted > 1) {
+        const middle = Math.floor((compacted + oldest) / 2);
+        if (await exists(middle)) oldest = middle;
+        else compacted = middle;
+      }
+      return oldest;
     },
 
     async size(signal) {

@@ -1,6 +1,7 @@
 import type { ICompare } from "etcd3";
 import type { SnapshotRestorePort } from "../../core/interfaces/registry.ts";
-import { EtcdClient } from "./client.ts";
+import { type Call, EtcdClient } from "./client.ts";
+import { isDenied, keysDenied } from "./faults.ts";
 import { HEAD, KeySpace, META } from "./keys.ts";
 import { compileEtcdOptions, type EtcdOptions } from "./options.ts";
 import { putting } from "./putting.ts";
@@ -17,12 +18,14 @@ export function connectForRestore(options: EtcdOptions): SnapshotRestorePort {
   const { start, end } = keys.candidates;
   // True for an empty range: nobody queues.
   const nobodyQueues = { key: start, range_end: end, target: "Create", result: "Equal", create_revision: 0 } as ICompare;
+  const send = <T>(call: Call<T>, signal: AbortSignal): Promise<T> =>
+    client.repeat("restore", call, { signal }).catch((error: unknown) => Promise.reject(isDenied(error) ? keysDenied(config.prefix) : error));
 
   return {
     async read(signal) {
       const counted = { request_range: { key: agents.start, range_end: agents.end, count_only: true } };
       const request = { compare: [], success: [{ request_range: { key: meta } }, { request_range: { key: head } }, counted], failure: [] };
-      const response = await client.repeat("restore", (etcd, call) => etcd.kv.txn(request, call), { signal });
+      const response = await send((etcd, call) => etcd.kv.txn(request, call), signal);
       const rows = [0, 1].map((index) => rangeOf(response, index).kvs[0]?.value);
       return rows[0] === undefined ? undefined : { meta: rows[0], head: rows[1] ?? new Uint8Array(), agents: Number(rangeOf(response, 2).count) };
     },
@@ -51,12 +54,12 @@ export function connectForRestore(options: EtcdOptions): SnapshotRestorePort {
         const asBefore = before === undefined ? present === undefined : present?.equals(Buffer.from(before)) === true;
         return asBefore ? undefined : "changed";
       });
-      return client.repeat("restore", call, { signal });
+      return send(call, signal);
     },
 
     async countMasters(signal) {
       const request = { key: start, range_end: end, count_only: true };
-      return Number((await client.repeat("restore", (etcd, call) => etcd.kv.range(request, call), { signal })).count);
+      return Number((await send((etcd, call) => etcd.kv.range(request, call), signal)).count);
     },
 
     async putRows(guard, rows, signal) {
@@ -65,7 +68,7 @@ export function connectForRestore(options: EtcdOptions): SnapshotRestorePort {
         success: rows.map(([key, value]) => ({ request_put: { key: keys.key(key), value: Buffer.from(value) } })),
         failure: [],
       };
-      return (await client.repeat("restore", (etcd, call) => etcd.kv.txn(request, call), { signal })).succeeded;
+      return (await send((etcd, call) => etcd.kv.txn(request, call), signal)).succeeded;
     },
 
     async [Symbol.asyncDispose]() {

@@ -4,7 +4,8 @@ import { withDeadline } from "../../util/async/abort.ts";
 import type { Tables } from "../../core/registry/tables.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { Store } from "../../core/interfaces/registry.ts";
-import { MAKE_ROOM } from "../../core/interfaces/store-errors.ts";
+import { MAKE_ROOM, StoreRefused } from "../../core/interfaces/store-errors.ts";
+import type { Chore } from "../../core/model/problems/chores.ts";
 import type { LeaderLoop } from "./leader-loop.ts";
 import type { MasterReport } from "../reporting/master-report.ts";
 import type { MasterOptions } from "../options.ts";
@@ -19,6 +20,8 @@ const ROOM_SHARE = 0.75;
 /** Bytes of batches behind the head after which history is compacted sooner, and from which nobody is waited for. */
 const HISTORY_BYTES = 256 * 2 ** 20;
 const HISTORY_BYTES_MAX = 512 * 2 ** 20;
+/** etcd counts as compacting by itself for this long after it has done so. That covers a daily job of its operator. */
+const OTHERS_COMPACTION_MS = 25 * 3_600_000;
 
 interface Sample {
   readonly at: number;
@@ -43,6 +46,8 @@ export class Housekeeping {
   /** Oldest first. */
   #samples: Sample[];
   #compacted = 0;
+  /** The store's oldest revision at the last refusal of a compaction. */
+  #oldest: number | undefined;
   #nearlyFull = false;
   #stopped = false;
   #cancel: () => void = () => {};
@@ -57,6 +62,8 @@ export class Housekeeping {
   stop(): void {
     this.#stopped = true;
     this.#cancel();
+    this.#options.report.chores.clear("compaction");
+    this.#options.report.chores.clear("size");
   }
 
   #next(afterMs = INTERVAL_MS): void {
@@ -88,29 +95,60 @@ export class Housekeeping {
   }
 
   async #round(): Promise<void> {
-    const { clock, store, log, loop, report, options } = this.#options;
+    if (this.#options.options.compactsStore) await this.#run("compaction", (signal) => this.#compact(signal));
+    await this.#run("size", (signal) => this.#readSize(signal));
+  }
+
+  /** Each chore has its own deadline and its own failures, so that none keeps another from running. */
+  async #run(chore: Chore, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    const { clock, log, report } = this.#options;
+    using bounded = withDeadline(undefined, INTERVAL_MS, clock);
+    try {
+      await work(bounded.signal);
+      report.chores.clear(chore);
+    } catch (error) {
+      if (this.#stopped || !report.chores.add(chore, (error as Error).message, error instanceof StoreRefused)) return;
+      if (chore === "compaction") log.warn("etcd could not be compacted; trying again", { error });
+      else log.warn("etcd could not be asked for its size; trying again", { error });
+    }
+  }
+
+  async #compact(signal: AbortSignal): Promise<void> {
+    const { clock, store, loop, report, options } = this.#options;
     const now = clock.now();
     if (this.#samples.at(-1)?.revision !== loop.committer.revision)
       this.#samples.push({ at: now, revision: loop.committer.revision, bytes: loop.committer.bytesCommitted });
-    using bounded = withDeadline(undefined, INTERVAL_MS, clock);
+    // The older of "five minutes ago" and the slowest standby's fold: nobody who is alive must load again, unless
+    // history grows faster than that (13.3).
+    const behind = (sample: Sample): number => loop.committer.bytesCommitted - sample.bytes;
+    const old = this.#samples.findLast((sample) => now - sample.at >= options.compactAfterMs || behind(sample) >= HISTORY_BYTES);
+    const waited = behind(this.#samples[0]!) >= HISTORY_BYTES_MAX ? Infinity : report.slowestFold();
+    const target = Math.min(old?.revision ?? 0, waited);
+    if (target <= this.#compacted) return;
+    // Also if the compaction fails, which may go on for months.
+    this.#samples = this.#samples.filter((sample) => sample.revision >= target);
     try {
-      // The older of "five minutes ago" and the slowest standby's fold: nobody who is alive must load again, unless
-      // history grows faster than that (13.3).
-      const behind = (sample: Sample): number => loop.committer.bytesCommitted - sample.bytes;
-      const old = this.#samples.findLast((sample) => now - sample.at >= options.compactAfterMs || behind(sample) >= HISTORY_BYTES);
-      const waited = behind(this.#samples[0]!) >= HISTORY_BYTES_MAX ? Infinity : report.slowestFold();
-      const target = Math.min(old?.revision ?? 0, waited);
-      if (target > this.#compacted) {
-        await store.compact(target, bounded.signal);
-        this.#compacted = target;
-        this.#samples = this.#samples.filter((sample) => sample.revision >= target);
-      }
-      const size = await store.size(bounded.signal);
-      report.storeSize(size);
-      this.#watchRoom(size);
+      await store.compact(target, signal);
+      this.#compacted = target;
+      this.#oldest = undefined;
     } catch (error) {
-      if (!this.#stopped) log.warn("etcd could not be compacted or asked for its size; trying again", { error });
+      if (!(error instanceof StoreRefused && (await this.#isCompactedByOthers(target, signal)))) throw error;
     }
+  }
+
+  /** Only a change between two refusals shows that etcd compacts by itself, because an earlier compaction may have been a master's. */
+  async #isCompactedByOthers(target: number, signal: AbortSignal): Promise<boolean> {
+    const { clock, store, report } = this.#options;
+    const before = this.#oldest;
+    this.#oldest = await store.oldestRevision(before ?? 1, signal);
+    if (before !== undefined && this.#oldest > before) report.etcdCompactedAt = clock.now();
+    return this.#oldest >= target || clock.now() - (report.etcdCompactedAt ?? -Infinity) < OTHERS_COMPACTION_MS;
+  }
+
+  async #readSize(signal: AbortSignal): Promise<void> {
+    const size = await this.#options.store.size(signal);
+    this.#options.report.storeSize(size);
+    this.#watchRoom(size);
   }
 }
 

@@ -29,7 +29,7 @@ import { MAKE_ROOM } from "../../core/interfaces/store-errors.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { BackupStatus } from "../../wire/gen/mesarch/v1/backup.ts";
 import type { MasterView, MissingMasters, OperatorRequest, OperatorResponse, Status } from "../../wire/gen/mesarch/v1/operator.ts";
-import type { EtcdMember, FailedDisk, FailedDisks, Faults, FillingDisks, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
+import type { EtcdMember, FailedDisk, FailedDisks, FailingChores, Faults, FillingDisks, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
 import type { ClientWarnings, PeerHeartbeat } from "../../wire/gen/mesarch/v1/peers.ts";
 import type { Reach } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Address } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -38,6 +38,7 @@ import type { LeaderLoop } from "../leading/leader-loop.ts";
 import type { MasterOptions } from "../options.ts";
 import type { Others } from "../election/reach.ts";
 import type { KnownCandidate, Watchtower } from "../election/watchtower.ts";
+import { ChoreFailures } from "./chore-failures.ts";
 import { describeMissing, MasterRoll } from "./master-roll.ts";
 import { StandbyLag } from "./standby-lag.ts";
 
@@ -79,6 +80,9 @@ export class MasterReport {
   readonly revisionTimes = new RevisionTimes();
   /** Set if this process ended its last leadership by a handover: the revision of that epoch. */
   handedOverRevision: number | undefined;
+  /** When this master or an earlier leader last saw etcd compact by itself (13.3). */
+  etcdCompactedAt: number | undefined;
+  readonly chores: ChoreFailures;
   readonly #options: MasterReportOptions;
   readonly #peers = new Map<string, PeerHeartbeat>();
   readonly #alarms = new Map<string, { message: string; at: number }>();
@@ -95,6 +99,7 @@ export class MasterReport {
 
   constructor(options: MasterReportOptions) {
     this.#options = options;
+    this.chores = options.options.chores ?? new ChoreFailures(options.options.name);
   }
 
   /** Of a queued master. */
@@ -111,6 +116,7 @@ export class MasterReport {
         beat.serving === undefined
           ? olderLeader(beat.leading, beat.stuckMs, now)
           : updateKnownLeader(this.lastLeader, beat.leading, beat.serving, now);
+      if (beat.etcdCompactedMsAgo !== undefined) this.etcdCompactedAt = now - beat.etcdCompactedMsAgo;
       const epoch = epochText(beat.leading);
       const first = epoch === this.#leader.epoch ? this.#leader.first : beat.foldedRevision;
       this.#leader = { epoch, key: beat.candidateKey, first, last: beat.foldedRevision };
@@ -298,6 +304,12 @@ export class MasterReport {
     return warnings.length === 0 ? undefined : { warnings };
   }
 
+  /** Undefined while there are none. */
+  ownFailingChores(): FailingChores | undefined {
+    const chores = this.chores.list();
+    return chores.length === 0 ? undefined : { chores };
+  }
+
   #completeStatus(given: Status): Status {
     const status = { ...given };
     const masters = this.#masters();
@@ -337,6 +349,7 @@ export class MasterReport {
     const reports = [{ master: options.name, fillingDisks: this.ownDisks() }, ...this.#livePeers()];
     const disks = reports.flatMap(({ master, fillingDisks: own }) => fillingDisks(own?.disks ?? []).map((disk) => ({ ...disk, host: master })));
     const failed = this.#failedDisks();
+    const chores = [...this.chores.list(), ...this.#livePeers().flatMap((beat) => beat.failingChores?.chores ?? [])];
     const shrinkage =
       options.expectsSpareMaster === true ? this.#roll.shrinkage(options.memberCounts?.(), missing, this.#options.clock.now()) : undefined;
     const lostHosts = withExpiredCertificates(this.#options.follower.tables, faults.lostHosts, this.#options.expiredAgents?.() ?? []);
@@ -347,6 +360,7 @@ export class MasterReport {
         warnings,
         stoppedMembers,
         ...(shrinkage && { shrinkage }),
+        ...(chores.length > 0 && { chores: { chores } }),
         ...(failed.length > 0 && { masterDisks: { disks: failed } }),
       },
       disks,

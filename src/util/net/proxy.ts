@@ -5,6 +5,9 @@ import { hostOf, isLoopback, parseHostPort } from "../../core/model/network/host
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
+/** With these variables, a program connects directly, whichever proxy its environment names. */
+export const WITHOUT_PROXY: Readonly<Record<string, string>> = { NO_PROXY: "*", no_proxy: "*" };
+
 /** Returns undefined for a direct connection. Loopback hosts are never proxied, and SOCKS proxies are not used. Throws `invalid`. */
 export function proxyFor(url: URL, environment: Environment): URL | undefined {
   const variable = (name: string): string => (environment[name] || environment[name.toUpperCase()] || "").trim();

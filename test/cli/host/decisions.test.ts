@@ -120,6 +120,10 @@ test("names that YAML 1.1 reads as other types are quoted for etcd, and IPv6 add
   }
 });
 
+test("etcd's unit exempts all addresses from a proxy that systemd gives to every unit", (t) => {
+  t.regex(etcdUnit("/usr/bin/etcd"), /^Environment=NO_PROXY=\* no_proxy=\*$/m);
+});
+
 test("the path of etcd is quoted for systemd", (t) => {
   t.regex(etcdUnit("/opt/100% etcd/etcd"), /^ExecStart="\/opt\/100%% etcd\/etcd" --config-file/m);
 });

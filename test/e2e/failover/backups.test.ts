@@ -38,6 +38,9 @@ test.before(async () => {
   for (const host of site.hosts) {
     host.write("/etc/mesarch/master.yaml", "warm-up: false\npeer-heartbeat: 200ms\npeer-silence: 3s\nlease-ttl: 15s\n");
     host.write("/etc/mesarch/etcd.yaml", "heartbeat-interval: 200\nelection-timeout: 2000\n");
+    // Nothing listens at this proxy, so the second master joins only if etcd and the daemons connect directly.
+    const proxy = "http://127.0.0.1:1";
+    await host.sh(`printf '%s\\n' https_proxy=${proxy} http_proxy=${proxy} NO_PROXY=localhost NODE_USE_ENV_PROXY=1 >> /etc/mesarch/environment`);
     host.write("/etc/mesarch/agent.yaml", "cgroups: off\nresources: cpus:4;mem:1024\n");
   }
   await h1.sh("mesarch setup --without cron,ingress");

@@ -2,6 +2,7 @@
 import { mkdirSync } from "node:fs";
 import test from "ava";
 import { keepEtcdDefragmented } from "../../../src/cli/daemons/etcd-defragmentation.ts";
+import { ChoreFailures } from "../../../src/master/reporting/chore-failures.ts";
 import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
 import { hostPaths } from "../../../src/cli/host/layout.ts";
 import { compactEtcd } from "../../../src/cli/host/compact-etcd.ts";
@@ -139,10 +140,34 @@ test.serial("a master defragments the only member by itself, but only if setup c
   const config = { name: single.members[0].name, etcdEndpoints: single.endpoints, etcdMembersFile: paths.etcdMembers };
   const [clock, stop] = [new ManualClock(), new AbortController()];
   const log = { info: () => stop.abort(), warn: (message) => t.log(message) };
-  const context = { backups: { isSaving: false }, log, signal: stop.signal, clock };
+  const context = { backups: { isSaving: false }, chores: new ChoreFailures("m1"), log, signal: stop.signal, clock };
   await keepEtcdDefragmented(config, context);
   t.is(clock.nextDue(), undefined);
   void keepEtcdDefragmented({ ...config, etcdCaKey: paths.etcdCaKey }, context);
   await eventually("a defragmentation", () => (clock.advance(600_000), stop.signal.aborted));
   t.true((await admin.status()).fileBytes < 4 * MIB);
+});
+
+test.serial("13.3 a defragmentation that keeps failing is listed, until two checks in a row find nothing wrong", async (t) => {
+  const paths = hostPaths(cluster.etcd.directory);
+  mkdirSync(paths.state("etcd"), { recursive: true });
+  const config = {
+    name: "h1",
+    etcdEndpoints: cluster.etcd.endpoints,
+    etcdMembersFile: paths.etcdMembers,
+    etcdCaKey: paths.etcdCaKey,
+    etcdCa: paths.etcdCa,
+  };
+  const [clock, stop, chores] = [new ManualClock(), new AbortController(), new ChoreFailures("h1")];
+  t.teardown(() => stop.abort());
+  void keepEtcdDefragmented(config, { backups: { isSaving: false }, chores, log: { warn: () => {} }, signal: stop.signal, clock });
+  const listedAfterCheck = async (): Promise<number> => {
+    clock.advance(600_000);
+    await eventually("the next check to be scheduled", () => clock.nextDue());
+    return chores.list().length;
+  };
+  // The CA's file does not exist.
+  t.deepEqual([await listedAfterCheck(), await listedAfterCheck()], [0, 1]);
+  delete config.etcdCa;
+  t.deepEqual([await listedAfterCheck(), await listedAfterCheck()], [1, 0]);
 });

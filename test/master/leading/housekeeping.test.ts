@@ -6,6 +6,11 @@ import { MemoryStoreServer } from "../../../chaos/twins/memory-store-server.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 import { Tables } from "../../../src/core/registry/tables.ts";
 import { Housekeeping } from "../../../src/master/leading/housekeeping.ts";
+import { StoreRefused, StoreUnavailable } from "../../../src/core/interfaces/store-errors.ts";
+import { clusterProblems } from "../../../src/core/model/problems/cluster.ts";
+import { clusterFinding } from "../../../src/cli/diagnostics/problem-findings.ts";
+import { affectsExitCode } from "../../../src/cli/diagnostics/finding.ts";
+import { ChoreFailures } from "../../../src/master/reporting/chore-failures.ts";
 import { defaultMasterOptions } from "../../../src/master/options.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { HeadRecord, LeaderRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
@@ -21,17 +26,18 @@ class House implements AsyncDisposable {
   readonly clock = new ManualClock(1_000);
   readonly loop = { committer: { revision: 1, bytesCommitted: 0 }, deliver: () => {} };
   readonly standby = { foldedRevision: Number.MAX_SAFE_INTEGER };
-  readonly #store = new MemoryStore(this.server);
+  readonly store = new MemoryStore(this.server);
+  readonly chores = new ChoreFailures("m1");
   readonly #keeping: Housekeeping;
 
   /** How often it heard the store's size. */
   sizes = 0;
 
   constructor(tables = new Tables()) {
-    const report = { slowestFold: () => this.standby.foldedRevision, storeSize: () => (this.sizes += 1) };
+    const report = { slowestFold: () => this.standby.foldedRevision, storeSize: () => (this.sizes += 1), chores: this.chores };
     this.#keeping = new Housekeeping({
       options: { ...defaultMasterOptions, name: "m1", address: "m1:6050" },
-      store: this.#store,
+      store: this.store,
       clock: this.clock,
       log: new TelemetryRecorder().log,
       loop: this.loop as never,
@@ -54,7 +60,7 @@ class House implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#keeping.stop();
-    await this.#store[Symbol.asyncDispose]();
+    await this.store[Symbol.asyncDispose]();
   }
 }
 
@@ -187,4 +193,98 @@ test("13.3 above 80 % of the store's quota nothing is launched, until 75 % are r
   t.deepEqual(await answers(0.78), [503, 202], "not before 75 %");
   t.deepEqual(await answers(0.72), [202, 202]);
   t.deepEqual(await answers(0.78), [202, 202]);
+});
+
+const HOUR_MS = 60 * MINUTE_MS;
+const refuse = () => Promise.reject(new StoreRefused("compact", "memory", "etcdserver: permission denied", false));
+const fail = () => Promise.reject(new StoreUnavailable("call", "memory", "no answer within 1000 ms", false));
+
+/** Two masters whose first compaction is due after 15 s, with other methods in their stores. */
+async function mastersWith(methods: object, options = {}): Promise<Masters> {
+  const masters = new Masters();
+  await masters.start(["m1", "m2"], { compactAfterMs: 15_000, ...options });
+  for (const name of ["m1", "m2"]) Object.assign(masters.node(name).store, methods);
+  return masters;
+}
+
+async function call(masters: Masters, $case: string) {
+  const answered = masters.leader().master.operators.call({ allowStale: false, call: { $case, value: {} } }, { principal: "" });
+  await masters.run(2_000);
+  return (await answered).answer?.value;
+}
+
+async function etcdProblems(masters: Masters) {
+  const status = await call(masters, "getStatus");
+  const problems = clusterProblems(status).filter(({ kind }) => kind === "etcd");
+  return { problems, subjects: problems.map(({ subject }) => subject), warnings: status.warnings.filter((each) => each.includes("etcd")), status };
+}
+
+test("13.3 a refused compaction is listed without an exit code until etcd compacts by itself, which the next leader knows too", async (t) => {
+  await using masters = await mastersWith({ compact: refuse });
+  // A master's own compaction, from before etcd was upgraded.
+  masters.server.compact(2);
+  await masters.run(50_000);
+  const { problems, subjects, warnings } = await etcdProblems(masters);
+  t.deepEqual([subjects, warnings], [["history"], []]);
+  t.regex(problems[0].remedy, /--auto-compaction-retention/);
+  t.false(affectsExitCode(clusterFinding(problems[0])));
+  masters.server.compact(3);
+  await masters.run(10_000);
+  t.deepEqual((await etcdProblems(masters)).subjects, []);
+  const first = masters.leader();
+  await call(masters, "stepDown");
+  await masters.run(50_000);
+  t.not(masters.leader(), first);
+  t.deepEqual((await etcdProblems(masters)).subjects, []);
+});
+
+test("13.3 the guard against a full store works while every compaction fails, and that failure is a warning until it ends", async (t) => {
+  await using masters = await mastersWith({ compact: fail });
+  await masters.run(40_000);
+  Object.defineProperty(masters.server, "quotaBytes", { get: () => Math.round(masters.server.usedBytes / 0.9) });
+  await masters.run(10_000);
+  const { warnings, status } = await etcdProblems(masters);
+  t.true(warnings.includes("master m1 cannot compact etcd's history: call at memory: no answer within 1000 ms"), warnings.join());
+  t.regex(status.warnings.join(), /no launches/);
+  delete masters.node("m1").store.compact;
+  await masters.run(10_000);
+  t.false((await etcdProblems(masters)).subjects.includes("compaction on m1"));
+});
+
+test("13.3 history is compacted while the size cannot be read, and the leader lists that and a standby's failing chore", async (t) => {
+  const chores = new ChoreFailures("m3");
+  await using masters = await mastersWith({ size: fail });
+  await masters.start(["m3"], { chores });
+  chores.add("defragmentation", "it fails (no space left on device)");
+  await masters.run(40_000);
+  t.true(masters.server.compactRevision > 0);
+  t.deepEqual((await etcdProblems(masters)).subjects, ["size on m1"], "a single failure is not listed");
+  chores.add("defragmentation", "it fails (no space left on device)");
+  await masters.run(1_000);
+  t.like((await etcdProblems(masters)).problems[1], { subject: "defragmentation on m3", commands: ["mesarch host compact-etcd"], runOn: "m3" });
+});
+
+test("13.3 a master that leaves compaction to the store's operator discards no history, and still reads the size", async (t) => {
+  await using masters = await mastersWith({}, { compactsStore: false });
+  await masters.run(50_000);
+  const { subjects, status } = await etcdProblems(masters);
+  t.deepEqual([masters.server.compactRevision, subjects], [0, []]);
+  t.true(status.storeUsedBytes > 0);
+});
+
+test("13.3 a refused compaction is listed again if etcd has not compacted for more than a day", async (t) => {
+  await using house = new House();
+  house.store.compact = refuse;
+  const listedAfter = async (ms: number): Promise<string[]> => {
+    house.commit();
+    await house.pass(10_000);
+    house.clock.advance(ms);
+    await house.pass(30_000);
+    return house.chores.list().map(({ chore }) => chore);
+  };
+  house.commit();
+  t.deepEqual(await listedAfter(HOUR_MS), ["compaction"]);
+  house.server.compact(house.server.revision);
+  t.deepEqual(await listedAfter(24 * HOUR_MS), []);
+  t.deepEqual(await listedAfter(HOUR_MS), ["compaction"]);
 });

@@ -4,6 +4,7 @@ import type { MissingMaster, Status } from "../../../wire/gen/mesarch/v1/operato
 import type { DiskUse, EtcdMember, FailedDisk, Shrinkage, Warning } from "../../../wire/gen/mesarch/v1/overview.ts";
 import { describeDisk, isFull } from "../volumes/disk-space.ts";
 import { hostOf } from "../network/host-port.ts";
+import { choreProblem, isRefusedCompaction } from "./chores.ts";
 import { duplicateProblem } from "./duplicates.ts";
 import {
   failedDiskProblem,
@@ -64,6 +65,7 @@ export function clusterProblems(status: StatusFacts): Problem[] {
   if (status.faults?.shrinkage !== undefined) all.push(spareProblem(status.faults.shrinkage));
   // Nor are these, so that an upgrade does not change that code.
   all.push(...(status.faults?.nameClashes?.clashes ?? []).map(nameClashProblem));
+  all.push(...(status.faults?.chores?.chores ?? []).filter(isRefusedCompaction).map(choreProblem));
   return all.sort(byImportance);
 }
 
@@ -85,6 +87,7 @@ export function measuredProblems(status: StatusFacts): Problem[] {
   return [
     ...members.map((member) => memberProblem(member, missing?.isComplete === true)),
     ...(faults.warnings.some(({ kind }) => kind === "storeFull") ? [] : quotaProblem(status)),
+    ...(faults.chores?.chores ?? []).filter((chore) => !isRefusedCompaction(chore)).map(choreProblem),
     ...(faults.masterDisks?.disks ?? []).map(masterDiskProblem),
     ...(faults.duplicates?.hosts ?? []).map(duplicateProblem),
     ...(faults.volumeDisks?.disks ?? []).map(volumeDiskProblem),

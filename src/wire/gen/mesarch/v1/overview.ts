@@ -113,7 +113,27 @@ export interface Faults {
     | NameClashes
     | undefined;
   /** Absent while there are none. */
-  links?: FailedLinks | undefined;
+  links?:
+    | FailedLinks
+    | undefined;
+  /** Absent while there are none. */
+  chores?: FailingChores | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface FailingChores {
+  chores: FailingChore[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Routine work of a master on etcd that has failed repeatedly (13.3). */
+export interface FailingChore {
+  /** compaction, size, defragmentation or certificate. */
+  chore: string;
+  master: string;
+  cause: string;
+  /** etcd works, but does not allow it. */
+  isRefused: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -670,6 +690,7 @@ function createBaseFaults(): Faults {
     shrinkage: undefined,
     nameClashes: undefined,
     links: undefined,
+    chores: undefined,
   };
 }
 
@@ -716,6 +737,9 @@ export const Faults: MessageFns<Faults> = {
     }
     if (message.links !== undefined) {
       FailedLinks.encode(message.links, writer.uint32(562).fork()).join();
+    }
+    if (message.chores !== undefined) {
+      FailingChores.encode(message.chores, writer.uint32(642).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -799,6 +823,11 @@ export const Faults: MessageFns<Faults> = {
             message.links = FailedLinks.decode(reader, reader.uint32());
             continue;
           }
+          case 80: {
+            if (tag !== 642) break;
+            message.chores = FailingChores.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -840,6 +869,128 @@ export const Faults: MessageFns<Faults> = {
     message.links = (object.links !== undefined && object.links !== null)
       ? FailedLinks.fromPartial(object.links)
       : undefined;
+    message.chores = (object.chores !== undefined && object.chores !== null)
+      ? FailingChores.fromPartial(object.chores)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseFailingChores(): FailingChores {
+  return { chores: [] };
+}
+
+export const FailingChores: MessageFns<FailingChores> = {
+  encode(message: FailingChores, writer: Writer = new Writer()): Writer {
+    for (const v of message.chores) {
+      FailingChore.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): FailingChores {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseFailingChores();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.chores = appended(message.chores, FailingChore.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<FailingChores>): FailingChores {
+    return FailingChores.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FailingChores>): FailingChores {
+    const message = createBaseFailingChores();
+    message.chores = object.chores?.map((e) => FailingChore.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseFailingChore(): FailingChore {
+  return { chore: "", master: "", cause: "", isRefused: false };
+}
+
+export const FailingChore: MessageFns<FailingChore> = {
+  encode(message: FailingChore, writer: Writer = new Writer()): Writer {
+    if (message.chore !== "") {
+      writer.uint32(10).string(message.chore);
+    }
+    if (message.master !== "") {
+      writer.uint32(18).string(message.master);
+    }
+    if (message.cause !== "") {
+      writer.uint32(26).string(message.cause);
+    }
+    if (message.isRefused !== false) {
+      writer.uint32(32).bool(message.isRefused);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): FailingChore {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseFailingChore();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.chore = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.master = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.cause = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) break;
+            message.isRefused = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<FailingChore>): FailingChore {
+    return FailingChore.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FailingChore>): FailingChore {
+    const message = createBaseFailingChore();
+    message.chore = object.chore ?? "";
+    message.master = object.master ?? "";
+    message.cause = object.cause ?? "";
+    message.isRefused = object.isRefused ?? false;
     return message;
   },
 };

@@ -21,7 +21,7 @@ import {
 } from "@grpc/grpc-js";
 import { BackupStatus } from "./backup.ts";
 import { LinkObservations } from "./links.ts";
-import { FailedDisks, FillingDisks, Warning } from "./overview.ts";
+import { FailedDisks, FailingChores, FillingDisks, Warning } from "./overview.ts";
 import { EpochId, UnstoredGap } from "./registry.ts";
 
 export const protobufPackage = "mesarch.v1";
@@ -76,6 +76,14 @@ export interface PeerHeartbeat {
   /** Set while leading. Absent from 0.6.0 and earlier. */
   serving?:
     | ServingState
+    | undefined;
+  /** Absent while there are none. */
+  failingChores?:
+    | FailingChores
+    | undefined;
+  /** From the leader: how long ago etcd was last seen to compact without the masters (13.3). Absent if it never was. */
+  etcdCompactedMsAgo?:
+    | number
     | undefined;
   /** Each is sent once. Absent while all tests of links pass. */
   links?: LinkObservations | undefined;
@@ -163,6 +171,8 @@ function createBasePeerHeartbeat(): PeerHeartbeat {
     clientWarnings: undefined,
     failedDisks: undefined,
     serving: undefined,
+    failingChores: undefined,
+    etcdCompactedMsAgo: undefined,
     links: undefined,
   };
 }
@@ -234,6 +244,12 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     }
     if (message.serving !== undefined) {
       ServingState.encode(message.serving, writer.uint32(178).fork()).join();
+    }
+    if (message.failingChores !== undefined) {
+      FailingChores.encode(message.failingChores, writer.uint32(186).fork()).join();
+    }
+    if (message.etcdCompactedMsAgo !== undefined) {
+      writer.uint32(192).uint64(message.etcdCompactedMsAgo);
     }
     if (message.links !== undefined) {
       LinkObservations.encode(message.links, writer.uint32(402).fork()).join();
@@ -360,6 +376,16 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
             message.serving = ServingState.decode(reader, reader.uint32());
             continue;
           }
+          case 23: {
+            if (tag !== 186) break;
+            message.failingChores = FailingChores.decode(reader, reader.uint32());
+            continue;
+          }
+          case 24: {
+            if (tag !== 192) break;
+            message.etcdCompactedMsAgo = reader.uint64Number();
+            continue;
+          }
           case 50: {
             if (tag !== 402) break;
             message.links = LinkObservations.decode(reader, reader.uint32());
@@ -416,6 +442,10 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     message.serving = (object.serving !== undefined && object.serving !== null)
       ? ServingState.fromPartial(object.serving)
       : undefined;
+    message.failingChores = (object.failingChores !== undefined && object.failingChores !== null)
+      ? FailingChores.fromPartial(object.failingChores)
+      : undefined;
+    message.etcdCompactedMsAgo = object.etcdCompactedMsAgo ?? undefined;
     message.links = (object.links !== undefined && object.links !== null)
       ? LinkObservations.fromPartial(object.links)
       : undefined;
