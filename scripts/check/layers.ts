@@ -177,7 +177,19 @@ export const layers: readonly Layer[] = [
   { path: "cli/config", imports: ["util/base", "core/model"], types: ["master/etcd", "master", "agent", "telemetry"] },
   {
     path: "cli/dev",
-    imports: ["util/base", "util/async", "util/programs", "util/files", "core/model", "cli/config", "sdk", "wire", "master/etcd", "ingress"],
+    imports: [
+      "util/base",
+      "util/async",
+      "util/programs",
+      "util/files",
+      "util/net",
+      "core/model",
+      "cli/config",
+      "sdk",
+      "wire",
+      "master/etcd",
+      "ingress",
+    ],
   },
   {
     path: "cli",

@@ -1,9 +1,8 @@
-import { once } from "node:events";
 import { readFile } from "node:fs/promises";
-import { get, type IncomingMessage } from "node:http";
 import { json } from "node:stream/consumers";
 import { LocalProcess } from "./local-process.ts";
 import { timeoutSignal } from "../../util/async/abort.ts";
+import { sendRequest } from "../../util/net/send-request.ts";
 
 export interface MemberOptions {
   readonly binary: string;
@@ -47,9 +46,8 @@ export class EtcdMember extends LocalProcess {
   /** True once this member serves and sees an etcd leader. */
   async healthy(): Promise<boolean> {
     try {
-      // With NODE_USE_ENV_PROXY, `fetch` and the default agent use a proxy even for loopback addresses.
-      const request = get(`${this.endpoint}/health`, { agent: false, signal: timeoutSignal(1_000) }).on("error", () => {});
-      const [response] = (await once(request, "response")) as [IncomingMessage];
+      // With NODE_USE_ENV_PROXY, `fetch` would use a proxy even for this loopback address.
+      const response = await sendRequest({ url: new URL("/health", this.endpoint), headers: {} }, timeoutSignal(1_000));
       return ((await json(response)) as { health?: unknown }).health === "true";
     } catch {
       return false;

@@ -27,7 +27,7 @@ export interface SavedSnapshot {
 }
 
 export interface SnapshotSource {
-  /** Undefined if etcd's size says nothing about it. Rejects with `unavailable` while etcd has no quorum. */
+  /** Returns undefined if the size is not known in advance. Rejects with `unavailable` while etcd has no quorum. */
   expectedBytes(): Promise<number | undefined>;
   /** Writes a verified, durable snapshot that only this user can read. */
   save(path: string): Promise<SavedSnapshot>;

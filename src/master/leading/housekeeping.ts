@@ -118,14 +118,14 @@ export class Housekeeping {
     const now = clock.now();
     if (this.#samples.at(-1)?.revision !== loop.committer.revision)
       this.#samples.push({ at: now, revision: loop.committer.revision, bytes: loop.committer.bytesCommitted });
-    // The older of "five minutes ago" and the slowest standby's fold: nobody who is alive must load again, unless
-    // history grows faster than that (13.3).
+    // The target is the older of "five minutes ago" and the slowest standby's revision. So no live standby must reload, unless
+    // history grows too fast (13.3).
     const behind = (sample: Sample): number => loop.committer.bytesCommitted - sample.bytes;
     const old = this.#samples.findLast((sample) => now - sample.at >= options.compactAfterMs || behind(sample) >= HISTORY_BYTES);
     const waited = behind(this.#samples[0]!) >= HISTORY_BYTES_MAX ? Infinity : report.slowestFold();
     const target = Math.min(old?.revision ?? 0, waited);
     if (target <= this.#compacted) return;
-    // Also if the compaction fails, which may go on for months.
+    // Old samples are dropped first, because the compaction may be refused for months.
     this.#samples = this.#samples.filter((sample) => sample.revision >= target);
     try {
       await store.compact(target, signal);

@@ -1,10 +1,13 @@
 import test from "ava";
+import { execFile } from "node:child_process";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { findEtcd } from "../../../src/cli/dev/etcd-binary.ts";
 import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
 import { connectStore } from "../../../src/master/etcd/store.ts";
+import { HttpProxy } from "../../support/fakes/http-proxy.ts";
 import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 
 const soon = (): AbortSignal => AbortSignal.timeout(WAIT_TIMEOUT_MS);
@@ -45,4 +48,13 @@ test("a kept data directory brings the same cluster back, even if a power loss h
   } finally {
     await rm(dataDir, { recursive: true });
   }
+});
+
+test("a local etcd starts although Node is told to use a proxy", async (t) => {
+  await using proxy = await HttpProxy.start();
+  const module = JSON.stringify(import.meta.resolve("../../../src/cli/dev/etcd-cluster.ts"));
+  const program = `const { EtcdCluster } = await import(${module}); await using _ = await EtcdCluster.start({ members: 1 });`;
+  const env = { ...process.env, NODE_USE_ENV_PROXY: "1", http_proxy: `http://${proxy.address}`, no_proxy: "", NO_PROXY: "" };
+  await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program], { env });
+  t.deepEqual(proxy.requests, []);
 });

@@ -1,5 +1,5 @@
 /**
- * An etcd that somebody else operates, with the certificates, the role and the commands of the guides. Each test continues from the
+ * Runs the guides' certificates, role and commands against a shared etcd with users. Each test continues from the
  * previous one. `scripts/test --etcd VERSION` runs them on other releases of etcd.
  */
 import { execFileSync } from "node:child_process";
@@ -28,8 +28,8 @@ import { eventually } from "../../support/time/eventually.ts";
 import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
 import { services } from "../traffic.ts";
 
-const missing = missingProgram("etcdctl", "openssl");
-const step = (title: string, body: (t) => Promise<void>) => test.serial.skipIf(missing)(`${title} (needs etcdctl and openssl)`, body);
+const Tools = { missing: missingProgram("etcdctl", "openssl") };
+const step = (title: string, body: (t) => Promise<void>) => test.serial.skipIf(Tools.missing)(`${title} (needs etcdctl and openssl)`, body);
 const page = (name: string): string => readFileSync(join(import.meta.dirname, `../../../docs/${name}.md`), "utf8");
 const block = (name: string, words: string): string => [...page(name).matchAll(/^```sh\n(.*?)^```/gms)].find(([text]) => text.includes(words))[1];
 const flagOfGuide = (pattern: RegExp): string => pattern.exec(page("cluster/security"))[0];
@@ -81,7 +81,7 @@ async function startEtcd(): Promise<void> {
 }
 
 test.before(async () => {
-  if (missing) return;
+  if (Tools.missing) return;
   directory = stack.adopt(mkdtempSync(join(tmpdir(), "shared-etcd-")), (path) => rmSync(path, { recursive: true }));
   await startEtcd();
   variables = {
