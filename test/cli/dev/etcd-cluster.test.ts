@@ -50,7 +50,7 @@ test("a kept data directory brings the same cluster back, even if a power loss h
   }
 });
 
-test("a local etcd starts although Node is told to use a proxy", async (t) => {
+test("a local etcd starts although NODE_USE_ENV_PROXY is set", async (t) => {
   await using proxy = await HttpProxy.start();
   const module = JSON.stringify(import.meta.resolve("../../../src/cli/dev/etcd-cluster.ts"));
   const program = `const { EtcdCluster } = await import(${module}); await using _ = await EtcdCluster.start({ members: 1 });`;
