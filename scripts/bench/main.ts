@@ -8,7 +8,7 @@
  * `--quick` shortens `host-loss` to one round, and half a minute with busy cores. It shortens `copies` to one pair of 2 s,
  * and `traffic` to the comparison of proxies. `scale` and `growth` begin with running tasks, and `--against` runs each checkout once.
  * `--parts` selects parts of `host-loss`: new-task, ordinary, leader, framework, both, busy. Those of `scale` are steady, reads, crash,
- * restart, hang and private-ports.
+ * restart, hang and private-ports. Those of `traffic` are power-cuts, paths, proxies and tracing.
  * `--chart` draws the failovers of `scale-secured` or `scale` by cluster size, as an SVG image.
  * `--against` measures the masters and agents of another, built checkout in turn with these, and prints ratios.
  * `--etcd-defaults` starts etcd without `--max-txn-ops`. With `--against`, both sides get the same etcd flags.

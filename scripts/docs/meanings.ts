@@ -28,6 +28,7 @@ export const spanMeanings: Readonly<Record<keyof typeof spanKinds, string>> = {
   "mesarch.handover.successor": "until another master was ready to lead",
   "mesarch.handover.drained": "until all admitted calls were answered",
   "mesarch.handover.key_removed": "until the old leader had left the election",
+  "mesarch.ingress": "a client's request, until the end of its response; the method and the route are appended",
   "mesarch.export.probe": "sent after a failed export, to check whether the collector accepts spans again",
 };
 
@@ -46,7 +47,7 @@ export const attributeMeanings: Readonly<Record<AttributeName, string>> = {
   "mesarch.deployment.id": "deployment, as in the API of the services framework",
   "mesarch.deployment.outcome":
     "`succeeded` or `superseded` for a deployment; `ready`, `finished` or `stopped` for one of its tasks; `promoted` for a canary; `failed` or `unknown` for any",
-  "mesarch.service.id": "service of the instance or release step",
+  "mesarch.service.id": "service of the instance, release step or request",
   "mesarch.canary.requests": "requests that reached the canary",
   "mesarch.canary.errors": "those that failed",
   "mesarch.canary.baseline.requests": "requests that reached the earlier version",
@@ -61,7 +62,16 @@ export const attributeMeanings: Readonly<Record<AttributeName, string>> = {
   "mesarch.tasks.carried": "number of tasks carried over",
   "mesarch.master.previous": "name of the previous leader",
   "mesarch.drill.id": "drill that caused the failover",
-  "http.response.status_code": "status of the response, as in the Mesos HTTP API",
+  "mesarch.ingress.instance": "address and port of the instance that was tried last",
+  "mesarch.ingress.failed_instance":
+    "the same for a failed first attempt; known only for requests that may [reuse a connection](ingress.md#reuse-of-connections)",
+  "mesarch.ingress.retries": "number of attempts after the first",
+  "mesarch.ingress.termination_state": "HAProxy's two characters for how the request ended; `--` is normal",
+  "http.request.method": "method, or `_OTHER` for an unusual one",
+  "http.route": "path of the route",
+  "server.address": "host of the route",
+  "url.scheme": "`http` or `https`",
+  "http.response.status_code": "status of the response",
   "mesarch.call.refusal": "why a call was refused with a status of 4xx, which does not mark its span as failed",
   "url.path": "path of a request to the API of the services or cron framework",
   "rpc.system.name": "`mesos`: the call may have come by gRPC or HTTP",

@@ -88,7 +88,7 @@ export function otherSteps(bugs: string | undefined): Step[] {
     interop("compose", "compose docker-compose podman", "src/cli/compose", "src/agent/containers/oci"),
     interop("disks", "copies disks failed-disks", "src/agent/copies", "src/agent/health", "src/agent/space", "src/agent/volumes"),
     interop("roll", "roll", "proto", "src/api/master", "src/core/agent", "src/core/master/agents"),
-    interop("telemetry", "collector traces", "src/telemetry", "examples/monitoring"),
+    interop("telemetry", "collector requests traces", "src/telemetry", "src/ingress/spans", "examples/monitoring"),
     ...["3.5", "3.6"].map((version): Step => ({ name: `etcd-${version}`, command: ["scripts/test", "--etcd", version], paths: ["src/master/etcd"] })),
     ...HAPROXY_SUITES.map((suite): Step => ({
       name: `haproxy-${suite}`,

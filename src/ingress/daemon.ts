@@ -12,6 +12,7 @@ import { servePasswords } from "./passwords/server.ts";
 import { keepsConnections, probe } from "./probe.ts";
 import { NOT_READY, Readiness } from "./readiness.ts";
 import { ServiceReach } from "./service-reach.ts";
+import { followSpans } from "./spans/follow.ts";
 import { reportTraffic } from "./traffic-reporter.ts";
 import { WriteReuse } from "./write-reuse.ts";
 
@@ -42,6 +43,7 @@ export async function serveIngress(
   const onHostError = throttled((error) => log.warn("the state of this host cannot be saved", { error }));
   const onReportError = (error: unknown): void => log.debug("cannot report the traffic of services", { error });
   const onPasswordError = throttled((error) => log.warn("hashed passwords cannot be checked", { error }));
+  const onDropped = throttled(() => log.warn("too many requests are traced, so some of their spans are dropped; lower trace-requests"));
   const listen = (): Promise<AsyncDisposable | void> => servePasswords(ingress.directory, () => ingress.table).catch(onPasswordError);
   await using servers = new AsyncDisposableStack();
   let passwords = servers.use((await listen()) ?? undefined);
@@ -86,6 +88,7 @@ export async function serveIngress(
     }),
     updateReadiness(ingress, host, signal, onMaintainError),
     reportTraffic({ ingress, client, clock: systemClock, onError: onReportError }, signal),
+    ingress.tracesRequests ? followSpans({ ingress, telemetry, onDropped }, signal) : undefined,
   ]);
   await ingress.save().catch(onSaveError);
 }
@@ -108,7 +111,7 @@ async function updateReadiness(ingress: Ingress, host: HostWatcher, signal: Abor
   });
 }
 
-function throttled(warn: (error: unknown) => void): (error: unknown) => void {
+function throttled(warn: (error: unknown) => void): (error?: unknown) => void {
   let warnedAt = -Infinity;
   return (error) => {
     if (performance.now() - warnedAt < WARN_EVERY_MS) return;

@@ -152,6 +152,15 @@ export class Ingress {
     return this.#options.directory;
   }
 
+  get tracesRequests(): boolean {
+    return this.#options.tracing !== undefined;
+  }
+
+  /** Undefined for an adopted worker, and while the worker's state is unknown. */
+  get workerPid(): number | undefined {
+    return this.#worker?.pid;
+  }
+
   get isReady(): boolean {
     return this.#readiness === READY;
   }
@@ -437,7 +446,7 @@ export class Ingress {
     const { program, maxOldWorkers, log } = this.#options;
     const ports = new Set<number>();
     for (const port of this.#wantedPorts(table.services).keys()) if (await isAvailable(port)) ports.add(port);
-    const plan = planFor(table, newLayout(table, ports, ownPorts(this.#options)));
+    const plan = planFor(table, { ...newLayout(table, ports, ownPorts(this.#options)), hasRouteNames: this.tracesRequests });
     if (this.#worker === undefined) await this.#certificates.checkAll();
     const certificates = this.#certificates.nextList();
     await this.#recordTraffic();

@@ -24,6 +24,7 @@ export const MAPS = [
   "reserved",
   "prefixes",
   "instances",
+  "route-names",
   "routes",
   "passthrough",
   "hosts",
@@ -40,6 +41,8 @@ export interface Layout {
   readonly tcpPorts: ReadonlySet<number>;
   /** The HTTPS port can pass connections through, and a slot can be a TCP backend; see haproxy/passthrough-config.ts. */
   readonly hasPassthrough: boolean;
+  /** The map `route-names` has each route's key as its value, for spans. HAProxy 2.6 cannot return the key that has matched. */
+  readonly hasRouteNames?: boolean | undefined;
   readonly slotCount: number;
   /** By service id and pool name. */
   readonly slots: ReadonlyMap<string, number>;
@@ -98,7 +101,7 @@ export function newLayout(table: RoutingTable, ports: ReadonlySet<number>, ownPo
 /** The table must be a result of `validTable`. `hasSlot` decides by `slotKey` which pools get a slot; see spare-slots.ts. */
 export function planFor(
   table: RoutingTable,
-  { ports, tcpPorts, hasPassthrough, slotCount, slots: taken }: Layout,
+  { ports, tcpPorts, hasPassthrough, hasRouteNames, slotCount, slots: taken }: Layout,
   hasSlot: (key: string) => boolean = () => true,
 ): Plan {
   const slots = new Map(taken);
@@ -150,7 +153,9 @@ export function planFor(
   }
   const challenges = new Map(table.challenges.entries().map(([token, body]) => [`/.well-known/acme-challenge/${token}`, body]));
   const services = new Map(backends.entries().map(([name, { serviceId }]) => [name, serviceId.replaceAll(/[^\w./-]/g, "_")]));
-  const maps = { ...routeMaps(placed), instances, challenges, services, ports: allowed, owners: ownerMap(table, backends) };
+  const ofRoutes = routeMaps(placed);
+  const names = new Map(hasRouteNames === true ? ofRoutes.routes.keys().map((key) => [key, key]) : []);
+  const maps = { ...ofRoutes, "route-names": names, instances, challenges, services, ports: allowed, owners: ownerMap(table, backends) };
   const accessLists = new Map([...lists, ...placed.flatMap(({ route }) => listsOf(route))].map((list) => [list.id, list]));
-  return { ports, tcpPorts, hasPassthrough, slotCount, slots, backends, primaries, maps, accessLists };
+  return { ports, tcpPorts, hasPassthrough, hasRouteNames, slotCount, slots, backends, primaries, maps, accessLists };
 }

@@ -23,6 +23,17 @@ export interface IngressSettings {
   readonly connectionCapacity: number;
   /** A syslog server: the path of a socket, or address:port. */
   readonly accessLog?: string | undefined;
+  /** Undefined if no request gets a span. */
+  readonly tracing?: TraceSettings | undefined;
+}
+
+export interface TraceSettings {
+  /** The share of all requests, from 0 to 1. */
+  readonly share: number;
+  /** Addresses or CIDR ranges that decide themselves which of their requests are traced. */
+  readonly trustedClients: readonly string[];
+  /** The requests a second for which they may do so, together. */
+  readonly trustedRate: number;
 }
 
 /** The ports that no route can have. */

@@ -13,9 +13,11 @@ import { percentile } from "../kit/samples.ts";
 import { compareProxies } from "./compare-proxies.ts";
 import { ONE_STEP_PATH, PEM_FILE, PLAIN_HOST, startOtherProxies, TLS_HOST } from "./other-proxies.ts";
 import { measurePowerCuts } from "./power-cuts.ts";
+import { measureTracing } from "./traced-requests.ts";
 import { installWrk, type Load, type Result, RUN_SECONDS, runWrk } from "./wrk.ts";
 
 const ROUNDS = 3;
+const PARTS: readonly string[] = ["power-cuts", "paths", "proxies", "tracing"];
 const PORT = 8000;
 const SERVER = `const large = Buffer.alloc(1e6);
   let connections = 0;
@@ -43,7 +45,8 @@ interface Path {
   readonly command: string;
 }
 
-export const traffic: Benchmark = async ({ progress, isQuick = false, rounds = ROUNDS }) => {
+export const traffic: Benchmark = async ({ progress, isQuick = false, rounds = ROUNDS, parts = isQuick ? ["proxies"] : PARTS }) => {
+  if (!parts.every((part) => PARTS.includes(part))) throw new Error(`--parts accepts only ${PARTS.join(", ")}`);
   const missing = AppCluster.missing ?? missingProgram("wrk", "nginx", "traefik", "openssl");
   if (missing) return { report: {}, lines: [{ name: "traffic", value: `skipped: needs ${missing}` }], conditions: [] };
   const findings = new PartialFindings("traffic", progress);
@@ -53,15 +56,15 @@ export const traffic: Benchmark = async ({ progress, isQuick = false, rounds = R
     "traffic: the share of other programs includes the hosts' daemons and servers",
   ];
   return findings.collect(conditions, async () => {
-    if (!isQuick) await measurePowerCuts(rounds, findings);
+    if (parts.includes("power-cuts")) await measurePowerCuts(rounds, findings);
     progress("setting up two hosts");
     await using cluster = await AppCluster.start({ hosts: 2, masters: 1, without: ["cron"] });
     const client = cluster.hosts[0]!;
     await installWrk(client);
     await prepareTls(client);
     const { paths, upstream } = await deploy(cluster);
-    for (const path of isQuick ? [] : paths) await eventually(`a warm-up ${path.name}`, () => runWrk(client, path.command, SMALL));
-    for (const workload of isQuick ? [] : WORKLOADS) {
+    for (const path of parts.includes("paths") ? paths : []) await eventually(`a warm-up ${path.name}`, () => runWrk(client, path.command, SMALL));
+    for (const workload of parts.includes("paths") ? WORKLOADS : []) {
       const samples = paths.map((): number[] => []);
       for (let round = 0; round < rounds; round += 1) {
         for (const [index, path] of paths.entries()) samples[index]!.push((await runWrk(client, path.command, workload))[workload.figure]);
@@ -77,9 +80,12 @@ export const traffic: Benchmark = async ({ progress, isQuick = false, rounds = R
         findings.add(line, { [`${workload.key}_${key}`]: { median, ratio } });
       }
     }
-    const versions = await startOtherProxies(client, upstream);
-    conditions.push(`traffic: ${versions}; µs are the proxy's processor time, and connections are those to the server`);
-    await compareProxies(client, upstream, rounds, findings);
+    if (parts.includes("proxies")) {
+      const versions = await startOtherProxies(client, upstream);
+      conditions.push(`traffic: ${versions}; µs are the proxy's processor time, and connections are those to the server`);
+      await compareProxies(client, upstream, rounds, findings);
+    }
+    if (parts.includes("tracing")) await measureTracing(client, rounds, findings);
   });
 };
 

@@ -1,7 +1,7 @@
 /** The options of `mesarch ingress`. */
 import { isIp, isIpv6, parseHostPort } from "../../core/model/network/host-port.ts";
 import { detectedAddressOption, logOptions } from "./daemon-options.ts";
-import { bytes, duration, integer, list, path, text, type Values } from "./declare.ts";
+import { bytes, decimal, duration, integer, list, path, text, type Values } from "./declare.ts";
 import { checkFramework, frameworkOptions, NETWORK_GROUP } from "./framework-options.ts";
 
 const group = "Proxy";
@@ -55,6 +55,20 @@ export const ingressOptions = {
     doc: "Syslog server that gets a line for each request: a socket such as /dev/log, or address:port for UDP; default: none",
     check: checkSyslog,
     placeholder: "target",
+    group,
+  }),
+  traceRequests: decimal({ doc: "Share of HTTP requests that get a span, such as 0.01", default: 0, min: 0, max: 1, placeholder: "share", group }),
+  traceClients: list({
+    doc: "Addresses or CIDR ranges of clients that decide themselves which of their requests get a span, such as the host of a drill",
+    check: checkRange,
+    placeholder: "ranges",
+    group,
+  }),
+  traceClientsRate: integer({
+    doc: "Requests a second for which all trace-clients together can demand a span",
+    default: 200,
+    min: 1,
+    max: 5_000,
     group,
   }),
   logLevel: logOptions.logLevel,

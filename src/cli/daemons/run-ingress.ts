@@ -9,11 +9,13 @@ import { findHaproxy } from "../../ingress/haproxy/program.ts";
 import { HostWatcher } from "../../ingress/host-facts.ts";
 import { Ingress } from "../../ingress/ingress.ts";
 import { listenAddress } from "../../ingress/listen-address.ts";
+import type { TraceSettings } from "../../ingress/settings.ts";
 import { ApiClient } from "../../sdk/delegation/api-client.ts";
 import { OperatorClient } from "../../sdk/operator/operator.ts";
 import { createLogger } from "../../telemetry/logs/logger.ts";
 import { serveMetrics } from "../../telemetry/metrics/prometheus-server.ts";
 import { startTelemetry } from "../../telemetry/start.ts";
+import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { Scope } from "../../util/async/scope.ts";
 import { ownAddresses } from "../../util/net/own-address.ts";
 import type { IngressConfig } from "../config/ingress-options.ts";
@@ -46,6 +48,7 @@ export async function runIngress(config: IngressConfig, { signal, onHangup }: Da
     connectTimeoutMs: config.connectTimeout,
     responseTimeoutMs: config.responseTimeout,
     trustedProxies: config.trustedProxies ?? [],
+    tracing: traceSettings(config, telemetry),
     reservedPorts: config.reservedPorts?.map(Number),
     connectionCapacity: connectionCapacity(hostLimits(), bufferBytes(config.maxHeaderSize)),
     program,
@@ -65,4 +68,13 @@ export async function runIngress(config: IngressConfig, { signal, onHangup }: Da
   notifyReady();
   await serveIngress(ingress, host, new ApiClient({ name: "services", operator, identity }), telemetry, signal);
   log.info(`HAProxy keeps serving. To stop it, run: mesarch ingress stop --state-dir ${directory}`);
+}
+
+/** Without an export, the instances' spans would get parents that never arrive. */
+function traceSettings({ traceRequests, traceClients = [], traceClientsRate }: IngressConfig, telemetry: Telemetry): TraceSettings | undefined {
+  if (traceRequests === 0 && traceClients.length === 0) return undefined;
+  // It is false only if no span at all is exported.
+  if (telemetry.keepsFailovers) return { share: traceRequests, trustedClients: traceClients, trustedRate: traceClientsRate };
+  telemetry.log.warn("no request is traced, because the ingress exports no spans; set OTEL_EXPORTER_OTLP_ENDPOINT, and a sampler that is not off");
+  return undefined;
 }

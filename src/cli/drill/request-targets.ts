@@ -2,7 +2,7 @@
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import { unescape } from "node:querystring";
-import { reportLimits } from "../../core/model/drill-application.ts";
+import { reportLimits, TRACE_ID_HEADER } from "../../core/model/drill-application.ts";
 import { hostOf } from "../../core/model/network/host-port.ts";
 import type { RouteView } from "../../frameworks/services/views.ts";
 import { abortable, withDeadline } from "../../util/async/abort.ts";
@@ -34,6 +34,12 @@ export interface TargetSearch {
   readonly signal: AbortSignal;
 }
 
+export interface RequestTrace {
+  readonly id: string;
+  /** Set when the headers of a response arrive. */
+  isConfirmed?: boolean;
+}
+
 /** The rest of a longer body is not read. */
 const MAX_BODY_BYTES = 64 * 1024;
 const MAX_URL_LENGTH = 200;
@@ -56,12 +62,18 @@ export async function request(
   { url, address, skipsVerification = false }: Destination,
   timeoutMs: number,
   signal: AbortSignal,
+  trace?: RequestTrace,
 ): Promise<number | string> {
   using deadline = withDeadline(signal, timeoutMs);
   const credentials = url.username === "" && url.password === "" ? undefined : Buffer.from(unescape(`${url.username}:${url.password}`));
-  const headers = { "user-agent": "mesarch-drill", ...(credentials && { authorization: `Basic ${credentials.toString("base64")}` }) };
+  const headers = {
+    "user-agent": "mesarch-drill",
+    ...(credentials && { authorization: `Basic ${credentials.toString("base64")}` }),
+    ...(trace && { [TRACE_ID_HEADER]: trace.id }),
+  };
   try {
     const response = await sendRequest({ url, address, headers, tls: { skipsVerification } }, deadline.signal);
+    if (trace !== undefined) trace.isConfirmed = response.headers[TRACE_ID_HEADER] === trace.id;
     let bytes = 0;
     for await (const chunk of response) if ((bytes += (chunk as Buffer).length) > MAX_BODY_BYTES) break;
     return response.statusCode!;

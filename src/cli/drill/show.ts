@@ -6,6 +6,8 @@ import type { DrillReport, FrameworkReport, RoundReport, TaskCounts } from "../.
 
 const SHOWN_FRAMEWORKS = 20;
 const SHOWN_SERVICES = 10;
+const HOW_TO_TRACE =
+  "not all requests were traced; let the ingresses export spans, and add the drill's address to trace-clients in ingress.yaml, or raise trace-clients-rate";
 
 export const drills: Kind<DrillReport> = {
   name: "Drill",
@@ -34,7 +36,7 @@ export function drillScreen(report: DrillReport): string {
     ["Tasks", `${tasks.running_before} were running; ${tasks.lost} lost, ${tasks.killed} killed, ${tasks.restarted} restarted, ${tasks.duplicated} duplicated${withHost}`],
     ...frameworkLines(report.frameworks ?? []),
     ...serviceLines(report),
-    ...(report.urls ?? []).map((url): [string, string] => ["URL", describeUrl(url, report.max_outage_ms)]),
+    ...urlLines(report),
     ...(report.check === undefined ? [] : [["Check", printable(report.check)] as [string, string]]),
     ...report.findings.map((finding): [string, string] => ["Finding", printable(finding)]),
     ...(report.abridged ? [["Abridged", "the whole report is on the host that ran the drill"] as [string, string]] : []),
@@ -70,6 +72,17 @@ function describeService({ id, outcome, ready_before, ready_after, down_ms }: Se
   const outcomes = { recovered: "recovered", degraded: "did not recover", changed: "was changed meanwhile" };
   const down = down_ms === 0 ? "never without a ready instance" : `${time(down_ms)} without a ready instance`;
   return printable(`${id} ${outcomes[outcome] ?? outcome}: ${ready_after} of ${ready_before} ready; ${down}`);
+}
+
+function urlLines({ urls = [], max_outage_ms }: DrillReport): [string, string][] {
+  const lines = urls.flatMap((url): [string, string][] => {
+    const { first_failed, slowest } = url.trace_ids ?? {};
+    const traces = [first_failed && `first failed ${first_failed}`, slowest && `slowest ${slowest}`].filter(Boolean).join("; ");
+    const line: [string, string] = ["URL", describeUrl(url, max_outage_ms)];
+    return traces === "" ? [line] : [line, ["", printable(`traces: ${traces}`)]];
+  });
+  const lacksTraces = urls.some(({ trace_ids: ids, failed }) => ids && (ids.slowest === undefined || (failed > 0 && ids.first_failed === undefined)));
+  return lacksTraces ? [...lines, ["Traces", HOW_TO_TRACE]] : lines;
 }
 
 function describeUrl({ url, address, sent, failed, longest_outage_ms, recovered, unmeasured_ms }: UrlReport, maxOutageMs: number | undefined): string {

@@ -1,9 +1,11 @@
 /** Sends a client's requests through a whole drill. The schedule is fixed, because a client that waits for each response hides a hang. */
+import { randomBytes } from "node:crypto";
 import { setMaxListeners } from "node:events";
 import type { UrlReport } from "../../core/model/drill-application.ts";
 import { delay } from "../../util/async/abort.ts";
 import { PERIOD_MS, RequestLog } from "./request-log.ts";
-import { failedBeforeFault, nameOf, publicUrl, request, type Target } from "./request-targets.ts";
+import { failedBeforeFault, nameOf, publicUrl, request, type RequestTrace, type Target } from "./request-targets.ts";
+import { RequestTraces } from "./request-traces.ts";
 
 /** If the schedule slips by more, this process has stalled. */
 const STALL_MS = 150;
@@ -11,6 +13,7 @@ const STALL_MS = 150;
 interface Measured {
   readonly target: Target;
   readonly log: RequestLog;
+  readonly traces: RequestTraces;
 }
 
 export class Traffic implements Disposable {
@@ -24,7 +27,7 @@ export class Traffic implements Disposable {
 
   /** `now` returns the milliseconds since the start of the drill. */
   constructor(targets: readonly Target[], timeoutMs: number, now: () => number) {
-    this.#measured = targets.map((target) => ({ target, log: new RequestLog() }));
+    this.#measured = targets.map((target) => ({ target, log: new RequestLog(), traces: new RequestTraces() }));
     this.#timeoutMs = timeoutMs;
     this.#now = now;
     this.#dueAt = now();
@@ -58,7 +61,8 @@ export class Traffic implements Disposable {
   get reports(): UrlReport[] {
     return this.#measured.map((each) => {
       const { url, address } = each.target;
-      return { url: publicUrl(url), ...(address !== undefined && { address }), recovered: !this.#unrecovered.has(each), ...each.log.summary() };
+      const measured = { recovered: !this.#unrecovered.has(each), ...each.log.summary(), trace_ids: each.traces.ids };
+      return { url: publicUrl(url), ...(address !== undefined && { address }), ...measured };
     });
   }
 
@@ -78,10 +82,14 @@ export class Traffic implements Disposable {
   }
 
   /** The timeout bounds the number of open requests. */
-  async #send({ target, log }: Measured): Promise<void> {
+  async #send({ target, log, traces }: Measured): Promise<void> {
     const logged = log.begin(this.#nowAfterStall());
-    const result = await request(target, this.#timeoutMs, this.#stop.signal);
-    if (!this.#stop.signal.aborted) log.end(logged, this.#nowAfterStall(), failureOf(result, target));
+    const trace: RequestTrace = { id: randomBytes(16).toString("hex") };
+    const failure = failureOf(await request(target, this.#timeoutMs, this.#stop.signal, trace), target);
+    if (this.#stop.signal.aborted) return;
+    const [{ sentAt }, now] = [logged, this.#nowAfterStall()];
+    log.end(logged, now, failure);
+    traces.add({ traceId: trace.id, sentAt, durationMs: now - sentAt, hasFailed: failure !== undefined, isTraced: trace.isConfirmed });
   }
 
   /** Returns the time. After a stall, it first moves the schedule, so that the missed requests are neither sent nor blamed on the server. */

@@ -6,6 +6,12 @@
 /** A report that is stored in the cluster may be abridged further. */
 export const reportLimits = Object.freeze({ urls: 50, intervals: 100 });
 
+/**
+ * A drill names the trace of each request in this header, and an ingress returns it if it traces the request. With a `traceparent`, the trace
+ * would lack its root, and an application would sample every request even if the ingress does not.
+ */
+export const TRACE_ID_HEADER = "mesarch-trace-id";
+
 export interface Interval {
   readonly from_ms: number;
   readonly to_ms: number;
@@ -51,6 +57,8 @@ export interface UrlReport {
   readonly outages: readonly Outage[];
   /** The time in which the drill's own process stalled, and sent no requests. */
   readonly unmeasured_ms: number;
+  /** Each id is absent if its request was not traced. `slowest` is the slowest request that succeeded. Earlier releases omit the field. */
+  readonly trace_ids?: { readonly first_failed?: string; readonly slowest?: string };
 }
 
 /** A service that was healthy before a round, and lacked ready instances during it. */

@@ -93,6 +93,7 @@ const isUrl = objectWith({
   recovered: isBoolean,
   outages: listOf(objectWith({ ...interval, failed: isNumber, reason: isString })),
   unmeasured_ms: isNumber,
+  trace_ids: optional(objectWith({ first_failed: optional(isString), slowest: optional(isString) })),
 });
 
 const isService = objectWith({ id: isString, outcome: isString, ready_before: isNumber, ready_after: isNumber, down_ms: isNumber });

@@ -12,7 +12,8 @@ import { keepAliveSections, PURGE_INTERVAL_MS } from "./keep-alive-config.ts";
 import { maxClients, maxConnections } from "./max-connections.ts";
 import { ACCESS_MAP, CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
 import { maxFirstSteps } from "./passthrough-config.ts";
-import { PASSWORD_ENGINE, PASSWORD_ENGINE_FILE, PASSWORD_SECTIONS } from "./password-rules.ts";
+import { PASSWORD_ENGINE, PASSWORD_ENGINE_FILE, passwordSections } from "./password-rules.ts";
+import { ringSections } from "./trace-rules.ts";
 
 /** With the default connect timeout, the attempts last longer than the cluster takes to notice a silent host. */
 const RETRIES = 20;
@@ -36,14 +37,15 @@ export function* configFiles(
   // The owners' shares must run out before the clients' connections do.
   const limit = Math.floor(USABLE_DESCRIPTORS * (plan.hasPassthrough ? maxFirstSteps : maxClients)(plan.ports.size));
   const settings = { ...given, connectionCapacity: Math.min(given.connectionCapacity, limit) };
-  for (const name of MAPS) yield [mapFile(name), lines(Array.from(plan.maps[name], ([key, value]) => `${key} ${value}`))];
+  const maps = MAPS.filter((name) => name !== "route-names" || plan.hasRouteNames);
+  for (const name of maps) yield [mapFile(name), lines(Array.from(plan.maps[name], ([key, value]) => `${key} ${value}`))];
   yield [KEEP_ALIVE_MAP, lines(Array.from(keepAlive.mapEntries(), ([key, value]) => `${key} ${value}`))];
   yield [ACCESS_MAP, lines([...plan.accessLists.values()].flatMap(mapLines))];
   yield [PASSWORD_ENGINE_FILE, PASSWORD_ENGINE];
   yield [FLAGS_FILE, `readiness ${readiness}\n`];
   const frontends = [...ownFrontends(plan, settings, hasTable), successor(settings), secondStep(settings)];
-  const backends = [PASSWORD_SECTIONS, ...pools(plan, settings), ...keepAliveSections(keepAlive.addresses, plan.slotCount, settings)];
-  yield [CONFIG_FILE, lines([preamble(plan, settings), ...frontends, ...backends, SHARES_TABLE])];
+  const backends = [passwordSections(settings), ...pools(plan, settings), ...keepAliveSections(keepAlive.addresses, plan.slotCount, settings)];
+  yield [CONFIG_FILE, lines([preamble(plan, settings), ...frontends, ...backends, SHARES_TABLE, ...ringSections(settings)])];
 }
 
 export function bufferBytes(maxHeaderSize: number): number {

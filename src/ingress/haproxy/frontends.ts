@@ -10,21 +10,22 @@ import { MISDIRECTED_RULE, passthroughRules, TERMINATION_SOCKET } from "./passth
 import { respond } from "./responses.ts";
 import { routingRules } from "./routing-rules.ts";
 import { SECOND_STEP_SOCKET, secondStepBackend } from "./second-step.ts";
+import { firstTraceRules, laterTraceRules, passOnTrace } from "./trace-rules.ts";
 
 /** HAProxy's usual formats, between the client's address and the service. */
 const HTTP_FIELDS = "%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/%Ta %ST %B %CC %CS %tsc %ac/%fc/%bc/%sc/%rc %sq/%bq %hr %hs %{+Q}r";
 const TCP_FIELDS = "%cp [%t] %ft %b/%s %Tw/%Tc/%Tt %B %ts %ac/%fc/%bc/%sc/%rc %sq/%bq";
-const serviceField = (backend: string): string => `service=%[${backend},map_str(${mapFile("services")},-)]`;
+const serviceOf = (backend: string): string => `%[${backend},map_str(${mapFile("services")},-)]`;
 /** `txn.slot` is set only while `txn.backend` is the backend for passwords, and ends with a slash. */
-const HTTP_SERVICE = serviceField("str(),concat(,txn.slot),concat(,txn.backend),field(1,/)");
+const HTTP_SERVICE = serviceOf("str(),concat(,txn.slot),concat(,txn.backend),field(1,/)");
 const LOG_RULES = {
   http: [
-    `  log-format '%[var(txn.client)]:${HTTP_FIELDS} ${HTTP_SERVICE}'`,
+    `  log-format '%[var(txn.client)]:${HTTP_FIELDS} service=${HTTP_SERVICE}'`,
     // No rule runs for an invalid request.
     `  error-log-format '%ci:${HTTP_FIELDS} service=-'`,
     "  capture request header host len 253",
   ],
-  tcp: [`  log-format '%ci:${TCP_FIELDS} ${serviceField("be_name")}'`],
+  tcp: [`  log-format '%ci:${TCP_FIELDS} service=${serviceOf("be_name")}'`],
 };
 
 /** With one socket for both families, services would see IPv4 clients as ::ffff:192.0.2.1. */
@@ -49,8 +50,7 @@ export function frontend(port: number, portCount: number, settings: IngressSetti
 export function* ownFrontends(plan: Plan, settings: IngressSettings, hasTable: boolean): Generator<string> {
   const { httpPort, httpsPort, healthPort } = settings;
   const { ports } = plan;
-  if (ports.has(httpPort))
-    yield* [frontend(httpPort, ports.size, settings, "http"), ...forwardingRules("http", settings), routingRules(settings, "first")];
+  if (ports.has(httpPort)) yield* [frontend(httpPort, ports.size, settings, "http"), ...clientRules("http", settings)];
   if (ports.has(httpsPort)) yield* httpsFrontends(plan, settings);
   if (ports.has(healthPort)) yield healthFrontend(plan, settings, hasTable);
 }
@@ -65,7 +65,11 @@ function* httpsFrontends({ hasPassthrough, ports }: Plan, settings: IngressSetti
   } else {
     yield* [frontend(httpsPort, ports.size, settings, "http", tls), ...(followsPassthrough === true ? [innerBind] : [])];
   }
-  yield* [...forwardingRules("https", settings), routingRules(settings, "first", hasPassthrough ? [MISDIRECTED_RULE] : [])];
+  yield* clientRules("https", settings, hasPassthrough ? [MISDIRECTED_RULE] : []);
+}
+
+function clientRules(scheme: "http" | "https", settings: IngressSettings, siteRules: readonly string[] = []): string[] {
+  return [forwardingRules(scheme, settings).join("\n") + firstTraceRules(settings, HTTP_SERVICE), routingRules(settings, "first", siteRules)];
 }
 
 function healthFrontend({ ports }: Plan, settings: IngressSettings, hasTable: boolean): string {
@@ -110,7 +114,7 @@ frontend health
  */
 export function successor(settings: IngressSettings): string {
   return `
-backend ${SUCCESSOR}
+backend ${SUCCESSOR}${passOnTrace(settings)}
   # Only the current worker knows the service, so it writes the access log.
   http-response set-log-level silent
 ${reroutingServers("current", IS_GRPC_CALL)}
@@ -120,7 +124,7 @@ frontend from-old-workers
 ${settings.accessLog === undefined ? "  no log" : LOG_RULES.http.join("\n").replace("%cp", "0")}
   # HAProxy loads only the maps that its configuration names, and the access log may be off.
   acl has_service be_name,map_str(${mapFile("services")}) -m found
-  http-request set-var(txn.client) req.hdr_ip(x-real-ip)
+  http-request set-var(txn.client) req.hdr_ip(x-real-ip)${laterTraceRules(settings, HTTP_SERVICE)}
 ${routingRules(settings, "second")}`;
 }
 
@@ -131,6 +135,6 @@ export function secondStep(settings: IngressSettings): string {
 frontend second-step
   bind ${SECOND_STEP_SOCKET} mode 600 accept-proxy
 ${settings.accessLog === undefined ? "  no log" : LOG_RULES.http.join("\n").replace("%ft", `${FRONTEND_PREFIX}%fp`)}
-  http-request set-var(txn.client) req.hdr_ip(x-real-ip)
+  http-request set-var(txn.client) req.hdr_ip(x-real-ip)${laterTraceRules(settings, HTTP_SERVICE)}
 ${routingRules(settings, "second")}`;
 }

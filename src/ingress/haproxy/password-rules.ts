@@ -5,9 +5,11 @@
  * table, and the request is routed again. Later requests find the digest, and do not need the daemon. A new secret has other digests.
  */
 import { DIGEST_BYTES } from "../../frameworks/routing/table.ts";
+import type { IngressSettings } from "../settings.ts";
 import { reroutingServers, STAYS_ON_HTTP2 } from "./http2.ts";
 import { CONFIG_DIRECTORY } from "./names.ts";
 import { respond } from "./responses.ts";
+import { passOnTrace } from "./trace-rules.ts";
 
 export const PASSWORD_SOCKET = "passwords.sock";
 export const PASSWORD_BACKEND = "passwords";
@@ -33,8 +35,8 @@ spoe-group check
   messages credentials
 `;
 
-export const PASSWORD_SECTIONS = `
-backend ${PASSWORD_BACKEND}
+export const passwordSections = (settings: IngressSettings): string => `
+backend ${PASSWORD_BACKEND}${passOnTrace(settings)}
   stick-table type string len ${2 * DIGEST_BYTES + 1} size 100k expire 24h
   filter spoe engine passwords config ${PASSWORD_ENGINE_FILE}
   http-request send-spoe-group passwords check

@@ -20,6 +20,7 @@ import type { IngressSettings } from "../settings.ts";
 import { httpShareRules } from "./connection-shares.ts";
 import { STAYS_ON_HTTP2 } from "./http2.ts";
 import { RELAY, SECOND_STEP } from "./names.ts";
+import { passOnTrace } from "./trace-rules.ts";
 
 export const SECOND_STEP_SOCKET = `unix@${SECOND_STEP}.sock`;
 const RELAY_SOCKET = `unix@${RELAY}.sock`;
@@ -66,7 +67,7 @@ export const PASS_ON_CANCELLATION = "  option abortonclose";
 /** The PROXY header carries the client's port for the access log. */
 export function secondStepBackend(settings: IngressSettings): string {
   return `
-backend ${SECOND_STEP}
+backend ${SECOND_STEP}${passOnTrace(settings)}
   ${serverTimeout(settings)}
   http-response set-log-level silent
   server second-step ${SECOND_STEP_SOCKET} ${SERVER_OPTIONS}

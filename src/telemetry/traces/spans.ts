@@ -49,7 +49,7 @@ export const handoverPhases = Object.freeze(["successor", "drained", "key_remove
 
 export type HandoverPhase = (typeof handoverPhases)[number];
 
-/** Each span with its kind; `mesarch.call` is followed by the name of the call. */
+/** Each span with its kind; `mesarch.call` is followed by the name of the call, and `mesarch.ingress` by a method and a route. */
 export const spanKinds = Object.freeze({
   "mesarch.call": "server",
   "mesarch.accept": "producer",
@@ -76,10 +76,11 @@ export const spanKinds = Object.freeze({
   "mesarch.handover.successor": "internal",
   "mesarch.handover.drained": "internal",
   "mesarch.handover.key_removed": "internal",
+  "mesarch.ingress": "server",
   "mesarch.export.probe": "internal",
 } satisfies Record<string, SpanKind>);
 
-export type SpanName = Exclude<keyof typeof spanKinds, "mesarch.call"> | `mesarch.call ${string}`;
+export type SpanName = Exclude<keyof typeof spanKinds, "mesarch.call" | "mesarch.ingress"> | `mesarch.${"call" | "ingress"} ${string}`;
 
 export function spanKind(name: SpanName): SpanKind {
   const space = name.indexOf(" ");
@@ -130,6 +131,14 @@ export type AttributeName =
   | "mesarch.master.previous"
   /** Of `mesarch drill`, which struck the leader before. */
   | "mesarch.drill.id"
+  | "mesarch.ingress.instance"
+  | "mesarch.ingress.failed_instance"
+  | "mesarch.ingress.retries"
+  | "mesarch.ingress.termination_state"
+  | "http.request.method"
+  | "http.route"
+  | "server.address"
+  | "url.scheme"
   | "http.response.status_code"
   | "mesarch.call.refusal"
   | "url.path"

@@ -9,7 +9,10 @@ import { Application } from "../../../src/cli/drill/application.ts";
 import { FaultNotCaused } from "../../../src/cli/drill/custom-round.ts";
 import { PERIOD_MS, RequestLog } from "../../../src/cli/drill/request-log.ts";
 import { findTargets, request } from "../../../src/cli/drill/request-targets.ts";
+import { RequestTraces } from "../../../src/cli/drill/request-traces.ts";
+import { drillScreen } from "../../../src/cli/drill/show.ts";
 import { runCli } from "../../../src/cli/program.ts";
+import { sampleReport } from "../../support/fakes/drill-report.ts";
 import { memoryIo } from "../../support/fakes/memory-io.ts";
 import { selfSigned } from "../../support/self-signed.ts";
 import { eventually } from "../../support/time/eventually.ts";
@@ -89,6 +92,37 @@ test("another class of status fails a request, and the report has no password or
   t.like(await application.endRound(() => {}), { wasAffected: true, findings: [] });
   t.like(application.facts, { urls: [{ url: `http://127.0.0.1:${port}/cart`, address: "127.0.0.1", failed: 3, recovered: true }] });
   t.deepEqual([...seen], [`/cart?key=secret Basic ${btoa("me:secret")}`]);
+});
+
+test("the report has the trace ids of the first failed and the slowest request if the server confirms them, and otherwise a remedy", async (t) => {
+  const screenOf = ({ facts }) => drillScreen({ ...sampleReport(), ...facts });
+  async function drill(confirms) {
+    const ids = [];
+    let held;
+    const server = createServer(({ headers }, response) => {
+      const count = ids.push(headers["mesarch-trace-id"]);
+      if (confirms && ids.at(-1) !== undefined) response.setHeader("mesarch-trace-id", ids.at(-1));
+      if (count === 45) return void (held = response);
+      if (count === 90) held.end();
+      response.writeHead(count === 60 ? 503 : 200).end();
+    });
+    await using application = await watch(`http://127.0.0.1:${await listen(t, server)}/`);
+    await eventually("the slow response", () => application.facts.urls[0].sent >= 90);
+    t.deepEqual(application.facts.urls[0].trace_ids, confirms ? { first_failed: ids[59], slowest: ids[44] } : {});
+    t.is(screenOf(application).includes(`traces: first failed ${ids[59]}; slowest ${ids[44]}`), confirms);
+    t.is(screenOf(application).includes("trace-clients"), !confirms);
+  }
+  await Promise.all([drill(true), drill(false)]);
+});
+
+test("a request without a response counts as traced only if all successful ones were", (t) => {
+  const traces = new RequestTraces();
+  traces.add({ traceId: "slow", sentAt: 0, durationMs: 9, hasFailed: false, isTraced: true });
+  traces.add({ traceId: "refused", sentAt: 2, durationMs: 1, hasFailed: true, isTraced: true });
+  traces.add({ traceId: "unanswered", sentAt: 1, durationMs: 99, hasFailed: true, isTraced: undefined });
+  t.deepEqual(traces.ids, { first_failed: "unanswered", slowest: "slow" });
+  traces.add({ traceId: "other", sentAt: 3, durationMs: 1, hasFailed: false, isTraced: false });
+  t.deepEqual(traces.ids, { slowest: "slow" });
 });
 
 test("a URL that still fails at the end, and a failed check, break the application", async (t) => {

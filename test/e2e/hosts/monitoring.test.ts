@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
+import { parse } from "yaml";
 import { ThreeHosts } from "../../support/clusters/three-hosts/cluster.ts";
 import { Isolation } from "../../support/hosts/isolated-hosts.ts";
 import { ABOUT_CLUSTER, Prometheus } from "../../support/monitoring/prometheus.ts";
@@ -12,6 +13,8 @@ const YEAR_SECONDS = 365 * 86_400;
 const read = (path: string): string => readFileSync(join(import.meta.dirname, "../../..", path), "utf8");
 
 let cluster, prometheus;
+/** The CA's certificate and the token. */
+const files = {};
 
 test.before(async () => {
   if (Host.missing) return;
@@ -38,7 +41,6 @@ async function alertsBecome(t, expected: string): Promise<void> {
 }
 
 test.serial.skipIf(Host.missing)("the example scrapes every daemon over TLS, with a token that lasts for years", async (t) => {
-  const files = {};
   for (const [line, command, file] of read("examples/monitoring/prometheus.yml").matchAll(/(mesarch .*) > (\S+)/g)) {
     t.true(read("docs/monitor/metrics.md").includes(line), line);
     files[file] = `${await cluster.hosts[0].sh(`${command} --timeout 2m`)}\n`;
@@ -53,6 +55,30 @@ test.serial.skipIf(Host.missing)("the example scrapes every daemon over TLS, wit
     return activeTargets.length === 12;
   });
   await prometheus.until('count by (service_namespace) (target_info{service_namespace!=""}) == 6');
+});
+
+test.serial.skipIf(Host.missing)("the manual's job finds and scrapes the labelled services through each host, and sends them no token", async (t) => {
+  const server = `http.createServer(({ headers }, response) => response.end("has_token " + Number("authorization" in headers) + "\\n")).listen(process.env.PORT1)`;
+  const fields = {
+    args: ["/run/bin/node", "-e", server],
+    portDefinitions: [{}, {}],
+    healthChecks: [{ protocol: "TCP", portIndex: 1, intervalSeconds: 1 }],
+  };
+  await cluster.deploy("measured", { ...fields, labels: { "metrics-port-index": "1" } });
+  await cluster.admin.callServices("PUT", "/v2/apps/other", { id: "other", cmd: "sleep infinity", cpus: 0.1, portDefinitions: [{}, {}] });
+  await cluster.untilListed("other", "an instance", ({ length }) => length > 0);
+
+  const [job] = parse(/```yaml\n( +- job_name: services[^`]*)```/.exec(read("docs/monitor/metrics.md"))[1]);
+  const [discovery] = job.marathon_sd_configs;
+  // Prometheus picks any of the servers, and two of them are standbys.
+  const jobs = discovery.servers.map((url, index) => ({ ...job, job_name: `via-${index}`, marathon_sd_configs: [{ ...discovery, servers: [url] }] }));
+  const own = cluster.hosts[0].load(import.meta.resolve("../../support/monitoring/remote-prometheus.ts"));
+  t.teardown(() => own.stop());
+  await own.start(cluster.addresses, files, jobs);
+  await own.until('count(has_token{service="/measured"} == 0) == 9');
+  t.is((await own.api("targets")).activeTargets.length, 9);
+  for (const id of ["measured", "other"]) await cluster.admin.callServices("DELETE", `/v2/apps/${id}?force=true`);
+  await eventually("their removal", async () => (await cluster.admin.callServices("GET", "/v2/deployments")).length === 0);
 });
 
 test.serial.skipIf(Host.missing)("the power cut of a host with four daemons raises one alert", async (t) => {

@@ -23,14 +23,14 @@ export class Prometheus implements AsyncDisposable {
     return Prometheus.start(({ job_name }) => ({ job_name, honor_labels: true, static_configs: [{ targets }] }));
   }
 
-  /** `editJob` adapts the example's job, and `files` are written beside the configuration. */
-  static async start(editJob: (job) => object, files: Readonly<Record<string, string>> = {}): Promise<Prometheus> {
+  /** `editJob` adapts the example's job, or else each of `jobs`, and `files` are written beside the configuration. */
+  static async start(editJob: (job) => object, files: Readonly<Record<string, string>> = {}, jobs?: readonly object[]): Promise<Prometheus> {
     const prometheus = new Prometheus();
     const path = (name: string): string => join(prometheus.#directory, name);
     cpSync(join(root, "examples/monitoring"), path("."), { recursive: true });
     const example = parse(readFileSync(path("prometheus.yml"), "utf8"));
     const global = { ...example.global, evaluation_interval: "2s", scrape_interval: "5s" };
-    const configuration = JSON.stringify({ ...example, global, scrape_configs: example.scrape_configs.map(editJob) });
+    const configuration = JSON.stringify({ ...example, global, scrape_configs: (jobs ?? example.scrape_configs).map(editJob) });
     for (const [name, text] of Object.entries({ ...files, "prometheus.yml": configuration })) writeFileSync(path(name), text);
     await eventually("Prometheus", async () => {
       // It exits if another process takes the free port first.

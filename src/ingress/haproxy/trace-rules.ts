@@ -1,0 +1,140 @@
+/**
+ * The part of HAProxy's configuration that traces requests. It needs no filter, so any build of HAProxy will do:
+ *
+ *     client ──> port-80 ── CONTEXT_HEADER ──> second-step ── traceparent ──> instance
+ *                   │                               │
+ *                   └────────── log line ───────────┴──> ring <── spans.sock <── daemon
+ *
+ * The frontend of the client chooses the request, and gives it a span id. The frontend that would write its access log raises the line to
+ * the level that the ring takes. The fields of the span are the line's structured data, which the access log does not show.
+ * A full ring drops lines, so no request waits for the daemon.
+ *
+ *     the request's traceparent     from a trusted client                 from any other
+ *     none, or invalid              by the share, as a new trace          the same
+ *     sampled                       up to the rate, then by the share     by the share
+ *     not sampled                   never                                 by the share
+ */
+import { TRACE_ID_HEADER } from "../../core/model/drill-application.ts";
+import type { IngressSettings, TraceSettings } from "../settings.ts";
+import { KEEP_ALIVE_MAP, mapFile } from "./names.ts";
+
+export const RING = "spans";
+export const SPAN_SOCKET = "spans.sock";
+/** As the id of a parent, it means that the span is a root. */
+export const NO_PARENT = "0".repeat(16);
+
+/** It carries `txn.trace` from one frontend to the next: TRACE_ID-PARENT_ID-FLAGS-SPAN_ID-START, with the start in Unix microseconds. */
+const CONTEXT_HEADER = "x-forwarded-mesarch-trace";
+const CONTEXT = "^[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}-[0-9a-f]{16}-[0-9]{16}$";
+const TRACE_ID = "(?!0{32})[0-9a-f]{32}";
+/** Only versions after 00 may have further fields. */
+const TRACEPARENT = `^(?!ff|00.{54})[0-9a-f]{2}-${TRACE_ID}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}($|-)`;
+const MAX_LINE_BYTES = 4_096;
+/** About 4,000 lines. */
+const RING_BYTES = 1024 * 1024;
+const SHARE_PRECISION = 1_000_000_000;
+/** Any other method is the client's own text. */
+const METHODS = "GET HEAD POST PUT PATCH DELETE OPTIONS CONNECT TRACE";
+
+const IS_TRACED = "{ var(txn.trace) -m found }";
+const IS_CHOSEN = "{ var(txn.chosen) -m found }";
+const HAS_INCOMING = "{ var(txn.incoming) -m found }";
+const IS_SAMPLED = "{ var(txn.incoming) -m reg [13579bdf]$ }";
+
+const hasOne = (header: string, pattern: string): string => `{ req.fhdr(${header}) -m reg '${pattern}' } { req.fhdr_cnt(${header}) eq 1 }`;
+const randomId = (bytes: number): string => `uuid,sha1,bytes(0,${bytes}),hex,lower`;
+/** The result continues the previous line of the configuration, which so stays the same without tracing. */
+const appended = (rules: readonly string[]): string => rules.map((rule) => `\n  ${rule}`).join("");
+
+export function ringSections({ tracing }: IngressSettings): string[] {
+  if (tracing === undefined) return [];
+  return [
+    `\nglobal${appended([`stats socket unix@${SPAN_SOCKET} mode 600 level operator`])}`,
+    `\nring ${RING}${appended(["format rfc5424", `maxlen ${MAX_LINE_BYTES}`, `size ${RING_BYTES}`])}`,
+  ];
+}
+
+/** For a frontend of clients, after `forwardingRules`. `service` is the log format of the service's id. */
+export function firstTraceRules({ tracing, accessLog }: IngressSettings, service: string): string {
+  if (tracing === undefined) return "";
+  // The flag "random" is passed on.
+  const flags = "0%[var(txn.incoming),field(3,-),hex2i,and(2),or(1)]";
+  return appended([
+    `http-request del-header ${CONTEXT_HEADER}`,
+    // `txn.incoming` is TRACE_ID-PARENT_ID-FLAGS.
+    `http-request set-var(txn.incoming) req.fhdr(traceparent),bytes(3,52) if ${hasOne("traceparent", TRACEPARENT)}`,
+    `http-request set-var(txn.incoming) req.fhdr(${TRACE_ID_HEADER}),set-var(txn.asked),concat(-${NO_PARENT}-01) if ${hasOne(TRACE_ID_HEADER, `^${TRACE_ID}$`)}`,
+    ...choiceRules(tracing),
+    `http-request del-header tracestate if ${IS_CHOSEN} !{ var(txn.incoming),field(2,-) -m reg [^0] }`,
+    `http-request set-var(txn.incoming) ${randomId(16)},concat(-${NO_PARENT}-01) if ${IS_CHOSEN} ! ${HAS_INCOMING}`,
+    `http-request set-var-fmt(txn.trace) %[var(txn.incoming)]-%[${randomId(8)}]-%[date(0,us)] if ${IS_CHOSEN}`,
+    `http-request set-header traceparent 00-%[var(txn.trace),field(1,-)]-%[var(txn.trace),field(4,-)]-${flags} if ${IS_CHOSEN}`,
+    `http-after-response set-header ${TRACE_ID_HEADER} %[var(txn.asked)] if { var(txn.asked) -m found } ${IS_CHOSEN}`,
+    ...lineRules(accessLog, service),
+  ]);
+}
+
+/** For a frontend that routes a request again. */
+export function laterTraceRules({ tracing, accessLog }: IngressSettings, service: string): string {
+  if (tracing === undefined) return "";
+  return appended([
+    `http-request set-var(txn.trace) req.fhdr(${CONTEXT_HEADER}) if ${hasOne(CONTEXT_HEADER, CONTEXT)}`,
+    `http-request del-header ${CONTEXT_HEADER}`,
+    ...lineRules(accessLog, service),
+  ]);
+}
+
+/** For a backend that leads to such a frontend. */
+export function passOnTrace({ tracing }: IngressSettings): string {
+  return tracing === undefined ? "" : appended([`http-request set-header ${CONTEXT_HEADER} %[var(txn.trace)] if ${IS_TRACED}`]);
+}
+
+/** For the frontend of retries. It gets a request as the instance does, so it reports all that have a traceparent. */
+export function retryTraceRules({ tracing }: IngressSettings): string {
+  if (tracing === undefined) return "";
+  return appended([
+    ...logToRing(undefined, "retry %[var(txn.span)] %s %rc %ts"),
+    `http-request set-var(txn.span) req.fhdr(traceparent),field(3,-) if ${hasOne("traceparent", TRACEPARENT)}`,
+    "http-request set-log-level notice if { var(txn.span) -m found }",
+  ]);
+}
+
+/** They set `txn.chosen`. The rate is counted in variables, because the routing uses all three stick counters. */
+function choiceRules({ share, trustedClients, trustedRate }: TraceSettings): string[] {
+  const byShare = `http-request set-var(txn.chosen) bool(1) if { rand(${SHARE_PRECISION}) lt ${Math.round(share * SHARE_PRECISION)} }`;
+  if (trustedClients.length === 0) return [byShare];
+  const isForced = `${IS_SAMPLED} trace_client`;
+  // Another thread's clock may still be in the previous second.
+  const isNewSecond = "!{ date(1),sub(proc.trace_second) 0:1 }";
+  return [
+    ...trustedClients.flatMap((range) => [`acl trace_client src ${range}`, `acl trace_client req.hdr_ip(x-real-ip) ${range}`]),
+    byShare,
+    `http-request unset-var(txn.chosen) if ${HAS_INCOMING} ! ${IS_SAMPLED} trace_client`,
+    `http-request set-var(proc.trace_count) date,set-var(proc.trace_second),mul(0) if ${isForced} ${isNewSecond}`,
+    `http-request set-var(txn.chosen) bool(1) if ${isForced} { var(proc.trace_count),add(1),set-var(proc.trace_count) -m int le ${trustedRate} }`,
+  ];
+}
+
+/** spans/lines.ts reads these fields. */
+function lineRules(accessLog: string | undefined, service: string): string[] {
+  const route = `%[var(txn.site),concat(,txn.path,/),map_beg(${mapFile("route-names")})]`;
+  const keepAliveInstance = `%[var(txn.server),map_str(${KEEP_ALIVE_MAP})]`;
+  const fields = `%[var(txn.trace)] %[date(0,us)] %[var(txn.method)] %[var(txn.protocol)] ${route} ${service} %b %s ${keepAliveInstance} %ST %rc %ts`;
+  return [
+    ...logToRing(accessLog, `request ${fields}`),
+    `http-request set-log-level notice if ${IS_TRACED}`,
+    `http-request set-var(txn.method) method if ${IS_TRACED} { method ${METHODS} }`,
+    `http-request set-var(txn.protocol) req.hdr(x-forwarded-proto,-1) if ${IS_TRACED} { req.hdr(x-forwarded-proto,-1) -m str http https }`,
+    // A redirect to HTTPS comes before the routing sets it.
+    `http-request set-var(txn.path) path if ${IS_TRACED}`,
+  ];
+}
+
+/** Without an access log, HAProxy would still format a line for each request, only to drop it. */
+function logToRing(accessLog: string | undefined, fields: string): string[] {
+  return [
+    `log ring@${RING} len ${MAX_LINE_BYTES} local0 notice`,
+    `log-format-sd '[ ${fields} ]'`,
+    ...(accessLog === undefined ? ["log-format -", "http-request set-log-level silent"] : []),
+  ];
+}
