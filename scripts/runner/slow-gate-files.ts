@@ -81,6 +81,7 @@ export const SLOW_GATE_FILES: readonly string[] = [
   "master/etcd/etcd-tls",
   "master/links/link-watch",
   "runner",
+  "sdk/checked-options",
   "sdk/operator/agent-calls",
   "sdk/scheduler/call-bounds",
   "sdk/transport/grpc-transport",

@@ -41,6 +41,8 @@ import { tellOutages } from "./standby/store-outage.ts";
 import { type OwnState, Watchtower } from "./election/watchtower.ts";
 import { TaskSites } from "../api/master/task-sites.ts";
 import { taskSite } from "../core/views/task-site.ts";
+import type { CredentialPage, IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
+import type { OperatorResponse } from "../wire/gen/mesarch/v1/operator.ts";
 import { RevocationFeed } from "../api/master/revocation-feed.ts";
 import type { MasterCondition } from "./reporting/readiness.ts";
 import type { HostProber } from "../core/interfaces/host-prober.ts";
@@ -72,6 +74,8 @@ export interface MasterDeps {
   readonly mesos?: OwnFacts | undefined;
   /** Of rows. Absent: secrets of tasks are stored as they are. */
   readonly seal?: TaskSeal | undefined;
+  /** Adds which CA each credential depends on. Absent without a built-in CA. */
+  readonly completeCredentials?: ((page: CredentialPage, issued: readonly IssuedCredential[]) => CredentialPage) | undefined;
 }
 
 export class Master implements AsyncDisposable {
@@ -165,7 +169,7 @@ export class Master implements AsyncDisposable {
       clock,
       {
         answerStale: (request, caller) => this.#report.answerStale(request, caller, this.views.view.obstacle),
-        complete: (response, caller) => this.#report.complete(response, caller),
+        complete: (response, caller) => this.#withCaStates(response) ?? this.#report.complete(response, caller),
         stepDown: (traceparent) => void this.#roles.leadership?.handover.run("operator", traceparent),
         drills: deps.drills,
       },
@@ -327,6 +331,12 @@ export class Master implements AsyncDisposable {
     });
     this.agents.onLinkReport = (report, principal) => watch.onReport(report, principal);
     return watch;
+  }
+
+  #withCaStates(response: OperatorResponse): OperatorResponse | undefined {
+    if (response.answer?.$case !== "credentials") return undefined;
+    const value = this.#deps.completeCredentials?.(response.answer.value, this.#follower.tables.meta?.issued?.entries ?? []);
+    return value && { ...response, answer: { $case: "credentials", value } };
   }
 
   /** Runs the warm-up once. It is aborted if this master becomes the leader. */

@@ -2,7 +2,7 @@
  * The cluster's built-in certificate authority (CA), which issues certificates and tokens for masters, agents, operators and
  * frameworks. The registry stores the CA keys, encrypted with a key file that all masters share, so any master can issue.
  */
-import { createHash, createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import { createHash, createPrivateKey, type KeyObject, randomBytes, X509Certificate } from "node:crypto";
 import { MesarchError } from "../util/base/errors.ts";
 import { certificatesIn } from "../util/base/pem.ts";
 import { type Grant, grantText, type Kind, readGrant } from "../core/model/access/caller.ts";
@@ -11,7 +11,7 @@ import type { Issuer } from "./certificates.ts";
 import { hasKeyIdentifiers } from "./key-identifiers.ts";
 import { seal, unseal } from "./sealed.ts";
 import type { CredentialInfo } from "../core/model/access/access.ts";
-import { derivedId, type Lineage, lineageUri, readLineage } from "./credential-info.ts";
+import { BUILT_IN_ISSUER, derivedId, type Lineage, lineageUri, readLineage } from "./credential-info.ts";
 import { loadCertificates, loadJose } from "./lazy-modules.ts";
 
 /** The lifetime of issued certificates, which are renewed automatically. */
@@ -50,10 +50,17 @@ export class Authority {
     const { makeIssuer } = await loadCertificates();
     const issuers = before?.issuers ?? [];
     const previous = before && (await Authority.open(before, keyFile)).#issuer;
-    const made = await makeIssuer(`mesarch authority ${issuers.length + 1} ${new Date(now).toISOString().slice(0, 10)}`, now, previous);
+    // Clients and masters tell CAs apart by their names, and several may be created on one day.
+    const name = `${BUILT_IN_ISSUER}${new Date(now).toISOString().slice(0, 10)} ${randomBytes(4).toString("hex")}`;
+    const made = await makeIssuer(name, now, previous);
     const { certificate, signedByPrevious } = made;
     const sealedKey = await seal(made.key, keyFile);
     return { ...before, issuers: [...issuers, { certificate, signedByPrevious, sealedKey }], tokenGeneration: before?.tokenGeneration ?? 0 };
+  }
+
+  /** The fingerprint of the CA that issues. */
+  get fingerprint(): string {
+    return fingerprint(this.#record.issuers.at(-1)!.certificate);
   }
 
   /** The certificates of all trusted CAs, in PEM. */
@@ -80,13 +87,14 @@ export class Authority {
   }
 
   /** Creates a JWT that contains the bearer's grant and the fingerprints of the cluster's CAs. */
-  async token(grant: Grant, lifeMs: number, now: number, lineage?: Lineage): Promise<string> {
+  async token(grant: Grant, lifeMs: number, now: number, lineage?: Lineage, clusterId?: string): Promise<string> {
     const { SignJWT } = await loadJose();
     const claims = {
       grant: grantText(grant),
       ca: this.#record.issuers.map(({ certificate }) => fingerprint(certificate)).toReversed(),
       gen: this.#record.tokenGeneration,
       ...(grant.kind === "framework" && this.#record.separatesUsers === true && { ownUser: true }),
+      ...((grant.kind === "agent" || grant.kind === "master") && { cluster: clusterId }),
       ...(lineage && { jti: lineageUri(lineage) }),
     };
     return new SignJWT(claims)
@@ -143,13 +151,15 @@ export interface TokenClaims {
   readonly jti: string;
   /** The cluster ran with --separate-users when it issued the token. This claim grants nothing. */
   readonly ownUser?: true;
+  /** Join tokens only: the cluster id, by which a host recognizes its cluster after the CA was replaced. It grants nothing either. */
+  readonly clusterId?: string;
 }
 
 /** Parses a token without verifying it, or returns undefined if it is not a cluster token. `ca` has the CA fingerprints, the signer's first. */
 export function claimsOf(token: string): TokenClaims | undefined {
   const [, body = ""] = token.split(".");
   try {
-    const { iss, grant, ca, gen, exp, jti, ownUser } = JSON.parse(Buffer.from(body, "base64url").toString()) as Record<string, unknown>;
+    const { iss, grant, ca, gen, exp, jti, ownUser, cluster } = JSON.parse(Buffer.from(body, "base64url").toString()) as Record<string, unknown>;
     if (iss !== ISSUER || typeof grant !== "string" || !Array.isArray(ca)) return undefined;
     return {
       grant,
@@ -158,6 +168,7 @@ export function claimsOf(token: string): TokenClaims | undefined {
       until: Number(exp ?? 0) * 1_000,
       jti: String(jti ?? ""),
       ...(ownUser === true && { ownUser }),
+      ...(typeof cluster === "string" && cluster !== "" && { clusterId: cluster }),
     };
   } catch {
     return undefined;
@@ -169,7 +180,7 @@ export function tokenInfo(token: string): CredentialInfo | undefined {
   const claims = claimsOf(token);
   if (claims === undefined) return undefined;
   const lineage = readLineage(claims.jti) ?? { id: derivedId(token.slice(0, token.lastIndexOf("."))), parents: [], stamp: 0 };
-  return { type: "token", ...lineage, expiresMs: claims.until, generation: claims.gen };
+  return { type: "token", ...lineage, expiresMs: claims.until, generation: claims.gen, issuer: claims.ca[0] };
 }
 
 /** Returns the SHA-256 digest in hexadecimal. */

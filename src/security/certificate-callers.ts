@@ -62,7 +62,12 @@ export class CertificateCallers {
     const lineage = readLineage(fields.get("credential") ?? "");
     // An older standby sends only the grant.
     if (lineage === undefined) return { ...grant, recheck: standby.recheck };
-    const credential: CredentialInfo = { type: "certificate", ...lineage, expiresMs: Number(fields.get("expires")) };
+    const credential: CredentialInfo = {
+      type: "certificate",
+      ...lineage,
+      expiresMs: Number(fields.get("expires")),
+      issuer: fields.get("issuer") ?? undefined,
+    };
     const anchor = fields.get("anchor");
     const { revoked, now, material } = this.#checks;
     const recheck: AccessCheck = () => {
@@ -79,6 +84,7 @@ export class CertificateCallers {
     const ca = this.#checks.material?.()?.ca;
     const anchor = handshake === undefined || ca === undefined ? undefined : trustAnchor(handshake.chain(), ca);
     const fields = new URLSearchParams({ credential: lineageUri(credential), expires: String(credential.expiresMs), ...(anchor && { anchor }) });
+    if (credential.issuer !== undefined) fields.set("issuer", credential.issuer);
     const text = grantText(grant);
     return `${text}${text.includes("?") ? "&" : "?"}${fields}`;
   }

@@ -21,13 +21,12 @@ import { memoized } from "../util/base/memoized.ts";
 import { MesarchError } from "../util/base/errors.ts";
 import { type Grant, grantText } from "../core/model/access/caller.ts";
 import { isIp } from "../core/model/network/host-port.ts";
+import { BACKDATE_MS } from "./own-identity.ts";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const DAY_MS = 86_400_000;
 /** The lifetime of a CA certificate. A CA is replaced only by an operator command, never automatically. */
 const AUTHORITY_DAYS = 3_650;
-/** Certificates are backdated, so that a host whose clock is behind accepts them. */
-const BACKDATE_MS = DAY_MS;
 
 /** The types of the global Web Crypto API. They are Node's, or the DOM's when the web UI's type check reaches this file. */
 type Key = Awaited<ReturnType<typeof crypto.subtle.importKey>>;

@@ -2,7 +2,7 @@
 import type { Socket } from "node:net";
 import { createSecureContext } from "node:tls";
 import { CallCredentials, ChannelCredentials, Metadata } from "@grpc/grpc-js";
-import { certificateError } from "../util/base/connection-errors.ts";
+import { certificateError, isOtherCaError, OTHER_CA_CAUSE, OTHER_CA_REMEDY } from "../util/base/connection-errors.ts";
 import { memoized } from "../util/base/memoized.ts";
 import type { Kind } from "../core/model/access/caller.ts";
 import { type ConnectorArguments, createConnector, withConnector, withoutIpServername } from "../wire/grpc-internals.ts";
@@ -17,10 +17,12 @@ export interface IdentityCredentials {
   /** Whether plaintext is allowed to this address, while a cluster migrates to TLS. Default: TLS is always required. */
   readonly isOptional?: (address: string) => boolean;
   /** Warns when the certificate of a server is rejected here, once for each cause until a handshake succeeds. */
-  readonly log?: { warn(message: string): void };
+  readonly log?: { warn(message: string, fields?: object): void };
+  /** Whether the built-in CA issued the certificate, so that the warning can give the repair. Default false. */
+  readonly isBuiltIn?: boolean;
 }
 
-export function identityCredentials({ material, server, isOptional = () => false, log }: IdentityCredentials): ChannelCredentials {
+export function identityCredentials({ material, server, isOptional = () => false, log, isBuiltIn = false }: IdentityCredentials): ChannelCredentials {
   const check = { checkServerIdentity: expectServer(server) };
   const plain = ChannelCredentials.createInsecure();
   let used: TlsMaterial | undefined;
@@ -51,7 +53,8 @@ export function identityCredentials({ material, server, isOptional = () => false
         const cause = certificateError(String(error));
         // Without an identity there is no CA to verify against, so the server is not at fault.
         if (cause !== undefined && !hasIdentity) throw new Error("no identity yet", { cause: error });
-        if (cause !== undefined && cause !== lastCause) log?.warn(`TLS handshake failed: the ${server} at ${args[0].path} ${cause}`);
+        const fields = isBuiltIn && isOtherCaError(String(error)) ? { cause: OTHER_CA_CAUSE, remedy: OTHER_CA_REMEDY } : undefined;
+        if (cause !== undefined && cause !== lastCause) log?.warn(`TLS handshake failed: the ${server} at ${args[0].path} ${cause}`, fields);
         lastCause = cause ?? lastCause;
         isPlainNext = mayBePlain;
         throw error;

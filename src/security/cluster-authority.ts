@@ -8,19 +8,23 @@ import { MesarchError, toMesarchError } from "../util/base/errors.ts";
 import { delegateDenial } from "../core/authorization/delegation.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
 import { type Caller, type EdgeCaller, type Grant, type Kind, MASTER_TOKEN_LIFE_MS, readGrant, TOKEN_LIFE_MS } from "../core/model/access/caller.ts";
-import type { Identities } from "../core/interfaces/identities.ts";
+import type { HolderStream, Identities } from "../core/interfaces/identities.ts";
 import type { TlsMaterial } from "../core/interfaces/server-security.ts";
 import { ChangeAuthorityRequest_Change as Change, type EnrollResponse, type JoinMasterResponse } from "../wire/gen/mesarch/v1/identity.ts";
 import type { Authorities } from "../wire/gen/mesarch/v1/registry.ts";
 import { Authority, certificatesOf, keyName, tokenInfo, TokenReader } from "./authority.ts";
 import { identityText, isDue, readIdentity } from "./own-identity.ts";
 import { type Revocations, revokedReason } from "../core/model/access/revocations.ts";
-import type { IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
+import type { CredentialPage, IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
 import { certificateLineage, issuedIdentity, issuedToken, tokenLineage } from "./issuance.ts";
 import { IssuedRecorder } from "./issued-recorder.ts";
 import { Shares } from "../util/base/shares.ts";
 import { consumerOf } from "../core/model/bounds/consumer.ts";
 import { loadCertificates } from "./lazy-modules.ts";
+import { forgetRefusal } from "../core/model/access/renewals.ts";
+import { CertificateHolders } from "./replacement/certificate-holders.ts";
+import { withCaStates } from "./replacement/credential-states.ts";
+import { type KnownAuthority, knownAuthorities } from "./replacement/known-authorities.ts";
 
 /** Access to the CA's state in the registry. */
 export interface AuthorityRecords {
@@ -69,6 +73,8 @@ export class ClusterAuthority implements Identities, Disposable {
   #authority: Authority | undefined;
   #tokens: TokenReader | undefined;
   readonly #recorder: IssuedRecorder;
+  readonly #holders: CertificateHolders;
+  #known: readonly KnownAuthority[] = [];
   #material: (TlsMaterial & { readonly since: number; readonly until: number }) | undefined;
   /** The tail of a serial queue. Requests run one at a time, because issuing is CPU-intensive. */
   #last: Promise<unknown> = Promise.resolve();
@@ -82,6 +88,7 @@ export class ClusterAuthority implements Identities, Disposable {
   constructor(options: ClusterAuthorityOptions) {
     this.#options = options;
     this.#recorder = new IssuedRecorder(async (entries) => this.#records?.recordIssued?.(entries), options.clock);
+    this.#holders = new CertificateHolders(options.clock);
   }
 
   /** Must be called before `check`. */
@@ -89,7 +96,7 @@ export class ClusterAuthority implements Identities, Disposable {
     this.#records = records;
   }
 
-  /** Reloads the CA and renews this master's certificate if needed. Call it when the stored CA may have changed, or on becoming leader. */
+  /** Reloads the CA and renews this master's certificate if needed. Call it when the stored CA may have changed. */
   check(): void {
     this.#scheduleCheck(CHECK_INTERVAL_MS);
     this.#enqueue(() => this.#refresh()).then(
@@ -101,6 +108,12 @@ export class ClusterAuthority implements Identities, Disposable {
         this.#lastWarning = message;
       },
     );
+  }
+
+  /** Call it when this master becomes the leader. */
+  onElected(): void {
+    this.#holders.expectClients();
+    this.check();
   }
 
   #scheduleCheck(ms: number): void {
@@ -167,7 +180,7 @@ export class ClusterAuthority implements Identities, Disposable {
     const now = this.#options.clock.wall();
     const lineage = certificateLineage(credential);
     const response = { certificates: await authority.issue(request, grant, hosts, now, lineage), authorities: await authority.trustedBy(grant.kind) };
-    return { response, entries: issuedIdentity({ ...grant, principal: caller.principal }, lineage, credential, now) };
+    return { response, entries: issuedIdentity({ ...grant, principal: caller.principal }, lineage, credential, now, authority.fingerprint) };
   }
 
   async createToken(caller: EdgeCaller, text: string, lifeMs: number): Promise<string> {
@@ -199,9 +212,10 @@ export class ClusterAuthority implements Identities, Disposable {
 
   async #issueToken(caller: EdgeCaller, grant: Grant, lifeMs: number): Promise<string> {
     const now = this.#options.clock.wall();
-    const lineage = tokenLineage(caller, grant, lifeMs, this.#records?.revocations?.()?.version?.stamp ?? 0);
+    const version = this.#records?.revocations?.()?.version;
+    const lineage = tokenLineage(caller, grant, lifeMs, version?.stamp ?? 0);
     const marksDrills = caller.kind === "admin" && grant.kind === "framework" && grant.principal === caller.principal;
-    const token = await this.#requireAuthority().token({ ...grant, marksDrills }, lifeMs, now, lineage);
+    const token = await this.#requireAuthority().token({ ...grant, marksDrills }, lifeMs, now, lineage, version?.clusterId);
     await this.#recorder.record(issuedToken(grant, tokenInfo(token)!, caller.principal, now));
     return token;
   }
@@ -219,9 +233,21 @@ export class ClusterAuthority implements Identities, Disposable {
     return { ...(await etcdAccess()), authorityKey: keyFile, ...this.#separatesUsers };
   }
 
-  async change(caller: Caller, change: Change): Promise<void> {
+  follow(caller: EdgeCaller, peer: string): HolderStream | undefined {
+    return this.#holders.follow(caller, peer.replace(/:\d+$/, "").replace(/^::ffff:/, ""));
+  }
+
+  /** Adds which CA each credential of the page depends on. */
+  completePage(page: CredentialPage, issued: readonly IssuedCredential[]): CredentialPage {
+    this.#requireAuthority();
+    return withCaStates(page, issued, this.#known, this.#holders);
+  }
+
+  async change(caller: Caller, change: Change, force: boolean = false): Promise<void> {
     this.#requireManagePermission(caller);
     const before = this.#requireAuthority() && this.#record!;
+    const refusal = change === Change.CHANGE_FORGET_EARLIER && !force ? forgetRefusal(this.#holders.renewals()) : undefined;
+    if (refusal !== undefined) throw refusal;
     const after = await this.#changed(before, change);
     await this.#records!.write(after, before);
     // Apply the change locally before responding, so that the caller can rely on it, at least on this master.
@@ -278,6 +304,8 @@ export class ClusterAuthority implements Identities, Disposable {
       this.#authority = opened ?? (await Authority.open(record, keyFile));
       this.#tokens = new TokenReader(certificatesOf(this.#authority.trusted), record.tokenGeneration);
       this.#record = record;
+      this.#known = knownAuthorities(this.#authority.trusted);
+      this.#holders.setAuthorities(this.#known.map(({ name }) => name));
       // The current certificate stays in use until the new one is ready.
       await this.#renew(this.#authority);
     } else if (this.#material === undefined || isDue(this.#material, clock.wall())) await this.#renew(this.#authority!);
@@ -319,6 +347,7 @@ export class ClusterAuthority implements Identities, Disposable {
   [Symbol.dispose](): void {
     this.#cancelCheck();
     this.#recorder[Symbol.dispose]();
+    this.#holders[Symbol.dispose]();
   }
 }
 

@@ -10,7 +10,7 @@ export type Lineage = Pick<CredentialInfo, "id" | "parents" | "stamp">;
 /** Not `mesarch:`, which older daemons would read as a grant. */
 const URN = "urn:mesarch:credential:";
 const ID_DIGITS = 16;
-const BUILT_IN_ISSUER = "mesarch authority ";
+export const BUILT_IN_ISSUER = "mesarch authority ";
 
 export function newCredentialId(): string {
   return randomBytes(ID_DIGITS / 2).toString("hex");
@@ -43,5 +43,5 @@ export function certificateInfo(certificate: PeerCertificate): CredentialInfo {
   const isBuiltIn = String(issuer?.CN).startsWith(BUILT_IN_ISSUER);
   const [written] = isBuiltIn ? urisIn(subjectaltname).flatMap((uri) => readLineage(uri) ?? []) : [];
   const lineage = written ?? { id: derivedId(pubkey ?? raw ?? ""), parents: [], stamp: isBuiltIn ? 0 : Date.parse(from) || 0 };
-  return { type: "certificate", ...lineage, expiresMs: Date.parse(to) || Number.MAX_SAFE_INTEGER };
+  return { type: "certificate", ...lineage, expiresMs: Date.parse(to) || Number.MAX_SAFE_INTEGER, ...(isBuiltIn && { issuer: String(issuer!.CN) }) };
 }

@@ -178,7 +178,7 @@ function fetchPinnedCa(address: string, wanted: readonly string[]): Promise<stri
         each = each.issuerCertificate;
       }
       socket.destroy();
-      reject(new OtherClusterError("unavailable", "it does not belong to the cluster that issued the token"));
+      reject(new OtherClusterError("unavailable", "it does not belong to the cluster that issued the token, or the CA was replaced since then"));
     });
   });
 }

@@ -6,6 +6,8 @@ import { CERTIFICATE_DAYS } from "./authority.ts";
 import { type Lineage, newCredentialId } from "./credential-info.ts";
 
 const MAX_LISTED_GRANT = 1_024;
+/** The list is bounded in bytes, and only has to tell a cluster's few CAs apart. */
+const LISTED_FINGERPRINT_DIGITS = 8;
 
 /**
  * `mesarch run` creates a short-lived framework token in the admin's own name each time. Such a token descends from the admin's
@@ -30,18 +32,25 @@ export function certificateLineage(presented: CredentialInfo | undefined): Linea
 /** A delegated token is not listed. */
 export function issuedToken(grant: Grant, token: CredentialInfo, createdBy: string, nowMs: number): IssuedCredential[] {
   if (token.parents.length > 0) return [];
-  return listed(grant, token, nowMs, { isToken: true, expiresMs: token.expiresMs, createdBy, tokenGeneration: token.generation ?? 0 });
+  const { expiresMs, generation: tokenGeneration = 0, issuer: authority } = token;
+  return listed(grant, token, nowMs, { isToken: true, expiresMs, createdBy, tokenGeneration, authority });
 }
 
 /** The token is included, because it may have been created without a master. Agents and delegated identities are not listed. */
-export function issuedIdentity(grant: Grant, lineage: Lineage, presented: CredentialInfo | undefined, nowMs: number): IssuedCredential[] {
+export function issuedIdentity(
+  grant: Grant,
+  lineage: Lineage,
+  presented: CredentialInfo | undefined,
+  nowMs: number,
+  authority?: string,
+): IssuedCredential[] {
   const token = presented?.type === "token" ? issuedToken(grant, presented, "", nowMs) : [];
   if (grant.kind === "agent" || lineage.parents.length > 1) return token;
   const expiresMs = nowMs + CERTIFICATE_DAYS * 86_400_000;
-  return [...token, ...listed(grant, lineage, nowMs, { isToken: false, expiresMs, createdBy: "", tokenGeneration: 0 })];
+  return [...token, ...listed(grant, lineage, nowMs, { isToken: false, expiresMs, createdBy: "", tokenGeneration: 0, authority })];
 }
 
-type Details = Pick<IssuedCredential, "isToken" | "expiresMs" | "createdBy" | "tokenGeneration">;
+type Details = Pick<IssuedCredential, "isToken" | "expiresMs" | "createdBy" | "tokenGeneration" | "authority">;
 
 function listed(grant: Grant, { id, parents, stamp }: Lineage, nowMs: number, details: Details): IssuedCredential[] {
   const { kind, principal } = grant;
@@ -58,6 +67,7 @@ function listed(grant: Grant, { id, parents, stamp }: Lineage, nowMs: number, de
       issuedMs: Math.floor(nowMs),
       expiresMs: Math.floor(expiresMs),
       createdBy: createdBy.slice(0, 256),
+      authority: details.authority?.slice(0, LISTED_FINGERPRINT_DIGITS),
     },
   ];
 }

@@ -20,6 +20,9 @@ export interface Identity {
   readonly until: number;
 }
 
+/** Certificates are backdated, so that a host whose clock is behind accepts them. */
+export const BACKDATE_MS = 86_400_000;
+
 const KEY = /-----BEGIN (?:\w+ )?PRIVATE KEY-----[^-]+-----END [^-]+-----/;
 
 export function readIdentity(pem: string): Checked<Identity> {

@@ -8,9 +8,13 @@ import { isIP } from "node:net";
 import { backgroundClock, type Clock } from "../util/async/clock.ts";
 import { MesarchError, toMesarchError } from "../util/base/errors.ts";
 import type { TlsMaterial } from "../core/interfaces/server-security.ts";
+import type { RenewableIdentity } from "../core/interfaces/identities.ts";
+import { memoized } from "../util/base/memoized.ts";
+import type { HeldAuthority } from "../wire/gen/mesarch/v1/credentials.ts";
 import { loadIdentity, saveIdentity } from "./identity-file.ts";
 import { hasKeyIdentifiers } from "./key-identifiers.ts";
 import { type Identity, identityText, isDue } from "./own-identity.ts";
+import { heldAuthority } from "./replacement/known-authorities.ts";
 
 export interface StoredIdentityOptions {
   readonly path: string;
@@ -27,23 +31,32 @@ export interface StoredIdentityOptions {
 const CHECK_INTERVAL_MS = 60 * 60_000;
 const RETRY_MS = 5_000;
 
-export class StoredIdentity {
+const heldBy = memoized(heldAuthority);
+
+export class StoredIdentity implements RenewableIdentity {
   readonly #options: StoredIdentityOptions;
   readonly #clock: Clock;
+  #token: string | undefined;
   #identity: Identity | undefined;
   #material: TlsMaterial | undefined;
   /** The modification time of the file when it was last read. */
   #changedAt: number | undefined;
+  /** The identity in the file. A restart, and other readers of the file, depend on this one. */
+  #saved: Identity | undefined;
   /** A new identity that is not saved yet, for example because the disk is full. */
   #unsaved: Identity | undefined;
   #checking: Promise<void> = Promise.resolve();
   #lastWarning = "";
   #isRevocationChecked = false;
   #isRenewalRequested = false;
+  /** The master that has asked for the renewal in progress. It is known to have the new CA, and has room for the request. */
+  #requester: string | undefined;
+  #requested: Promise<void> | undefined;
 
   /** Throws `invalid` if the file is invalid, or is missing and there is no token. Renewal continues until this object is garbage-collected. */
   constructor(options: StoredIdentityOptions) {
     this.#options = options;
+    this.#token = options.token;
     this.#clock = options.clock ?? backgroundClock;
     this.#read();
     if (this.#identity === undefined && options.token === undefined) {
@@ -81,6 +94,23 @@ export class StoredIdentity {
     });
   }
 
+  held(): HeldAuthority | undefined {
+    this.material();
+    return this.#saved && heldBy(this.#saved);
+  }
+
+  renewOnRequest(reported: HeldAuthority, master: string): Promise<void> {
+    // Every master asks, and one renewal serves them all.
+    this.#requested ??= this.#checking = this.#checking.then(async () => {
+      if (this.held() === reported) {
+        [this.#isRenewalRequested, this.#requester] = [this.#unsaved === undefined, master];
+        await this.#renewIfNeeded();
+      }
+      [this.#requested, this.#requester] = [undefined, undefined];
+    });
+    return this.#requested;
+  }
+
   #read(): void {
     const { path } = this.#options;
     const changedAt = statSync(path, { throwIfNoEntry: false })?.mtimeMs;
@@ -88,7 +118,7 @@ export class StoredIdentity {
     const identity = loadIdentity(path);
     this.#changedAt = changedAt;
     if (identity === undefined || (this.#identity !== undefined && identityText(identity) === identityText(this.#identity))) return;
-    this.#unsaved = undefined;
+    [this.#saved, this.#unsaved] = [identity, undefined];
     this.#use(identity);
   }
 
@@ -139,13 +169,14 @@ export class StoredIdentity {
     // A renewal is used immediately. The first identity is saved before use: if its new key were lost, a restart would change the name.
     if (this.#identity !== undefined) this.#use(identity);
     await saveIdentity(this.#options.path, identity);
-    this.#unsaved = undefined;
+    [this.#saved, this.#unsaved] = [identity, undefined];
     this.#use(identity);
   }
 
   /** Returns undefined if the current identity is still good. An expired certificate cannot be renewed: that needs a token. */
   async #next(now: number): Promise<Identity | undefined> {
-    const [present, { token, masters = () => [] }] = [this.#unsaved ?? this.#identity, this.#options];
+    const [present, token] = [this.#unsaved ?? this.#identity, this.#token];
+    const masters = (): string[] => [...new Set([...(this.#requester ? [this.#requester] : []), ...(this.#options.masters?.() ?? [])])];
     const isCurrent =
       present !== undefined &&
       !this.#isRenewalRequested &&
@@ -154,8 +185,14 @@ export class StoredIdentity {
     if (token === undefined && isCurrent) return undefined;
     // Loaded lazily, because most processes never need it.
     const { enrolByToken, isForOtherCa: isOfOther, renew } = await loadEnrolment();
-    // The cluster's CA was reset, so the masters no longer accept the current certificate.
-    if (present !== undefined && token !== undefined && isOfOther(token, present, now)) return enrolByToken(masters(), token, present.key);
+    // Either the cluster's CA was reset and only the token is accepted, or it was replaced and only the certificate is.
+    if (present !== undefined && token !== undefined && isOfOther(token, present, now)) {
+      return enrolByToken(masters(), token, present.key).catch(async (error: unknown) => {
+        const renewed = await renew(masters(), present).catch(() => Promise.reject(error));
+        this.#token = undefined;
+        return renewed;
+      });
+    }
     if (present !== undefined && token !== undefined && !this.#isRevocationChecked && now < present.until) {
       const { replaceIfRevoked } = await loadEnrolment();
       const next = await replaceIfRevoked(masters(), present, token, now);

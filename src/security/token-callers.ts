@@ -104,6 +104,8 @@ export class TokenCallers {
       const grant = await read(token, isInUse);
       if (grant !== undefined) return grant;
     }
-    throw new MesarchError("unauthenticated", "authentication failed: the token was not issued for this cluster");
+    throw new MesarchError("unauthenticated", "authentication failed: the token was not issued for this cluster", {
+      remedy: "If the cluster's CA was replaced after the token was created, ask an admin for a new token.",
+    });
   }
 }

@@ -1,4 +1,5 @@
 import { MesarchError } from "../util/base/errors.ts";
+import type { KeyTable } from "../sdk/unknown-options.ts";
 
 export interface TestAgentOptions {
   /** In the syntax of `--resources`. Default `cpus:4;mem:4096;disk:4096`. Unless it names ports, 32 free ones are added. */
@@ -23,6 +24,9 @@ export interface TestClusterOptions {
   /** The longest wait for the start and for each recovery, in milliseconds. Default 60,000. */
   readonly timeoutMs?: number;
 }
+
+const AGENT_KEYS = { resources: true, attributes: true, flags: true } as const satisfies KeyTable<TestAgentOptions>;
+export const CLUSTER_KEYS = { masters: true, agents: AGENT_KEYS, etcd: true, secured: true, masterFlags: true, timeoutMs: true } as const;
 
 export interface Settings extends Required<TestClusterOptions> {
   readonly agents: readonly TestAgentOptions[];

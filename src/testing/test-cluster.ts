@@ -14,7 +14,8 @@ import { MesarchError } from "../util/base/errors.ts";
 import { runProgram, TOOL_TIMEOUT_MS } from "../util/programs/run-program.ts";
 import { childEnv, Daemon, nodeCommand } from "./daemon.ts";
 import { Launcher } from "./launcher.ts";
-import { type Settings, settingsOf, type TestClusterOptions } from "./options.ts";
+import { checkOptions } from "../sdk/unknown-options.ts";
+import { CLUSTER_KEYS, type Settings, settingsOf, type TestClusterOptions } from "./options.ts";
 import { acquirePorts, releasePorts } from "./port-pool.ts";
 
 const DEFAULT_RESOURCES = "cpus:4;mem:4096;disk:4096";
@@ -53,6 +54,7 @@ interface Agent extends Omit<TestAgent, "id"> {
  *     await cluster.killLeader();
  */
 export function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  checkOptions("startTestCluster", options, CLUSTER_KEYS);
   return TestCluster.start(options);
 }
 
@@ -120,6 +122,7 @@ export class TestCluster implements AsyncDisposable {
 
   /** Creates an identity on a secured cluster, and returns the path for the `identity` option of the SDK. */
   async createIdentity(principal: string, options: TestIdentityOptions = {}): Promise<string> {
+    checkOptions("TestCluster.createIdentity", options, { kind: true, roles: true, users: true });
     if (!this.#settings.secured) throw new MesarchError("invalid", "this cluster has no identities", { remedy: "Start it with secured: true." });
     const { kind = "framework", roles, users = kind === "framework" ? [accountName()] : undefined } = options;
     const grant: Grant = { kind, principal, roles, users };

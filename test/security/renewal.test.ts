@@ -73,7 +73,7 @@ class AuthorityDouble {
   }
 
   change(change: Change): Promise<void> {
-    return this.authority.change(ADMIN, change);
+    return this.authority.change(ADMIN, change, true);
   }
 
   /** Returns an identity that was issued `days` days ago. */
@@ -171,6 +171,19 @@ test("no call fails during CA rotation, and certificates of the old CA are rejec
   await master.change(Change.CHANGE_FORGET_EARLIER);
   t.is(await callAs(master, await master.identity(ADMIN)), "done");
   t.not(await callAs(master, before), "done");
+});
+
+test("1.10: a join token of a forgotten CA does not keep an agent from renewing its certificate", async (t) => {
+  const master = await AuthorityDouble.open(t);
+  const token = await master.authority.createToken(ADMIN, "mesarch:agent/", DAY);
+  const stored = new StoredIdentity({ path: join(await folder(t), "identity.pem"), token, masters: () => [master.address] });
+  await stored.settled();
+  for (const change of [Change.CHANGE_REPLACE, Change.CHANGE_FORGET_EARLIER, Change.CHANGE_REPLACE]) {
+    const before = stored.held();
+    await master.change(change);
+    await stored.renewOnRequest(before, master.address);
+    t.notDeepEqual(stored.held(), before);
+  }
 });
 
 test("revoked tokens are rejected, and only authenticated admins may create tokens", async (t) => {
@@ -317,6 +330,9 @@ test("a new key file resets the CA, and an agent rejoins with a token under the 
   t.is(await callAs(after, await after.identity(ADMIN)), "done");
   const path = join(await folder(t), "identity.pem");
   await saveIdentity(path, agent);
+  const withoutToken = new StoredIdentity({ path, masters: () => [after.address] });
+  await withoutToken.renewOnRequest(withoutToken.held(), after.address);
+  t.is(loadIdentity(path).chain, agent.chain);
   const token = await after.authority.createToken(ADMIN, "mesarch:agent/", DAY);
   const stored = new StoredIdentity({ path, token, masters: () => [after.address] });
   await stored.settled();

@@ -1,5 +1,6 @@
 import { hostname } from "node:os";
 import type { ServerSecurity, TlsMaterial } from "../../core/interfaces/server-security.ts";
+import type { RenewableIdentity } from "../../core/interfaces/identities.ts";
 import type { RevocationsFile } from "../checkpoint/revocations-file.ts";
 import { resolve } from "node:path";
 import { MesarchError } from "../../util/base/errors.ts";
@@ -49,6 +50,8 @@ export interface AgentSecurity extends Disposable {
   readonly doubts?: () => readonly string[];
   /** Renews the agent's certificate in the background, unless it names this address. */
   readonly renewFor?: (address: string) => void;
+  /** Undefined unless the built-in CA issues the agent's certificate. */
+  readonly identity?: RenewableIdentity | undefined;
 }
 
 /** The options of `startAgent`. `runAgent` derives them from the command-line configuration. */

@@ -1,5 +1,6 @@
 /** Opens the agent's servers, and its connections to the masters. */
 import { MesarchError } from "../../util/base/errors.ts";
+import { withRenewals } from "../renewal-links.ts";
 import { withRevocations } from "../../agent/revocation-links.ts";
 import type { AgentAccess } from "../../api/agent/agent-access.ts";
 import { TerminalSessions } from "../../api/agent/terminal-sessions.ts";
@@ -128,12 +129,14 @@ export async function openHttpServers(
 export function openDialer({ options: { security }, scope, log, agent }: Assembly, given: MasterDialer | undefined): MasterDialer {
   const open = (): MasterDialer => {
     const dialer = new GrpcMasterDialer({
-      credentials: security?.material && identityCredentials({ log, material: security.material, server: "master" }),
+      credentials:
+        security?.material && identityCredentials({ log, material: security.material, server: "master", isBuiltIn: security.identity !== undefined }),
     });
     scope.defer(() => dialer[Symbol.dispose]());
     return dialer;
   };
-  const dialer = given ?? open();
+  const direct = given ?? open();
+  const dialer = security?.identity === undefined ? direct : withRenewals(direct, security.identity);
   return security?.revocations === undefined ? dialer : withRevocations(dialer, security.revocations, agent.clusterId);
 }
 

@@ -64,8 +64,8 @@ export function serveIdentities(server: Server, identities: Identities | undefin
     changeAuthority: (call, callback) => {
       respondWith(async () => {
         const caller = requireCaller(call);
-        await requireIdentities().change(caller, call.request.change);
-        caller.audit?.("change authority", { change: changes.get(call.request.change) }, 200);
+        await requireIdentities().change(caller, call.request.change, call.request.force);
+        caller.audit?.("change authority", { change: changes.get(call.request.change), ...(call.request.force === true && { force: true }) }, 200);
         return {};
       }, callback);
     },

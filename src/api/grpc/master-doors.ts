@@ -13,7 +13,7 @@ import type { OperatorCalls } from "../master/operator-calls.ts";
 import type { SchedulerSessions } from "../master/scheduler-sessions.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { ANONYMOUS } from "../../core/model/access/caller.ts";
-import type { Identities } from "../../core/interfaces/identities.ts";
+import type { HolderStream, Identities } from "../../core/interfaces/identities.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { encoded } from "../../wire/encoded.ts";
@@ -88,13 +88,18 @@ function addServices(server: Server, options: MasterDoorOptions): void {
     if (doors === undefined) throw new MesarchError("unavailable", "this master is still starting");
     return doors;
   };
+  const follow: Follow = (stream) => {
+    const holder = options.identities?.follow(callerOrUnauthenticated(stream), stream.getPeer());
+    if (holder !== undefined) onEnd(stream, () => holder.close());
+    return holder;
+  };
   server.addService(
     { session: schedulerSession },
-    { session: (stream: ServerDuplexStream<ReceivedCalls, Buffer>) => guarded(stream, () => schedulerStream(stream, need(), options.log)) },
+    { session: (stream: ServerDuplexStream<ReceivedCalls, Buffer>) => guarded(stream, () => schedulerStream(stream, need(), options.log, follow)) },
   );
   server.addService(
     { session: agentSession },
-    { session: (stream: ServerDuplexStream<SizedItems<AgentMessage>, Buffer>) => guarded(stream, () => agentStream(stream, need(), options.log)) },
+    { session: (stream: ServerDuplexStream<SizedItems<AgentMessage>, Buffer>) => guarded(stream, () => agentStream(stream, need(), options.log, follow)) },
   );
   server.addService(
     { call: operatorCall, events: operatorEvents },
@@ -123,8 +128,10 @@ function addServices(server: Server, options: MasterDoorOptions): void {
       guarded(stream, () => {
         const { views } = need();
         views.admit(callerOrUnauthenticated(stream));
-        const end = views.watch({ send: newestOnly(stream) });
-        onEnd(stream, end);
+        const send = newestOnly(stream);
+        onEnd(stream, views.watch({ send }));
+        const [holder, { held }] = [follow(stream), stream.request];
+        if (held !== undefined) holder?.report(held, () => send(views.withRenewalRequest()));
       }),
   };
   server.addService({ watch: clusterWatch }, cluster as UntypedServiceImplementation);
@@ -135,6 +142,9 @@ function addServices(server: Server, options: MasterDoorOptions): void {
 }
 
 type AnyServerStream = Parameters<typeof endOnLostAccess>[0] & { on(event: string, listener: (...args: never[]) => void): unknown };
+
+/** Counts the stream's client as connected, for the replacement of a CA (1.10). */
+type Follow = (stream: AnyServerStream & { getPeer(): string }) => HolderStream | undefined;
 
 function guarded(stream: AnyServerStream, open: () => void): void {
   stream.on("error", () => {});
@@ -160,7 +170,7 @@ function onEnd(stream: AnyServerStream, end: (ours: boolean) => void): void {
   stream.on("end", once(false));
 }
 
-function schedulerStream(stream: ServerDuplexStream<ReceivedCalls, Buffer>, doors: MasterDoors, log: Logger): void {
+function schedulerStream(stream: ServerDuplexStream<ReceivedCalls, Buffer>, doors: MasterDoors, log: Logger, follow: Follow): void {
   const outbox = encodedOutbox<{ bytes: Uint8Array }>(
     stream,
     (items) => encodeRepeated(1, items.map((item) => item.bytes)),
@@ -180,6 +190,7 @@ function schedulerStream(stream: ServerDuplexStream<ReceivedCalls, Buffer>, door
     },
     requireCaller(stream),
   );
+  follow(stream);
   stream.on("data", ({ calls, bytes }: ReceivedCalls) => stillHasAccess(stream) && readAfter(session.calls(calls, bytes, () => retainMessage(stream)), stream));
   onEnd(stream, (ours) => {
     session.closed(ours);
@@ -193,7 +204,10 @@ interface FencedItem {
   readonly fence: BatchFence;
 }
 
-function agentStream(stream: ServerDuplexStream<SizedItems<AgentMessage>, Buffer>, doors: MasterDoors, log: Logger): void {
+const RENEW_CERTIFICATE = MasterMessage.encode({ body: { $case: "renewCertificate", value: {} } }).finish();
+const NO_FENCE: BatchFence = { clusterId: "", epoch: undefined, session: 0 };
+
+function agentStream(stream: ServerDuplexStream<SizedItems<AgentMessage>, Buffer>, doors: MasterDoors, log: Logger, follow: Follow): void {
   const outbox = encodedOutbox<FencedItem>(stream, packByFence, (waiting) => {
     log.warn("an agent does not read its stream; closing it", { waiting });
     endWithError(stream, new MesarchError("exhausted", `the stream was not read: ${waiting} bytes were waiting`));
@@ -207,7 +221,12 @@ function agentStream(stream: ServerDuplexStream<SizedItems<AgentMessage>, Buffer
       stream.end();
     },
   }, requireCaller(stream));
-  stream.on("data", ({ items, size }: SizedItems<AgentMessage>) => readAfter(session.messages(items, size), stream));
+  const holder = follow(stream);
+  const requestRenewal = (): void => void outbox.push({ bytes: RENEW_CERTIFICATE, fence: NO_FENCE });
+  stream.on("data", ({ items, size }: SizedItems<AgentMessage>) => {
+    for (const { body } of items) if (body?.$case === "heldAuthority") holder?.report(body.value, requestRenewal);
+    readAfter(session.messages(items, size), stream);
+  });
   onEnd(stream, () => {
     session.closed();
     outbox.close();

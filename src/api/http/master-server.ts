@@ -163,6 +163,9 @@ async function answer(route: MasterRoute, exchange: Exchange, services: MasterSe
   try {
     if (route.by === "leader" && !(await leaderGate.isLeading(services.views, exchange.consumer))) throw new NotLeading();
     if (route.methods?.includes(exchange.method) === false) throw notAllowed(route.methods.join(", "));
+    // The subscriptions of frameworks and operators count as connected clients (1.10).
+    const holder = route.by === "leader" ? services.identities?.follow(exchange.caller, exchange.peer) : undefined;
+    if (holder !== undefined) exchange.onEnd(() => holder.close());
     await route.answer(exchange, services);
   } catch (error) {
     if (!(error instanceof NotLeading)) throw error;

@@ -70,6 +70,11 @@ export class LeaderViews {
     sink.send(this.#view);
   }
 
+  /** The present view, with the request to renew a certificate at this master (1.10). The address is empty while it is not a candidate. */
+  withRenewalRequest(): LeaderView {
+    return { ...this.#view, renewAt: this.#view.masters.find(({ name }) => name === this.#master)?.address ?? "" };
+  }
+
   /** Clients that watch. */
   get watching(): number {
     return this.#sinks.size;

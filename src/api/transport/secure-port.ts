@@ -198,7 +198,7 @@ function untrustedReason(socket: TLSSocket): string | undefined {
   const remedy = "get a new one with mesarch login, or for an agent with a new --join-token";
   if (code === "CERT_HAS_EXPIRED") return `it has expired (${clock}): correct that clock, or ${remedy}`;
   if (code === "CERT_NOT_YET_VALID") return `it is not valid yet (${clock}): compare the clocks of the server and of the host that issued it`;
-  return `it was not issued by a CA of this cluster (${code}): ${remedy}`;
+  return `it was not issued by a CA of this cluster (${code}), or that CA was replaced: ${remedy}`;
 }
 
 /** Whether the peer is a process on this host. */

@@ -4,9 +4,14 @@ import { writeFile } from "node:fs/promises";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { connectionOptions } from "../config/client-options.ts";
-import { clientCommand, withClient } from "../client.ts";
+import { describeRenewals } from "../../core/model/access/renewals.ts";
+import type { Renewals } from "../../wire/gen/mesarch/v1/credentials.ts";
+import { type Client, clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
+import { describeEnded } from "../output/credentials.ts";
 import { userIdentity } from "../security/user-identity.ts";
+
+const PROGRESS_MS = 2_000;
 
 export const define: Define = (command, io) => {
   command
@@ -31,18 +36,37 @@ export const define: Define = (command, io) => {
       io.stdout.write((await renew(config.masters, identity)).authorities);
     }),
   );
-  const replace = command.command("replace").description("rotate to a new CA; certificates issued by the current one remain valid");
+  const replace = command
+    .command("replace")
+    .description("rotate to a new CA, and renew the certificates of connected clients; those of the old CA remain valid");
   clientCommand(replace, connectionOptions).action(() =>
     withClient(replace, io, async (client) => {
       await client.operator.changeAuthority("replace");
-      client.note("a new CA now issues certificates; once all certificates have been renewed (within 30 days), run: mesarch authority forget");
+      client.note("a new CA now issues certificates; connected daemons are renewing theirs, and users renew with their next command");
+      client.note("mesarch identity list shows who still has the old CA. To stop trusting it, run: mesarch authority forget");
     }),
   );
-  const forget = command.command("forget").description("stop trusting all but the newest CA");
-  clientCommand(forget, connectionOptions).action(() =>
-    withClient(forget, io, async (client) => {
-      await client.operator.changeAuthority("forget");
-      client.note("only certificates issued by the newest CA are trusted from now on");
-    }),
-  );
+  const forget = command
+    .command("forget")
+    .description("stop trusting all but the newest CA, after waiting up to a minute for the renewals of connected clients");
+  clientCommand(forget, connectionOptions)
+    .option("--force", "continue even if that locks out connected clients")
+    .action(({ force }: { force?: boolean }) =>
+      withClient(forget, io, async (client) => {
+        const ended = await client.operator.forgetAuthorities({ force }, progressTo(client));
+        client.note("only certificates issued by the newest CA are trusted from now on");
+        for (const line of describeEnded(ended)) client.note(line);
+        client.note("Earlier backups of the cluster's state have only the old CA, so save a new one with mesarch snapshot save.");
+      }),
+    );
 };
+
+function progressTo(client: Client): (renewals: Renewals) => void {
+  let last = { line: "", at: -Infinity };
+  return (renewals) => {
+    const line = renewals.pending > 0 ? `waiting for renewals: ${describeRenewals(renewals)}` : "waiting for daemons to connect to the leader";
+    if (line === last.line || performance.now() - last.at < PROGRESS_MS) return;
+    last = { line, at: performance.now() };
+    client.note(line);
+  };
+}

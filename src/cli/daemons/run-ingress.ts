@@ -41,7 +41,7 @@ export async function runIngress(config: IngressConfig, { signal, onHangup }: Da
   if (metricsPort !== 0) serveMetrics({ host: metricsIp, port: metricsPort }, () => telemetry.metricsPage(), log);
   await enrol(config, log, signal, "viewer");
   if (signal.aborted) return;
-  using operator = new OperatorClient({ masters, identity, mastersFile: identity && `${identity}.masters` });
+  using operator = new OperatorClient({ masters, identity, mastersFile: identity && `${identity}.masters`, log });
   const ingress = await Ingress.start({
     ...config,
     ip: await listenAddress(config.ip),

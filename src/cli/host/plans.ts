@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { workPaths } from "../../agent/checkpoint/paths.ts";
+import { RevocationsFile } from "../../agent/checkpoint/revocations-file.ts";
 import { readGrant } from "../../core/model/access/caller.ts";
 import { EtcdAdmin } from "../../master/etcd/admin.ts";
 import { connectForRestore } from "../../master/etcd/restore.ts";
@@ -192,7 +193,10 @@ async function checkBackup({ snapshot, authorityKey }: Backup): Promise<void> {
 
 async function refuseForeignAgent(host: Host, token: string): Promise<void> {
   const identity = loadIdentity(await agentIdentityPath(host));
-  if (identity !== undefined && isForOtherCa(token, identity, Date.now())) throw otherClusterError("an agent");
+  if (identity === undefined || !isForOtherCa(token, identity, Date.now())) return;
+  // The CA may have been replaced while this host was off. The agent stores its cluster's id with the revocations.
+  const { current } = await RevocationsFile.open((await host.workPaths()).revocations, { warn: (message) => host.note(`warning: ${message}`) });
+  if (claimsOf(token.trim())?.clusterId !== current.version!.clusterId) throw otherClusterError("an agent");
 }
 
 function recordStep(host: Host): Step {

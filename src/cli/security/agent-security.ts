@@ -58,6 +58,7 @@ export async function agentSecurity(config: AgentConfig, reader: ReloadContext):
   return {
     material,
     revocations,
+    identity: stored,
     renewFor: (address) => stored?.renewFor(address),
     doubts: () => (configuredTls === undefined ? storedIdentityWarnings(stored!) : tlsExpiryWarnings(configuredTls())),
     server: {

@@ -9,10 +9,10 @@ import { withRegistryAt } from "../daemons/etcd-access.ts";
 
 export async function createFromRegistry(etcd: EtcdOptions, authorityKey: string, grant: Grant, lifeMs: number): Promise<string> {
   const found = await withRegistryAt(etcd, (port, signal) => port.read(signal));
-  const { authorities, revocations } = found === undefined ? {} : MetaRecord.decode(found.meta);
+  const { authorities, revocations, clusterId } = found === undefined ? {} : MetaRecord.decode(found.meta);
   if (authorities === undefined) {
     throw new MesarchError("not_found", "the cluster has no certificate authority yet", { remedy: "Start the masters with --authority-key first." });
   }
   const lineage = { id: newCredentialId(), parents: [], stamp: revocations?.stamp ?? 0 };
-  return (await Authority.open(authorities, authorityKey)).token(grant, lifeMs, Date.now(), lineage);
+  return (await Authority.open(authorities, authorityKey)).token(grant, lifeMs, Date.now(), lineage, clusterId);
 }

@@ -24,7 +24,7 @@ import type { Step } from "./step.ts";
 
 type Body = NonNullable<MasterMessage["body"]>;
 /** What only the leader may say. Who the masters are is for the links. */
-type Order = Exclude<Body, { $case: "standby" | "lead" | "masters" | "revocations" | "serviceDns" | "servicesInstances" | "hostAccess" | "linkPlan" }>;
+type Order = Exclude<Body, { $case: "standby" | "lead" | "masters" | "revocations" | "serviceDns" | "servicesInstances" | "hostAccess" | "linkPlan" | "renewCertificate" }>;
 type Obey<C extends Order["$case"]> = (
   state: AgentState,
   step: Step,
@@ -79,7 +79,7 @@ export function fromMaster(state: AgentState, step: Step, link: LinkId, batch: M
   for (const { body } of batch.messages) {
     // A link closed a moment ago may still have words in the queue.
     if (body === undefined || !state.links.has(link)) continue;
-    if (body.$case === "standby" || body.$case === "masters" || body.$case === "revocations") continue;
+    if (body.$case === "standby" || body.$case === "masters" || body.$case === "revocations" || body.$case === "renewCertificate") continue;
     if (body.$case === "serviceDns" || body.$case === "servicesInstances" || body.$case === "hostAccess" || body.$case === "linkPlan") continue;
     if (body.$case === "lead") lead(state, step, link, batch, body.value.pingTimeoutMs);
     else obey(state, step, link, batch, body);

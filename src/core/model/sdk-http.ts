@@ -9,6 +9,8 @@ export const CALL_HEADER = "mesarch-call";
 export const REPLY_HEADER = "mesarch-reply";
 /** Streams one protobuf record for each LeaderView, indefinitely. The addresses are those of the HTTP APIs. */
 export const LEADER_PATH = "/mesarch/v1/leader";
+/** Request header for `LEADER_PATH`: a base64 WatchRequest. */
+export const WATCH_HEADER = "mesarch-watch";
 /** The start of the response to a plaintext request on a TLS-only port. */
 export const HTTPS_ONLY = "This port takes HTTPS only";
 /** The status of an ACCEPT whose subscription ended between its steps. Some of its tasks may be launched, so the client repeats it (10.3). */

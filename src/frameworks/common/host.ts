@@ -58,7 +58,7 @@ const FRAMEWORK_USER = "";
 export async function hostFramework(framework: Framework, options: HostOptions): Promise<void> {
   const { masters, mastersFile, identity, reporting, signal } = options;
   const { log } = reporting;
-  using operator = new OperatorClient({ masters, mastersFile, identity });
+  using operator = new OperatorClient({ masters, mastersFile, identity, log });
   const users = new Users({ operator, frameworkUser: FRAMEWORK_USER, acceptsDeployers: framework.acceptsDeployers });
   using origins = new MasterOrigins({ operator, isSecure: identity !== undefined });
   const turns = new Turns(systemClock);
@@ -86,7 +86,10 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   const isLocal = (path: string): boolean => path === "/metrics" || peerEndpoint(path) !== undefined || agentEndpoint(path)?.isOnStandbys === true;
   const standbys = standbyList(operator, framework.name, signal);
   await using server = await serveApi({
-    ...options,
+    ip: options.ip,
+    port: options.port,
+    advertiseHost: options.advertiseHost,
+    identity,
     users,
     origins,
     features: framework.features,

@@ -20,12 +20,11 @@ export function useAuthority(authority: ClusterAuthority, master: Master, creden
       await master.operators.call({ allowStale: false, call: { $case: "setAuthorities", value: { authorities, before } } }, ITSELF);
     },
   });
-  const refresh = (): void => authority.check();
-  master.onAuthorities(refresh);
+  master.onAuthorities(() => authority.check());
   let wasLeading = false;
   master.views.follow({
     send: ({ leading }) => {
-      if (leading && !wasLeading) refresh();
+      if (leading && !wasLeading) authority.onElected();
       wasLeading = leading;
     },
   });

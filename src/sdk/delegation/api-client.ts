@@ -8,6 +8,8 @@ import type { OperatorClient } from "../operator/operator.ts";
 import { headersOf, type TraceHeaders } from "../tracing.ts";
 import { type ApiReply, NotConnected, readReply, replyError } from "../../security/api-connection.ts";
 import { sendToActive } from "../../security/api-instances.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 export type { ApiReply };
 
@@ -54,6 +56,7 @@ export class ApiClient {
   #lookedUpAt = 0;
 
   constructor(options: ApiClientOptions) {
+    checkOptions("ApiClient", options, keys.API_CLIENT);
     this.#options = options;
   }
 
@@ -62,6 +65,7 @@ export class ApiClient {
    * the reply as its `cause`. After "timed_out" or "unavailable", the call may have taken effect.
    */
   async call(call: ApiCall): Promise<ApiReply> {
+    checkOptions("ApiClient.call", call, keys.API_CALL);
     const { name, timeoutMs = 10_000 } = this.#options;
     const isIdempotent = call.isIdempotent ?? ["GET", "PUT"].includes(call.method ?? "GET");
     using deadline = withDeadline(call.signal, timeoutMs, systemClock);
@@ -96,7 +100,9 @@ export class ApiClient {
   }
 
   /** Streams the reply of one instance, which may be a standby, to a GET. It has no time limit, and does not retry. */
-  async *read(url: string, { path, signal }: { readonly path: string; readonly signal: AbortSignal }): AsyncGenerator<Uint8Array, void> {
+  async *read(url: string, options: { readonly path: string; readonly signal: AbortSignal }): AsyncGenerator<Uint8Array, void> {
+    checkOptions("ApiClient.read", options, keys.API_READ);
+    const { path, signal } = options;
     const { identity } = this.#options;
     const { url: active, principal, standbys } = await this.#currentAddress(signal);
     const own = identity === undefined ? undefined : loadIdentity(identity);

@@ -16,6 +16,8 @@ import { FEATURES_HEADER, NotConnected, readMessage } from "../../security/api-c
 import { FORWARD_TO_HEADER, sendToActive } from "../../security/api-instances.ts";
 import { credentialsOf, FORWARDED_HEADER, forwardedHeaders } from "./api-credentials.ts";
 import type { User, UserCredentials, Users } from "./users.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 export interface ApiRequest {
   readonly method: string;
@@ -100,6 +102,7 @@ const PREFLIGHT_HEADERS = {
 
 /** Rejects with "conflict" if the port is in use. */
 export async function serveApi(options: ApiServerOptions): Promise<ApiServer> {
+  checkOptions("serveApi", options, keys.API_SERVER);
   const { ip, port, advertiseHost = ip } = options;
   // The framework's sessions renew the certificate. This object only reloads the file.
   const identity = options.identity === undefined ? undefined : new StoredIdentity({ path: options.identity });

@@ -2,6 +2,8 @@
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { KnownOrigins, originsOf, type Scheme } from "../../core/model/browser/known-origins.ts";
 import type { OperatorClient } from "../operator/operator.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 export interface MasterOriginsOptions {
   readonly operator: Pick<OperatorClient, "masters">;
@@ -26,6 +28,7 @@ export class MasterOrigins implements Disposable {
   #cancel: () => void = () => {};
 
   constructor(options: MasterOriginsOptions) {
+    checkOptions("MasterOrigins", options, keys.MASTER_ORIGINS);
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
     this.#latest = this.#refresh();

@@ -13,6 +13,8 @@ import {
 } from "../../wire/gen/mesarch/v1/delegation.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Owner } from "./owner.ts";
+import * as optionKeys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 export interface UserCredentials {
   /** The value of the Authorization header. */
@@ -90,6 +92,7 @@ export class Users {
   #open: AuthorizedUser | undefined;
 
   constructor(options: UsersOptions) {
+    checkOptions("Users", options, optionKeys.USERS);
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
   }

@@ -7,6 +7,7 @@ import { onAbort } from "../../util/async/abort.ts";
 import { systemClock, type Clock } from "../../util/async/clock.ts";
 import { systemRandom } from "../../util/async/system-random.ts";
 import { compareEpochs, epochText, NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
+import { OTHER_CA_CAUSE, OTHER_CA_REMEDY } from "../../util/base/connection-errors.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Random } from "../../util/base/random.ts";
 import { parseHostPort } from "../../core/model/network/host-port.ts";
@@ -18,6 +19,8 @@ import { parseMasters } from "./masters.ts";
 import { MastersMemory } from "./memory.ts";
 import { connectBackoff } from "../transport/connect-backoff.ts";
 import type { Outside, Transport } from "../transport/transport.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 /** One leadership, as seen from outside. */
 export interface Leader {
@@ -71,6 +74,8 @@ export class LeaderTracker implements Disposable {
 
   /** @internal `outside`: for who has a transport already, which ends with the tracker, and for the simulation. */
   constructor(options: LeaderTrackerOptions, outside: Partial<Outside> = {}) {
+    // The clients that have a transport pass all of their own options.
+    if (outside.transport === undefined) checkOptions("LeaderTracker", options, keys.LEADER_TRACKER);
     const addresses = parseMasters(objectOf("options", options).masters);
     this.#clock = options.clock ?? systemClock;
     this.#given = addresses;
@@ -99,6 +104,12 @@ export class LeaderTracker implements Disposable {
   /** @internal The masters to which this client has a working stream. */
   get connectedAddresses(): readonly string[] {
     return this.addresses.filter((address) => this.#watches.get(address)!.isConnected);
+  }
+
+  /** @internal No master is connected, and at least one has a certificate of a CA that this client does not trust. */
+  get isLockedOut(): boolean {
+    const watches = [...this.#watches.values()];
+    return watches.some((watch) => watch.hasOtherCa) && !watches.some((watch) => watch.isConnected);
   }
 
   /** Calls `listener` for each new leader; returns what ends that. */
@@ -158,6 +169,7 @@ export class LeaderTracker implements Disposable {
   /** What each master says, for the error of a call that found no leader. */
   noLeader(waitedMs: number): MesarchError {
     if (this.#refusal !== undefined) return this.#refusal;
+    if (this.isLockedOut) return new MesarchError("no_leader", `${OTHER_CA_CAUSE}: ${this.#views}`, { remedy: OTHER_CA_REMEDY });
     if (this.#obstacle !== "") return new MesarchError("no_leader", `no master leads: ${this.#obstacle}`, { remedy: RUN_DOCTOR });
     return new MesarchError("no_leader", `no leader answered within ${Math.round(waitedMs)} ms: ${this.#views}`, {
       remedy: `${CHECK_CONNECTION} ${RUN_DOCTOR} ${IF_DATA_IS_LOST}`,
@@ -273,6 +285,7 @@ class MasterWatch implements Disposable {
   /** It has answered, or failed to. */
   isTried = false;
   isConnected = false;
+  hasOtherCa = false;
   /** Why the master does not talk to this client, if so. */
   refusal: MesarchError | undefined;
   readonly #options: MasterWatchOptions;
@@ -310,11 +323,13 @@ class MasterWatch implements Disposable {
         this.#pauses = connectBackoff(random);
         this.refusal = undefined;
         this.isConnected = true;
+        this.hasOtherCa = false;
         tried(see(view));
       },
-      onEnd: ({ reason, broke, refusal }) => {
+      onEnd: ({ reason, broke, refusal, hasOtherCa = false }) => {
         if (this.#disposed) return;
         this.refusal = refusal;
+        this.hasOtherCa = hasOtherCa;
         this.isConnected = false;
         tried(broke ? reason : this.state);
         this.#cancelPause = clock.after(this.#pauses.next().value, () => this.#open());

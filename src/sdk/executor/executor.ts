@@ -16,6 +16,8 @@ import { EventQueue } from "../scheduler/event-queue.ts";
 import { type ExecutorEvent, executorEvents } from "./executor-events.ts";
 import { type HttpResponse, describeHttpError, readResponse } from "../transport/http-client.ts";
 import { onRecords } from "../transport/http-records.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 export interface ExecutorOptions {
   /** The environment variables that the agent set for this process. Default: `process.env`. */
@@ -35,6 +37,7 @@ const REQUIRED_VARIABLES = ["MESOS_AGENT_ENDPOINT", "MESOS_FRAMEWORK_ID", "MESOS
 
 /** Resolves once the agent accepts the subscription. Rejects if no agent started this process, or if the executor must shut down. */
 export async function connectExecutor(options: ExecutorOptions = {}): Promise<ExecutorSession> {
+  checkOptions("connectExecutor", options, keys.EXECUTOR);
   const env = objectOf("options", options).env ?? process.env;
   const missing = REQUIRED_VARIABLES.filter((name) => (env[name] ?? "") === "");
   if (missing.length > 0) {
@@ -94,6 +97,7 @@ export class ExecutorSession implements AsyncDisposable {
 
   /** Sends a status update. Resolves once the agent has stored it; from then on the agent is responsible for its delivery. */
   async update(task: string | TaskInfo, state: TaskState, options: UpdateOptions = {}): Promise<void> {
+    checkOptions("ExecutorSession.update", options, keys.UPDATE);
     if (this.#closed.signal.aborted) return;
     const taskId = idOf("task", typeof task === "string" ? task : objectOf("task", task).taskId?.value);
     if (state === undefined || state === null) throw invalidArgument("state", "a TaskState", state);

@@ -51,7 +51,7 @@ export class OperatorConnection implements Disposable {
     const own = ownCredentials(objectOf("options", options));
     this.own = own;
     this.masters = new Channels(own.toMasters);
-    this.tracker = new LeaderTracker(options, { transport: new GrpcTransport(this.masters) });
+    this.tracker = new LeaderTracker(options, { transport: new GrpcTransport(this.masters, own.identity) });
     this.agents = new Channels(own.toAgents);
     this.timeoutMs = numberOf("timeoutMs", options.timeoutMs ?? 10_000);
     this.clock = options.clock ?? systemClock;
@@ -111,7 +111,7 @@ export class OperatorConnection implements Disposable {
       if (options.signal?.aborted) throw options.signal.reason;
       if (!signal.aborted) throw error;
       const { leader } = this.tracker;
-      if (leader === undefined || last === undefined) throw this.tracker.noLeader(timeoutMs);
+      if (leader === undefined || last === undefined || this.tracker.isLockedOut) throw this.tracker.noLeader(timeoutMs);
       throw new MesarchError("timed_out", `${what}: ${leader.address} did not answer within ${timeoutMs} ms`, {
         cause: last === signal.reason ? undefined : last,
       });

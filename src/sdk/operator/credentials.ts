@@ -1,5 +1,5 @@
 /** Lists of tokens and identities, and the options for revoking them. */
-import type { CredentialPage, CredentialView } from "../../wire/gen/mesarch/v1/credentials.ts";
+import type { CredentialPage, CredentialView, Renewals } from "../../wire/gen/mesarch/v1/credentials.ts";
 import type { CallOptions } from "../scheduler/pending-calls.ts";
 
 export type { CredentialView };
@@ -8,6 +8,8 @@ export interface CredentialList {
   readonly credentials: CredentialView[];
   /** The masters' list is full, so some valid credentials are missing. Those can still be revoked by principal. */
   readonly incomplete: boolean;
+  /** For identities, while an old CA is still trusted: how many of the connected clients depend on it. */
+  readonly renewals?: Renewals;
 }
 
 export interface RevokeOptions extends CallOptions {
@@ -19,5 +21,10 @@ export interface RevokeOptions extends CallOptions {
 export async function listCredentials(fetchPage: (after: string | undefined) => Promise<CredentialPage>): Promise<CredentialList> {
   const pages = [await fetchPage(undefined)];
   while (pages.at(-1)!.next !== undefined) pages.push(await fetchPage(pages.at(-1)!.next));
-  return { credentials: pages.flatMap(({ credentials }) => credentials), incomplete: pages.some(({ incomplete }) => incomplete) };
+  const { renewals } = pages[0]!;
+  return {
+    credentials: pages.flatMap(({ credentials }) => credentials),
+    incomplete: pages.some(({ incomplete }) => incomplete),
+    ...(renewals !== undefined && renewals.connected > 0 && { renewals }),
+  };
 }

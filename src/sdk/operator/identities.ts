@@ -42,10 +42,10 @@ export function createToken(
   });
 }
 
-export function changeAuthority(channels: Channels, address: string, change: AuthorityChange, timeoutMs: number): Promise<void> {
+export function changeAuthority(channels: Channels, address: string, change: AuthorityChange, timeoutMs: number, force?: true): Promise<void> {
   const client = channels.client(IdentityServiceClient, address);
   return new Promise((resolve, reject) => {
-    client.changeAuthority({ change: changes[change] }, new Metadata(), callTimeout(timeoutMs), (error: ServiceError | null) =>
+    client.changeAuthority({ change: changes[change], force }, new Metadata(), callTimeout(timeoutMs), (error: ServiceError | null) =>
       error === null ? resolve() : reject(grpcError(error, "changing the authority")),
     );
   });

@@ -14,6 +14,8 @@ import type { Window } from "../../wire/gen/mesos/v1/maintenance/maintenance.ts"
 import type { MachineID, Unavailability } from "../../wire/gen/mesos/v1/mesos.ts";
 import { idOf, invalidArgument, listOf, numberOf, objectOf } from "../arguments.ts";
 import type { CallOptions } from "../scheduler/pending-calls.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 /** A host name, an IP address, or both. */
 export type Machine = string | { readonly hostname?: string | undefined; readonly ip?: string | undefined };
@@ -68,37 +70,46 @@ export class Maintenance {
   }
 
   async schedule(options: CallOptions = {}): Promise<MaintenanceWindow<ScheduledMachine>[]> {
+    checkOptions("Maintenance.schedule", options, keys.CALL);
     const { windows } = await this.#calls.schedule(options);
     return windows.map(({ machines, unavailability = {} }) => ({ machines, ...timeWindowOf(unavailability) }));
   }
 
   /** Replaces the whole schedule. It must still contain every machine that is down. */
   async replace(windows: readonly MaintenanceWindow[], options: CallOptions = {}): Promise<string> {
+    checkOptions("Maintenance.replace", windows, keys.WINDOW);
+    checkOptions("Maintenance.replace", options, keys.CALL);
     return this.#update(listOf("windows", windows).map(windowMessage), false, [], options);
   }
 
   /** Adds a window. Machines that are in another window move to this one. */
   async add(window: MaintenanceWindow, options: CallOptions = {}): Promise<string> {
+    checkOptions("Maintenance.add", window, keys.WINDOW);
+    checkOptions("Maintenance.add", options, keys.CALL);
     return this.#update([windowMessage(window)], true, [], options);
   }
 
   /** Removes machines that are not down from the schedule. */
   async remove(machines: readonly Machine[], options: CallOptions = {}): Promise<string> {
+    checkOptions("Maintenance.remove", options, keys.CALL);
     return this.#update([], true, machineIds(machines), options);
   }
 
   /** Takes scheduled machines down: their tasks are killed, and their agents leave the cluster until `up`. */
   async down(machines: readonly Machine[], options: CallOptions = {}): Promise<string> {
+    checkOptions("Maintenance.down", options, keys.CALL);
     return this.#calls.command({ $case: "setMachinesDown", value: { machines: machineIds(machines), down: true } }, options);
   }
 
   /** Admits the agents of these machines again, and removes the machines from the schedule. */
   async up(machines: readonly Machine[], options: CallOptions = {}): Promise<string> {
+    checkOptions("Maintenance.up", options, keys.CALL);
     return this.#calls.command({ $case: "setMachinesDown", value: { machines: machineIds(machines), down: false } }, options);
   }
 
   /** Lists the agents that are scheduled for maintenance, draining or drained, with what still runs on them. */
   async agents(options: CallOptions = {}): Promise<AgentMaintenance[]> {
+    checkOptions("Maintenance.agents", options, keys.CALL);
     const all: AgentMaintenance[] = [];
     let after: string | undefined;
     do {
@@ -111,6 +122,7 @@ export class Maintenance {
 
   /** Returns the same for one agent, by its whole id and whatever its state. Rejects with "not_found". */
   async agent(agentId: string, options: CallOptions = {}): Promise<AgentMaintenance> {
+    checkOptions("Maintenance.agent", options, keys.CALL);
     const [agent] = (await this.#calls.agents({ agentId: idOf("agent", agentId) }, options)).agents;
     if (agent === undefined) throw new MesarchError("not_found", `there is no agent "${agentId}"`);
     return agent;

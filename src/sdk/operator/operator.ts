@@ -19,6 +19,8 @@ import type { Leader } from "../discovery/leader.ts";
 import { type DrainOptions, drainRequest, Maintenance, withUpgradeHint } from "./maintenance.ts";
 import { agentHttp } from "../transport/own-credentials.ts";
 import type { CallOptions } from "../scheduler/pending-calls.ts";
+import { type EndedCredentials, forgetAuthorities, type ForgetOptions } from "./forget-authority.ts";
+import type { Renewals } from "../../wire/gen/mesarch/v1/credentials.ts";
 import type { RevokeOptions } from "./credentials.ts";
 import type { OperationView } from "../../wire/gen/mesarch/v1/operations.ts";
 import type { DeepPartial, Offer_Operation } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -34,6 +36,8 @@ import { DEFAULT_VXLAN_PORT } from "../../core/model/network/cluster-network.ts"
 import type { SetNetwork } from "../../wire/gen/mesarch/v1/network.ts";
 import type { Priority } from "../../core/model/offers/priority.ts";
 import type { ResolveImageRequest, ResolveImageResponse } from "../../wire/gen/mesarch/v1/images.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions, pickOptions } from "../unknown-options.ts";
 
 export type { OperationFilter, OperatorOptions, ReadOptions, Request, Succession, TaskFilter } from "./options.ts";
 
@@ -62,16 +66,19 @@ export class OperatorClient extends OperatorQueries implements Disposable {
 
   /** Resolves with the leader, once there is one newer than `after`. */
   async nextLeader(after: Epoch = NO_EPOCH, options: CallOptions = {}): Promise<Leader> {
+    checkOptions("OperatorClient.nextLeader", options, keys.CALL);
     return this.connection.nextLeader(after, options);
   }
 
   /** Deletes a store permanently, by the id from `stores`. Rejects with "refused" while an instance of its framework runs. */
   async deleteStore(storeId: string, options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.deleteStore", options, keys.CALL);
     return this.connection.command({ $case: "deleteStore", value: { storeId: idOf("store", storeId) } }, options);
   }
 
   /** Orders the end of a task; resolves when the order is durable, with what the master says. */
   async killTask(id: string, options: CallOptions & { readonly graceMs?: number } = {}): Promise<string> {
+    checkOptions("OperatorClient.killTask", options, keys.KILL_TASK);
     const { graceMs } = optionsOf(options);
     const value = { id: idOf("task", id), graceMs: graceMs === undefined ? undefined : countOf("graceMs", graceMs) };
     return this.connection.command({ $case: "killTask", value }, options);
@@ -82,9 +89,10 @@ export class OperatorClient extends OperatorQueries implements Disposable {
    * the task. It is never retried: after "timed_out" or "unavailable" the signal may have been delivered.
    */
   async signalTask(id: string, signal: string | number, options: CallOptions & { readonly group?: boolean } = {}): Promise<TaskView> {
+    checkOptions("OperatorClient.signalTask", options, keys.SIGNAL_TASK);
     const number = parseSignal(String(signal));
     if (number === undefined) throw invalidArgument("signal", "the name or number of a signal", signal);
-    const task = await this.task(id, options);
+    const task = await this.task(id, pickOptions(optionsOf(options), keys.CALL));
     if (task.finished) throw new MesarchError("conflict", `task "${id}" has ended`);
     await sendSignal(this.connection, task, number, options.group === true, options);
     return task;
@@ -97,6 +105,7 @@ export class OperatorClient extends OperatorQueries implements Disposable {
 
   /** Hands leadership to a standby; resolves with the new leader. Never asked twice: that would hand over twice. */
   async stepDown(options: CallOptions = {}): Promise<Succession> {
+    checkOptions("OperatorClient.stepDown", options, keys.CALL);
     return this.connection.succession({ $case: "stepDown", value: {} }, options);
   }
 
@@ -105,11 +114,13 @@ export class OperatorClient extends OperatorQueries implements Disposable {
    * run without `--allow-drills`. Never asked twice.
    */
   async crashLeader(options: CallOptions = {}): Promise<Succession> {
+    checkOptions("OperatorClient.crashLeader", options, keys.CALL);
     return this.connection.succession({ $case: "crashLeader", value: {} }, options);
   }
 
   /** For drills: the same with SIGSTOP; after five seconds the process goes on, as a standby. */
   async hangLeader(options: CallOptions = {}): Promise<Succession> {
+    checkOptions("OperatorClient.hangLeader", options, keys.CALL);
     return this.connection.succession({ $case: "hangLeader", value: {} }, options);
   }
 
@@ -118,6 +129,7 @@ export class OperatorClient extends OperatorQueries implements Disposable {
    * it runs without `--allow-drills`. `address`: of its door, as in its record.
    */
   async crashAgent(address: string, options: CallOptions = {}): Promise<void> {
+    checkOptions("OperatorClient.crashAgent", options, keys.CALL);
     using agent = this.connection.agents.borrow(AgentOperatorServiceClient, stringOf("address", address));
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const timeout = callTimeout(optionsOf(options).timeoutMs ?? this.connection.timeoutMs);
@@ -142,16 +154,20 @@ export class OperatorClient extends OperatorQueries implements Disposable {
 
   /** Declares an agent gone for good: its tasks count as ended, and it may never come back. */
   async markAgentGone(agentId: string, options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.markAgentGone", options, keys.CALL);
     return this.connection.command({ $case: "markAgentGone", value: { agentId: idOf("agent", agentId) } }, options);
   }
 
   /** Removes a framework and ends its tasks. */
   async teardownFramework(frameworkId: string, options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.teardownFramework", options, keys.CALL);
     return this.connection.command({ $case: "teardownFramework", value: { frameworkId: idOf("framework", frameworkId) } }, options);
   }
 
   /** A token for somebody new: as an admin, of a cluster whose masters are its authority. It can be used for `lifeMs`. */
   async createToken(grant: Grant, lifeMs: number, options: CallOptions = {}): Promise<string> {
+    checkOptions<Pick<Grant, keyof typeof keys.GRANT>, typeof keys.GRANT>("OperatorClient.createToken", grant, keys.GRANT);
+    checkOptions("OperatorClient.createToken", options, keys.CALL);
     const { kind, principal, roles = [], users = [], project } = objectOf("grant", grant);
     stringOf("grant.kind", kind);
     const checked = {
@@ -170,6 +186,7 @@ export class OperatorClient extends OperatorQueries implements Disposable {
 
   /** Returns a link to the web UI that logs this client's principal in. It leads to the leader, or to any master if there is none. */
   async loginLink(options: CallOptions = {}): Promise<LoginLink> {
+    checkOptions("OperatorClient.loginLink", options, keys.CALL);
     const { signal } = optionsOf(options);
     await this.nextLeader(NO_EPOCH, { signal, timeoutMs: LEADER_WAIT_MS }).catch(() => {});
     return this.connection.retry("loginLink", { ...options, allowStale: true }, (address, attempt, timeoutMs) =>
@@ -177,15 +194,28 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     );
   }
 
-  /** Also for admins. */
-  async changeAuthority(change: AuthorityChange, options: CallOptions = {}): Promise<void> {
-    stringOf("change", change);
-    const { address } = await this.nextLeader(NO_EPOCH, options);
-    return changeAuthority(this.connection.masters, address, change, options.timeoutMs ?? this.connection.timeoutMs);
+  /**
+   * For admins. "replace" also renews this client's identity. "forget" waits up to a minute for the renewals of connected clients, and
+   * then rejects with "conflict" if it would lock one out, unless `force` is set.
+   */
+  async changeAuthority(change: AuthorityChange, options: ForgetOptions = {}): Promise<void> {
+    checkOptions("OperatorClient.changeAuthority", options, keys.FORCED_CALL);
+    if (stringOf("change", change) === "forget") return void (await forgetAuthorities(this.connection, optionsOf(options)));
+    const { address } = await this.connection.nextLeader(NO_EPOCH, options);
+    const { identity } = this.connection.own;
+    const held = identity?.held();
+    await changeAuthority(this.connection.masters, address, change, options.timeoutMs ?? this.connection.timeoutMs);
+    if (change === "replace" && held !== undefined) await identity!.renewOnRequest(held, address);
+  }
+
+  /** @internal The same as "forget", with its progress and its result. */
+  forgetAuthorities(options: ForgetOptions, onProgress: (renewals: Renewals) => void): Promise<EndedCredentials> {
+    return forgetAuthorities(this.connection, options, onProgress);
   }
 
   /** Revokes a token and, unless `keepCertificates` is set, the certificates that were obtained with it. For admins. */
   async revokeToken(id: string, options: RevokeOptions & { readonly keepCertificates?: boolean } = {}): Promise<string> {
+    checkOptions("OperatorClient.revokeToken", options, keys.REVOKE_TOKEN);
     const { keepCertificates = false, force = false } = optionsOf(options);
     return this.connection.command(
       { $case: "revoke", value: { target: { $case: "tokenId", value: idOf("token", id) }, keepCertificates, force } },
@@ -195,6 +225,7 @@ export class OperatorClient extends OperatorQueries implements Disposable {
 
   /** Revokes a certificate with all of its earlier and later renewals. For admins. */
   async revokeIdentity(id: string, options: RevokeOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.revokeIdentity", options, keys.FORCED_CALL);
     const { force = false } = optionsOf(options);
     return this.connection.command(
       { $case: "revoke", value: { target: { $case: "identityId", value: idOf("identity", id) }, keepCertificates: false, force } },
@@ -204,6 +235,7 @@ export class OperatorClient extends OperatorQueries implements Disposable {
 
   /** Revokes all tokens and certificates that were issued to this principal so far, listed or not. For admins. */
   async revokePrincipal(principal: string, options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.revokePrincipal", options, keys.CALL);
     return this.connection.command(
       { $case: "revoke", value: { target: { $case: "principal", value: stringOf("principal", principal) }, keepCertificates: false, force: false } },
       options,
@@ -217,6 +249,8 @@ export class OperatorClient extends OperatorQueries implements Disposable {
    *     await operator.setQuota("ads", { guarantees: { cpus: 4 }, limits: { cpus: 16, mem: 32_768 } });
    */
   async setQuota(role: string, quota: QuotaChange, options: CallOptions & { readonly force?: boolean } = {}): Promise<string> {
+    checkOptions("OperatorClient.setQuota", quota, keys.QUOTA);
+    checkOptions("OperatorClient.setQuota", options, keys.FORCED_CALL);
     return this.connection.command(
       { $case: "updateQuota", value: updateQuotaRequest(role, quota, objectOf("options", options).force === true) },
       options,
@@ -225,13 +259,15 @@ export class OperatorClient extends OperatorQueries implements Disposable {
 
   /** Also succeeds if the role has no quota. */
   async removeQuota(role: string, options: CallOptions = {}): Promise<string> {
-    return this.setQuota(role, { guarantees: {}, limits: {} }, options);
+    checkOptions("OperatorClient.removeQuota", options, keys.CALL);
+    return this.setQuota(role, { guarantees: {}, limits: {} }, pickOptions(optionsOf(options), keys.CALL));
   }
 
   /** Converts the registry to the format with small task rows; it can be repeated. Afterwards no master can be rolled back. Rejects with "refused" while an older master runs. */
   async convertRegistry(options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.convertRegistry", options, keys.CALL);
     // An older leader would only report an unknown call.
-    if ((await this.status(options)).registryFormat === undefined) {
+    if ((await this.status(pickOptions(optionsOf(options), keys.CALL))).registryFormat === undefined) {
       throw new MesarchError("refused", "the leader runs an older version, which cannot convert the registry", {
         remedy: "Upgrade all masters first.",
       });
@@ -254,18 +290,21 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     },
     options: CallOptions = {},
   ): Promise<string> {
+    checkOptions("OperatorClient.enableNetwork", settings, keys.NETWORK);
+    checkOptions("OperatorClient.enableNetwork", options, keys.CALL);
     const { range, port = DEFAULT_VXLAN_PORT, mtu = 0, isIsolated, isEncrypted, force } = objectOf("settings", settings);
     return this.#setNetwork({ settings: { range, port, mtu, isIsolated, isEncrypted }, force }, options);
   }
 
   /** Removes the cluster network from all agents, which kill the tasks in it. */
   async disableNetwork(options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.disableNetwork", options, keys.CALL);
     return this.#setNetwork({}, options);
   }
 
   async #setNetwork(request: SetNetwork, options: CallOptions): Promise<string> {
     // An older leader would only report an unknown call.
-    const { network } = await this.status(options);
+    const { network } = await this.status(pickOptions(optionsOf(options), keys.CALL));
     if (network === undefined) {
       throw new MesarchError("refused", "the leader runs an older version, which has no cluster network", { remedy: "Upgrade all masters first." });
     }
@@ -278,16 +317,18 @@ export class OperatorClient extends OperatorQueries implements Disposable {
 
   /** Lets only the cluster's hosts and the `allowed` addresses or ranges reach private ports and the DNS of services. */
   async restrictAccess(allowed: readonly string[] = [], options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.restrictAccess", options, keys.CALL);
     return this.#setHostAccess(true, [...stringsOf("allowed", allowed)], options);
   }
 
   /** Lets every source reach them. The allowed sources stay stored. */
   async unrestrictAccess(options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.unrestrictAccess", options, keys.CALL);
     return this.#setHostAccess(false, undefined, options);
   }
 
   async #setHostAccess(isRestricted: boolean, allowed: string[] | undefined, options: CallOptions): Promise<string> {
-    const current = await this.hostAccess(options);
+    const current = await this.hostAccess(pickOptions(optionsOf(options), keys.CALL));
     if (current === undefined) {
       throw new MesarchError("refused", "the leader runs an older version, which cannot restrict access", { remedy: "Upgrade all masters first." });
     }
@@ -296,27 +337,32 @@ export class OperatorClient extends OperatorQueries implements Disposable {
 
   /** For the framework `services`: these hosts belong to the cluster, although they may have no agent. */
   async reportClusterHosts(hosts: readonly string[], options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.reportClusterHosts", options, keys.CALL);
     return this.connection.command({ $case: "reportClusterHosts", value: { hosts: [...stringsOf("hosts", hosts)] } }, options);
   }
 
   /** Share of a role against others; 1 unless set. */
   async setWeight(role: string, weight: number, options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.setWeight", options, keys.CALL);
     return this.connection.command({ $case: "setWeight", value: { role: stringOf("role", role), weight: numberOf("weight", weight) } }, options);
   }
 
   /** Sets the default priority of new tasks in a role and the roles below it. With `undefined`, the role inherits its priority again. */
   async setRolePriority(role: string, priority: Priority | undefined, options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.setRolePriority", options, keys.CALL);
     const value = { role: stringOf("role", role), priority: stringOf("priority", priority ?? "") };
     return this.connection.command({ $case: "setRolePriority", value }, options);
   }
 
   /** Removes an agent's duplicates from the list of problems. A machine that has stored its refusal stays refused. */
   async forgetDuplicates(agentId: string, options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.forgetDuplicates", options, keys.CALL);
     return this.connection.command({ $case: "forgetDuplicates", value: { agentId: idOf("agent", agentId) } }, options);
   }
 
   /** An agent that is not active gets no more tasks; those it has go on. */
   async setAgentActive(agentId: string, active: boolean, options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.setAgentActive", options, keys.CALL);
     if (active === undefined) throw invalidArgument("active", "a boolean", active);
     return this.connection.command({ $case: "setAgentActive", value: { agentId: idOf("agent", agentId), active } }, options);
   }
@@ -327,6 +373,7 @@ export class OperatorClient extends OperatorQueries implements Disposable {
    * give it an `id`. Rejects with "conflict" if the resources are missing or in use.
    */
   async applyOperation(agentId: string, operation: DeepPartial<Offer_Operation>, options: CallOptions = {}): Promise<OperationView> {
+    checkOptions("OperatorClient.applyOperation", options, keys.CALL);
     const identified = { ...objectOf("operation", operation), id: operation.id ?? { value: randomUUID() } } as Offer_Operation;
     const request: Request = { $case: "applyOperation", value: { agentId: idOf("agent", agentId), operation: identified } };
     try {
@@ -345,6 +392,7 @@ export class OperatorClient extends OperatorQueries implements Disposable {
 
   /** Deactivates an agent and empties it. Resolves when the drain is durable; `maintenance.agent` shows its progress. */
   async drainAgent(agentId: string, options: DrainOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.drainAgent", options, keys.DRAIN);
     return this.connection.command(drainRequest(agentId, options), options).catch((error: unknown) => {
       throw options.safe === true ? withUpgradeHint(error) : error;
     });
@@ -352,16 +400,19 @@ export class OperatorClient extends OperatorQueries implements Disposable {
 
   /** The agent stays deactivated, and tasks that are already being killed still end. */
   async cancelDrain(agentId: string, options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.cancelDrain", options, keys.CALL);
     return this.connection.command({ $case: "cancelDrain", value: { agentId: idOf("agent", agentId) } }, options);
   }
 
   /** Any request, with the envelope of its answer: the epoch and revision it is true for. */
   async call(given: Request, options: ReadOptions = {}): Promise<OperatorResponse> {
+    checkOptions("OperatorClient.call", options, keys.READ);
     return this.connection.call(given, options);
   }
 
   /** For trusted frameworks, which normally use it through `Users`. */
   authorize(request: AuthorizeRequest, options: CallOptions = {}): Promise<AuthorizeResponse> {
+    checkOptions("OperatorClient.authorize", options, keys.CALL);
     const allowStale = request.launch === undefined;
     return this.connection.retry("authorize", { ...options, allowStale }, (address, signal, timeoutMs) =>
       authorizeUser(this.connection.masters, address, request, timeoutMs, signal),

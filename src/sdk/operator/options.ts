@@ -1,6 +1,7 @@
 /** The options and filters of `OperatorClient`. */
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import type { Clock } from "../../util/async/clock.ts";
+import type { StoredIdentityOptions } from "../../security/stored-identity.ts";
 import type { OperatorRequest } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { Leader } from "../discovery/leader.ts";
 import type { CallOptions } from "../scheduler/pending-calls.ts";
@@ -23,6 +24,8 @@ export interface OperatorOptions {
   readonly onNoLeader?: ((said: string) => void) | undefined;
   /** The parent of commands that have neither their own trace headers nor an active span. */
   readonly trace?: TraceHeaders | undefined;
+  /** @internal Receives the renewals of the identity, and the reason if it is locked out. */
+  readonly log?: StoredIdentityOptions["log"];
   /** For tests. */
   readonly clock?: Clock;
 }

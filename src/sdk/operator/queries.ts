@@ -24,24 +24,30 @@ import type { OperationFilter, OperatorOptions, ReadOptions, Request, TaskFilter
 import { countOf, OperatorConnection } from "./connection.ts";
 import { openTaskFiles, type TaskFiles } from "./agent-calls.ts";
 import { ListQuery } from "../../wire/gen/mesarch/v1/lists.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions, pickOptions } from "../unknown-options.ts";
 
 export abstract class OperatorQueries {
   /** @internal */
   protected readonly connection: OperatorConnection;
 
   constructor(options: OperatorOptions) {
+    checkOptions("OperatorClient", options, keys.OPERATOR);
     this.connection = new OperatorConnection(options);
   }
 
   async status(options: ReadOptions = {}): Promise<Status> {
+    checkOptions("OperatorClient.status", options, keys.READ);
     return this.connection.query({ $case: "getStatus", value: {} }, "status", options);
   }
 
   async masters(options: ReadOptions = {}): Promise<MasterView[]> {
+    checkOptions("OperatorClient.masters", options, keys.READ);
     return (await this.connection.query({ $case: "listMasters", value: {} }, "masters", options)).masters;
   }
 
   async agents(options: ReadOptions = {}): Promise<AgentView[]> {
+    checkOptions("OperatorClient.agents", options, keys.READ);
     return pages(async (after) => {
       const { agents, next } = await this.connection.query({ $case: "listAgents", value: { after } }, "agents", options);
       return { rows: agents, next };
@@ -49,6 +55,7 @@ export abstract class OperatorQueries {
   }
 
   async frameworks(options: ReadOptions = {}): Promise<FrameworkView[]> {
+    checkOptions("OperatorClient.frameworks", options, keys.READ);
     return pages(async (after) => {
       const { frameworks, next } = await this.connection.query({ $case: "listFrameworks", value: { after } }, "frameworks", options);
       return { rows: frameworks, next };
@@ -94,6 +101,7 @@ export abstract class OperatorQueries {
 
   /** The key-value stores of frameworks that the caller may see, with their sizes. */
   async stores(options: ReadOptions = {}): Promise<StoreView[]> {
+    checkOptions("OperatorClient.stores", options, keys.READ);
     return pages(async (after) => {
       const { stores, next } = await this.connection.query({ $case: "listStores", value: { after } }, "stores", options);
       return { rows: stores, next };
@@ -102,6 +110,7 @@ export abstract class OperatorQueries {
 
   /** Which agents a framework is offered, in each of its roles, and what keeps the others from it. Rejects with "not_found". */
   async explainOffers(frameworkId: string, options: CallOptions = {}): Promise<OfferExplanation[]> {
+    checkOptions("OperatorClient.explainOffers", options, keys.CALL);
     const id = idOf("framework", frameworkId);
     return pages(async (after) => {
       const { explanations, next } = await this.connection.query(
@@ -115,6 +124,8 @@ export abstract class OperatorQueries {
 
   /** `truncated` is true if more tasks match than the limit or one response allows. */
   async tasks(filter: TaskFilter = {}, options: ReadOptions = {}): Promise<{ tasks: TaskView[]; truncated: boolean }> {
+    checkOptions("OperatorClient.tasks", filter, keys.TASK_FILTER);
+    checkOptions("OperatorClient.tasks", options, keys.READ);
     const { finished = false } = objectOf("filter", filter);
     const limit = countOf("limit", filter.limit ?? 0);
     // To the master an empty id is no filter: that is for one that was not given.
@@ -125,6 +136,7 @@ export abstract class OperatorQueries {
 
   /** By task id or launch id, or a unique prefix of either. Rejects with "not_found". */
   async task(id: string, options: ReadOptions = {}): Promise<TaskView> {
+    checkOptions("OperatorClient.task", options, keys.READ);
     const [task] = (await this.connection.query({ $case: "getTask", value: { id: idOf("task", id) } }, "tasks", options)).tasks;
     if (task === undefined) throw new MesarchError("not_found", `there is no task "${id}"`);
     return task;
@@ -132,12 +144,14 @@ export abstract class OperatorQueries {
 
   /** Newest first; at most `limit`, default 20. */
   async leaderHistory(options: ReadOptions & { readonly limit?: number } = {}): Promise<LeadershipDetails[]> {
+    checkOptions("OperatorClient.leaderHistory", options, keys.LEADER_HISTORY);
     const request: Request = { $case: "getLeaderHistory", value: { limit: countOf("limit", optionsOf(options).limit ?? 0) } };
     return (await this.connection.query(request, "leaderHistory", options)).leaders;
   }
 
   /** The registry's rows, page by page. `kinds`: letters of row kinds, default all. */
   async *registry(options: ReadOptions & { readonly kinds?: readonly string[] } = {}): AsyncGenerator<RegistryRow> {
+    checkOptions("OperatorClient.registry", options, keys.REGISTRY);
     let after = "";
     do {
       const value = { kinds: stringsOf("kinds", optionsOf(options).kinds ?? []), after, limit: 0 };
@@ -149,16 +163,19 @@ export abstract class OperatorQueries {
 
   /** Tokens that have not expired, oldest first. */
   async tokens(options: CallOptions = {}): Promise<CredentialList> {
+    checkOptions("OperatorClient.tokens", options, keys.CALL);
     return listCredentials((after) => this.connection.query({ $case: "listCredentials", value: { tokens: true, after } }, "credentials", options));
   }
 
   /** Holders of certificates of the built-in CA, oldest first, followed by the agents. */
   async identities(options: CallOptions = {}): Promise<CredentialList> {
+    checkOptions("OperatorClient.identities", options, keys.CALL);
     return listCredentials((after) => this.connection.query({ $case: "listCredentials", value: { tokens: false, after } }, "credentials", options));
   }
 
   /** Roles that have a framework, a weight, a quota or a reservation, sorted by name. */
   async roles(options: CallOptions = {}): Promise<RoleView[]> {
+    checkOptions("OperatorClient.roles", options, keys.CALL);
     return pages(async (after) => {
       const { roles, next } = await this.connection.query({ $case: "listRoles", value: { after } }, "roles", options);
       return { rows: roles, next };
@@ -167,11 +184,14 @@ export abstract class OperatorQueries {
 
   /** The roles that have a quota, with what they consume of it. */
   async quotas(options: ReadOptions = {}): Promise<QuotaView[]> {
+    checkOptions("OperatorClient.quotas", options, keys.READ);
     return (await this.connection.query({ $case: "listQuotas", value: {} }, "quotas", options)).quotas;
   }
 
   /** Offer operations that are pending or not acknowledged, oldest first. */
   async operations(filter: OperationFilter = {}, options: ReadOptions = {}): Promise<OperationView[]> {
+    checkOptions("OperatorClient.operations", filter, keys.OPERATION_FILTER);
+    checkOptions("OperatorClient.operations", options, keys.READ);
     const { frameworkId, agentId, uuid, finished = false } = objectOf("filter", filter);
     const idOrAny = (what: string, id: string | undefined): string => (id === undefined ? "" : idOf(what, id));
     const value = { frameworkId: idOrAny("framework", frameworkId), agentId: idOrAny("agent", agentId), uuid: idOrAny("operation", uuid), finished };
@@ -184,11 +204,13 @@ export abstract class OperatorQueries {
 
   /** Streams changes as they commit, across leaders. After each reconnection it sends the current state again. */
   events(options: EventOptions = {}): AsyncGenerator<OperatorNews, undefined> {
+    checkOptions("OperatorClient.events", options, keys.EVENTS);
     return watchEvents(this.connection.tracker, this.connection.masters, optionsOf(options));
   }
 
   /** Streams a task's output from its agent, and resumes after a restart of the agent. */
   logs(id: string, options: LogOptions = {}): AsyncGenerator<LogPart, undefined> {
+    checkOptions("OperatorClient.logs", options, keys.LOGS);
     return this.#readLog(() => this.task(id, { signal: options.signal }), options);
   }
 
@@ -214,11 +236,13 @@ export abstract class OperatorQueries {
    *     for await (const data of files.read("logs/access.log")) process.stdout.write(data);
    */
   async files(id: string, options: ReadOptions = {}): Promise<TaskFiles> {
-    return openTaskFiles(this.connection, await this.task(id, options), options);
+    checkOptions("OperatorClient.files", options, keys.READ);
+    return openTaskFiles(this.connection, await this.task(id, pickOptions(optionsOf(options), keys.READ)), options);
   }
 
   /** Which sources may reach private ports. Resolves to undefined if the master is of a release without this setting. */
   async hostAccess(options: ReadOptions & { readonly knownDigest?: number | undefined } = {}): Promise<HostAccessView | undefined> {
+    checkOptions("OperatorClient.hostAccess", options, keys.HOST_ACCESS);
     const { knownDigest, ...rest } = options;
     try {
       return await this.connection.query({ $case: "getHostAccess", value: { knownDigest } }, "hostAccess", rest);
@@ -230,6 +254,7 @@ export abstract class OperatorQueries {
 
   /** Finds the API of the framework with this name. Rejects with "not_found". */
   findFramework(name: string, options: ReadOptions = {}): Promise<FrameworkAddress> {
+    checkOptions("OperatorClient.findFramework", options, keys.READ);
     return this.connection.query({ $case: "findFramework", value: { name: stringOf("name", name) } }, "frameworkAddress", options);
   }
 }

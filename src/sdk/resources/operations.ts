@@ -7,6 +7,8 @@ import { type Offer_Operation, Offer_Operation_Type as OperationType, type Resou
 import { idOf, listOf, numberOf, objectOf, stringOf } from "../arguments.ts";
 import { completeMessage, type DeepPartial } from "../messages.ts";
 import { formOf } from "../tasks/matching.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 export interface ReservationOptions {
   readonly role: string;
@@ -36,12 +38,14 @@ export const DEFAULT_VOLUME_PATH = "data";
 
 /** Returns the resources with a further dynamic reservation. Throws "invalid" for a malformed resource. */
 export function reserved(resources: readonly DeepPartial<Resource>[], options: ReservationOptions): Resource[] {
+  checkOptions("reserved", options, keys.RESERVATION);
   const given = complete("resources", resources);
   return toMesos(Resources.of(parse(given).entries.map((entry) => withReservation(entry, options))), formOf(given));
 }
 
 /** Returns the persistent volume that is made of this reserved disk. Throws "invalid" for a malformed resource. */
 export function persistentVolume(disk: DeepPartial<Resource>, options: VolumeOptions): Resource {
+  checkOptions("persistentVolume", options, keys.VOLUME);
   const given = complete("disk", [disk]);
   const [entry] = parse(given).entries;
   if (entry?.name !== "disk") throw new MesarchError("invalid", "a persistent volume needs a resource named disk, with a size above zero");
@@ -50,25 +54,30 @@ export function persistentVolume(disk: DeepPartial<Resource>, options: VolumeOpt
 
 /** `resources` are the result of `reserved`. */
 export function reserveOperation(resources: readonly DeepPartial<Resource>[], options: OperationOptions = {}): Offer_Operation {
+  checkOptions("reserveOperation", options, keys.OPERATION);
   return { ...header(OperationType.RESERVE, options), reserve: { resources: complete("resources", resources), source: [] } };
 }
 
 /** Removes the innermost reservation of each resource. */
 export function unreserveOperation(resources: readonly DeepPartial<Resource>[], options: OperationOptions = {}): Offer_Operation {
+  checkOptions("unreserveOperation", options, keys.OPERATION);
   return { ...header(OperationType.UNRESERVE, options), unreserve: { resources: complete("resources", resources) } };
 }
 
 export function createVolumeOperation(volume: DeepPartial<Resource>, options: OperationOptions = {}): Offer_Operation {
+  checkOptions("createVolumeOperation", options, keys.OPERATION);
   return { ...header(OperationType.CREATE, options), create: { volumes: complete("volume", [volume]) } };
 }
 
 /** Removes the volume's data. Its disk stays reserved. */
 export function destroyVolumeOperation(volume: DeepPartial<Resource>, options: OperationOptions = {}): Offer_Operation {
+  checkOptions("destroyVolumeOperation", options, keys.OPERATION);
   return { ...header(OperationType.DESTROY, options), destroy: { volumes: complete("volume", [volume]) } };
 }
 
 /** The additional disk must be free, on the same disk as the volume, and have the same reservation. */
 export function growVolumeOperation(volume: DeepPartial<Resource>, mebibytes: number, options: OperationOptions = {}): Offer_Operation {
+  checkOptions("growVolumeOperation", options, keys.OPERATION);
   const given = complete("volume", [volume]);
   const entry = parse(given).entries.find(isVolume);
   if (entry === undefined) throw new MesarchError("invalid", "volume must be a persistent volume");
@@ -79,6 +88,7 @@ export function growVolumeOperation(volume: DeepPartial<Resource>, mebibytes: nu
 
 /** The freed disk stays reserved. */
 export function shrinkVolumeOperation(volume: DeepPartial<Resource>, mebibytes: number, options: OperationOptions = {}): Offer_Operation {
+  checkOptions("shrinkVolumeOperation", options, keys.OPERATION);
   const shrinkVolume = { volume: complete("volume", [volume])[0], subtract: { value: numberOf("mebibytes", mebibytes) } };
   return { ...header(OperationType.SHRINK_VOLUME, options), shrinkVolume };
 }

@@ -26,6 +26,8 @@ import {
   type VolumeOptions,
   withReservation,
 } from "./operations.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 /** The label of a reservation that belongs to a volume. Its value is the volume's id. */
 export const VOLUME_LABEL = "mesarch.volume";
@@ -64,6 +66,7 @@ export function findVolume(offer: OfferedResources, id: string): Resource | unde
  * the volume. Throws "invalid" for an offer of the role `*`, which cannot reserve.
  */
 export function planNewVolume(offer: OfferedResources, task: DeepPartial<TaskInfo>, options: NewVolumeOptions): LaunchPlan | undefined {
+  checkOptions("planNewVolume", options, keys.NEW_VOLUME);
   const { id, principal } = objectOf("options", options);
   const { available, form } = read(offer);
   const role = form.allocationRole ?? UNRESERVED;
@@ -96,6 +99,7 @@ export function planNewVolume(offer: OfferedResources, task: DeepPartial<TaskInf
  * the task does not fit.
  */
 export function planOnVolume(offer: OfferedResources, task: DeepPartial<TaskInfo>, uses: VolumeUse | readonly VolumeUse[]): LaunchPlan | undefined {
+  checkOptions("planOnVolume", uses, keys.VOLUME_USE);
   const { available, form } = read(offer);
   const wanted = [uses].flat().map((use) => objectOf("volume", use));
   const volumes = wanted.flatMap(({ id, path, readOnly = false }) => {
@@ -119,6 +123,7 @@ export function planOnVolume(offer: OfferedResources, task: DeepPartial<TaskInfo
  * a reservation whose volume is not in the offer, so call it only for a volume that is no longer wanted.
  */
 export function planDestroyVolume(offer: OfferedResources, id: string, options: FeedbackOptions = {}): Offer_Operation[] | undefined {
+  checkOptions("planDestroyVolume", options, keys.FEEDBACK);
   const { available, form } = read(offer);
   const volume = volumeIn(available, id);
   const own = available.entries.filter((entry) => (entry === volume || !isVolume(entry)) && belongsTo(entry, id));

@@ -14,15 +14,13 @@ import { idOf, invalidArgument, listOf, numberOf, objectOf, optionsOf, stringOf,
 import type { DeepPartial } from "../messages.ts";
 import type { TaskGroup } from "../tasks/executors.ts";
 import * as calls from "./calls.ts";
-import { Channels } from "../transport/channels.ts";
 import { SchedulerConnection } from "./connection.ts";
 import type { SchedulerEvent } from "./events.ts";
 import type { FrameworkChanges, FrameworkOptions } from "./framework.ts";
-import { GrpcTransport } from "../transport/grpc-transport.ts";
 import { HttpTransport } from "../transport/http-transport.ts";
 import type { InstanceOptions } from "./instance.ts";
 import type { Leader } from "../discovery/leader.ts";
-import { ownCredentials } from "../transport/own-credentials.ts";
+import { grpcTransport } from "../transport/own-credentials.ts";
 import { parseHttpMasters } from "../discovery/masters.ts";
 import type { CallOptions } from "./pending-calls.ts";
 import type { TraceHeaders } from "../tracing.ts";
@@ -32,6 +30,8 @@ import type { LaunchPlan } from "../tracker/types.ts";
 import { principalOf } from "./principal.ts";
 import { onReservations } from "./reserved-launches.ts";
 import { type Claim, claimCall } from "./claims.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions, pickOptions } from "../unknown-options.ts";
 
 /** Tasks in one RECONCILE: those of a large framework go in several. */
 const RECONCILED_AT_ONCE = 25_000;
@@ -100,20 +100,21 @@ export interface SchedulerOptions {
  * down), or with the signal's reason.
  */
 export async function connectScheduler(options: SchedulerOptions): Promise<SchedulerSession> {
+  checkOptions("connectScheduler", options, keys.SCHEDULER);
   optionsOf(options).signal?.throwIfAborted();
   const { authorization, identity, credentials } = options;
   const overHttp = parseHttpMasters(options.masters);
   if (overHttp === undefined) {
     if (authorization !== undefined) throw misplaced("the authorization option requires masters with https:// addresses");
-    return openSession(options, { transport: new GrpcTransport(new Channels(ownCredentials(options).toMasters)), random: systemRandom });
+    return openSession(options, { transport: grpcTransport(options), random: systemRandom });
   }
   const { addresses, isSecure } = overHttp;
   if (credentials !== undefined) throw misplaced(`the credentials option applies only to gRPC, but the masters' addresses begin with ${isSecure ? "https" : "http"}://`);
   if (identity !== undefined && !isSecure) throw misplaced("the identity option requires TLS, but the masters' addresses begin with http://");
   // Certificates are given out over gRPC only.
   const renewedBy = addresses.map((address) => hostPort(hostOf(address), defaultPorts.master));
-  const material = identity === undefined ? undefined : new StoredIdentity({ path: stringOf("identity", identity), masters: () => renewedBy }).material;
-  const transport = new HttpTransport({ server: isSecure ? "master" : undefined, material, authorization });
+  const stored = identity === undefined ? undefined : new StoredIdentity({ path: stringOf("identity", identity), masters: () => renewedBy });
+  const transport = new HttpTransport({ server: isSecure ? "master" : undefined, material: stored?.material, authorization }, stored);
   return openSession({ ...options, masters: addresses }, { transport, random: systemRandom });
 }
 
@@ -226,7 +227,8 @@ export class SchedulerSession implements AsyncDisposable {
     tasks: readonly DeepPartial<TaskInfo>[],
     options: CallOptions & calls.FilterOptions = {},
   ): Promise<void> {
-    return this.accept(offers, onReservations(offers, [calls.launchOperation(this.#placed(offers, "tasks", tasks))]), options);
+    checkOptions("SchedulerSession.launch", options, keys.OFFER_CALL);
+    return this.#accept(offers, onReservations(offers, [calls.launchOperation(this.#placed(offers, "tasks", tasks))]), options);
   }
 
   /**
@@ -239,13 +241,14 @@ export class SchedulerSession implements AsyncDisposable {
     groups: DeepPartial<TaskGroup> | readonly DeepPartial<TaskGroup>[],
     options: CallOptions & calls.FilterOptions = {},
   ): Promise<void> {
+    checkOptions("SchedulerSession.launchGroup", options, keys.OFFER_CALL);
     const operations = [groups].flat().map((group) => {
       const { executor, taskGroup } = objectOf("group", group);
       const tasks = this.#placed(offers, "group.taskGroup.tasks", taskGroup?.tasks);
       const owned = { frameworkId: { value: this.frameworkId }, ...objectOf("group.executor", executor) } as TaskGroup["executor"];
       return calls.launchGroupOperation({ executor: owned, taskGroup: { tasks } });
     });
-    return this.accept(offers, onReservations(offers, operations), options);
+    return this.#accept(offers, onReservations(offers, operations), options);
   }
 
   /**
@@ -257,23 +260,28 @@ export class SchedulerSession implements AsyncDisposable {
    * Store the offer's agent first: an offer without the volume does not show that the volume does not exist.
    */
   async launchOnNewVolume(offer: Offer, task: DeepPartial<TaskInfo>, volume: NewVolumeOptions, options: CallOptions & calls.FilterOptions = {}): Promise<boolean> {
-    return this.#launchPlan(offer, planNewVolume(offer, task, { principal: this.principal, ...objectOf("volume", volume) }), options);
+    checkOptions("SchedulerSession.launchOnNewVolume", volume, keys.NEW_VOLUME);
+    checkOptions("SchedulerSession.launchOnNewVolume", options, keys.OFFER_CALL);
+    return this.#launchPlan(offer, planNewVolume(offer, task, { principal: this.principal, ...pickOptions(objectOf("volume", volume), keys.NEW_VOLUME) }), options);
   }
 
   /** Launches a task on existing volumes. Resolves with false, and leaves the offer unused, if it lacks one or the task does not fit. */
   async launchOnVolume(offer: Offer, task: DeepPartial<TaskInfo>, volumes: VolumeUse | readonly VolumeUse[], options: CallOptions & calls.FilterOptions = {}): Promise<boolean> {
-    return this.#launchPlan(offer, planOnVolume(offer, task, volumes), options);
+    checkOptions("SchedulerSession.launchOnVolume", volumes, keys.VOLUME_USE);
+    checkOptions("SchedulerSession.launchOnVolume", options, keys.OFFER_CALL);
+    return this.#launchPlan(offer, planOnVolume(offer, task, [volumes].flat().map((use) => pickOptions(objectOf("volume", use), keys.VOLUME_USE))), options);
   }
 
   /** Destroys a volume and releases what was reserved with it. Resolves with false, and leaves the offer unused, if it has neither. */
   async destroyVolume(offer: Offer, id: string, options: CallOptions & calls.FilterOptions & FeedbackOptions = {}): Promise<boolean> {
-    const operations = planDestroyVolume(offer, id, objectOf("options", options));
-    if (operations !== undefined) await this.accept(offer, operations, options);
+    checkOptions("SchedulerSession.destroyVolume", options, keys.DESTROY_VOLUME);
+    const operations = planDestroyVolume(offer, id, pickOptions(objectOf("options", options), keys.FEEDBACK));
+    if (operations !== undefined) await this.#accept(offer, operations, options);
     return operations !== undefined;
   }
 
   async #launchPlan(offer: Offer, plan: LaunchPlan | undefined, options: CallOptions & calls.FilterOptions): Promise<boolean> {
-    if (plan !== undefined) await this.accept(offer, [...plan.operations, calls.launchOperation(this.#placed(offer, "task", [plan.task]))], options);
+    if (plan !== undefined) await this.#accept(offer, [...plan.operations, calls.launchOperation(this.#placed(offer, "task", [plan.task]))], options);
     return plan !== undefined;
   }
 
@@ -292,10 +300,16 @@ export class SchedulerSession implements AsyncDisposable {
     operations: readonly DeepPartial<Offer_Operation>[],
     options: CallOptions & calls.FilterOptions = {},
   ): Promise<void> {
+    checkOptions("SchedulerSession.accept", options, keys.OFFER_CALL);
+    return this.#accept(offers, operations, options);
+  }
+
+  #accept(offers: OfferLike | readonly OfferLike[], operations: readonly DeepPartial<Offer_Operation>[], options: CallOptions & calls.FilterOptions): Promise<void> {
     return this.#connection.call(calls.acceptCall(offerIds(offers), listOf("operations", operations) as Offer_Operation[], options), options);
   }
 
   async decline(offers: OfferLike | readonly OfferLike[], options: CallOptions & calls.FilterOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.decline", options, keys.OFFER_CALL);
     return this.#connection.call(calls.declineCall(offerIds(offers), options), options);
   }
 
@@ -304,21 +318,25 @@ export class SchedulerSession implements AsyncDisposable {
    * framework still has tasks on an agent, the inverse offer comes again after `refuseSeconds`.
    */
   async acceptInverseOffers(offers: InverseOfferLike | readonly InverseOfferLike[], options: CallOptions & calls.FilterOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.acceptInverseOffers", options, keys.OFFER_CALL);
     return this.#connection.call(calls.inverseOffersCall(true, offerIds(offers), options), options);
   }
 
   /** Responds that the framework may be unable to vacate these agents. It does not prevent the maintenance. */
   async declineInverseOffers(offers: InverseOfferLike | readonly InverseOfferLike[], options: CallOptions & calls.FilterOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.declineInverseOffers", options, keys.OFFER_CALL);
     return this.#connection.call(calls.inverseOffersCall(false, offerIds(offers), options), options);
   }
 
   /** Ends a task: TERM, and KILL after the grace. The order survives failovers until the task has ended. */
   async kill(taskId: string, options: CallOptions & { readonly agentId?: string; readonly graceMs?: number } = {}): Promise<void> {
+    checkOptions("SchedulerSession.kill", options, keys.KILL);
     return this.#connection.call(calls.killCall(idOf("task", taskId), optionsOf(options).agentId, options.graceMs), options);
   }
 
   /** Confirms an update, so that it is not sent again. Does nothing for one without a uuid. */
   async acknowledge(status: TaskStatus, options: CallOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.acknowledge", options, keys.CALL);
     const { uuid } = objectOf("status", status);
     if (uuid !== undefined && !(uuid instanceof Uint8Array)) throw invalidArgument("status.uuid", "a Uint8Array", uuid);
     return this.#connection.acknowledge(status, options);
@@ -326,6 +344,7 @@ export class SchedulerSession implements AsyncDisposable {
 
   /** Asks for the states of these tasks, or of all when none are named; they come as `update` events without uuid. */
   async reconcile(references: readonly calls.TaskReference[] = [], options: CallOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.reconcile", options, keys.CALL);
     const tasks = listOf("tasks", references);
     for (const [i, task] of tasks.entries()) stringOf(`tasks[${i}].taskId`, task?.taskId);
     const parts = [tasks.slice(0, RECONCILED_AT_ONCE)];
@@ -335,11 +354,13 @@ export class SchedulerSession implements AsyncDisposable {
 
   /** Confirms the status of an `operationUpdate`, so that it is not sent again. Does nothing for one without a uuid. */
   async acknowledgeOperation(status: OperationStatus, options: CallOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.acknowledgeOperation", options, keys.CALL);
     return this.#connection.acknowledgeOperation(objectOf("status", status), options);
   }
 
   /** Asks for the states of these operations, or of all unacknowledged ones; they come as `operationUpdate` events without uuid. */
   async reconcileOperations(references: readonly calls.OperationReference[] = [], options: CallOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.reconcileOperations", options, keys.CALL);
     const operations = listOf("operations", references);
     for (const [i, operation] of operations.entries()) stringOf(`operations[${i}].operationId`, operation?.operationId);
     return this.#connection.call(calls.reconcileOperationsCall(operations), options);
@@ -347,6 +368,7 @@ export class SchedulerSession implements AsyncDisposable {
 
   /** Asks for offers again: ends filters and suppression of these roles, or of all when none are named. */
   async revive(roles: readonly string[] = [], options: CallOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.revive", options, keys.CALL);
     const names = stringsOf("roles", roles);
     this.#connection.setSuppressed(names, false);
     return this.#connection.call(calls.reviveCall(names), options);
@@ -357,11 +379,14 @@ export class SchedulerSession implements AsyncDisposable {
    * each `subscribed` event. Leave a task out as soon as it has had its offer. A `TaskTracker` does all this by itself.
    */
   async claim(claims: readonly Claim[], options: CallOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.claim", claims, keys.CLAIM);
+    checkOptions("SchedulerSession.claim", options, keys.CALL);
     return this.#connection.call(claimCall(claims), options);
   }
 
   /** Asks for no more offers for these roles, or for all when none are named. Holds across failovers. */
   async suppress(roles: readonly string[] = [], options: CallOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.suppress", options, keys.CALL);
     const names = stringsOf("roles", roles);
     this.#connection.setSuppressed(names, true);
     return this.#connection.call(calls.suppressCall(names), options);
@@ -374,21 +399,26 @@ export class SchedulerSession implements AsyncDisposable {
    *     await session.update({ offerConstraints: { "*": [[{ of: "zone", differsFrom: "z1" }]] } });
    */
   async update(changes: FrameworkChanges, options: CallOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.update", changes, keys.FRAMEWORK_CHANGES);
+    checkOptions("SchedulerSession.update", options, keys.CALL);
     return this.#connection.update(objectOf("changes", changes), options);
   }
 
   /** Sends bytes to an executor. Best effort: it may be lost, also after this resolved, and is never repeated. */
   async message(agentId: string, executorId: string, data: Uint8Array, options: CallOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.message", options, keys.CALL);
     return this.#connection.call(calls.messageCall(idOf("agent", agentId), idOf("executor", executorId), data), options);
   }
 
   /** Ends an executor and its tasks. */
   async shutdownExecutor(agentId: string, executorId: string, options: CallOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.shutdownExecutor", options, keys.CALL);
     return this.#connection.call(calls.shutdownCall(idOf("agent", agentId), idOf("executor", executorId)), options);
   }
 
   /** Removes the framework for good and ends its tasks. The session is over once this resolves. */
   async teardown(options: CallOptions = {}): Promise<void> {
+    checkOptions("SchedulerSession.teardown", options, keys.CALL);
     await this.#connection.call(calls.teardownCall(), options);
     this.#connection.end();
     await this.close({ timeoutMs: 0 });
@@ -400,6 +430,7 @@ export class SchedulerSession implements AsyncDisposable {
    * which takes at most another second.
    */
   async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
+    checkOptions("SchedulerSession.close", options, keys.CLOSE);
     this.#release();
     await this.#connection.settled(options?.timeoutMs ?? 1_000);
     this.#connection.close();

@@ -9,13 +9,13 @@ import { parseHttpMasters, parseMasters } from "../discovery/masters.ts";
 import { FrameworkFailedOverError, FrameworkRemovedError } from "../errors.ts";
 import type { SchedulerConnection } from "../scheduler/connection.ts";
 import { newConnection, type SchedulerOptions, SchedulerSession } from "../scheduler/scheduler.ts";
-import { Channels } from "../transport/channels.ts";
-import { GrpcTransport } from "../transport/grpc-transport.ts";
-import { ownCredentials } from "../transport/own-credentials.ts";
+import { grpcTransport } from "../transport/own-credentials.ts";
 import type { Outside, Transport } from "../transport/transport.ts";
 import { RemoteStore } from "./remote-store.ts";
 import type { Term } from "./term.ts";
 import { systemClock } from "../../util/async/clock.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 /** The framework's `failoverTimeoutSeconds` defaults to a week here. Its `id` is needed only to take over an existing framework. */
 export interface CampaignOptions extends Omit<SchedulerOptions, "connectTimeoutMs" | "authorization"> {
@@ -54,12 +54,13 @@ const DRAIN_MS = 100;
  * It waits for a leader indefinitely. The loop throws "unauthenticated" or "refused" if the masters do not accept the framework.
  */
 export function campaign(options: CampaignOptions): Campaign {
+  checkOptions("campaign", options, keys.CAMPAIGN);
   if (parseHttpMasters(optionsOf(options).masters) !== undefined) {
     throw new MesarchError("invalid", "stores and standby instances require gRPC, but the masters' addresses are HTTP URLs", {
       remedy: "Use host:port of the masters' gRPC port, which is 6050 by default.",
     });
   }
-  return new Campaign(options, { transport: new GrpcTransport(new Channels(ownCredentials(options).toMasters)), random: systemRandom });
+  return new Campaign(options, { transport: grpcTransport(options), random: systemRandom });
 }
 
 /** Made by `campaign`, for one loop. When the body of the loop returns, the term ends and the instance becomes a standby again. */

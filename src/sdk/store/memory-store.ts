@@ -13,6 +13,8 @@ import {
   type StoreUsage,
   throwIfInvalid,
 } from "./store.ts";
+import * as optionKeys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 export class MemoryStore implements FrameworkStore {
   readonly #entries = new Map<string, StoreEntry>();
@@ -21,6 +23,7 @@ export class MemoryStore implements FrameworkStore {
   #version = 0;
 
   constructor(options: { readonly maxBytes?: number } = {}) {
+    checkOptions("MemoryStore", options, optionKeys.MEMORY_STORE);
     this.#maxBytes = options.maxBytes ?? storeLimits.storeBytes;
   }
 
@@ -33,7 +36,9 @@ export class MemoryStore implements FrameworkStore {
     return this.#entries.get(key);
   }
 
-  async list({ prefix = "", after = "", limit }: StoreListOptions = {}): Promise<StorePage> {
+  async list(options: StoreListOptions = {}): Promise<StorePage> {
+    checkOptions("MemoryStore.list", options, optionKeys.STORE_LIST);
+    const { prefix = "", after = "", limit } = options;
     throwIfInvalid(prefixError(stringOf("prefix", prefix)) ?? prefixError(stringOf("after", after)));
     const keys = [...this.#entries.keys()].filter((key) => key.startsWith(prefix) && key > after).sort();
     const page = keys.slice(0, Math.min(limit || Infinity, storeLimits.pageEntries));

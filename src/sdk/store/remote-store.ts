@@ -13,6 +13,8 @@ import {
   type StoreUsage,
   throwIfInvalid,
 } from "./store.ts";
+import * as optionKeys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 const MAX_UINT32 = 2 ** 32 - 1;
 
@@ -41,6 +43,7 @@ export class RemoteStore implements FrameworkStore {
   }
 
   async list(options: StoreListOptions = {}): Promise<StorePage> {
+    checkOptions("FrameworkStore.list", options, optionKeys.STORE_LIST);
     const { prefix = "", after = "", limit = 0 } = objectOf("options", options);
     throwIfInvalid(prefixError(stringOf("prefix", prefix)) ?? prefixError(stringOf("after", after)));
     const value = { prefix, after, limit: Math.min(Math.ceil(numberOf("limit", limit)), MAX_UINT32) };

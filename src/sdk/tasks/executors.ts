@@ -4,7 +4,9 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { type ExecutorInfo, ExecutorInfo_Type, type Offer_Operation_LaunchGroup, type TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { idOf, invalidArgument, listOf, objectOf } from "../arguments.ts";
 import { completeMessage, type DeepPartial } from "../messages.ts";
-import { commandTask, type CommandTaskOptions } from "./tasks.ts";
+import { buildTask, type CommandTaskOptions } from "./tasks.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 type Amounts = "cpus" | "mem" | "disk" | "gpus";
 
@@ -41,12 +43,13 @@ const GROUP_EXECUTOR_DISK_MIB = 32;
  *     executorTask({ name: "resize", data: "photo-17", executor: { id: "worker", command: "node worker.ts" } })
  */
 export function executorTask(options: ExecutorTaskOptions): TaskInfo {
+  checkOptions("executorTask", options, keys.EXECUTOR_TASK);
   const { executor: given, data, ...own } = objectOf("options", options);
   const id = idOf("executor", objectOf("executor", given).id);
   if (given.command === undefined && given.container?.image === undefined) throw invalidArgument("executor.command", "a command", undefined);
-  const { resources, command, container, labels } = commandTask(given);
+  const { resources, command, container, labels } = buildTask(given);
   const executor = { type: ExecutorInfo_Type.CUSTOM, executorId: { value: id }, resources, command, container, labels };
-  const task = { ...commandTask(own), command: undefined, executor, data: typeof data === "string" ? Buffer.from(data) : data };
+  const task = { ...buildTask(own), command: undefined, executor, data: typeof data === "string" ? Buffer.from(data) : data };
   return completeMessage("mesos.v1.TaskInfo", task, "");
 }
 
@@ -56,12 +59,13 @@ export function executorTask(options: ExecutorTaskOptions): TaskInfo {
  *     taskGroup({ tasks: [commandTask({ command: "./serve" }), commandTask({ command: "./ship-logs" })] })
  */
 export function taskGroup(options: TaskGroupOptions): TaskGroup {
+  checkOptions("taskGroup", options, keys.TASK_GROUP);
   const tasks = listOf("tasks", objectOf("options", options).tasks).map((task, i) =>
     completeMessage<TaskInfo>("mesos.v1.TaskInfo", task, `tasks[${i}]`),
   );
   if (tasks.length === 0) throw new MesarchError("invalid", "tasks is empty: a task group needs at least one task");
   const given = objectOf("executor", options.executor ?? {});
-  const { resources, container, labels } = commandTask({ ...given, disk: given.disk ?? GROUP_EXECUTOR_DISK_MIB });
+  const { resources, container, labels } = buildTask({ ...given, disk: given.disk ?? GROUP_EXECUTOR_DISK_MIB });
   const executorId = { value: idOf("executor", given.id ?? `group-${randomUUID().slice(0, 8)}`) };
   const executor: ExecutorInfo = { type: ExecutorInfo_Type.DEFAULT, executorId, resources, container, labels };
   return { executor, taskGroup: { tasks } };

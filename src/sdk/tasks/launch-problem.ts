@@ -13,6 +13,8 @@ import { commandError, containerError, hasImage, taskError } from "../../core/va
 import { type ContainerInfo, ContainerInfo_Type, type Resource, TaskInfo, Value_Type } from "../../wire/gen/mesos/v1/mesos.ts";
 import { MesarchError } from "../errors.ts";
 import { completeMessage } from "../messages.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 export interface LaunchProblem {
   readonly part: "size" | "command" | "environment" | "uris" | "image" | "parameters" | "ports" | "volumes" | "container" | "task";
@@ -52,6 +54,7 @@ const REMEDIES: Readonly<Record<Part, string>> = {
  * host or on permissions, such as whether a user, a file or an image exists. The task needs no agent id.
  */
 export function findLaunchProblem(given: TaskInfo, options: LaunchProblemOptions = {}): LaunchProblem | undefined {
+  checkOptions("findLaunchProblem", options, keys.LAUNCH_PROBLEM);
   const task = completeMessage<TaskInfo>("mesos.v1.TaskInfo", given, "task");
   // The size comes first, because it bounds the cost of the other checks.
   const tooLarge = sizeProblem(task);

@@ -23,6 +23,8 @@ import { containerOf, type ContainerOptions, hostPorts } from "./container.ts";
 import { type HealthCheckOptions, healthCheckOf } from "./health.ts";
 import { countFitting } from "./matching.ts";
 import { isPriority, type Priority } from "../../core/model/offers/priority.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 export { isTerminal, stateName as taskStateName } from "../../core/model/task-state.ts";
 
@@ -71,6 +73,12 @@ export interface CommandTaskOptions {
  * Throws `MesarchError` "invalid" if an amount or a duration is not a number.
  */
 export function commandTask(options: CommandTaskOptions): TaskInfo {
+  checkOptions("commandTask", options, keys.COMMAND_TASK);
+  return buildTask(options);
+}
+
+/** @internal For builders that have checked the keys of their own options. */
+export function buildTask(options: CommandTaskOptions): TaskInfo {
   const name = stringOf("name", objectOf("options", options).name ?? "task");
   const { cpus = 0.1, mem = 32, disk = 0, gpus = 0 } = options;
   const amounts: Record<string, number> = { cpus, mem, disk, gpus };

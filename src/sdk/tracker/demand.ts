@@ -1,6 +1,8 @@
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { invalidArgument, objectOf } from "../arguments.ts";
 import type { DeepPartial } from "../messages.ts";
+import { DESIRED_TASK } from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 import { ResourceRequest } from "./offer-pool.ts";
 import type { DesiredTask, Spread } from "./types.ts";
 import { checkedPriority } from "../tasks/tasks.ts";
@@ -45,6 +47,7 @@ function desiredOf(task: DesiredTask | DeepPartial<TaskInfo>): DesiredTask {
     const priority = checkedPriority(given.priority);
     return { key: taskId?.value ?? "", resources, executor, priority, agentId: agentId?.value, build: () => given };
   }
+  checkOptions("TaskTracker.add", given as DesiredTask, DESIRED_TASK);
   if (typeof given.build !== "function") throw invalidArgument("build", "a function", given.build);
   if ("claim" in given && given.claim !== undefined && typeof given.claim !== "function") throw invalidArgument("claim", "a function", given.claim);
   if ("spread" in given && given.spread !== undefined) checkSpread(given.spread);

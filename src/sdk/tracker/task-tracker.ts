@@ -12,6 +12,8 @@ import { acknowledge, applyUpdate, enqueue, killTask } from "./lifecycle.ts";
 import { NO_LAUNCH } from "./task-table.ts";
 import { TrackerState } from "./tracker-state.ts";
 import type { DesiredTask, RejectedOffer, StoredLaunch, TaskTrackerOptions, TrackedTask, TrackerCall, TrackerOutput, WaitReason } from "./types.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 /** The deadline for repeating failed calls. Those of tasks are keyed by a serial number. */
 const FAILED_CALLS = "calls";
@@ -32,6 +34,7 @@ export class TaskTracker {
   #isConnected: boolean = true;
 
   constructor(options: TaskTrackerOptions = {}) {
+    checkOptions("TaskTracker", options, keys.TRACKER);
     const { refuseSeconds = 5, suppress = true, orphans = "ignore", retainEnded = false, retryMs = 15_000 } = objectOf("options", options);
     if (!["ignore", "report", "kill"].includes(orphans)) throw invalidArgument("orphans", "ignore, report or kill", orphans);
     const durations = { refuseSeconds: numberOf("refuseSeconds", refuseSeconds), retryMs: Math.max(1, numberOf("retryMs", retryMs)) };
@@ -63,6 +66,7 @@ export class TaskTracker {
    * @param options.revive false: do not ask for the offers that were declined before.
    */
   add(task: DesiredTask | DeepPartial<TaskInfo>, options: { readonly revive?: boolean } = {}): string {
+    checkOptions("TaskTracker.add", options, keys.TRACKER_ADD);
     const demand = demandOf(task);
     this.#state.table.register({ key: demand.desired.key, phase: "waiting", attempt: 0, ...NO_LAUNCH }, demand);
     this.#state.waiting.add(demand);
@@ -99,6 +103,7 @@ export class TaskTracker {
 
   /** Kills a task, and repeats the kill until the task has ended. A waiting task ends immediately. An unknown key is ignored. */
   kill(key: string, options: { readonly graceMs?: number | undefined } = {}): void {
+    checkOptions("TaskTracker.kill", options, keys.TRACKER_KILL);
     const entry = this.#state.table.byKey.get(key);
     if (entry !== undefined) killTask(this.#state, entry, options.graceMs === undefined ? undefined : numberOf("graceMs", options.graceMs));
     this.onOutput();

@@ -4,6 +4,8 @@ import type { SchedulerEvent } from "../scheduler/events.ts";
 import type { SchedulerSession } from "../scheduler/scheduler.ts";
 import type { TaskTracker } from "./task-tracker.ts";
 import type { TaskChange, TrackerCall } from "./types.ts";
+import * as keys from "../option-keys.ts";
+import { checkOptions } from "../unknown-options.ts";
 
 /** Well below a session's default limit of pending calls, which leaves room for the program's own. */
 const MAX_CALLS_IN_FLIGHT = 5_000;
@@ -46,6 +48,7 @@ export class TrackerDriver {
   #arrived: Promise<IteratorResult<SchedulerEvent>> | undefined;
 
   constructor(session: SchedulerSession, tracker: TaskTracker, options: TrackerDriverOptions = {}) {
+    checkOptions("TrackerDriver", options, keys.TRACKER_DRIVER);
     this.#session = session;
     this.#tracker = tracker;
     this.#options = options;
@@ -57,7 +60,9 @@ export class TrackerDriver {
    * Handles the session's events until the session ends, or until `until` returns true and all calls have been answered. It can
    * then be called again, but no other loop may read the events. Rejects with the error of the session, of `persist` or of a callback.
    */
-  async run({ until }: { readonly until?: () => boolean } = {}): Promise<void> {
+  async run(options: { readonly until?: () => boolean } = {}): Promise<void> {
+    checkOptions("TrackerDriver.run", options, keys.TRACKER_RUN);
+    const { until } = options;
     const events = this.#session.events[Symbol.asyncIterator]();
     this.#isStopped = false;
     this.#schedule();

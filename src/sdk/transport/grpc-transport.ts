@@ -2,11 +2,13 @@
 import { connectivityState, status, type ServiceError } from "@grpc/grpc-js";
 import { Writer } from "../../wire/protobuf/writer.ts";
 import { Outbox } from "../../util/async/outbox.ts";
-import { describeMasterError, withoutGrpcText } from "../../util/base/connection-errors.ts";
-import { ClusterServiceClient, type LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
+import type { RenewableIdentity } from "../../core/interfaces/identities.ts";
+import { describeMasterError, isOtherCaError, withoutGrpcText } from "../../util/base/connection-errors.ts";
+import { ClusterServiceClient, type LeaderView, type WatchRequest } from "../../wire/gen/mesarch/v1/cluster.ts";
 import { SchedulerEvents, SchedulerServiceClient, SchedulerServiceService, type SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import type { Channels } from "./channels.ts";
 import { grpcRefusal } from "../errors.ts";
+import { renewingWatch } from "./renewing-watch.ts";
 import type { Ending, SchedulerStream, StreamHandlers, Transport } from "./transport.ts";
 
 type Batch = readonly Uint8Array[];
@@ -28,10 +30,12 @@ function serializeBatch(batch: Batch): Buffer {
 
 export class GrpcTransport implements Transport {
   readonly #channels: Channels;
+  readonly #identity: RenewableIdentity | undefined;
 
   /** Takes the channels over: they are closed with it. */
-  constructor(channels: Channels) {
+  constructor(channels: Channels, identity?: RenewableIdentity) {
     this.#channels = channels;
+    this.#identity = identity;
   }
 
   subscribe(address: string, subscribe: Uint8Array, { onItem, onEnd }: StreamHandlers<SchedulerItem>): SchedulerStream {
@@ -94,11 +98,17 @@ export class GrpcTransport implements Transport {
     };
   }
 
-  #openWatch(address: string, { onItem, onEnd }: StreamHandlers<LeaderView>): () => void {
-    const stream = this.#channels.client(ClusterServiceClient, address).watch({});
+  #openWatch(address: string, handlers: StreamHandlers<LeaderView>): () => void {
+    return renewingWatch((request, inner) => this.#callWatch(address, request, inner), handlers, this.#identity, address);
+  }
+
+  #callWatch(address: string, request: WatchRequest, { onItem, onEnd }: StreamHandlers<LeaderView>): () => void {
+    const stream = this.#channels.client(ClusterServiceClient, address).watch(request);
     const end = once(onEnd);
     stream.on("data", onItem);
-    stream.on("error", (error: ServiceError) => end({ reason: describe(error), broke: true, refusal: grpcRefusal(error, address) }));
+    stream.on("error", (error: ServiceError) =>
+      end({ reason: describe(error), broke: true, refusal: grpcRefusal(error, address), hasOtherCa: isOtherCaError(error.details) }),
+    );
     stream.on("end", () => end(CLOSED));
     return () => stream.cancel();
   }

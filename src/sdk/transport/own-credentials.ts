@@ -2,9 +2,11 @@
 import { connect } from "node:tls";
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import { identityCredentials } from "../../security/channel-credentials.ts";
-import { StoredIdentity } from "../../security/stored-identity.ts";
+import { StoredIdentity, type StoredIdentityOptions } from "../../security/stored-identity.ts";
 import { hostOf, parseHostPort } from "../../core/model/network/host-port.ts";
 import { FIRST_ATTEMPT_MS } from "../../wire/connect-timeouts.ts";
+import { Channels } from "./channels.ts";
+import { GrpcTransport } from "./grpc-transport.ts";
 import type { HttpClientOptions } from "./http-client.ts";
 import { stringOf } from "../arguments.ts";
 import { parseMasters } from "../discovery/masters.ts";
@@ -19,6 +21,8 @@ export interface OwnCredentials {
   readonly toAgents: ChannelCredentials | undefined;
   /** Undefined if the client has no identity. */
   readonly material?: HttpClientOptions["material"];
+  /** Undefined if the client has no identity file. */
+  readonly identity?: StoredIdentity;
   /** Resolves when no certificate is being renewed. */
   settled(): Promise<void>;
 }
@@ -29,23 +33,41 @@ interface CredentialOptions {
   readonly identity?: string | undefined;
   readonly credentials?: ChannelCredentials | undefined;
   readonly agentCredentials?: ChannelCredentials | undefined;
+  readonly log?: StoredIdentityOptions["log"];
 }
 
 /** Throws `invalid` if the identity file is missing or invalid. */
-export function ownCredentials({ masters, mastersFile, identity, credentials, agentCredentials = credentials }: CredentialOptions): OwnCredentials {
+export function ownCredentials({
+  masters,
+  mastersFile,
+  identity,
+  credentials,
+  agentCredentials = credentials,
+  log,
+}: CredentialOptions): OwnCredentials {
   const certified = new Set<string>();
   if (identity === undefined || credentials !== undefined)
     return { certified, toMasters: credentials, toAgents: agentCredentials, settled: async () => {} };
-  const stored = new StoredIdentity({ path: stringOf("identity", identity), masters: () => knownMasters(parseMasters(masters), mastersFile) });
+  const stored = new StoredIdentity({
+    path: stringOf("identity", identity),
+    masters: () => knownMasters(parseMasters(masters), mastersFile),
+    ...(log && { log }),
+  });
   const { material } = stored;
   return {
     certified,
     material,
-    toMasters: identityCredentials({ material, server: "master" }),
+    identity: stored,
+    toMasters: identityCredentials({ material, server: "master", isBuiltIn: true, ...(log && { log }) }),
     // During a migration to TLS, the masters get certificates before the agents do.
     toAgents: identityCredentials({ material, server: "agent", isOptional: (address) => !certified.has(hostOf(address)) }),
     settled: () => stored.settled(),
   };
+}
+
+export function grpcTransport(options: CredentialOptions): GrpcTransport {
+  const { toMasters, identity } = ownCredentials(options);
+  return new GrpcTransport(new Channels(toMasters), identity);
 }
 
 /** The configured masters may all have been replaced by the time a renewal is due. */

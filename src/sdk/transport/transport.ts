@@ -10,6 +10,8 @@ export interface Ending {
   readonly broke: boolean;
   /** The master does not talk to who asks. */
   readonly refusal?: MesarchError | undefined;
+  /** The master has a certificate of a CA that this client does not trust. */
+  readonly hasOtherCa?: boolean;
 }
 
 /** Called later than the call that opens the stream. What still comes after we ended it means nothing. */

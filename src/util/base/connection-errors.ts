@@ -1,3 +1,16 @@
+const OTHER_CA = /self.signed certificate|unable to (get (local )?issuer|verify the first) certificate|certificate signature failure/;
+
+/** For a client whose masters have a certificate of a CA that it does not know. It cannot tell which of the two causes applies. */
+export const OTHER_CA_CAUSE = "the cluster's CA was replaced after this identity was last renewed, or these are the masters of another cluster";
+export const NEW_CERTIFICATE_REMEDY =
+  "To get a new certificate on a master's host, repeat mesarch setup. On an agent's host, repeat mesarch join with a new token, and " +
+  "mesarch host add-ingress if it has an ingress. Elsewhere, run mesarch login with a new token.";
+export const OTHER_CA_REMEDY: string = `Check the masters' addresses. ${NEW_CERTIFICATE_REMEDY}`;
+
+export function isOtherCaError(details: string): boolean {
+  return OTHER_CA.test(details);
+}
+
 /** Errors of a TLS handshake, with their cause and remedy. The alerts come first: with them the peer rejects our certificate. */
 const CERTIFICATE_ERRORS: readonly (readonly [error: RegExp, meaning: string])[] = [
   [/no identity yet/, "cannot be verified, because this process has no certificate yet (see the other warnings in its log)"],
@@ -7,10 +20,7 @@ const CERTIFICATE_ERRORS: readonly (readonly [error: RegExp, meaning: string])[]
   [/certificate is not yet valid/, "has a certificate that is not valid yet by this host's clock (compare the clocks of both hosts)"],
   [/but kind \w+ was expected/, "has the certificate of another kind of process (check the address and the port)"],
   [/altnames/, "has a certificate that does not name this address (use a name that the certificate lists)"],
-  [
-    /self.signed certificate|unable to (get (local )?issuer|verify the first) certificate|certificate signature failure/,
-    "has a certificate that is not trusted here, because another CA issued it (check the address, or obtain the current CA certificate)",
-  ],
+  [OTHER_CA, "has a certificate that is not trusted here, because another CA issued it (check the address, or obtain the current CA certificate)"],
 ];
 
 /** Returns a phrase to follow the peer's name, or undefined if the error is not about a certificate. */

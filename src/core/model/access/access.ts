@@ -24,4 +24,6 @@ export interface CredentialInfo {
   readonly expiresMs: number;
   /** Tokens only: the token generation in which it was created. */
   readonly generation?: number | undefined;
+  /** The built-in CA that signed it: the common name for a certificate, and the fingerprint for a token. */
+  readonly issuer?: string | undefined;
 }

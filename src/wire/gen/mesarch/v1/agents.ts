@@ -21,7 +21,7 @@ import {
 } from "@grpc/grpc-js";
 import { AgentInfo, FrameworkInfo, TaskInfo, TaskStatus } from "../../mesos/v1/mesos.ts";
 import { MasterAddress } from "./cluster.ts";
-import { RevocationUpdate, RevocationVersion } from "./credentials.ts";
+import { HeldAuthority, RevocationUpdate, RevocationVersion } from "./credentials.ts";
 import { LinkPlan, LinkReport } from "./links.ts";
 import { HostAccess, NetworkClaim, NetworkUpdate } from "./network.ts";
 import { OperationFinished, OperationJournal, OperationRecord } from "./operations.ts";
@@ -73,6 +73,9 @@ export interface AgentMessage {
     | //
     /** To every master, outside any session. Older masters ignore it. */
     { $case: "linkReport"; value: LinkReport }
+    | //
+    /** To every master, outside any session (1.10). Older masters ignore it. */
+    { $case: "heldAuthority"; value: HeldAuthority }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -399,7 +402,15 @@ export interface MasterMessage {
     | //
     /** Only in response to a LinkReport. */
     { $case: "linkPlan"; value: LinkPlan }
+    | //
+    /** Only to an agent that has sent a HeldAuthority. */
+    { $case: "renewCertificate"; value: RenewCertificate }
     | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Asks the agent to renew its certificate at this master, and to send a HeldAuthority again (1.10). */
+export interface RenewCertificate {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -671,6 +682,9 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "linkReport":
         LinkReport.encode(message.body.value, writer.uint32(402).fork()).join();
         break;
+      case "heldAuthority":
+        HeldAuthority.encode(message.body.value, writer.uint32(482).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -757,6 +771,11 @@ export const AgentMessage: MessageFns<AgentMessage> = {
           case 50: {
             if (tag !== 402) break;
             message.body = { $case: "linkReport", value: LinkReport.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 60: {
+            if (tag !== 482) break;
+            message.body = { $case: "heldAuthority", value: HeldAuthority.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -857,6 +876,12 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "linkReport": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "linkReport", value: LinkReport.fromPartial(object.body.value) };
+        }
+        break;
+      }
+      case "heldAuthority": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "heldAuthority", value: HeldAuthority.fromPartial(object.body.value) };
         }
         break;
       }
@@ -2693,6 +2718,9 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "linkPlan":
         LinkPlan.encode(message.body.value, writer.uint32(402).fork()).join();
         break;
+      case "renewCertificate":
+        RenewCertificate.encode(message.body.value, writer.uint32(482).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2809,6 +2837,11 @@ export const MasterMessage: MessageFns<MasterMessage> = {
           case 50: {
             if (tag !== 402) break;
             message.body = { $case: "linkPlan", value: LinkPlan.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 60: {
+            if (tag !== 482) break;
+            message.body = { $case: "renewCertificate", value: RenewCertificate.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -2953,7 +2986,50 @@ export const MasterMessage: MessageFns<MasterMessage> = {
         }
         break;
       }
+      case "renewCertificate": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "renewCertificate", value: RenewCertificate.fromPartial(object.body.value) };
+        }
+        break;
+      }
     }
+    return message;
+  },
+};
+
+function createBaseRenewCertificate(): RenewCertificate {
+  return {};
+}
+
+export const RenewCertificate: MessageFns<RenewCertificate> = {
+  encode(message: RenewCertificate, writer: Writer = new Writer()): Writer {
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): RenewCertificate {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseRenewCertificate();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<RenewCertificate>): RenewCertificate {
+    return RenewCertificate.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<RenewCertificate>): RenewCertificate {
+    const message = createBaseRenewCertificate();
     return message;
   },
 };

@@ -19,6 +19,7 @@ import {
   type Metadata,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { HeldAuthority } from "./credentials.ts";
 import { EpochId } from "./registry.ts";
 
 export const protobufPackage = "mesarch.v1";
@@ -28,6 +29,8 @@ export const protobufFileName = "mesarch/v1/cluster.proto";
 /** Who leads, for every kind of client. */
 
 export interface WatchRequest {
+  /** Absent if the client cannot renew its certificate on request. */
+  held?: HeldAuthority | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -49,6 +52,8 @@ export interface LeaderView {
     | undefined;
   /** All that could lead, whoever leads: where else to ask. Older masters name none. */
   masters: MasterAddress[];
+  /** Asks a client that has reported `held` to renew its certificate at this master. The value is the host:port of its gRPC server (1.10). */
+  renewAt?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -62,11 +67,14 @@ export interface MasterAddress {
 }
 
 function createBaseWatchRequest(): WatchRequest {
-  return {};
+  return { held: undefined };
 }
 
 export const WatchRequest: MessageFns<WatchRequest> = {
   encode(message: WatchRequest, writer: Writer = new Writer()): Writer {
+    if (message.held !== undefined) {
+      HeldAuthority.encode(message.held, writer.uint32(10).fork()).join();
+    }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
   },
@@ -79,6 +87,11 @@ export const WatchRequest: MessageFns<WatchRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.held = HeldAuthority.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -92,8 +105,11 @@ export const WatchRequest: MessageFns<WatchRequest> = {
   create(base?: DeepPartial<WatchRequest>): WatchRequest {
     return WatchRequest.fromPartial(base ?? {});
   },
-  fromPartial(_: DeepPartial<WatchRequest>): WatchRequest {
+  fromPartial(object: DeepPartial<WatchRequest>): WatchRequest {
     const message = createBaseWatchRequest();
+    message.held = (object.held !== undefined && object.held !== null)
+      ? HeldAuthority.fromPartial(object.held)
+      : undefined;
     return message;
   },
 };
@@ -108,6 +124,7 @@ function createBaseLeaderView(): LeaderView {
     epoch: undefined,
     obstacle: undefined,
     masters: [],
+    renewAt: undefined,
   };
 }
 
@@ -136,6 +153,9 @@ export const LeaderView: MessageFns<LeaderView> = {
     }
     for (const v of message.masters) {
       MasterAddress.encode(v!, writer.uint32(66).fork()).join();
+    }
+    if (message.renewAt !== undefined) {
+      writer.uint32(74).string(message.renewAt);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -189,6 +209,11 @@ export const LeaderView: MessageFns<LeaderView> = {
             message.masters = appended(message.masters, MasterAddress.decode(reader, reader.uint32()));
             continue;
           }
+          case 9: {
+            if (tag !== 74) break;
+            message.renewAt = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -214,6 +239,7 @@ export const LeaderView: MessageFns<LeaderView> = {
       : undefined;
     message.obstacle = object.obstacle ?? undefined;
     message.masters = object.masters?.map((e) => MasterAddress.fromPartial(e)) || [];
+    message.renewAt = object.renewAt ?? undefined;
     return message;
   },
 };

@@ -73,6 +73,8 @@ export interface IssuedCredential {
   /** Tokens only: the principal that created it, if known, and the token generation. */
   createdBy: string;
   tokenGeneration: number;
+  /** The start of the fingerprint of the CA that signed it. Absent if 0.7.0 or earlier issued it. */
+  authority?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -118,7 +120,11 @@ export interface CredentialView {
     | string
     | undefined;
   /** For a deployer: the id of its project. */
-  project?: string | undefined;
+  project?:
+    | string
+    | undefined;
+  /** Which CA it depends on: "current", "old", "forgotten" or "unknown" (1.10). Absent if the leader cannot tell and there is only one CA. */
+  ca?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -130,6 +136,40 @@ export interface CredentialPage {
     | undefined;
   /** Some valid credentials are missing because the list is full. They can be revoked all the same. */
   incomplete: boolean;
+  /** On the first page of identities. Absent from 0.7.0 and earlier. */
+  renewals?: Renewals | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** What a connected client's identity file contains (1.10). A client that reports this renews its certificate on request. */
+export interface HeldAuthority {
+  /** The common name of the CA that issued its certificate. */
+  issuer: string;
+  /** It also trusts other built-in CAs. */
+  trustsOthers: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The progress of a CA's replacement among the clients that are connected to one master (1.10). */
+export interface Renewals {
+  /** 0 if there is only one CA. */
+  connected: number;
+  /** How many of them have a certificate of an old CA, and how many of those renew on request. */
+  pending: number;
+  renewing: number;
+  /** The first few that are pending. */
+  examples: Renewals_Holder[];
+  /** The master has only just started or been elected, so some clients may not have connected yet. */
+  isStarting: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Renewals_Holder {
+  kind: string;
+  principal: string;
+  host: string;
+  /** False for a release up to 0.7.0, and for a client without an identity file. */
+  renewsOnRequest: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -461,6 +501,7 @@ function createBaseIssuedCredential(): IssuedCredential {
     expiresMs: 0,
     createdBy: "",
     tokenGeneration: 0,
+    authority: undefined,
   };
 }
 
@@ -492,6 +533,9 @@ export const IssuedCredential: MessageFns<IssuedCredential> = {
     }
     if (message.tokenGeneration !== 0) {
       writer.uint32(72).uint64(message.tokenGeneration);
+    }
+    if (message.authority !== undefined) {
+      writer.uint32(82).string(message.authority);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -550,6 +594,11 @@ export const IssuedCredential: MessageFns<IssuedCredential> = {
             message.tokenGeneration = reader.uint64Number();
             continue;
           }
+          case 10: {
+            if (tag !== 82) break;
+            message.authority = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -574,6 +623,7 @@ export const IssuedCredential: MessageFns<IssuedCredential> = {
     message.expiresMs = object.expiresMs ?? 0;
     message.createdBy = object.createdBy ?? "";
     message.tokenGeneration = object.tokenGeneration ?? 0;
+    message.authority = object.authority ?? undefined;
     return message;
   },
 };
@@ -703,6 +753,7 @@ function createBaseCredentialView(): CredentialView {
     agentId: undefined,
     hostname: undefined,
     project: undefined,
+    ca: undefined,
   };
 }
 
@@ -746,6 +797,9 @@ export const CredentialView: MessageFns<CredentialView> = {
     }
     if (message.project !== undefined) {
       writer.uint32(106).string(message.project);
+    }
+    if (message.ca !== undefined) {
+      writer.uint32(114).string(message.ca);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -824,6 +878,11 @@ export const CredentialView: MessageFns<CredentialView> = {
             message.project = reader.string();
             continue;
           }
+          case 14: {
+            if (tag !== 114) break;
+            message.ca = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -852,12 +911,13 @@ export const CredentialView: MessageFns<CredentialView> = {
     message.agentId = object.agentId ?? undefined;
     message.hostname = object.hostname ?? undefined;
     message.project = object.project ?? undefined;
+    message.ca = object.ca ?? undefined;
     return message;
   },
 };
 
 function createBaseCredentialPage(): CredentialPage {
-  return { credentials: [], next: undefined, incomplete: false };
+  return { credentials: [], next: undefined, incomplete: false, renewals: undefined };
 }
 
 export const CredentialPage: MessageFns<CredentialPage> = {
@@ -870,6 +930,9 @@ export const CredentialPage: MessageFns<CredentialPage> = {
     }
     if (message.incomplete !== false) {
       writer.uint32(24).bool(message.incomplete);
+    }
+    if (message.renewals !== undefined) {
+      Renewals.encode(message.renewals, writer.uint32(34).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -898,6 +961,11 @@ export const CredentialPage: MessageFns<CredentialPage> = {
             message.incomplete = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) break;
+            message.renewals = Renewals.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -916,6 +984,219 @@ export const CredentialPage: MessageFns<CredentialPage> = {
     message.credentials = object.credentials?.map((e) => CredentialView.fromPartial(e)) || [];
     message.next = object.next ?? undefined;
     message.incomplete = object.incomplete ?? false;
+    message.renewals = (object.renewals !== undefined && object.renewals !== null)
+      ? Renewals.fromPartial(object.renewals)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseHeldAuthority(): HeldAuthority {
+  return { issuer: "", trustsOthers: false };
+}
+
+export const HeldAuthority: MessageFns<HeldAuthority> = {
+  encode(message: HeldAuthority, writer: Writer = new Writer()): Writer {
+    if (message.issuer !== "") {
+      writer.uint32(10).string(message.issuer);
+    }
+    if (message.trustsOthers !== false) {
+      writer.uint32(16).bool(message.trustsOthers);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): HeldAuthority {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseHeldAuthority();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.issuer = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.trustsOthers = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<HeldAuthority>): HeldAuthority {
+    return HeldAuthority.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HeldAuthority>): HeldAuthority {
+    const message = createBaseHeldAuthority();
+    message.issuer = object.issuer ?? "";
+    message.trustsOthers = object.trustsOthers ?? false;
+    return message;
+  },
+};
+
+function createBaseRenewals(): Renewals {
+  return { connected: 0, pending: 0, renewing: 0, examples: [], isStarting: false };
+}
+
+export const Renewals: MessageFns<Renewals> = {
+  encode(message: Renewals, writer: Writer = new Writer()): Writer {
+    if (message.connected !== 0) {
+      writer.uint32(8).uint32(message.connected);
+    }
+    if (message.pending !== 0) {
+      writer.uint32(16).uint32(message.pending);
+    }
+    if (message.renewing !== 0) {
+      writer.uint32(24).uint32(message.renewing);
+    }
+    for (const v of message.examples) {
+      Renewals_Holder.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.isStarting !== false) {
+      writer.uint32(40).bool(message.isStarting);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Renewals {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseRenewals();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.connected = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.pending = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.renewing = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) break;
+            message.examples = appended(message.examples, Renewals_Holder.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) break;
+            message.isStarting = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Renewals>): Renewals {
+    return Renewals.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Renewals>): Renewals {
+    const message = createBaseRenewals();
+    message.connected = object.connected ?? 0;
+    message.pending = object.pending ?? 0;
+    message.renewing = object.renewing ?? 0;
+    message.examples = object.examples?.map((e) => Renewals_Holder.fromPartial(e)) || [];
+    message.isStarting = object.isStarting ?? false;
+    return message;
+  },
+};
+
+function createBaseRenewals_Holder(): Renewals_Holder {
+  return { kind: "", principal: "", host: "", renewsOnRequest: false };
+}
+
+export const Renewals_Holder: MessageFns<Renewals_Holder> = {
+  encode(message: Renewals_Holder, writer: Writer = new Writer()): Writer {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.principal !== "") {
+      writer.uint32(18).string(message.principal);
+    }
+    if (message.host !== "") {
+      writer.uint32(26).string(message.host);
+    }
+    if (message.renewsOnRequest !== false) {
+      writer.uint32(32).bool(message.renewsOnRequest);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Renewals_Holder {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseRenewals_Holder();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.principal = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.host = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) break;
+            message.renewsOnRequest = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Renewals_Holder>): Renewals_Holder {
+    return Renewals_Holder.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Renewals_Holder>): Renewals_Holder {
+    const message = createBaseRenewals_Holder();
+    message.kind = object.kind ?? "";
+    message.principal = object.principal ?? "";
+    message.host = object.host ?? "";
+    message.renewsOnRequest = object.renewsOnRequest ?? false;
     return message;
   },
 };

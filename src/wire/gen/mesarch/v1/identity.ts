@@ -65,6 +65,8 @@ export interface CreateTokenResponse {
 
 export interface ChangeAuthorityRequest {
   change: ChangeAuthorityRequest_Change;
+  /** Forget the earlier authorities even if connected clients still depend on them. */
+  force?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -434,13 +436,16 @@ export const CreateTokenResponse: MessageFns<CreateTokenResponse> = {
 };
 
 function createBaseChangeAuthorityRequest(): ChangeAuthorityRequest {
-  return { change: 0 };
+  return { change: 0, force: undefined };
 }
 
 export const ChangeAuthorityRequest: MessageFns<ChangeAuthorityRequest> = {
   encode(message: ChangeAuthorityRequest, writer: Writer = new Writer()): Writer {
     if (message.change !== 0) {
       writer.uint32(8).int32(message.change);
+    }
+    if (message.force !== undefined) {
+      writer.uint32(16).bool(message.force);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -459,6 +464,11 @@ export const ChangeAuthorityRequest: MessageFns<ChangeAuthorityRequest> = {
             message.change = reader.int32() as any;
             continue;
           }
+          case 2: {
+            if (tag !== 16) break;
+            message.force = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -475,6 +485,7 @@ export const ChangeAuthorityRequest: MessageFns<ChangeAuthorityRequest> = {
   fromPartial(object: DeepPartial<ChangeAuthorityRequest>): ChangeAuthorityRequest {
     const message = createBaseChangeAuthorityRequest();
     message.change = object.change ?? 0;
+    message.force = object.force ?? undefined;
     return message;
   },
 };
