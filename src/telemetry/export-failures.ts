@@ -1,31 +1,45 @@
 /** Tracks why this process's exports fail, in plain words for the list of problems. It does not load OpenTelemetry. */
 import { describeConnectionError } from "../util/base/connection-errors.ts";
+import { printable } from "../util/base/printable.ts";
 import type { Protocol } from "./configuration.ts";
+import type { Rejection } from "./exporter-internals.ts";
+import { parseKeyValueList } from "./key-value-list.ts";
 
 export type Signal = "traces" | "metrics" | "logs";
+export type Subject = Signal | "tasks' output";
 
 export const SIGNALS: readonly Signal[] = ["traces", "metrics", "logs"];
+const SUBJECTS: readonly Subject[] = [...SIGNALS, "tasks' output"];
 const MAX_DETAIL_LENGTH = 120;
+/** Longer than the delay of the alert for problems, plus one export interval. */
+const LOSS_LISTED_MS = 180_000;
+const ITEM_NAMES: Readonly<Record<Signal, string>> = { traces: "span", metrics: "data point", logs: "line" };
+/** Shorter words of a header, such as `Bearer`, are no secrets. */
+const MIN_SECRET_LENGTH = 7;
 
 export class ExportFailures {
-  readonly #causes = new Map<Signal, string>();
+  readonly #causes = new Map<Subject, string>();
+  readonly #losses = new Map<Subject, { readonly cause: string; readonly until: number }>();
 
   /** `cause` is undefined after a successful export. */
-  set(signal: Signal, cause: string | undefined): void {
-    if (cause === undefined) this.#causes.delete(signal);
-    else this.#causes.set(signal, cause);
+  set(subject: Subject, cause: string | undefined): void {
+    if (cause === undefined) this.#causes.delete(subject);
+    else this.#causes.set(subject, cause);
   }
 
-  has(signal: Signal): boolean {
-    return this.#causes.has(signal);
+  /** Lists a loss of data for a while, also if other exports succeed. One that recurs every `intervalMs` stays listed. */
+  noteLoss(subject: Subject, cause: string, intervalMs: number = 0): void {
+    this.#losses.set(subject, { cause, until: performance.now() + Math.max(LOSS_LISTED_MS, 2 * intervalMs) });
   }
 
   /** Such as "traces and metrics: the collector at … refuses connections". Undefined while all exports succeed. */
   describe(): string | undefined {
-    if (this.#causes.size === 0) return undefined;
-    const failing = SIGNALS.filter((signal) => this.#causes.has(signal));
-    const byCause = Map.groupBy(failing, (signal) => this.#causes.get(signal)!);
-    return Array.from(byCause, ([cause, signals]) => `${signals.join(" and ")}: ${cause}`).join("; ");
+    for (const [subject, { until }] of this.#losses) if (performance.now() >= until) this.#losses.delete(subject);
+    if (this.#causes.size + this.#losses.size === 0) return undefined;
+    const causeOf = (subject: Subject): string | undefined => this.#causes.get(subject) ?? this.#losses.get(subject)?.cause;
+    const byCause = Map.groupBy(SUBJECTS, causeOf);
+    byCause.delete(undefined);
+    return Array.from(byCause, ([cause, subjects]) => `${subjects.join(" and ")}: ${cause}`).join("; ");
   }
 }
 
@@ -58,6 +72,7 @@ const GRPC_RULES: Rules = [
   [/UNAUTHENTICATED|PERMISSION_DENIED/, CREDENTIALS],
   [/UNIMPLEMENTED/, "does not accept this signal over gRPC (check the port, and the collector's pipelines)"],
   [/RESOURCE_EXHAUSTED.*larger than/, TOO_LARGE],
+  [/RESOURCE_EXHAUSTED/, "is overloaded"],
   [/Protocol error/, `does not answer in gRPC ${USE_HTTP}`],
 ];
 
@@ -67,6 +82,24 @@ const INVALID_DATA_CODES: ReadonlySet<unknown> = new Set([400, 422, 3]);
 /** Whether the collector has refused the data itself. OTLP forbids sending such data again. */
 export function isDataRefused(error: unknown): boolean {
   return INVALID_DATA_CODES.has((error as { code?: unknown } | undefined)?.code);
+}
+
+export function isTooLarge(error: unknown): boolean {
+  const { code, message = "" } = (error ?? {}) as { code?: unknown; message?: string };
+  return code === 413 || /RESOURCE_EXHAUSTED.*larger than/.test(message);
+}
+
+/** A server with TLS answers plain HTTP with the status 400, which is then no refusal of the data. */
+export function lacksTls(error: unknown): boolean {
+  return describeExportError(error, "http/protobuf") === NEEDS_TLS;
+}
+
+/** Returns a phrase to follow the collector's name. It quotes the reason without the values of our `headers`. */
+export function describeRejection({ count, reason }: Rejection, signal: Signal, headers: string): string {
+  const words = headers.split(",").flatMap((header) => Object.values(parseKeyValueList(header).pairs).flatMap((value) => value.split(" ")));
+  const redacted = words.filter(({ length }) => length >= MIN_SECRET_LENGTH).reduce((text, secret) => text.replaceAll(secret, "…"), reason);
+  const shown = printable(redacted.slice(0, MAX_DETAIL_LENGTH));
+  return `has rejected ${count} ${ITEM_NAMES[signal]}${count === 1 ? "" : "s"} of a batch (${shown || "it gives no reason"})`;
 }
 
 /** Returns a phrase to follow the collector's name. It never quotes a response, which could repeat a secret header. */

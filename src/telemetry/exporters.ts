@@ -4,8 +4,9 @@ import type { LogRecordExporter } from "@opentelemetry/sdk-logs";
 import type { PushMetricExporter } from "@opentelemetry/sdk-metrics";
 import type { SpanExporter } from "@opentelemetry/sdk-trace";
 import { errorChain } from "../util/base/errors.ts";
-import { type BatchExporter, CollectorConnection, type ConnectionOptions } from "./collector-connection.ts";
+import { CollectorConnection, type ConnectionOptions } from "./collector-connection.ts";
 import type { Exporter } from "./configuration.ts";
+import type { BatchExporter } from "./exporter-internals.ts";
 import type { Logger } from "./logs/logger.ts";
 
 type Pushed = Exclude<Exporter, "prometheus">;
@@ -38,7 +39,7 @@ export const logExporters: Exporters<LogRecordExporter> = {
   console: async () => new (await import("@opentelemetry/sdk-logs")).ConsoleLogRecordExporter(),
 };
 
-export interface SignalOptions<Batch> extends Pick<ConnectionOptions<Batch>, "signal" | "failures"> {
+export interface SignalOptions<Batch> extends Omit<ConnectionOptions<Batch>, "protocol" | "create"> {
   readonly names: readonly Exporter[];
   readonly options: Options;
   readonly log: Logger;
@@ -51,13 +52,13 @@ export interface SignalExporters<Batch> {
 
 /** An exporter that rejects its settings is reported and skipped, because telemetry must not stop a process. */
 export async function createExporters<Batch>(all: Exporters<BatchExporter<Batch>>, given: SignalOptions<Batch>): Promise<SignalExporters<Batch>> {
-  const { names, options, signal, failures, log } = given;
+  const { names, options, signal, subject = signal, failures, log } = given;
   const protocol = names.find((name) => name !== "console" && name !== "prometheus");
   const report = (error: unknown): undefined => {
     const cause = "correct the endpoint or the headers in OTEL_EXPORTER_OTLP_…";
     // The error may quote a secret header.
     log.warn(`${signal} are not exported over ${protocol}: ${cause} (${errorChain(error).join(": ").replace(/".*"/gs, "…")})`);
-    failures.set(signal, cause);
+    failures.set(subject, cause);
     return undefined;
   };
   return {

@@ -168,6 +168,9 @@ async function startMetrics(
     signal: "metrics",
     names: configuration.metrics,
     options: {},
+    // The next cumulative export replaces a lost one.
+    retriesWhenBusy: /^(delta|lowmemory)$/i.test(process.env["OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE"] ?? ""),
+    refusalIntervalMs: configuration.metricInterval.exportIntervalMillis,
   });
   if (collector === undefined && console === undefined) return undefined;
   const { exportMetrics } = await import("./metrics/metering.ts");
@@ -175,7 +178,7 @@ async function startMetrics(
   const timing = {
     interval: configuration.metricInterval,
     identified,
-    hasLastExportFailed: () => collector !== undefined && reporting.failures.has("metrics"),
+    connectionState: () => collector?.state ?? "accepted",
   };
   const provider = exportMetrics(metrics, { resource, scope: { name: "mesarch", version }, exporters, ...timing });
   return { value: provider, shutdown: () => provider.shutdown() };

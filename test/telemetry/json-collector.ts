@@ -9,7 +9,12 @@ const attributesOf = (list = []) => Object.fromEntries(list.map(({ key, value })
 export class JsonCollector implements AsyncDisposable {
   /** The status of its responses. It keeps only what it answers with 200. */
   status = 200;
+  /** The headers and the body of its responses. */
+  headers = {};
+  body = {};
   refusals = 0;
+  /** For each log record: its resource, attributes, body and time. */
+  lines = [];
   spans = [];
   /** For each export of metrics: its resource, and its points except those of histograms and of the SDK itself. */
   exports = [];
@@ -20,7 +25,8 @@ export class JsonCollector implements AsyncDisposable {
     const collector = new JsonCollector();
     const handle = (request, response) =>
       void text(request).then(
-        (body) => response.writeHead(collector.#receive(JSON.parse(body)), { connection: "close" }).end("{}"),
+        (body) =>
+          response.writeHead(collector.#receive(JSON.parse(body)), { connection: "close", ...collector.headers }).end(JSON.stringify(collector.body)),
         () => {},
       );
     collector.server = (tls === undefined ? createServer(handle) : createTlsServer(tls, handle)).listen(0, "127.0.0.1");
@@ -38,6 +44,11 @@ export class JsonCollector implements AsyncDisposable {
     if (resourceSpans.length + resourceMetrics.length + resourceLogs.length === 0) return 200;
     if (this.status !== 200) return (this.refusals++, this.status);
     this.spans.push(...resourceSpans.flatMap(({ scopeSpans }) => scopeSpans.flatMap(({ spans }) => spans)));
+    for (const { resource, scopeLogs } of resourceLogs) {
+      for (const { attributes, body, timeUnixNano } of scopeLogs.flatMap(({ logRecords }) => logRecords)) {
+        this.lines.push({ resource: attributesOf(resource.attributes), attributes: attributesOf(attributes), body: body.stringValue, timeUnixNano });
+      }
+    }
     for (const { resource, scopeMetrics } of resourceMetrics) {
       const metrics = scopeMetrics.flatMap(({ scope, metrics: all }) => (scope.name === "mesarch" ? all : []));
       const points = metrics.flatMap(({ name, sum, gauge }) =>

@@ -6,7 +6,9 @@
  * | the cluster's id is not known yet   | never       | the id is part of the job, so the series would be in another |
  * | the id has just become known        | immediately | counters must be seen at zero before their first event       |
  * | a watched metric has changed        | within 5 s  | a moment without a leader must not look like a minute        |
- * | watched metrics were not delivered  | every 5 s   | the same                                                     |
+ * | the connection has failed           | every 5 s   | the same                                                     |
+ * | the collector has refused an export | only uptime | it may be overloaded                                         |
+ * | it accepts the uptime again         | once        | it lacks the refused export, but may refuse that again       |
  * | watched metrics are unchanged       | only uptime | rules must distinguish a killed leader from an idle one      |
  * | the interval ends, or the process   | always      |                                                              |
  */
@@ -18,6 +20,7 @@ import {
   PeriodicExportingMetricReader,
   type PeriodicExportingMetricReaderOptions,
 } from "@opentelemetry/sdk-metrics";
+import type { ConnectionState } from "../collector-connection.ts";
 import { HistogramMetric, type Metric } from "./metrics.ts";
 
 export interface ReaderOptions {
@@ -25,7 +28,7 @@ export interface ReaderOptions {
   readonly identified: Promise<void>;
   readonly watched: readonly Metric[];
   readonly heartbeat: MetricProducer;
-  readonly hasLastExportFailed: () => boolean;
+  readonly connectionState: () => ConnectionState;
 }
 
 const CHECK_INTERVAL_MS = 5_000;
@@ -38,6 +41,10 @@ export class DaemonMetricReader extends PeriodicExportingMetricReader {
   #isClosed: boolean = false;
   /** The values of the watched metrics in the latest collection. */
   #collected: string | undefined;
+  /** The collector has refused an export since the last early one. */
+  #wasRefused: boolean = false;
+  /** A refused export is repeated at most once in an interval. */
+  #repeatedAt: number = -Infinity;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(options: ReaderOptions & PeriodicExportingMetricReaderOptions) {
@@ -70,13 +77,24 @@ export class DaemonMetricReader extends PeriodicExportingMetricReader {
   }
 
   async #check(): Promise<void> {
-    const { watched, hasLastExportFailed, exportIntervalMillis = Infinity } = this.#options;
-    if (hasLastExportFailed() || (await this.#readWatched()) !== this.#collected) await this.#exportEarly();
+    const { watched, exportIntervalMillis = Infinity } = this.#options;
+    if (this.#takeRepetition(exportIntervalMillis) || (await this.#readWatched()) !== this.#collected) await this.#exportEarly();
     else if (exportIntervalMillis > CHECK_INTERVAL_MS) await this.#exportHeartbeat().catch(globalErrorHandler);
     if (watched.length > 0) this.#checkAfter(CHECK_INTERVAL_MS);
   }
 
+  /** Returns whether a failed export is to be repeated now. */
+  #takeRepetition(intervalMs: number): boolean {
+    const state = this.#options.connectionState();
+    if (state === "refused") this.#wasRefused = true;
+    if (state !== "accepted") return state === "disconnected";
+    if (!this.#wasRefused || performance.now() - this.#repeatedAt < intervalMs) return false;
+    this.#repeatedAt = performance.now();
+    return true;
+  }
+
   async #exportEarly(): Promise<void> {
+    this.#wasRefused = false;
     this.isEarly = true;
     await this.forceFlush().catch(globalErrorHandler);
     this.isEarly = false;

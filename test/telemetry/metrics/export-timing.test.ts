@@ -25,7 +25,7 @@ function start(t, { temporality = AggregationTemporality.CUMULATIVE, ...options 
     exporters: [exporter],
     interval: { exportIntervalMillis: 3_600_000, exportTimeoutMillis: 60_000 },
     identified: Promise.resolve(),
-    hasLastExportFailed: () => false,
+    connectionState: () => "accepted",
     ...options,
   });
   t.teardown(() => provider.shutdown());
@@ -70,9 +70,20 @@ test("a problem waits for the interval, unless it is about a host", async (t) =>
   t.deepEqual(kindsIn(exports.at(-1)), ["master", "host"]);
 });
 
-test("a master repeats a failed export without waiting for the interval", async (t) => {
-  const { exports } = start(t, { hasLastExportFailed: () => true });
+test("a master repeats an export after a failed connection without waiting for the interval", async (t) => {
+  const { exports } = start(t, { connectionState: () => "disconnected" });
   t.truthy(await eventually("a second export", () => exports[1]));
+});
+
+test("after a refusal, a master sends only its uptime, and repeats the export when that is accepted", async (t) => {
+  const states = ["accepted", "refused", "accepted"];
+  const { instruments, exports } = start(t, { connectionState: () => states.shift() ?? "accepted" });
+  instruments.processUptime.observe((report) => report(1));
+  await eventually("three exports", () => exports[2]);
+  t.deepEqual(
+    exports.map((metrics) => (metrics.length === 1 ? "uptime" : "all")),
+    ["all", "uptime", "all"],
+  );
 });
 
 for (const [name, expected] of [
