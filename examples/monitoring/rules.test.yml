@@ -402,6 +402,39 @@ tests:
               summary: No active framework reports the health of jobs
               runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
 
+  - name: through a collector, a cluster without a leader explains the silence of its own frameworks, with or without its id in their job
+    interval: 1m
+    input_series:
+      - {
+          series: 'mesarch_leader_available{job="a/mesarch-master",instance="m1"}',
+          values: "1x2 0x10",
+        }
+      - { series: 'mesarch_leader_available{job="b/mesarch-master",instance="m1"}', values: "1x13" }
+      - {
+          series: 'mesarch_workloads{job="a/mesarch-services",kind="service",state="down"}',
+          values: "0x2 stale",
+        }
+      - {
+          series: 'mesarch_workloads{job="a/mesarch-cron",kind="job",state="down"}',
+          values: "0x2 stale",
+        }
+      - {
+          series: 'mesarch_workloads{job="mesarch-services",kind="service",state="down"}',
+          values: "0x2 stale",
+        }
+      - {
+          series: 'mesarch_workloads{job="b/mesarch-cron",kind="job",state="down"}',
+          values: "0x2 stale",
+        }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: MesarchWorkloadsUnknown
+        exp_alerts:
+          - exp_labels: { job: b/mesarch-cron, kind: job, severity: critical }
+            exp_annotations:
+              summary: No active framework reports the health of jobs
+              runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
+
   - name: copies and backups of volumes
     interval: 1m
     input_series:

@@ -292,7 +292,7 @@ groups:
         annotations:
           summary: "A run of {{ $labels.cron_job }} is delayed, or was missed"
           runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
-      # Through a collector, the masters' job is CLUSTER/mesarch-master. A framework's has that prefix only if service.namespace is set.
+      # Through a collector, the masters' job is CLUSTER/mesarch-master. A framework's lacks that prefix in a cluster from a release up to 0.7.0.
       - alert: MesarchWorkloadsUnknown
         expr: >-
           max by (job, kind) (last_over_time(mesarch_workloads[1d]))

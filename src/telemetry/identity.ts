@@ -9,6 +9,8 @@ export interface ProcessAttributes {
   readonly name: string;
   /** `service.instance.id`: stable across restarts, so that its time series continue. Defaults to the name. */
   readonly instance?: string | undefined;
+  /** `service.namespace`, for a process that does not learn the cluster's id by itself. */
+  readonly namespace?: string | undefined;
 }
 
 export class Identity {
@@ -16,9 +18,10 @@ export class Identity {
   readonly #known = Promise.withResolvers<void>();
   #cluster: string | undefined;
 
-  /** Only masters and agents have the cluster's id. Adding it to the others would rename their jobs in Prometheus. */
+  /** Only masters and agents learn the cluster's id. The others must be given it, because it renames their jobs in Prometheus. */
   constructor(facts: ProcessAttributes, awaitsCluster: boolean = true) {
     this.#facts = facts;
+    this.#cluster = facts.namespace || undefined;
     if (!awaitsCluster) this.#known.resolve();
   }
 

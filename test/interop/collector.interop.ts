@@ -1,5 +1,6 @@
 /** The OpenTelemetry collector accepts the exports of masters and agents, and forwards them as the manual describes. */
 import { execFile } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import test from "ava";
@@ -77,3 +78,30 @@ for (const protocol of ["grpc", "http/protobuf"] as const) {
     await eventually("spans and lines", () => collector.read("traces").includes(traceId) && collector.read("logs").includes(traceId));
   });
 }
+
+test.serial.skipIf(Host.missing)("the rules and the dashboard distinguish frameworks with and without their cluster's id", async (t) => {
+  const { endpoints, target } = await startCollector(t);
+  Object.assign(process.env, { OTEL_EXPORTER_OTLP_ENDPOINT: endpoints["http/protobuf"], OTEL_EXPORTER_OTLP_PROTOCOL: "http/protobuf" });
+  const clusters = [
+    { namespace: "c1", job: "c1/mesarch-services", service: "/new" },
+    { namespace: undefined, job: "mesarch-services", service: "/old" },
+  ];
+  for (const { namespace, service } of clusters) {
+    const log = createLogger({ service: "mesarch-services", role: "services", name: "h1", destination: { write: () => {} } });
+    await using telemetry = await startTelemetry({ role: "services", version: "1.2.3", name: "h1", namespace, log });
+    telemetry.instruments.serviceRollout.observe((report) => report(1, { service, state: "failed" }));
+  }
+  await using prometheus = await Prometheus.scrape([target]);
+  await prometheus.until('count(ALERTS{alertname="MesarchRolloutFailed"}) == 2');
+
+  const labelsOf = async (query: string, label: string) => (await prometheus.query(query)).map(({ labels }) => labels[label]);
+  const { templating, panels } = JSON.parse(readFileSync(join(example, "../grafana-dashboard.json"), "utf8"));
+  const [, jobMetric] = /^label_values\((\w+), job\)$/.exec(templating.list.find(({ name }) => name === "job").query)!;
+  const queries = panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
+  const rollouts = queries.find((query) => query.includes("mesarch_service_rollout"));
+  for (const { job, service } of clusters) {
+    t.true((await labelsOf(jobMetric!, "job")).includes(job));
+    t.deepEqual(await labelsOf(rollouts.replaceAll("$job", job), "service"), [service]);
+    t.deepEqual(await labelsOf(`ALERTS{job="${job}"}`, "service"), [service]);
+  }
+});

@@ -27,6 +27,11 @@ export const frameworkOptions = {
     show: (value) => (value.startsWith("/") ? value : "…"),
     group,
   }),
+  telemetryNamespace: text({
+    doc: "service.namespace of its telemetry, usually the cluster's id; setup and join set it in a new cluster",
+    placeholder: "id",
+    group,
+  }),
   ...logOptions,
 };
 

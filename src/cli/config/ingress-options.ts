@@ -13,6 +13,7 @@ export const ingressOptions = {
   masters: frameworkOptions.masters,
   identity: frameworkOptions.identity,
   token: frameworkOptions.token,
+  telemetryNamespace: frameworkOptions.telemetryNamespace,
   ip: text({ doc: "Address to listen on; two colons: all IPv4 and IPv6 addresses; 0.0.0.0: all IPv4 addresses", default: "::", ...address }),
   advertiseHost: frameworkOptions.advertiseHost,
   detectedAddress: { ...detectedAddressOption, group: NETWORK_GROUP },

@@ -26,7 +26,7 @@ export async function runFramework(
   host: (options: HostOptions) => Promise<void>,
 ): Promise<void> {
   using _heap = tuneHeap("quiet");
-  const { masters, identity, ip, apiPort: port, logFile, auditLog } = config;
+  const { masters, identity, ip, apiPort: port, logFile, auditLog, telemetryNamespace: namespace } = config;
   const [name, advertiseHost] = [hostname(), advertisedHost(config)];
   const log = createLogger({
     service: `mesarch-${role}`,
@@ -36,7 +36,7 @@ export async function runFramework(
     ...(logFile !== undefined && { file: logFile, onRotation: onHangup }),
   });
   const onListening = readinessNotifier(log);
-  await using telemetry = await startTelemetry({ role, version: version(), name, instance: hostPort(advertiseHost, port), log });
+  await using telemetry = await startTelemetry({ role, version: version(), name, instance: hostPort(advertiseHost, port), namespace, log });
   const isOpen = identity === undefined && !isLoopback(ip);
   telemetry.instruments.open.observe((report) => report(isOpen ? 1 : 0));
   telemetry.instruments.problems.observe((report) => {

@@ -37,7 +37,8 @@ export async function runIngress(config: IngressConfig, { signal, onHangup }: Da
   const notifyReady = readinessNotifier(log);
   const program = await findHaproxy(config.haproxy);
   await using _lock = await openDirectory(directory);
-  await using telemetry = await startTelemetry({ role, version: version(), name, instance: hostPort(address.current, config.healthPort), log });
+  const instance = hostPort(address.current, config.healthPort);
+  await using telemetry = await startTelemetry({ role, version: version(), name, instance, namespace: config.telemetryNamespace, log });
   if (metricsPort !== 0) serveMetrics({ host: metricsIp, port: metricsPort }, () => telemetry.metricsPage(), log);
   await enrol(config, log, signal, "viewer");
   if (signal.aborted) return;

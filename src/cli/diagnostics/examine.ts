@@ -26,6 +26,7 @@ import { readHostFacts } from "./host-facts.ts";
 import { type LocalDaemons, localOptions, readLocalDaemons } from "./local-daemons.ts";
 import { checkMtuProbing } from "./mtu-checks.ts";
 import { checkServiceNames } from "./name-checks.ts";
+import { checkTelemetryNamespace } from "./namespace-checks.ts";
 import { checkMasterSettings } from "./settings-checks.ts";
 import { checkTenantIsolation } from "./tenant-checks.ts";
 import { examineNetwork } from "./network-checks.ts";
@@ -80,6 +81,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
         ...access,
         ...checkTenantIsolation(flags),
         ...checkMasterSettings(flags, facts?.masters.map(({ name }) => name) ?? []),
+        ...checkTelemetryNamespace(facts?.status, flags),
         ...workloadFindings("services", workloadProblems("service", workloads.services)),
         ...workloadFindings("jobs", workloadProblems("job", workloads.jobs)),
         ...checkVolumes(protectionIn(workloads), now),

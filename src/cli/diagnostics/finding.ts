@@ -31,6 +31,7 @@ export type Check =
   | "clients"
   | "masters"
   | "master-settings"
+  | "telemetry-namespace"
   | "agents"
   | "network"
   | "links"

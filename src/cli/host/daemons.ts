@@ -83,9 +83,21 @@ export async function startAgent(host: Host, masters: readonly string[], identit
 export async function startFramework(host: Host, name: "services" | "cron"): Promise<void> {
   const identity = await ownIdentity(host, name, frameworkGrant(name));
   const path = await installIdentity(host, name, identity);
-  await host.configure(name, frameworkSettings(host.record, path, [await host.address("master")]));
+  const masters = [await host.address("master")];
+  const { managed, defaults } = frameworkSettings(host.record, path, masters);
+  await host.configure(name, { managed: { ...managed, ...(await namespaceSetting(host, path, masters)) }, defaults });
   await host.supervisor.start(name);
   await host.untilListening(name);
+}
+
+/** An older cluster gets no setting, and keeps one that its operator has made. `identity` is the path of the daemon's own. */
+export async function namespaceSetting(host: Host, identity: string, masters: readonly string[]): Promise<Readonly<Record<string, string>>> {
+  using operator = new OperatorClient({ masters, identity });
+  const { telemetryNamespace } = await host.until("the cluster's id", undefined, async () => {
+    const status = await operator.status({ allowStale: true, timeoutMs: PROBE_TIMEOUT_MS });
+    return status.clusterId !== "" && status;
+  });
+  return telemetryNamespace === undefined ? {} : { "telemetry-namespace": telemetryNamespace };
 }
 
 /** Has this host's master renew the daemon's identity, or issue a new one. */

@@ -19,7 +19,7 @@ import { readConfigFile } from "../config/file.ts";
 import { ingressOptions } from "../config/ingress-options.ts";
 import { readToken } from "../security/join-token.ts";
 import { frameworkSettings } from "./configs.ts";
-import { installIdentity, ownIdentity } from "./daemons.ts";
+import { installIdentity, namespaceSetting, ownIdentity } from "./daemons.ts";
 import type { Host } from "./host.ts";
 import { HOST_DAEMONS } from "./layout.ts";
 
@@ -96,9 +96,10 @@ async function enrol(masters: readonly string[], given: string | undefined): Pro
 
 async function start(host: Host, masters: readonly string[], identity: Identity): Promise<void> {
   const directory = await directoryOf(host);
-  const { managed, defaults } = frameworkSettings(host.record, await installIdentity(host, "ingress", identity), masters);
+  const path = await installIdentity(host, "ingress", identity);
+  const { managed, defaults } = frameworkSettings(host.record, path, masters);
   await host.configure("ingress", {
-    managed: { ...managed, "reserved-ports": await reservedPorts(host) },
+    managed: { ...managed, ...(await namespaceSetting(host, path, masters)), "reserved-ports": await reservedPorts(host) },
     defaults: { ...defaults, "state-dir": directory, haproxy: await programOf(host) },
   });
   const isRunning = (await new Haproxy(directory).processes()) !== undefined;

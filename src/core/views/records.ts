@@ -138,6 +138,7 @@ export function statusView(tables: Tables, live?: LiveFacts, withOverview = fals
     overview: withOverview ? overviewOf(tables, warnings) : undefined,
     registryFormat: tables.meta?.format,
     network: { settings: tables.meta?.network?.settings, supportsProtection: true },
+    ...(tables.meta?.hasTelemetryNamespace === true && { telemetryNamespace: tables.meta.clusterId }),
     ...(jwtWarning && { jwtWarning }),
   };
 }

@@ -27,7 +27,7 @@ const OBSTACLE_LOOK_MS = 1_000;
  */
 export async function bootstrap(format: number, views: LeaderViews, deps: MasterDeps, signal: AbortSignal): Promise<MetaRecord> {
   const { store, random, clock } = deps;
-  const meta: MetaRecord = { clusterId: random.hex(16), generation: 1, format, lastEpochBefore: undefined };
+  const meta: MetaRecord = { clusterId: random.hex(16), generation: 1, format, lastEpochBefore: undefined, hasTelemetryNamespace: true };
   const head: HeadRecord = { epoch: undefined, master: "", n: 0, ops: 0, clusterClock: 0 };
   const [metaBytes, headBytes] = [MetaRecord.encode(meta).finish(), HeadRecord.encode(head).finish()];
   const noteSilence = (): void => views.obstacleIs(`etcd does not answer master ${views.view.master}: a majority of its members must be running`, "store");

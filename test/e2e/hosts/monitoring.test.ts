@@ -54,7 +54,7 @@ test.serial.skipIf(Host.missing)("the example scrapes every daemon over TLS, wit
     if (failures.length > 0) throw new Error(failures.join("\n"));
     return activeTargets.length === 12;
   });
-  await prometheus.until('count by (service_namespace) (target_info{service_namespace!=""}) == 6');
+  await prometheus.until('count by (service_namespace) (target_info{service_namespace!=""}) == 12');
 });
 
 test.serial.skipIf(Host.missing)("the manual's job finds and scrapes the labelled services through each host, and sends them no token", async (t) => {

@@ -502,7 +502,11 @@ export interface Status {
     | Faults
     | undefined;
   /** Whether the answering master has --require-memory-limit. Absent in the responses of releases up to 0.4.0. */
-  requiresMemoryLimit?: boolean | undefined;
+  requiresMemoryLimit?:
+    | boolean
+    | undefined;
+  /** The --telemetry-namespace that setup and join give to daemons. Absent in a cluster that a release up to 0.7.0 has created. */
+  telemetryNamespace?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -4042,6 +4046,7 @@ function createBaseStatus(): Status {
     missingMasters: undefined,
     faults: undefined,
     requiresMemoryLimit: undefined,
+    telemetryNamespace: undefined,
   };
 }
 
@@ -4133,6 +4138,9 @@ export const Status: MessageFns<Status> = {
     }
     if (message.requiresMemoryLimit !== undefined) {
       writer.uint32(1368).bool(message.requiresMemoryLimit);
+    }
+    if (message.telemetryNamespace !== undefined) {
+      writer.uint32(1482).string(message.telemetryNamespace);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -4295,6 +4303,11 @@ export const Status: MessageFns<Status> = {
             message.requiresMemoryLimit = reader.bool();
             continue;
           }
+          case 185: {
+            if (tag !== 1482) break;
+            message.telemetryNamespace = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -4361,6 +4374,7 @@ export const Status: MessageFns<Status> = {
       ? Faults.fromPartial(object.faults)
       : undefined;
     message.requiresMemoryLimit = object.requiresMemoryLimit ?? undefined;
+    message.telemetryNamespace = object.telemetryNamespace ?? undefined;
     return message;
   },
 };

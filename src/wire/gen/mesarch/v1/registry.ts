@@ -61,7 +61,14 @@ export interface MetaRecord {
     | undefined;
   /** Absent: access is not restricted (19.6). */
   hostAccess?: HostAccessRecord | undefined;
-  priorities?: RolePriorities | undefined;
+  priorities?:
+    | RolePriorities
+    | undefined;
+  /**
+   * Setup and join give the cluster's id to every daemon, as `service.namespace`. Absent in a cluster that a release up to 0.7.0
+   * has created, because the id would rename its jobs in Prometheus.
+   */
+  hasTelemetryNamespace?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -866,6 +873,7 @@ function createBaseMetaRecord(): MetaRecord {
     network: undefined,
     hostAccess: undefined,
     priorities: undefined,
+    hasTelemetryNamespace: undefined,
   };
 }
 
@@ -906,6 +914,9 @@ export const MetaRecord: MessageFns<MetaRecord> = {
     }
     if (message.priorities !== undefined) {
       RolePriorities.encode(message.priorities, writer.uint32(1282).fork()).join();
+    }
+    if (message.hasTelemetryNamespace !== undefined) {
+      writer.uint32(1480).bool(message.hasTelemetryNamespace);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -979,6 +990,11 @@ export const MetaRecord: MessageFns<MetaRecord> = {
             message.priorities = RolePriorities.decode(reader, reader.uint32());
             continue;
           }
+          case 185: {
+            if (tag !== 1480) break;
+            message.hasTelemetryNamespace = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1024,6 +1040,7 @@ export const MetaRecord: MessageFns<MetaRecord> = {
     message.priorities = (object.priorities !== undefined && object.priorities !== null)
       ? RolePriorities.fromPartial(object.priorities)
       : undefined;
+    message.hasTelemetryNamespace = object.hasTelemetryNamespace ?? undefined;
     return message;
   },
 };
