@@ -11,6 +11,7 @@ import { clockBugs } from "./tests/clocks.ts";
 import { homeBugs } from "./tests/homes.ts";
 import { machineBugs } from "./tests/machines.ts";
 import { roomBugs } from "./tests/room.ts";
+import { taskOutputBugs } from "./tests/task-output.ts";
 
 const bySeeds = (bug: PlantedBug): KnownBug => ({ ...bug, foundBy: { ...bug, kind: "seeds" } });
 const byStories = (bug: SourceBug): KnownBug => ({ ...bug, foundBy: { kind: "stories" } });
@@ -22,6 +23,6 @@ export const LISTS: Readonly<Record<string, readonly KnownBug[]>> = {
   stories: storyBugs.map(byStories),
   room: [...roomBugs, ...homeBugs].map(byTest),
   clocks: clockBugs.map(byTest),
-  machines: machineBugs.map(byTest),
+  machines: [...machineBugs, ...taskOutputBugs].map(byTest),
   real: [...clusterBugs, ...frameworkBugs, ...userFrameworkBugs].map(byRealRun),
 };

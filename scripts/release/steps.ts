@@ -76,7 +76,7 @@ export function otherSteps(bugs: string | undefined): Step[] {
     planted("story-bugs", "stories", "chaos/bugs/stories.ts", `src/${SERVICES}/volumes`, `test/${SERVICES}/volumes/stories`),
     planted("room-bugs", "room", "chaos/bugs/tests/room.ts", "chaos/bugs/tests/homes.ts", `src/${SERVICES}/room`, `test/${SERVICES}/room`),
     planted("clock-bugs", "clocks", "chaos/bugs/tests/clocks.ts", "src/frameworks/common"),
-    planted("machine-bugs", "machines", "chaos/bugs/tests/machines.ts", "src/core/master/agents", "src/cli/host"),
+    planted("machine-bugs", "machines", "chaos/bugs/tests/machines.ts", "chaos/bugs/tests/task-output.ts", "src/core/master/agents", "src/cli/host"),
     planted("chaos-bugs", "real", "chaos/bugs/real", "chaos/bugs/resources.ts", "chaos/real", "chaos/checkers"),
     {
       name: "soak",
@@ -88,7 +88,14 @@ export function otherSteps(bugs: string | undefined): Step[] {
     interop("compose", "compose docker-compose podman", "src/cli/compose", "src/agent/containers/oci"),
     interop("disks", "copies disks failed-disks", "src/agent/copies", "src/agent/health", "src/agent/space", "src/agent/volumes"),
     interop("roll", "roll", "proto", "src/api/master", "src/core/agent", "src/core/master/agents"),
-    interop("telemetry", "collector requests traces", "src/telemetry", "src/ingress/spans", "examples/monitoring"),
+    interop(
+      "telemetry",
+      "collector requests task-logs traces",
+      "src/telemetry",
+      "src/ingress/spans",
+      "src/agent/sandboxes/export",
+      "examples/monitoring",
+    ),
     ...["3.5", "3.6"].map((version): Step => ({ name: `etcd-${version}`, command: ["scripts/test", "--etcd", version], paths: ["src/master/etcd"] })),
     ...HAPROXY_SUITES.map((suite): Step => ({
       name: `haproxy-${suite}`,

@@ -8,6 +8,7 @@ import type { DiskProbe } from "../core/interfaces/disk-probe.ts";
 import type { Fetcher } from "../core/interfaces/fetcher.ts";
 import type { Leftovers } from "../core/interfaces/leftovers.ts";
 import type { KnownMasters, MasterDialer } from "../core/interfaces/master-links.ts";
+import type { OutputSource } from "../core/interfaces/task-logs.ts";
 import type { Sandboxes } from "../core/interfaces/sandboxes.ts";
 import type { TaskVolumes } from "../core/interfaces/task-volumes.ts";
 import type { Volumes } from "../core/interfaces/volumes.ts";
@@ -56,6 +57,10 @@ export interface AgentPorts {
   readonly executorToken?: ((executor: { readonly fid: string; readonly eid: string; readonly cid: string }) => string) | undefined;
   /** Writes to the sandbox of a new executor what it needs to authenticate this agent. Default: nothing. */
   readonly introduceTo?: ((sandbox: string) => Promise<void>) | undefined;
+  /** Tasks inherit the names of their service and host as resource attributes. */
+  readonly namesTasks?: boolean | undefined;
+  /** Begins the export of a run's output, before its process starts. Never rejects. Default: output is not exported. */
+  readonly exportOutput?: ((runId: string, source: OutputSource) => Promise<void>) | undefined;
   /** Returns a warning about this agent's certificate, or an empty string. */
   readonly certificateDoubt?: (() => string) | undefined;
   /** The disks that this host's daemons use: as last measured, and measured with a blocking call. */

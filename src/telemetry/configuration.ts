@@ -132,6 +132,12 @@ export function endpointOf(env: Environment, signal: string): string {
   return endpointWithoutSecrets(connectionVariable(env, signal, "ENDPOINT") ?? "localhost");
 }
 
+/** A gRPC endpoint without a scheme uses TLS. */
+export function mayUseTls(env: Environment): boolean {
+  const endpoints = ["", "TRACES_", "METRICS_", "LOGS_"].map((signal) => env[`OTEL_EXPORTER_OTLP_${signal}ENDPOINT`]?.trim() ?? "");
+  return endpoints.some((endpoint) => endpoint !== "" && !/^http:\/\//i.test(endpoint));
+}
+
 /** Whether it is for programs in other languages, which may share the environment. */
 export function isForeign(variable: string): boolean {
   return /^OTEL_(CPP|DOTNET|GO|JAVA|JAVAAGENT|NODE|PHP|PYTHON|RUBY|INSTRUMENTATION)_/.test(variable);

@@ -28,7 +28,7 @@ const silentInstrument = Object.freeze({ add: nothing, record: nothing, observe:
 const silentInstruments: Instruments = Object.freeze(buildInstruments(() => silentInstrument));
 
 /** What is measured and told of a process, exporters or not. */
-export type Measured = Pick<Telemetry, "instruments" | "clusterIs" | "metricsPage" | "exportFailure">;
+export type Measured = Pick<Telemetry, "instruments" | "clusterIs" | "metricsPage" | "exportFailure" | "openOutputSink">;
 
 const unmeasured: Measured = { instruments: silentInstruments, clusterIs: nothing, metricsPage: async () => "", exportFailure: () => undefined };
 

@@ -1,7 +1,7 @@
 import { cleanText } from "../util/base/clean-text.ts";
 import { errorChain } from "../util/base/errors.ts";
 import { trustHostAuthorities } from "../util/net/host-trust.ts";
-import { endpointOf, type Exporter, isForeign, NO_LIMIT_MS, readConfiguration } from "./configuration.ts";
+import { endpointOf, type Exporter, isForeign, mayUseTls, NO_LIMIT_MS, readConfiguration } from "./configuration.ts";
 import { ExportFailures, SIGNALS } from "./export-failures.ts";
 import { type ProcessAttributes, Identity } from "./identity.ts";
 import { agentMetrics, daemonMetrics, frameworkEventNames, frameworkMetrics, ingressMetrics, masterMetrics } from "./metrics/instruments.ts";
@@ -36,6 +36,7 @@ export async function startTelemetry({ role, log, ...facts }: TelemetryOptions):
     clusterIs: (id) => identity.setCluster(id),
     metricsPage: () => prometheusPage(metrics.all, identity.attributes),
     exportFailure: () => failures.describe(),
+    openOutputSink: async () => (await import("./logs/task-output-sink.ts")).openOutputSink(failures, log),
   };
   tidy(process.env);
   await obeyFile(process.env, log, failures);
@@ -91,12 +92,6 @@ async function startExporters(options: SdkOptions): Promise<Telemetry> {
   if (mayUseTls(process.env)) trustHostAuthorities();
   const { startSdk } = await import("./sdk.ts");
   return startSdk(options);
-}
-
-/** A gRPC endpoint without a scheme uses TLS. */
-function mayUseTls(env: NodeJS.ProcessEnv): boolean {
-  const endpoints = ["", "TRACES_", "METRICS_", "LOGS_"].map((signal) => env[`OTEL_EXPORTER_OTLP_${signal}ENDPOINT`]?.trim() ?? "");
-  return endpoints.some((endpoint) => endpoint !== "" && !/^http:\/\//i.test(endpoint));
 }
 
 function target(signal: string, exporters: readonly Exporter[]): string {

@@ -9,6 +9,7 @@
 import { errorTable, toMesarchError } from "../util/base/errors.ts";
 import type { Instruments } from "./metrics/instruments.ts";
 import type { Logger } from "./logs/logger.ts";
+import type { OutputSink } from "./task-output.ts";
 import type { AttributeName, EventName, SpanName } from "./traces/spans.ts";
 
 export type AttributeValue = string | number | boolean | readonly string[];
@@ -69,6 +70,9 @@ export interface Telemetry extends AsyncDisposable {
 
   /** Which signals are not exported, and why. Undefined while all exports succeed. */
   exportFailure(): string | undefined;
+
+  /** Opens a connection for the output of tasks. Without a usable collector, it lists that as a failure and returns undefined. */
+  readonly openOutputSink?: () => Promise<OutputSink | undefined>;
 
   /** The same telemetry, logging to `log`: usually a child of this one's. */
   withLog(log: Logger): Telemetry;

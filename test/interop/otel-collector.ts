@@ -1,5 +1,5 @@
 /** Runs the OpenTelemetry collector and Jaeger as processes, for the duration of one test. */
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,21 +10,23 @@ import { Jaeger, OtelCollector } from "./host.ts";
 
 const quiet = { metrics: { level: "none" }, logs: { level: "error" } };
 
-/** Runs the program until the test ends, and returns its temporary directory. The configuration is JSON, which is valid YAML. */
-function run(t: ExecutionContext, program: string, configure: (directory: string) => object): string {
+/** Runs the program until the test ends. The configuration is JSON, which is valid YAML. */
+function run(t: ExecutionContext, program: string, configure: (directory: string) => object) {
   const directory = mkdtempSync(join(tmpdir(), "mesarch-interop-"));
   const file = join(directory, "configuration.json");
   writeFileSync(file, JSON.stringify(configure(directory)));
   // Jaeger traces itself, too, and would send that to its default port.
   const env = { ...process.env, OTEL_TRACES_SAMPLER: "always_off" };
-  const child = spawn(program, [`--config=${file}`], { env, stdio: ["ignore", "ignore", "inherit"] });
-  t.teardown(async () => {
-    const exited = new Promise((resolve) => child.once("exit", resolve));
-    child.kill();
-    await exited;
-    rmSync(directory, { recursive: true });
-  });
-  return directory;
+  let child: ChildProcess;
+  let exited: Promise<unknown>;
+  const start = (): void => {
+    child = spawn(program, [`--config=${file}`], { env, stdio: ["ignore", "ignore", "inherit"] });
+    exited = new Promise((resolve) => child.once("exit", resolve));
+  };
+  const stop = (): Promise<unknown> => (child.kill(), exited);
+  start();
+  t.teardown(() => stop().then(() => rmSync(directory, { recursive: true })));
+  return { directory, start, stop };
 }
 
 function receivers(grpc: number, http: number): object {
@@ -35,12 +37,12 @@ function receivers(grpc: number, http: number): object {
 export async function startCollector(t: ExecutionContext, { passOn }: { readonly passOn?: string } = {}) {
   const [grpc, http, page] = (await freePorts(3)) as [number, number, number];
   const pipeline = (...exporters: string[]): object => ({ receivers: ["otlp"], exporters });
-  const directory = run(t, OtelCollector.program, (root) => ({
+  const { directory, start, stop } = run(t, OtelCollector.program, (root) => ({
     receivers: receivers(grpc, http),
     exporters: {
       prometheus: { endpoint: `127.0.0.1:${page}` },
       "file/traces": { path: join(root, "traces.json"), flush_interval: "100ms" },
-      "file/logs": { path: join(root, "logs.json"), flush_interval: "100ms" },
+      "file/logs": { path: join(root, "logs.json"), append: true, flush_interval: "100ms" },
       ...(passOn && { otlphttp: { endpoint: passOn } }),
     },
     service: {
@@ -56,6 +58,8 @@ export async function startCollector(t: ExecutionContext, { passOn }: { readonly
   await eventually("the collector", async () => (await metrics()) !== undefined);
   return {
     endpoints: { grpc: `http://127.0.0.1:${grpc}`, "http/protobuf": `http://127.0.0.1:${http}` },
+    start,
+    stop,
     metrics,
     target: `127.0.0.1:${page}`,
     read: (name: "traces" | "logs") => readFileSync(join(directory, `${name}.json`), "utf8"),

@@ -100,6 +100,8 @@ export interface AgentOptions {
   readonly diskFreeShare?: number;
   /** Size and number of each task's log files. Default 10 MiB, with two rotated files. */
   readonly logs?: Partial<LogBounds>;
+  /** `names`: tasks inherit the names of their service and host. `logs`: their output goes to the collector. Default: neither. */
+  readonly taskTelemetry?: readonly string[] | undefined;
   /** How often the disk usage of sandboxes is measured, and whether tasks over their limit are killed. Default: every 15 s, not enforced. */
   readonly disk?: Partial<DiskBounds>;
   /** How disk limits are enforced: `auto` uses project quotas if the disk supports them, `loop` one file system per sandbox. Default `auto`. */
@@ -176,6 +178,7 @@ export interface CompiledAgentOptions {
   readonly sandboxKeepMs: number;
   readonly diskFreeShare: number;
   readonly logs: LogBounds;
+  readonly taskTelemetry: readonly string[];
   readonly disk: DiskBounds;
   readonly diskLimits: DiskLimitsChoice;
   readonly reserveDisk: AgentOptions["reserveDisk"];
@@ -243,6 +246,7 @@ export async function compileAgentOptions(
     sandboxKeepMs: options.sandboxKeepMs ?? WEEK_MS,
     diskFreeShare: options.diskFreeShare ?? 0.1,
     logs: { ...defaultLogBounds, ...options.logs },
+    taskTelemetry: options.taskTelemetry ?? [],
     disk: { ...defaultDiskBounds, ...options.disk },
     diskLimits: options.diskLimits ?? "auto",
     reserveDisk: options.reserveDisk,

@@ -1,6 +1,7 @@
 /** Opens what fills, shows and removes the sandboxes of tasks. */
 import { basename } from "node:path";
 import { SandboxPaths } from "../reporting/sandbox-paths.ts";
+import type { OutputExport } from "../sandboxes/export/output-export.ts";
 import { LogTimes } from "../sandboxes/log-times.ts";
 import { SandboxCollector } from "../sandboxes/sandbox-collector.ts";
 import { SandboxOwners } from "../sandboxes/sandbox-owners.ts";
@@ -45,6 +46,7 @@ export async function openSandboxes(
   { options, paths, scope, clock, log, agent }: Assembly,
   { diskLimits }: TaskHost,
   logTimes: LogTimes,
+  output: OutputExport | undefined,
 ): Promise<Sandboxes> {
   const owners = options.security && (await SandboxOwners.open(paths.owners));
   const collector = await scope.start(
@@ -52,6 +54,7 @@ export async function openSandboxes(
       new SandboxCollector({
         owners,
         logTimes,
+        output,
         limits: diskLimits,
         maxKept: diskLimits.chosen?.maxKept,
         directory: paths.sandboxes,

@@ -36,6 +36,7 @@ import { openCopies } from "./open-copies.ts";
 import { openFirewall } from "./open-firewall.ts";
 import { openPrivatePorts } from "./open-private-ports.ts";
 import { openForwarder, withForwarder } from "./open-forwarder.ts";
+import { openOutputExport, startOutputExport } from "./open-output-export.ts";
 import { openPortGuard } from "./open-port-guard.ts";
 import { openProvisioning } from "./open-provisioning.ts";
 import { openFetchers, openLogTimes, openSandboxes } from "./open-sandboxes.ts";
@@ -129,7 +130,8 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const port = await openGrpcServer(assembly, access, taskOperations(assembly, host.processes?.streams), logTimes);
   const address = hostPort(options.advertiseHost, port);
   reference.address = address;
-  const { collector, owners, mesosPaths, files } = await openSandboxes(assembly, host, logTimes);
+  const output = await openOutputExport(assembly, telemetry, logTimes);
+  const { collector, owners, mesosPaths, files } = await openSandboxes(assembly, host, logTimes, output);
   const executorTokens = await ExecutorTokens.open(paths.executorKey, security !== undefined);
   const httpPort = await openHttpServers(assembly, access, executorTokens, network, links.tester);
   const knownMasters = await MastersFile.open(paths.masters, (error) =>
@@ -204,6 +206,8 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     launchObstacle: () => host.launchHealth.cause,
     acceptsAnyIssuer: options.acceptsAnyIssuer,
     introduceTo: (sandbox) => authorities.install(sandbox),
+    namesTasks: options.taskTelemetry.includes("names"),
+    exportOutput: output && ((runId, source) => output.begin(runId, source)),
     onRun: (runId, state) => nested?.taskChanged(runId, state),
     certificateDoubt: security?.doubts && (() => security.doubts!().join("; ")),
     executorToken: executorTokens && ((executor) => executorTokens.tokenOf(executor)),
@@ -216,6 +220,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   network.isolation.start(agent.state);
   startUsageReports(assembly, agent.state, host.containers, volumes.taskVolumes);
   startSpaceGuard(assembly, agent.state, host, volumes.taskVolumes!, collector);
+  startOutputExport(assembly, output, agent);
   startFirewallWatch();
   portGuard?.start();
   nested?.begin();

@@ -22,6 +22,7 @@
  *     ├── http-port           where it served HTTP, if it may choose
  *     ├── owners/<run id>     whose the sandbox of a forgotten task is, where anybody is asked who it is
  *     ├── log-times           when the logs in each sandbox grew: see agent/sandboxes/log-times.ts
+ *     ├── output-export       how much of each run's output the collector has: see agent/sandboxes/export
  *     ├── quotas/<run id>     the project by whose quota its sandbox is held to its disk
  *     ├── disks/<run id>      the file system of its sandbox, if that has one of its own
  *     ├── fetched             files that were fetched for tasks, kept for others until the agent ends
@@ -60,6 +61,7 @@ export interface WorkPaths {
   readonly executorKey: string;
   readonly owners: string;
   readonly logTimes: string;
+  readonly outputExport: string;
   readonly quotas: string;
   readonly disks: string;
   readonly fetched: string;
@@ -99,6 +101,7 @@ export function workPaths(root: string): WorkPaths {
     executorKey: join(root, "executor-key"),
     owners: join(root, "owners"),
     logTimes: join(root, "log-times"),
+    outputExport: join(root, "output-export"),
     quotas: join(root, "quotas"),
     disks: join(root, "disks"),
     fetched: join(root, "fetched"),

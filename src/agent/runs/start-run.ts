@@ -1,6 +1,7 @@
 /** Turns an accepted task into the specification of a run and the request for its container, and gives both to the task runner. */
 import { heldAddresses } from "../../core/agent/address-holds.ts";
 import { type AgentTask, isExecutor, type Run } from "../../core/agent/state.ts";
+import type { RunSpec } from "../../core/interfaces/containers.ts";
 import { containerInGroup, sharesGroupIpc } from "../../core/model/containers/group-container.ts";
 import { labelOf } from "../../core/model/labels.ts";
 import { NAMES_OF_LABEL, STABLE_ADDRESSES_LABEL } from "../../core/model/network/group-table.ts";
@@ -13,6 +14,7 @@ import { needsContainerForVolumes, runVolumesOf } from "./launch-volumes.ts";
 import type { ContainerRequest } from "./provisioner.ts";
 import { commandBehind, containerBehind, noGpuVariables, runSpecOf, withCpuCap } from "./run-spec.ts";
 import { sharedGroupOf } from "./shared-limits.ts";
+import { describeOutput, nameAttributes, taskHostOf } from "./task-attributes.ts";
 import type { TaskRunner } from "./task-runner.ts";
 import { exporterVariables, telemetryEnvironment } from "./telemetry-environment.ts";
 
@@ -38,7 +40,7 @@ export class RunStarter {
   start(runId: string, accepted: TaskAccepted): void {
     const { settings, ports, state } = this.#context;
     const { runner, observer, onStart } = this.#deps;
-    const { sandboxes, introduceTo } = ports;
+    const { sandboxes, introduceTo, namesTasks, exportOutput } = ports;
     const { agentId } = state.identity;
     const task = state.tasks.get(accepted.launchId);
     const trace = observer.starting(accepted);
@@ -49,7 +51,8 @@ export class RunStarter {
     // An executor is capped with its first task, whose cpus it may need in order to start.
     const isOfExecutor = isExecutor({ accepted });
     const capped = isOfExecutor ? accepted : { ...accepted, task: withCpuCap(accepted.task!, settings) };
-    const inheritedTelemetry = telemetryEnvironment(accepted, agentId, this.#exporter);
+    const names = namesTasks === true ? nameAttributes(accepted, taskHostOf(state, settings.info)) : undefined;
+    const inheritedTelemetry = telemetryEnvironment(accepted, agentId, this.#exporter, names);
     const sharedGroup = sharedGroupOf(task);
     const spec = {
       ...runSpecOf(capped, sandbox, agentId, trace, this.#variablesOf(runId, accepted)),
@@ -59,7 +62,10 @@ export class RunStarter {
 
     onStart(runId);
     const request = { ...containerRequestOf(this.#context, accepted), heldAddresses: () => heldAddresses(state, accepted) };
-    const beforeSpawn = isOfExecutor && introduceTo ? () => introduceTo(sandbox) : undefined;
+    const beforeSpawn = async ({ environment }: RunSpec): Promise<void> => {
+      if (isOfExecutor && introduceTo !== undefined) await introduceTo(sandbox);
+      if (exportOutput !== undefined) await exportOutput(runId, describeOutput(accepted, taskHostOf(state, settings.info), environment));
+    };
     runner.start(runId, spec, request, beforeSpawn);
   }
 

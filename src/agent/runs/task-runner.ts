@@ -23,6 +23,9 @@ export interface TaskRunnerOptions extends StepDependencies {
   readonly signal: AbortSignal;
 }
 
+/** Gets the prepared specification, which has the variables of the image. */
+type BeforeSpawn = (spec: RunSpec) => Promise<void>;
+
 /** Starts under way at a time: more would only make each of them slower. */
 const MAX_STARTS = 32;
 /** Runs looked at at a time: each takes a file descriptor. */
@@ -70,7 +73,7 @@ export class TaskRunner {
    *
    * @param beforeSpawn writes what the process expects in its sandbox. Never rejects.
    */
-  start(runId: string, spec: RunSpec, containerRequest: ContainerRequest, beforeSpawn?: () => Promise<void>): void {
+  start(runId: string, spec: RunSpec, containerRequest: ContainerRequest, beforeSpawn?: BeforeSpawn): void {
     const cancellation = new AbortController();
     this.#preparations.set(runId, cancellation);
     this.#enqueue(runId, async () => {
@@ -90,7 +93,7 @@ export class TaskRunner {
     this.#trouble.succeeded();
   }
 
-  async #spawn({ spec, networks }: Preparation, signal: AbortSignal, beforeSpawn: (() => Promise<void>) | undefined): Promise<void> {
+  async #spawn({ spec, networks }: Preparation, signal: AbortSignal, beforeSpawn: BeforeSpawn | undefined): Promise<void> {
     const { containers, deliver, clock } = this.#options;
     const { runId } = spec;
     if (networks !== undefined) deliver({ kind: "networksJoined", runId, networks });
@@ -102,7 +105,7 @@ export class TaskRunner {
     }
     await this.#starts.acquire();
     try {
-      if (!signal.aborted) await beforeSpawn?.();
+      if (!signal.aborted) await beforeSpawn?.(spec);
       signal.throwIfAborted();
       await containers.start(spec, signal);
       this.#trouble.succeeded();

@@ -1,6 +1,7 @@
 /** The OpenTelemetry variables in a task's environment, which make the task export to the same collector as the agent. */
 import { DEFAULT_PROTOCOL } from "../../telemetry/configuration.ts";
 import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
+import { idAttributes } from "./task-attributes.ts";
 
 /** Tasks inherit endpoints and protocols. Variables that may be secret, such as headers and keys, are excluded. */
 const INHERITED_VARIABLES = /^OTEL_EXPORTER_OTLP_((TRACES|METRICS|LOGS)_)?(ENDPOINT|PROTOCOL)$/;
@@ -19,16 +20,12 @@ export function exporterVariables(agentEnvironment: NodeJS.ProcessEnv): Variable
   return { OTEL_EXPORTER_OTLP_PROTOCOL: DEFAULT_PROTOCOL, ...Object.fromEntries(exporter) };
 }
 
-/** Returns the variables that a task inherits, unless it has its own: see `withInheritedTelemetry`. */
-export function telemetryEnvironment(accepted: TaskAccepted, agentId: string, exporter: Variables | undefined): Variables | undefined {
-  if (exporter === undefined) return undefined;
-  const { launchId, framework, task } = accepted;
-  const ids = {
-    "service.instance.id": launchId,
-    "mesos.task.id": task?.taskId?.value,
-    "mesos.framework.id": framework?.id?.value,
-    "mesos.agent.id": agentId,
-  };
-  const attributes = Object.entries(ids).flatMap(([name, id]) => (id === undefined || id === "" ? [] : [`${name}=${encodeURIComponent(id)}`]));
-  return { ...exporter, OTEL_RESOURCE_ATTRIBUTES: attributes.join(",") };
+/**
+ * Returns the variables that a task inherits, unless it has its own: see `withInheritedTelemetry`. It gets its `names` also from an
+ * agent that exports nothing, because it may have a collector of its own.
+ */
+export function telemetryEnvironment(accepted: TaskAccepted, agentId: string, exporter?: Variables, names?: Variables): Variables | undefined {
+  if (exporter === undefined && names === undefined) return undefined;
+  const attributes = Object.entries({ ...idAttributes(accepted, agentId), ...names });
+  return { ...exporter, OTEL_RESOURCE_ATTRIBUTES: attributes.map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join(",") };
 }

@@ -27,7 +27,11 @@ export interface LogTimesOptions {
   readonly onProblem: (runId: string, error: unknown) => void;
 }
 
+type Stream = (typeof STREAMS)[number];
+
 interface WatchedLog {
+  readonly runId: string;
+  readonly stream: Stream;
   readonly path: string;
   readonly indexPath: string;
   /** The offset at which the log's current file begins. Undefined until it has been read, and after each rotation. */
@@ -53,6 +57,8 @@ const MAX_PENDING = 600;
 const RUNS_PER_TURN = 100;
 
 export class LogTimes implements AsyncDisposable {
+  /** Called when a check finds new output. */
+  onGrowth: ((runId: string, stream: Stream) => void) | undefined;
   readonly #options: LogTimesOptions;
   /** By run id, in the order of `STREAMS`. */
   readonly #watched = new Map<string, readonly WatchedLog[]>();
@@ -152,7 +158,7 @@ export class LogTimes implements AsyncDisposable {
   #watch(runId: string): void {
     const logs = STREAMS.map((stream): WatchedLog => {
       const paths = { path: join(this.#options.sandbox(runId), stream), indexPath: this.#indexPath(runId, stream) };
-      return { ...paths, begin: undefined, end: 0, checkedMs: 0, stored: undefined, pending: [], hasFailed: false };
+      return { ...paths, runId, stream, begin: undefined, end: 0, checkedMs: 0, stored: undefined, pending: [], hasFailed: false };
     });
     this.#watched.set(runId, logs);
   }
@@ -172,6 +178,7 @@ export class LogTimes implements AsyncDisposable {
     if (end > log.end) {
       const previousMs = log.pending.length < MAX_PENDING ? log.checkedMs : log.pending.pop()!.earliestMs;
       log.pending.push(spanOf(end, previousMs, stats, now));
+      this.onGrowth?.(log.runId, log.stream);
     }
     log.end = end;
     log.checkedMs = now;

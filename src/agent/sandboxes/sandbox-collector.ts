@@ -34,6 +34,8 @@ export interface SandboxCollectorOptions {
   /** Who remembers whose they are; default: nobody. */
   readonly owners?: SandboxOwners | undefined;
   readonly logTimes?: Pick<LogTimes, "drop"> | undefined;
+  /** It counts the output that it has not exported yet. */
+  readonly output?: { drop(runId: string): Promise<void> } | undefined;
   /** What they may take of the disk; default: anything. */
   readonly limits?: DiskLimits | undefined;
   /** Of a sandbox that cannot be removed; told once for each, however often it is tried. */
@@ -196,10 +198,11 @@ export class SandboxCollector implements Sandboxes, AsyncDisposable {
 
   /** Once, however many want that. Never rejects. */
   async #remove(runId: string): Promise<void> {
-    const { limits, owners, logTimes } = this.#options;
+    const { limits, owners, logTimes, output } = this.#options;
     const removed = async (): Promise<void> => {
       try {
         await owners?.drop(runId);
+        await output?.drop(runId);
         await logTimes?.drop(runId);
         await (limits === undefined ? removeTree(this.path(runId)) : limits.remove(runId));
       } catch (error) {

@@ -103,7 +103,9 @@ function noFile(path: string): MesarchError {
 }
 
 /** What a look at a log found. */
-interface Look extends LogChunk {
+export interface Look extends LogChunk {
+  /** The position at which the log ends. */
+  readonly end: number;
   /** The task itself has emptied its log: there is less of it than was read. */
   readonly emptied: boolean;
 }
@@ -112,7 +114,7 @@ interface Look extends LogChunk {
  * The next of what a task has written, empty at its end; undefined if there is no log. Files are closed meanwhile: a reader may
  * take its time. `first`: the position is as it was asked for, except that the first `skipped` bytes are left out.
  */
-async function lookAt(path: string, from: number, first: boolean, skipped = 0): Promise<Look | undefined> {
+export async function lookAt(path: string, from: number, first: boolean, skipped = 0): Promise<Look | undefined> {
   await using log = await openLog(path);
   if (log === undefined) return undefined;
   const { parts, end: begin } = await movedParts(path);
@@ -124,7 +126,7 @@ async function lookAt(path: string, from: number, first: boolean, skipped = 0): 
   const position = Math.max(wanted, oldest.begin);
   const rotated = emptied || position > wanted;
   const part = all.find((each) => position < each.begin + each.size);
-  if (part === undefined) return { data: NOTHING, offset: position, rotated, emptied };
+  if (part === undefined) return { data: NOTHING, offset: position, rotated, emptied, end };
   await using moved = part.path === path ? undefined : await openLog(part.path).catch(() => undefined);
   const file = part.path === path ? log : moved;
   // Not the part that was moved there: what comes after it is there all the same.
@@ -132,7 +134,7 @@ async function lookAt(path: string, from: number, first: boolean, skipped = 0): 
   const offset = position - part.begin;
   const room = Math.min(CHUNK_BYTES, part.size - offset);
   const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(room), 0, room, offset);
-  return { data: buffer.subarray(0, bytesRead), offset: position, rotated, emptied };
+  return { data: buffer.subarray(0, bytesRead), offset: position, rotated, emptied, end };
 }
 
 /** Position that a request means; from 0 is from what there still is. */

@@ -195,6 +195,12 @@ export const agentOptions = {
   }),
   taskLogSize: bytes({ doc: "Size at which a task's stdout or stderr is rotated", default: "10MiB", min: 4_096, group: tasks }),
   taskLogFiles: integer({ doc: "Number of rotated files kept for each of a task's stdout and stderr", default: 2, min: 1, max: 100, group: tasks }),
+  taskTelemetry: list({
+    doc: "names: add a task's service, version and host to its telemetry; logs: export its output to the collector; default: neither",
+    check: (value) => (value === "names" || value === "logs" ? undefined : "must be names or logs"),
+    placeholder: "names,logs",
+    group: tasks,
+  }),
   fetcherCacheSize: bytes({ doc: "Size of the fetcher's cache, for URIs that tasks mark as cacheable; 0 disables it", default: "2GiB", group: tasks }),
   fetcherStallTimeout: duration({ doc: "Time without progress after which fetching a URI or an image fails", default: "1min", min: 1_000, max: hour, group: tasks }),
   frameworksHome: path({ doc: "Base directory for URIs that are relative paths; default: such URIs are rejected", group: tasks }),

@@ -98,6 +98,7 @@ export async function runAgent(
     sandboxKeepMs: config.gcDelay,
     diskFreeShare: config.gcDiskHeadroom,
     logs: { bytes: config.taskLogSize, kept: config.taskLogFiles },
+    taskTelemetry: config.taskTelemetry,
     fetcher: {
       cacheBytes: config.fetcherCacheSize,
       stallMs: config.fetcherStallTimeout,

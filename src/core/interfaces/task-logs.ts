@@ -20,3 +20,11 @@ interface Owned {
 export function isOwnLog(file: Owned & { isFile(): boolean; readonly nlink: number }, owner: Owned): boolean {
   return file.isFile() && file.nlink <= 1 && (owner.uid === 0 || file.uid === owner.uid);
 }
+
+/** Describes a run whose output is exported. */
+export interface OutputSource {
+  /** The tenant of its launch. Owners are served in turns. */
+  readonly owner: string;
+  /** The resource attributes of its lines. */
+  readonly attributes: Readonly<Record<string, string>>;
+}

@@ -5,6 +5,7 @@ type Variables = Readonly<Record<string, string>>;
 const PREFIX = "OTEL_EXPORTER_OTLP_";
 const [ENDPOINT, PROTOCOL] = [`${PREFIX}ENDPOINT`, `${PREFIX}PROTOCOL`];
 const SIGNALS = ["TRACES", "METRICS", "LOGS"];
+const ATTRIBUTES = "OTEL_RESOURCE_ATTRIBUTES";
 
 /**
  * `own` is the whole environment from the task's definition, its image and its environment files. Each of its variables wins,
@@ -12,6 +13,8 @@ const SIGNALS = ["TRACES", "METRICS", "LOGS"];
  *
  * - An SDK prefers the variable of one signal to the general one, so the agent's `…_TRACES_ENDPOINT` would override the task's `…_ENDPOINT`.
  * - The agent's protocol describes the agent's collector, so it must not apply to an endpoint of the task.
+ *
+ * The task's own resource attributes replace the inherited ones. If those include names, they are replaced only one at a time.
  */
 export function withInheritedTelemetry(own: Variables, inherited: Variables | undefined): Variables {
   if (inherited === undefined) return own;
@@ -26,5 +29,13 @@ export function withInheritedTelemetry(own: Variables, inherited: Variables | un
     if (ownSignals.includes(signal) || isOwn(PROTOCOL)) kept.delete(protocol);
     else if (ownSignals.length > 0 && inheritedProtocol !== undefined) kept.set(protocol, inheritedProtocol);
   }
-  return { ...own, ...Object.fromEntries(kept.entries().filter(([name]) => !isOwn(name))) };
+  const merged = { ...own, ...Object.fromEntries(kept.entries().filter(([name]) => !isOwn(name))) };
+  const attributes = inherited[ATTRIBUTES]?.split(",") ?? [];
+  if (!isOwn(ATTRIBUTES) || !attributes.some((pair) => keyOf(pair) === "service.name")) return merged;
+  const ownKeys = new Set(own[ATTRIBUTES]!.split(",").map(keyOf));
+  return { ...merged, [ATTRIBUTES]: [...attributes.filter((pair) => !ownKeys.has(keyOf(pair))), own[ATTRIBUTES]].join() };
+}
+
+function keyOf(pair: string): string {
+  return pair.split("=", 1)[0]!.trim();
 }

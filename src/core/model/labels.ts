@@ -98,5 +98,8 @@ export const TRACEPARENT_LABEL = "mesarch.traceparent";
 /** A task label with the name of a service's instance, such as `/shop/web #0`. The task's own name has Marathon's form, for Mesos-DNS. */
 export const INSTANCE_LABEL = "mesarch.instance";
 
+/** A task label with the version of its service, for the task's telemetry. */
+export const VERSION_LABEL = "mesarch.version";
+
 /** On a reservation: the id of the service whose volumes it holds. */
 export const SERVICE_ID_LABEL = "mesarch.services.id";

@@ -177,6 +177,10 @@ export const agentMetrics = Object.freeze({
   agentTasksDisk: upDownCounter("mesarch.agent.tasks.disk", "By", "Disk space used by the sandboxes of the agent's running tasks"),
   agentTasksProcesses: upDownCounter("mesarch.agent.tasks.processes", "{process}", "Number of processes in the agent's tasks"),
   agentTasksLimited: counter("mesarch.agent.tasks.limited", "{task}", "Tasks killed for exceeding a limit", { resource: ["mem", "disk"] }),
+  agentOutputLines: counter("mesarch.agent.output.lines", "{line}", "Lines of tasks' output that the collector has accepted or refused", {
+    outcome: ["exported", "refused"],
+  }),
+  agentOutputLost: counter("mesarch.agent.output.lost", "By", "Tasks' output that was deleted before its export", { cause: ["rotated", "removed"] }),
 });
 
 /** Metrics of both masters and agents. Process metrics follow the OpenTelemetry semantic conventions. */

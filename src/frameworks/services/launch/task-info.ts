@@ -3,7 +3,7 @@ import { FIXED_PORTS_LABEL, LAUNCH_FACTS_LABEL } from "../../../core/model/netwo
 import { COPY_LABEL } from "../../../core/model/volumes/copy-tasks.ts";
 import { NAMES_OF_LABEL, STABLE_ADDRESSES_LABEL } from "../../../core/model/network/group-table.ts";
 import { LOOPBACK_PORTS_LABEL } from "../../../core/model/containers/loopback-ports.ts";
-import { HELD_LABEL, INSTANCE_LABEL, START_INTERVAL_LABEL } from "../../../core/model/labels.ts";
+import { HELD_LABEL, INSTANCE_LABEL, START_INTERVAL_LABEL, VERSION_LABEL } from "../../../core/model/labels.ts";
 import { STOPS_LAST_LABEL } from "../../../core/model/machines.ts";
 import { INTERNAL_NETWORK_LABEL } from "../../../core/model/network/network-policy.ts";
 import { GUEST_LABEL } from "../../../core/model/volumes/shared-volumes.ts";
@@ -47,6 +47,7 @@ export function taskInfoOf(launch: Launch, shownName?: string): TaskInfo {
     labels: labelsOf({
       [INSTANCE_LABEL]: shownName ?? instanceName(app.id, launch.index),
       ...ownLabels,
+      ...(launch.version !== "" && { [VERSION_LABEL]: launch.version }),
       ...(launch.copyInstruction && { [COPY_LABEL]: JSON.stringify(launch.copyInstruction) }),
       ...guestRequestOf(launch),
       ...loopbackRequestOf(launch),
