@@ -56,6 +56,7 @@ import { services } from "./services.ts";
 import { starts } from "./starts.ts";
 import { stores } from "./stores.ts";
 import { table } from "./kit/table.ts";
+import { taskLogs } from "./task-logs.ts";
 import { livesTraced, telemetry } from "./telemetry.ts";
 import { ui } from "./ui.ts";
 import { priorities } from "./priorities.ts";
@@ -94,6 +95,7 @@ const benchmarks: Readonly<Record<string, Entry>> = {
   memory: { run: memory, profile: "heap" },
   security: { run: security, profile: "cpu" },
   telemetry: { run: telemetry, profile: "cpu" },
+  "task-logs": { run: taskLogs, profile: "cpu", optional: true },
   json: { run: json, profile: "cpu" },
   http: { run: http, profile: "cpu" },
   java: { run: java, profile: "cpu" },

@@ -35,8 +35,8 @@ export const livesTraced: Benchmark = (context) =>
     };
   });
 
-/** Starts a collector, and calls `measure` with the variables that make a master export to it. */
-async function withCollector(context: BenchmarkContext, measure: (env: Record<string, string>) => Promise<Findings>): Promise<Findings> {
+/** Starts a collector, and calls `measure` with the variables that make a daemon export to it. */
+export async function withCollector(context: BenchmarkContext, measure: (env: Record<string, string>) => Promise<Findings>): Promise<Findings> {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-bench-sink-"));
   try {
     const [port] = await freePorts(1);
