@@ -6,6 +6,7 @@ import { lacksProtection } from "../core/model/network/network-protection.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { delay } from "../util/async/abort.ts";
 import type { Clock } from "../util/async/clock.ts";
+import { afterTick } from "../util/async/ticks.ts";
 import { MesarchError } from "../util/base/errors.ts";
 import type { NetworkClaim, NetworkSettings, NetworkUpdate } from "../wire/gen/mesarch/v1/network.ts";
 
@@ -90,7 +91,7 @@ export class NetworkMember {
       // Once more, for the containers that were joining meanwhile.
       if (lost !== undefined) onSubnetLost(lost);
       const isIdle = this.#settings === undefined && this.#problem === "";
-      const cancel = isIdle ? undefined : this.#clock.after(REPAIR_INTERVAL_MS, this.#changed.resolve);
+      const cancel = isIdle ? undefined : afterTick(this.#clock, REPAIR_INTERVAL_MS, this.#changed.resolve);
       await this.#changed.promise;
       cancel?.();
       await delay(PAUSE_MS, signal, this.#clock);

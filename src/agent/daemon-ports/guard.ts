@@ -3,7 +3,7 @@
  * in its place. The guard kills such a task.
  */
 import { stat } from "node:fs/promises";
-import { delay } from "../../util/async/abort.ts";
+import { delay, nextTick } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { socketsOf } from "../containers/statistics/listeners.ts";
@@ -64,7 +64,7 @@ export class PortGuard {
     let checkedCounts = "";
     let skipped = 0;
     for (;;) {
-      await delay(CHECK_MS, signal, this.#options.clock);
+      await nextTick(CHECK_MS, signal, this.#options.clock);
       const counts = await socketCounts();
       skipped += 1;
       if (counts === checkedCounts && !this.#hasSuspects && skipped <= MAX_SKIPPED_CHECKS) continue;

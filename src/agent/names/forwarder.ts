@@ -6,7 +6,7 @@
 import type { JoinedNetworks } from "../../core/interfaces/networks.ts";
 import { hostPort } from "../../core/model/network/host-port.ts";
 import { validDnsServer } from "../../core/model/network/service-dns.ts";
-import { abortable, delay } from "../../util/async/abort.ts";
+import { abortable, nextTick } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { ownAddresses } from "../../util/net/own-address.ts";
@@ -145,7 +145,7 @@ export class Forwarder {
         if (isRunning && mode === "host") await this.#attachHost();
         if (isRunning && this.#isDue("update", "", UPDATE_CHECK_MS)) await this.#update(outages);
       });
-      await delay(CHECK_MS, signal, clock);
+      await nextTick(CHECK_MS, signal, clock);
       await Promise.all([this.#checkUpstreams(), outages.check(this.#state.servers)]);
     }
   }

@@ -1,5 +1,5 @@
 /** Gives executors the CA certificates with which they verify their agent over HTTPS. An executor can outlive a CA. */
-import { delay } from "../../util/async/abort.ts";
+import { nextTick } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { writeAuthorities } from "../../util/files/authorities-file.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
@@ -45,7 +45,7 @@ export class AgentAuthorities {
   async keepCurrent(signal: AbortSignal): Promise<void> {
     const { sandboxes, clock } = this.#options;
     let written = new Map<string, string | typeof FAILED | undefined>();
-    for (; ; await delay(POLL_MS, signal, clock)) {
+    for (; ; await nextTick(POLL_MS, signal, clock)) {
       const authorities = await this.#current();
       const next: typeof written = new Map();
       for (const sandbox of sandboxes()) {

@@ -11,7 +11,8 @@ import { lstatSync, realpathSync, type Stats } from "node:fs";
 import { lstat, unlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type Clock, untilTick } from "../../util/async/clock.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { afterTick } from "../../util/async/ticks.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import type { LogSpan } from "../../wire/gen/mesarch/v1/agent_operator.ts";
 import { inTurn, movedParts, onRotation } from "../util/log-parts.ts";
@@ -122,7 +123,7 @@ export class LogTimes implements AsyncDisposable {
 
   #schedule(): void {
     const { clock } = this.#options;
-    this.#cancel = clock.after(untilTick(clock, CHECK_MS), () => {
+    this.#cancel = afterTick(clock, CHECK_MS, () => {
       this.#pass = this.#checkAll().then(() => {
         if (this.#cancel !== undefined) this.#schedule();
       });

@@ -2,7 +2,7 @@
 import { ownIp } from "../../agent/assembly/own-machine.ts";
 import { isAnyAddress } from "../../core/model/network/host-port.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
-import { delay } from "../../util/async/abort.ts";
+import { nextTick } from "../../util/async/abort.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { currentAddress, isNeighbourAddress } from "../../util/net/host-address.ts";
 import { advertisedHost } from "../../util/net/own-address.ts";
@@ -49,7 +49,7 @@ export async function advertisedAddress(
     },
     async nextChange(signal) {
       for (;;) {
-        await delay(CHECK_INTERVAL_MS, signal, clock).catch(() => {});
+        await nextTick(CHECK_INTERVAL_MS, signal, clock).catch(() => {});
         if (signal.aborted) return false;
         if (await refresh()) return true;
       }
@@ -62,7 +62,7 @@ export async function ownAddressChange(advertised: string, masters: readonly str
   const initial = await ownIp(advertised);
   const hasChanged = async (): Promise<boolean> => ![undefined, initial].includes(await currentAddress(initial, masters));
   for (;;) {
-    await delay(CHECK_INTERVAL_MS, signal).catch(() => {});
+    await nextTick(CHECK_INTERVAL_MS, signal).catch(() => {});
     if (signal.aborted) return false;
     if (await hasChanged().catch(() => false)) return true;
   }

@@ -1,6 +1,7 @@
 /** Reloads files while a daemon runs, periodically and on SIGHUP, so that changing them needs no restart. */
 import { isDeepStrictEqual } from "node:util";
 import { backgroundClock, type Clock } from "../../util/async/clock.ts";
+import { afterTick } from "../../util/async/ticks.ts";
 import { ConfigError } from "../config/compile.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { DaemonSignals } from "../io.ts";
@@ -47,7 +48,7 @@ export async function watchFiles<T>(
   // Reloads are serialized, so that an older read cannot overwrite a newer one.
   let last = Promise.resolve();
   const enqueueReload = (): Promise<void> => (last = last.then(reload));
-  const schedule = (): void => void clock.after(RELOAD_INTERVAL_MS, () => void enqueueReload().then(schedule));
+  const schedule = (): void => void afterTick(clock, RELOAD_INTERVAL_MS, () => void enqueueReload().then(schedule));
   schedule();
   onHangup(() => void enqueueReload());
   return () => current;

@@ -18,8 +18,8 @@ export function observeRuntime(instruments: Instruments): void {
   observeEventLoop(instruments);
 }
 
-/** Milliseconds between samples of the event loop's delay: also the smallest delay that can be seen. */
-const RESOLUTION_MS = 10;
+/** Milliseconds between samples of the event loop's delay. Each wakes the process, and a stall may be seen this much shorter than it was. */
+const RESOLUTION_MS = 100;
 /** The minimum window of each report, so that one collector cannot reset measurements before another has seen them. */
 const WINDOW_MS = 15_000;
 

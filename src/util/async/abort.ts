@@ -4,6 +4,7 @@
  */
 
 import { backgroundClock, systemClock, type Clock } from "./clock.ts";
+import { afterTick } from "./ticks.ts";
 import { startTimeout } from "./timeout.ts";
 
 /**
@@ -29,12 +30,21 @@ export function abortable<T>(promise: Promise<T>, signal: AbortSignal): Promise<
 
 /** Throws the signal's reason when it has already fired. Otherwise resolves after `ms`, or rejects with the reason. */
 export function delay(ms: number, signal?: AbortSignal, clock: Clock = systemClock): Promise<void> {
+  return waitFor((callback) => clock.after(ms, callback), signal);
+}
+
+/** The pause of periodic work: like `delay`, but it may end early to share a wake-up (see ticks.ts). */
+export function nextTick(ms: number, signal: AbortSignal, clock: Clock = systemClock): Promise<void> {
+  return waitFor((callback) => afterTick(clock, ms, callback), signal);
+}
+
+function waitFor(startTimer: (callback: () => void) => () => void, signal: AbortSignal | undefined): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   if (signal?.aborted) {
     reject(signal.reason);
     return promise;
   }
-  const cancel = clock.after(ms, () => {
+  const cancel = startTimer(() => {
     stopListening();
     resolve();
   });
@@ -45,9 +55,9 @@ export function delay(ms: number, signal?: AbortSignal, clock: Clock = systemClo
   return promise;
 }
 
-/** Runs `step`, pauses for the milliseconds that it returns, and starts again. Resolves after the signal has fired; rejects if a step does. */
+/** Runs `step`, pauses for at most the milliseconds that it returns, and starts again. Resolves after the signal has fired; rejects if a step does. */
 export async function repeat(signal: AbortSignal, clock: Clock, step: () => Promise<number>): Promise<void> {
-  while (!signal.aborted) await delay(await step(), signal, clock).catch(() => {});
+  while (!signal.aborted) await nextTick(await step(), signal, clock).catch(() => {});
 }
 
 /** A signal with a lifetime: `using scope = withDeadline(...)`. After disposal it never fires. */

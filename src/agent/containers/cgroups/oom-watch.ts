@@ -4,6 +4,7 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Clock } from "../../../util/async/clock.ts";
+import { afterTick } from "../../../util/async/ticks.ts";
 import { numbersIn } from "./control-groups.ts";
 
 const POLL_MS = 250;
@@ -41,7 +42,7 @@ export class OomWatch implements Disposable {
   }
 
   #schedule(): void {
-    this.#cancel = this.#options.clock.after(POLL_MS, () => {
+    this.#cancel = afterTick(this.#options.clock, POLL_MS, () => {
       void this.#poll().then(() => this.#cancel && this.#schedule());
     });
   }

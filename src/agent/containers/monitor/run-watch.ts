@@ -1,5 +1,6 @@
 import { watch, type FSWatcher } from "node:fs";
 import type { Clock } from "../../../util/async/clock.ts";
+import { afterTick } from "../../../util/async/ticks.ts";
 import type { RunListener, RunState } from "../../../core/interfaces/containers.ts";
 import { isFinal, type Finding } from "./inspect-run.ts";
 import { exists } from "../host/process-table.ts";
@@ -147,7 +148,7 @@ export class RunWatch {
   }
 
   #scheduleProbe(): void {
-    this.#cancelProbe = this.#options.clock.after(PROBE_MS, () => {
+    this.#cancelProbe = afterTick(this.#options.clock, PROBE_MS, () => {
       this.#scheduleProbe();
       this.#probe();
     });

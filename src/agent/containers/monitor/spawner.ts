@@ -10,6 +10,7 @@ import type { Socket } from "node:net";
 import { getPriority } from "node:os";
 import { createInterface } from "node:readline";
 import { type Clock, backgroundClock } from "../../../util/async/clock.ts";
+import { afterTick } from "../../../util/async/ticks.ts";
 import { exists, processTable } from "../host/process-table.ts";
 import { quote } from "./launch-script.ts";
 import { ORIGIN_VARIABLE } from "./run-origin.ts";
@@ -112,7 +113,7 @@ export class Spawner implements Disposable {
   }
 
   #schedulePoll(): void {
-    this.#cancelPoll = this.#clock.after(POLL_MS, () => {
+    this.#cancelPoll = afterTick(this.#clock, POLL_MS, () => {
       this.#schedulePoll();
       void this.#poll();
     });

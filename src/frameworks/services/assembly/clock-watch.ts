@@ -3,8 +3,7 @@
  * certificates, maintenance windows and the schedules of backups need the corrected time, which the next term reads.
  */
 import type { Clock, Term } from "../../../sdk/index.ts";
-import { delay } from "../../../util/async/abort.ts";
-import { untilTick } from "../../../util/async/clock.ts";
+import { nextTick } from "../../../util/async/abort.ts";
 import type { Log } from "../../common/framework.ts";
 
 const CHECK_MS = 1_000;
@@ -34,7 +33,7 @@ export class ClockWatch {
         log.warn("the clock of this host was set; a new term begins with the new time", { seconds: Math.round(jumpMs / 1_000) });
         return session.close();
       }
-      await delay(untilTick(clock, CHECK_MS), signal, clock).catch(() => {});
+      await nextTick(CHECK_MS, signal, clock).catch(() => {});
     }
   }
 }

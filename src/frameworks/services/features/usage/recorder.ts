@@ -1,6 +1,6 @@
 /** The usage of services during one term: it takes the reports, and adds a sample to each service's history every few seconds. */
 import type { ReportResponse, TaskUsageReport, TrafficReport } from "../../../../core/model/usage-reports.ts";
-import { repeat } from "../../../../util/async/abort.ts";
+import { delay } from "../../../../util/async/abort.ts";
 import { inTurns } from "../../../../util/async/in-turns.ts";
 import { TURN_MS } from "../../../common/steps.ts";
 import type { MachineAccess } from "../../machine-access.ts";
@@ -63,11 +63,12 @@ export class Recorder implements LoadSource {
   /** Resolves after the signal has fired. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#services.machine;
-    await repeat(signal, clock, async () => {
+    while (!signal.aborted) {
       if (!this.#services.isCutOff) await this.#sampleAll(signal);
       // A timer can fire a little early, which would put two samples into one period.
-      return this.#read(({ now }) => SAMPLE_MS - (now % SAMPLE_MS) + 2);
-    });
+      const pauseMs = this.#read(({ now }) => SAMPLE_MS - (now % SAMPLE_MS) + 2);
+      await delay(pauseMs, signal, clock).catch(() => {});
+    }
   }
 
   async #sampleAll(signal: AbortSignal): Promise<void> {

@@ -6,6 +6,8 @@ import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
+import { systemClock } from "../../../../../sdk/index.ts";
+import { everyTick } from "../../../../../util/async/ticks.ts";
 
 /** Never rejects. Undefined sends no response. */
 export type Respond = (message: Buffer, client: string) => Promise<Buffer | undefined>;
@@ -46,9 +48,9 @@ export async function serveUdp(addresses: () => readonly string[], port: number,
     for (const address of sockets.keys()) if (!current.has(address)) close(address);
     await Promise.all([...current.difference(sockets)].map(open));
   };
-  const timer = setInterval(() => void scan().catch(() => {}), RESCAN_MS);
+  const timer = everyTick(systemClock, RESCAN_MS, () => void scan().catch(() => {}));
   const dispose = (): void => {
-    clearInterval(timer);
+    timer[Symbol.dispose]();
     for (const address of sockets.keys()) close(address);
   };
   try {
