@@ -21,6 +21,7 @@ export const BLOCKING_SITES: BlockingSites = {
     "src/agent/containers/statistics/usage.ts": 3,
     "src/agent/containers/systemd/shutdown.ts": 2,
     "src/agent/containers/systemd/task-scope.ts": 7,
+    "src/agent/networks/host-monitors.ts": 1,
     "src/agent/networks/isolation/isolation.ts": 1,
     "src/agent/util/own-daemon.ts": 3,
     "src/util/files/open-path.ts": 1,

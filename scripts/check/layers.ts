@@ -332,8 +332,8 @@ export const restrictions: readonly ModuleRestriction[] = [
     modules: ["child_process"],
     paths: [
       "util/programs/run-program",
-      // `nft monitor` runs for as long as the network is isolated.
-      "agent/networks/isolation/nftables",
+      // `nft monitor` and `ip monitor` run for as long as the agent.
+      "agent/networks/change-monitor",
       // Processes that must outlive their parent, or act while it is stopped.
       "agent/containers/monitor/spawn-monitor",
       "agent/containers/monitor/kill-enforcer",

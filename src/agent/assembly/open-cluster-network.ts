@@ -34,6 +34,7 @@ export async function openClusterNetwork(assembly: Assembly, { runtime }: TaskHo
     runsContainers: runtime !== undefined,
     firewall: rules,
     forwarding,
+    monitor: firewall.monitors.devices,
     clock,
     isolate: (membership, apply): Promise<void> => applyIsolated(isolation.rules, membership, apply),
   });

@@ -34,6 +34,7 @@ export async function openIsolation(assembly: Assembly, firewall: HostFirewall, 
     directory: paths.networks,
     policies: await RunPolicies.open(paths.networkPolicies),
     watcher: { directory: paths.networkRules, membership: paths.clusterNetwork },
+    monitor: firewall.monitors.nftables,
     stored,
     subjects,
     sandbox: paths.sandbox,
@@ -74,7 +75,7 @@ export async function openIsolation(assembly: Assembly, firewall: HostFirewall, 
     start: (state) => {
       recovered.resolve(subjectsIn(state));
       scope.run((signal) => rules.followPolicies(signal));
-      scope.run((signal) => rules.watchFirewall(signal));
+      rules.watchFirewall();
     },
   };
 }

@@ -40,7 +40,7 @@ export async function openProvisioning(
   activity: HostActivity,
   forwarder: Forwarder,
   cluster: ClusterNetwork,
-  { forwarding }: HostFirewall,
+  { forwarding, monitors }: HostFirewall,
 ): Promise<Provisioning> {
   const { options, paths, scope, clock, log, agent, services } = assembly;
   const material = options.security?.material;
@@ -97,7 +97,7 @@ export async function openProvisioning(
       withOwners(relay, runId, { runs: relayingRuns(agent.agent!.state), processesIn: (id) => controlGroups?.processesIn(id) ?? [] }),
   });
   const firewall: FirewallWatchOptions = {
-    repair: (signal) => networks.repairFirewall(signal),
+    repair: (signal) => networks.repairFirewall(signal, monitors.nftables),
     clock,
     onRestored: (containers) => log.info("restored the firewall rules of running containers", { containers }),
     onError: (error) => log.warn("cannot restore the firewall rules of running containers; retrying", { error }),

@@ -1,6 +1,7 @@
 /** Reloading a host's firewall flushes its tables, and with them the rules of running containers. This finds and restores them. */
-import { delay } from "../../util/async/abort.ts";
+import { nextTick } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
+import type { ChangeMonitor, IsUnchanged } from "./change-monitor.ts";
 import { expectedRules, presentRules } from "./firewall-rules.ts";
 import type { Attachment } from "./plugins.ts";
 
@@ -17,6 +18,8 @@ export interface FirewallEvents {
 
 interface WatchedRun {
   readonly expected: readonly string[];
+  /** Set if the last listing had all its rules. */
+  isIntact?: IsUnchanged | undefined;
   /** The rules that were still missing after the last repair: it failed, or the plugin keeps its rules elsewhere, as with firewalld. */
   backoff?: { readonly missing: string; readonly polls: number; remaining: number } | undefined;
 }
@@ -38,12 +41,15 @@ export class FirewallRepair {
     this.#runs.delete(runId);
   }
 
-  /** Starts no process while no run has rules. Rejects if the rules cannot be listed, and with the signal's reason. */
-  async repair(signal?: AbortSignal): Promise<FirewallEvents> {
+  /** Starts no process while no run has rules, or the monitor has seen no change. Rejects if the rules cannot be listed, and with the signal's reason. */
+  async repair(signal?: AbortSignal, monitor?: ChangeMonitor): Promise<FirewallEvents> {
     // A run that joins during the listing may be missing from it.
     const runs = [...this.#runs];
+    if (runs.every(([, run]) => run.isIntact?.() === true)) return { restored: 0 };
     const expected = runs.flatMap(([, run]) => run.expected);
+    const isUnchanged = monitor?.beginCheck();
     const before = await presentRules(expected);
+    for (const [, run] of runs) run.isIntact = missingFrom(before, run) === "" ? isUnchanged : undefined;
     const damaged = runs.filter(([runId, run]) => this.#runs.has(runId) && isDue(run, missingFrom(before, run)));
     if (damaged.length === 0) return { restored: 0 };
     const errors: unknown[] = [];
@@ -86,7 +92,7 @@ export interface FirewallWatchOptions {
 /** Polls until the signal fires. */
 export async function watchFirewall({ repair, clock, onRestored, onError }: FirewallWatchOptions, signal: AbortSignal): Promise<never> {
   for (let hasFailed = false; ;) {
-    await delay(INTERVAL_MS, signal, clock);
+    await nextTick(INTERVAL_MS, signal, clock);
     const { restored, error } = await repair(signal).catch((cause: unknown) => ({ restored: 0, error: cause }));
     signal.throwIfAborted();
     if (restored > 0) onRestored(restored);

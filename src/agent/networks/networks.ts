@@ -6,6 +6,7 @@ import { fileTrouble } from "../../util/base/file-errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import { BRIDGE } from "../../core/model/network/networks.ts";
 import type { JoinedNetworks, Networks, NetworkRequest } from "../../core/interfaces/networks.ts";
+import type { ChangeMonitor } from "./change-monitor.ts";
 import { bridgeNetwork } from "./bridge.ts";
 import { type Configurations, type NetworkConfiguration, readConfigurations, withMacAddress, withPorts } from "./configurations.ts";
 import { type FirewallEvents, FirewallRepair } from "./firewall-repair.ts";
@@ -107,12 +108,12 @@ export class HostNetworks implements Networks {
   }
 
   /** Restores the firewall rules that runs have lost, including the runs of earlier agent processes. Call it periodically. */
-  async repairFirewall(signal?: AbortSignal): Promise<FirewallEvents> {
+  async repairFirewall(signal?: AbortSignal, monitor?: ChangeMonitor): Promise<FirewallEvents> {
     for (const runId of this.#hasAdopted ? [] : await this.list()) {
       await this.#enqueue(runId, async (run) => this.#firewall.watch(runId, await run.activeAttachments()));
     }
     this.#hasAdopted = true;
-    return this.#firewall.repair(signal);
+    return this.#firewall.repair(signal, monitor);
   }
 
   async list(): Promise<string[]> {

@@ -1,16 +1,22 @@
 /** The part of cluster.test.ts that runs in a host's network namespace. */
 import { execFileSync } from "node:child_process";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { mkdirSync } from "node:fs";
 import { VxlanHost } from "../../../src/agent/networks/cluster/vxlan-host.ts";
 import { Firewall } from "../../../src/agent/networks/firewall/firewall.ts";
 import { Forwarding } from "../../../src/agent/networks/firewall/forwarding.ts";
 import { parseAddress } from "../../../src/core/model/network/cluster-network.ts";
-import { systemClock as clock } from "../../../src/util/async/clock.ts";
+import { systemClock } from "../../../src/util/async/clock.ts";
+import { type HostMonitors, hostMonitors } from "../../../src/agent/networks/host-monitors.ts";
 
 const SETTINGS = { range: "10.208.0.0/12", port: 6051, mtu: 0 };
 const subnetOf = (index: number | string) => parseAddress("10.208.0.0")! + 256 * Number(index);
 let host: VxlanHost;
 let firewall: Firewall;
+let skippedMs = 0;
+const clock = { ...systemClock, now: () => systemClock.now() + skippedMs };
+let monitors: HostMonitors | undefined;
+let membership;
 
 export const sh = (script: string) => execFileSync("sh", ["-ec", script], { encoding: "utf8" }).trim();
 
@@ -26,6 +32,7 @@ export async function open(ip: string, plugins: string, agent = "first"): Promis
     runsContainers: true,
     firewall,
     forwarding,
+    monitor: monitors?.devices,
     clock,
   });
 }
@@ -34,7 +41,23 @@ export async function open(ip: string, plugins: string, agent = "first"): Promis
 export function apply(own: number, endpoints: Record<number, string>, settings = {}, keys: Record<number, string> = {}): Promise<void> {
   const routes = new Map(Object.entries(endpoints).map(([index, endpoint]) => [subnetOf(index), parseAddress(endpoint)!]));
   const publicKeys = new Map(Object.entries(keys).map(([index, key]) => [subnetOf(index), key]));
-  return host.apply({ settings: { ...SETTINGS, ...settings }, subnet: subnetOf(own), publicKeys, routes });
+  membership = { settings: { ...SETTINGS, ...settings }, subnet: subnetOf(own), publicKeys, routes };
+  return host.apply(membership);
+}
+
+/** Call it before `open`. */
+export const useMonitors = () => void (monitors = hostMonitors(clock, new AbortController().signal));
+export const skipTime = (ms: number) => void (skippedMs += ms);
+
+/** Does the agent's periodic checks, and returns the number of programs that they have started. */
+export async function checkPeriodically(): Promise<number> {
+  let programs = 0;
+  const count = () => void (programs += 1);
+  subscribe("child_process", count);
+  await host.apply(membership);
+  await firewall.repairChanges(monitors.nftables);
+  unsubscribe("child_process", count);
+  return programs;
 }
 
 export const applyStored = () => host.apply(host.stored);

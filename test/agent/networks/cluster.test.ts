@@ -14,6 +14,7 @@ const [A, B] = ["192.168.77.1", "192.168.77.2"];
 const BOTH = { 1: A, 2: B };
 const WRAPPER = ["env", `PATH=${PATH}`, "unshare", "--net", "--mount", "sh", "-ec", 'mount -t tmpfs tmpfs /run; exec "$@"', "sh"];
 const STATE = "ip -o link; ip route; ip neigh show nud permanent; bridge fdb; iptables-save | grep MESARCH || :";
+const ENTRIES = "(ip route; ip neigh show nud permanent; bridge fdb show dev mesarch-vx; iptables-save | grep -e ^-A.*MESARCH) | sort";
 
 async function twoHosts(t) {
   const [a, b] = [A, B].map(() => {
@@ -75,6 +76,58 @@ onHosts("19.5 a restarted agent changes only what was damaged, and a new subnet 
   t.notRegex(await a.sh(STATE), /dport 6051|10\.208\.1\.0/);
   await a.leave();
   t.notRegex(await a.sh(STATE), /mesarch/i);
+});
+
+/** Returns a host whose periodic checks have become free. Its clock moves only by seconds, so no check is due to its age. */
+async function hostAtRest(t) {
+  const { a } = await twoHosts(t);
+  await a.useMonitors();
+  await a.open(A, PLUGINS);
+  await a.apply(1, BOTH);
+  await a.checkPeriodically();
+  const monitors = async () =>
+    (await a.sh(`for pid in $(cat /proc/$PPID/task/*/children); do ! grep -qzx monitor /proc/$pid/cmdline || echo $pid; done`)).match(/\d+/g) ?? [];
+  // Netlink lists a socket's subscriptions in the fourth column.
+  const subscribed = `awk '($2 == 0 || $2 == 12) && $4 != "00000000" && NR > 1' /proc/net/netlink | wc -l`;
+  const untilAtRest = async () => {
+    await eventually("both monitors to subscribe", async () => Number(await a.sh(subscribed)) === 2);
+    await a.skipTime(15_000);
+    await eventually("checks that start no program", async () => (await a.checkPeriodically()) === 0);
+  };
+  await untilAtRest();
+  const intact = await a.sh(ENTRIES);
+  const isRepaired = async () => (await a.checkPeriodically(), (await a.sh(ENTRIES)) === intact);
+  return { a, monitors, untilAtRest, isRepaired };
+}
+
+onHosts("19.5 the checks of a host at rest start no program, and still repair each kind of damage", async (t) => {
+  const { a, isRepaired } = await hostAtRest(t);
+  for (const damage of [
+    "iptables -t mangle -F MESARCH-NET-2",
+    "iptables -t nat -D POSTROUTING 1",
+    "nft flush ruleset",
+    "ip route delete 10.208.2.0/24",
+    "ip neigh delete 10.208.2.0 dev mesarch-vx",
+    `bridge fdb delete 02:6d:0a:d0:02:00 dev mesarch-vx dst ${B}`,
+    "ip link set mesarch-vx down",
+  ]) {
+    await a.sh(damage);
+    await t.notThrowsAsync(eventually(`the repair after ${damage}`, isRepaired, 10_000));
+    await eventually("checks that start no program", async () => (await a.checkPeriodically()) === 0);
+  }
+});
+
+onHosts("19.5 damage is repaired after the monitors have died, and within a minute while they hang", async (t) => {
+  const { a, monitors, untilAtRest, isRepaired } = await hostAtRest(t);
+  const damage = "iptables -t mangle -F MESARCH-NET-2; ip route delete 10.208.2.0/24";
+  const first = await monitors();
+  t.is(first.length, 2);
+  await a.sh(`kill -KILL ${first.join(" ")}; ${damage}`);
+  await eventually("the repair", isRepaired, 10_000);
+  await untilAtRest();
+  await a.sh(`kill -STOP ${(await monitors()).join(" ")}; ${damage}`);
+  await a.skipTime(60_000);
+  t.true(await isRepaired());
 });
 
 onHosts("19.5 a host that cannot join reports why, and a second agent leaves the first one's tunnel alone", async (t) => {

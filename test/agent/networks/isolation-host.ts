@@ -17,6 +17,7 @@ import { abortable } from "../../../src/util/async/abort.ts";
 import { type Clock, systemClock } from "../../../src/util/async/clock.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
 import { eventually } from "../../support/time/eventually.ts";
+import { hostMonitors } from "../../../src/agent/networks/host-monitors.ts";
 
 export * from "./isolation-probes.ts";
 export { readNftables } from "../../../src/agent/networks/firewall/rulesets.ts";
@@ -45,6 +46,7 @@ export async function start(index: number, plugins: string, daemonUid: number): 
   stop();
   const firewall = new Firewall();
   const forwarding = new Forwarding(firewall);
+  const stopping = new AbortController();
   const host = await VxlanHost.open({
     file: "/run/cluster-network",
     runs: "/run/networks",
@@ -60,6 +62,7 @@ export async function start(index: number, plugins: string, daemonUid: number): 
     directory: "/run/networks",
     policies: await RunPolicies.open("/run/network-policies"),
     watcher: { directory: "/run/network-rules", membership: "/run/cluster-network" },
+    monitor: hostMonitors(clock, stopping.signal).nftables,
     stored: host.stored,
     subjects: Promise.resolve({ get: (runId) => subjects.get(runId), living: () => [...subjects.keys()] }),
     sandbox: (runId) => `/run/sandboxes/${runId}`,
@@ -76,8 +79,9 @@ export async function start(index: number, plugins: string, daemonUid: number): 
     },
   });
   const networks = openNetworks({ directory: "/run/networks", plugins, forwarding, cluster: async () => host.configuration() });
-  agent = { index, host, isolation, networks: withIsolation(networks, isolation), stop: new AbortController() };
-  for (const loop of [isolation.followPolicies(agent.stop.signal), isolation.watchFirewall(agent.stop.signal)]) loop.catch(() => {});
+  agent = { index, host, isolation, networks: withIsolation(networks, isolation), stop: stopping };
+  isolation.followPolicies(stopping.signal).catch(() => {});
+  isolation.watchFirewall();
 }
 
 export const stop = (): void => agent?.stop.abort();

@@ -16,6 +16,10 @@ export async function ensureContainerMtu(devices: readonly Device[], mtu: number
   if (outdated.some(({ ifname }) => ifname === BRIDGE_DEVICE)) await runTool(`ip link set ${BRIDGE_DEVICE} mtu ${mtu}`);
 }
 
+export function hasOutdatedPorts(devices: readonly Device[], mtu: number): boolean {
+  return devices.some((device) => device.master === BRIDGE_DEVICE && device.mtu !== mtu);
+}
+
 async function setMtuOfRun(namespace: string, ports: readonly Device[], mtu: number): Promise<void> {
   const ip = ["nsenter", `--net=${namespace}`, "ip"];
   for (const inner of JSON.parse(await runTool([...ip, "-json", "link", "show"])) as Device[]) {

@@ -15,6 +15,7 @@ import {
 import type { Clock } from "../../../util/async/clock.ts";
 import { searchPath } from "../../../util/programs/environment.ts";
 import type { NetworkSettings } from "../../../wire/gen/mesarch/v1/network.ts";
+import type { ChangeMonitor, IsUnchanged } from "../change-monitor.ts";
 import type { NetworkConfiguration } from "../configurations.ts";
 import type { Tables } from "../firewall/changes.ts";
 import type { Firewall } from "../firewall/firewall.ts";
@@ -24,7 +25,7 @@ import { readRouteTable } from "../host-routes.ts";
 import { checkIsolation } from "../isolation/support.ts";
 import { findPlugin } from "../plugins.ts";
 import type { VerifiedListings } from "../tools.ts";
-import { ensureContainerMtu } from "./container-mtu.ts";
+import { ensureContainerMtu, hasOutdatedPorts } from "./container-mtu.ts";
 import {
   BRIDGE_DEVICE,
   detectMtu,
@@ -58,6 +59,8 @@ export interface VxlanHostOptions {
   readonly runsContainers: boolean;
   readonly firewall: Firewall;
   readonly forwarding: Forwarding;
+  /** The monitor of devices and routes. Without it, each `apply` lists them. */
+  readonly monitor?: ChangeMonitor;
   readonly clock: Clock;
   /** Keeps the rules of the isolation in step with the tunnel, which `apply` changes. */
   readonly isolate?: (membership: Membership | undefined, apply: () => Promise<void>) => Promise<void>;
@@ -75,6 +78,7 @@ interface Target {
   readonly tunnelPeers: Routes;
   readonly rules: Tables;
   readonly verified: VerifiedListings;
+  isIntact?: IsUnchanged | undefined;
 }
 
 export class VxlanHost implements NetworkHost {
@@ -136,7 +140,24 @@ export class VxlanHost implements NetworkHost {
       if (membership.subnet !== this.#written?.subnet) throw error;
     });
     await becomeOwner(this.#options.file);
+    await (this.#isIntact(membership) ? this.#refresh(membership) : this.#configure(membership));
+    await this.#checkContainers();
+  }
+
+  #isIntact(membership: Membership): boolean {
+    return this.#target?.membership === membership && this.#target.isIntact?.() === true;
+  }
+
+  /** Does the part of `#configure` that the monitor does not cover. */
+  async #refresh({ settings }: Membership): Promise<void> {
+    await this.#key.refresh();
+    await this.#ensureUntracked(settings.port);
+  }
+
+  async #configure(membership: Membership): Promise<void> {
     const { settings } = membership;
+    // The monitor does not see WireGuard's keys or its namespace.
+    const isUnchanged = settings.isEncrypted === true ? undefined : this.#options.monitor?.beginCheck();
     const devices = await listDevices();
     // This comes first, so that no failure leaves a plain tunnel behind.
     if (settings.isEncrypted === true) await this.#forbidPlainText(devices, settings.range);
@@ -155,7 +176,7 @@ export class VxlanHost implements NetworkHost {
     await ensureContainerMtu(devices, mtu, this.#options.runs);
     await this.#options.forwarding.ensure();
     this.#active = { subnet: membership.subnet, peers, mtu };
-    await this.#checkContainers();
+    this.#target.isIntact = hasOutdatedPorts(devices, mtu) ? undefined : isUnchanged;
   }
 
   /** Call it after `apply` has succeeded. The plugin's own masquerading would also hide containers from other hosts. */
@@ -241,7 +262,7 @@ export class VxlanHost implements NetworkHost {
 
   async #leave(): Promise<void> {
     if (this.#written === undefined) return;
-    this.#active = this.#tracking = undefined;
+    this.#active = this.#tracking = this.#target = undefined;
     if ((await otherOwner(this.#options.file)) === undefined) {
       await removeDevices();
       await this.#removeEncryption();

@@ -9,6 +9,7 @@ import { searchPath } from "../../../util/programs/environment.ts";
 import { findPlugin } from "../plugins.ts";
 import { runTool } from "../tools.ts";
 import { chainOf, isJump, type ListedTable, type Listing, ownPart, parseListing, tableChanges, type Tables } from "./changes.ts";
+import { type ChangeMonitor, type IsUnchanged, NOT_CHECKED } from "../change-monitor.ts";
 
 export type Family = "iptables" | "ip6tables";
 
@@ -40,6 +41,7 @@ export function hostFamilies(): Family[] {
 export class Firewall {
   readonly #sets = new Map<string, RuleSet>();
   readonly #queue = new KeyedQueue<Family>();
+  #isIntact: IsUnchanged = NOT_CHECKED;
 
   /**
    * Resolves when the host has these rules, or those of a later call. Repeating a call that succeeded starts no process.
@@ -63,12 +65,20 @@ export class Firewall {
     return this.set(prefix, {}, family);
   }
 
+  /** Like `repair`, but it also starts no process while the host's rules are unchanged. Call it periodically. */
+  async repairChanges(monitor: ChangeMonitor): Promise<void> {
+    const active = this.#activeSets();
+    if (active.length === 0 || (active.every(({ wanted, applied }) => applied === wanted) && this.#isIntact())) return;
+    const isUnchanged = monitor.beginCheck();
+    await this.repair();
+    this.#isIntact = isUnchanged;
+  }
+
   /** Starts no process while there are no rules. Rejects with the first error, after it has tried every set. */
   async repair(): Promise<void> {
-    const active = this.#sets.values().filter(({ wanted, applied }) => applied !== wanted || Object.keys(wanted).length > 0);
     const errors: unknown[] = [];
     const record = (error: unknown): void => void errors.push(error);
-    for (const [family, sets] of Map.groupBy(active, (set) => set.family)) {
+    for (const [family, sets] of Map.groupBy(this.#activeSets(), (set) => set.family)) {
       const repairFamily = async (): Promise<void> => {
         const listing = await list(family);
         for (const set of sets) await apply(set, listing).catch(record);
@@ -76,6 +86,10 @@ export class Firewall {
       await this.#queue.run(family, repairFamily).catch(record);
     }
     if (errors.length > 0) throw errors[0];
+  }
+
+  #activeSets(): RuleSet[] {
+    return [...this.#sets.values()].filter(({ wanted, applied }) => applied !== wanted || Object.keys(wanted).length > 0);
   }
 }
 

@@ -4,15 +4,15 @@ import type { Membership } from "../../../core/interfaces/network-host.ts";
 import type { Subjects } from "../../../core/interfaces/network-subjects.ts";
 import { contains, parseAddress, parseRange } from "../../../core/model/network/cluster-network.ts";
 import type { NetworkIdentity, NetworkPolicy } from "../../../core/model/network/network-policy.ts";
-import { anySignal, abortable, delay } from "../../../util/async/abort.ts";
 import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
 import { MesarchError, toMesarchError } from "../../../util/base/errors.ts";
 import { unmappedAddress } from "../../../util/net/connect.ts";
 import type { FollowerOptions } from "../../services-api/follower.ts";
 import { TUNNEL_DEVICE } from "../cluster/devices.ts";
 import { PROBE_RUN_ID } from "../cluster/probe.ts";
+import type { ChangeMonitor } from "../change-monitor.ts";
 import { ANONYMOUS, Labels, PROBES } from "./labels.ts";
-import { IsolationTables, watchDeletions } from "./nftables.ts";
+import { isDeletion, IsolationTables } from "./nftables.ts";
 import type { RunPolicies } from "./policies.ts";
 import { PolicyFeed } from "./policy-feed.ts";
 import { type Access, type Endpoint, isolationRules } from "./rules.ts";
@@ -27,6 +27,8 @@ export interface HostIsolationOptions extends FollowerOptions, RunUsersOptions {
   readonly directory: string;
   readonly policies: RunPolicies;
   readonly watcher: WatcherFiles;
+  /** The monitor of nftables. */
+  readonly monitor: ChangeMonitor;
   /** The membership that the previous agent process stored. */
   readonly stored: Membership | undefined;
   /** Resolves when the agent has recovered its runs. */
@@ -42,7 +44,6 @@ export interface HostIsolationOptions extends FollowerOptions, RunUsersOptions {
 const PROBE_ACCESS: Access = { sender: PROBES, admitted: [PROBES], isInternal: false };
 /** For a run that the agent has forgotten, until it has left its networks. */
 const NO_ACCESS: Access = { sender: ANONYMOUS, admitted: [], isInternal: true };
-const MONITOR_RESTART_MS = 1_000;
 /** A watcher that works needs about 20 s to replace a lost guard and to confirm that. */
 const GUARD_TIMEOUT_MS = 30_000;
 
@@ -67,12 +68,11 @@ export class HostIsolation {
   #mustVerify = false;
   /** When to report the missing guard. Infinity once it has been reported. */
   #guardDeadline: number | undefined;
-  #toggled = new AbortController();
 
   constructor(options: HostIsolationOptions) {
     this.#options = options;
     this.#watcher = new RulesWatcher(options.watcher);
-    this.#tables = new IsolationTables(this.#watcher);
+    this.#tables = new IsolationTables(this.#watcher, options.monitor);
     this.#ports = new RunPorts(options.directory);
     this.#users = new RunUsers(options);
     this.#feed = new PolicyFeed(options, { receive: (listed) => void (options.policies.listed = listed), apply: () => this.#update() });
@@ -170,27 +170,20 @@ export class HostIsolation {
     return this.#feed.run(signal);
   }
 
-  /** Restores the rules as soon as a reload of the host's firewall deletes them. Rejects when the signal fires. */
-  async watchFirewall(signal: AbortSignal): Promise<never> {
-    const repair = (): void => {
+  /** From now on, it restores the rules as soon as a reload of the host's firewall deletes them. */
+  watchFirewall(): void {
+    this.#options.monitor.onChange((line) => {
+      if (!this.isActive || !isDeletion(line)) return;
       this.#mustVerify = true;
       // The periodic `apply` repeats a failed attempt, and reports its error.
       this.#update().catch(() => {});
-    };
-    for (;;) {
-      signal.throwIfAborted();
-      this.#toggled = new AbortController();
-      using round = anySignal([signal, this.#toggled.signal]);
-      await (this.isActive ? watchDeletions(repair, round.signal) : abortable(new Promise(() => {}), round.signal)).catch(() => {});
-      await delay(MONITOR_RESTART_MS, round.signal, this.#options.clock).catch(() => {});
-    }
+    });
   }
 
   #setTarget(membership: Membership | undefined): void {
-    const [wasActive, known] = [this.isActive, this.#target?.labels];
+    const known = this.#target?.labels;
     const { settings, labelKey = "" } = membership ?? {};
     this.#target = settings?.isIsolated ? { settings, labels: known?.key === labelKey ? known : new Labels(labelKey) } : undefined;
-    if (this.isActive !== wasActive) this.#toggled.abort();
   }
 
   /** Without the framework's policies, the rules would refuse clients that a definition allows. */

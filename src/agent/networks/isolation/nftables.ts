@@ -1,7 +1,5 @@
 /** Keeps the tables of the isolation in the kernel. They outlive the agent process. */
-import { spawn } from "node:child_process";
-import { createInterface } from "node:readline";
-import { searchPath } from "../../../util/programs/environment.ts";
+import { type ChangeMonitor, type IsUnchanged, NOT_CHECKED } from "../change-monitor.ts";
 import { runTool } from "../tools.ts";
 import type { Ruleset } from "./rules.ts";
 import { FAMILIES, findNft, REMOVAL, TABLE } from "./support.ts";
@@ -11,9 +9,12 @@ import type { RulesWatcher } from "./watcher.ts";
 export class IsolationTables {
   #applied: { readonly script: string; readonly listing: string } | undefined;
   readonly #watcher: RulesWatcher;
+  readonly #monitor: ChangeMonitor;
+  #isIntact: IsUnchanged = NOT_CHECKED;
 
-  constructor(watcher: RulesWatcher) {
+  constructor(watcher: RulesWatcher, monitor: ChangeMonitor) {
     this.#watcher = watcher;
+    this.#monitor = monitor;
   }
 
   get isSet(): boolean {
@@ -35,9 +36,14 @@ export class IsolationTables {
 
   /** Returns whether another program has changed the tables. The next `set` then writes them again. */
   async detectDamage(): Promise<boolean> {
-    if (this.#applied === undefined || this.#applied.listing === (await list())) return false;
-    this.#applied = undefined;
-    return true;
+    if (this.#isIntact()) return false;
+    // This also starts the monitor that reports deletions.
+    const isUnchanged = this.#monitor.beginCheck();
+    if (this.#applied === undefined) return false;
+    const isDamaged = this.#applied.listing !== (await list());
+    if (isDamaged) this.#applied = undefined;
+    else this.#isIntact = isUnchanged;
+    return isDamaged;
   }
 }
 
@@ -51,12 +57,7 @@ async function list(): Promise<string> {
   ]);
 }
 
-/** Calls `onDeleted` when the tables are deleted, also by `set`. Resolves when the monitor has ended or the signal has fired. */
-export async function watchDeletions(onDeleted: () => void, signal: AbortSignal): Promise<void> {
-  const command = ["--pdeathsig", "KILL", await findNft(), "monitor", "destroy", "tables"];
-  const monitor = spawn("setpriv", command, { cwd: "/", env: { PATH: searchPath() }, stdio: ["ignore", "pipe", "ignore"], signal });
-  createInterface(monitor.stdout).on("line", (line) => {
-    if (line.includes(TABLE)) onDeleted();
-  });
-  await new Promise((resolve) => monitor.on("error", () => {}).on("close", resolve));
+/** Whether a line of `nft monitor` reports that a table of the isolation was deleted, also by `set`. */
+export function isDeletion(line: string): boolean {
+  return line.startsWith("delete table ") && line.includes(TABLE);
 }
