@@ -79,7 +79,7 @@ const SERVERS = ["security", "api", "api/host", "api/grpc", "api/http"];
 export const layers: readonly Layer[] = [
   { path: "util/base", imports: [] },
   { path: "util/async", imports: ["util/base"] },
-  { path: "util/heap", imports: [] },
+  { path: "util/heap", imports: ["util/async"] },
   { path: "util/programs", imports: ["util/base", "util/async"] },
   { path: "util/files", imports: ["util/base", "util/programs"] },
   { path: "wire/protobuf", imports: [] },

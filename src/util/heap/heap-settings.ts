@@ -1,4 +1,5 @@
 /** Decides the flags of V8's garbage collector for the daemons. `tune-heap.ts` applies them. */
+import type { Activity } from "./activity.ts";
 
 const MIB = 2 ** 20;
 
@@ -23,6 +24,11 @@ const SEMI_SPACE_SHARE = 1 / 16;
 /** The other daemons are idle most of the time, and V8 would keep tens of megabytes for a young generation that they hardly use. */
 const QUIET_SEMI_SPACE_SHARE = 1 / 8;
 
+/** The growth of an idle daemon's heap between two full collections. V8 allows a few megabytes in any case. */
+const IDLE_GROWTH_PERCENT = 10;
+/** A larger heap keeps its settings when idle, because compacting it would pause the daemon for too long. */
+const MAX_IDLE_BYTES = 100 * MIB;
+
 /** Node gives V8 this many background threads, however few cores the host has. */
 const V8_THREADS = 4;
 
@@ -32,6 +38,7 @@ export interface HeapState {
   /** V8 applies the growth to what survives the next collection. The number of tasks predicts that while the cluster grows. */
   readonly tasks: number;
   readonly semiSpaceBytes: number;
+  readonly activity: Activity;
 }
 
 interface Setting {
@@ -43,13 +50,30 @@ interface Setting {
 /** V8 reads `--max-semi-space-size` only at startup. A growth factor of 1 has the same effect later. */
 function limitSemiSpace(limitOf: (heap: HeapState) => number): Setting {
   return {
-    flag: (heap) => `--semi-space-growth-factor=${2 * heap.semiSpaceBytes <= limitOf(heap) ? 2 : 1}`,
+    flag: (heap) => `--semi-space-growth-factor=${!isSaving(heap) && 2 * heap.semiSpaceBytes <= limitOf(heap) ? 2 : 1}`,
     overriddenBy: ["max-semi-space-size", "min-semi-space-size", "semi-space-growth-factor"],
   };
 }
 
+/** An operator who has chosen the growth of the heap has also chosen to keep that memory. */
+function savingSettings(busyGrowthPercent: (heap: HeapState) => number): Setting[] {
+  const overriddenBy = ["heap-growing-percent"];
+  return [
+    { flag: (heap) => `--heap-growing-percent=${isSaving(heap) ? IDLE_GROWTH_PERCENT : busyGrowthPercent(heap)}`, overriddenBy },
+    // A full collection then compacts the heap, shrinks the young generation, and returns the free pages to the system.
+    { flag: (heap) => `--${isSaving(heap) ? "" : "no-"}memory-saver-mode`, overriddenBy: [...overriddenBy, "memory-saver-mode"] },
+    // The limit from the busy time holds until the next full collection. This starts an incremental one at 1 % of the way there.
+    {
+      flag: (heap) => `--incremental-marking-soft-trigger=${isSaving(heap) && heap.activity === "settling" ? 1 : 0}`,
+      overriddenBy: [...overriddenBy, "incremental-marking-soft-trigger"],
+    },
+  ];
+}
+
 const MASTER_SETTINGS: readonly Setting[] = [
-  { flag: (heap) => `--heap-growing-percent=${growthPercent(heap)}`, overriddenBy: ["heap-growing-percent"] },
+  ...savingSettings(growthPercent),
+  // A few full collections would discard the code that a standby has compiled for its takeover.
+  { flag: () => "--no-flush-bytecode", overriddenBy: ["flush-bytecode"] },
   limitSemiSpace(semiSpaceLimit),
   // By default every 64 MB of new buffers start a full collection, during which each further buffer runs a marking step.
   // With a large heap, that stalls the event loop for long enough to cost the leadership.
@@ -62,7 +86,13 @@ const MASTER_SETTINGS: readonly Setting[] = [
  */
 const ONE_COLLECTOR_THREAD: Setting = { flag: () => "--optimize-gc-for-battery", overriddenBy: ["v8-pool-size", "optimize-gc-for-battery"] };
 
-const SETTINGS = { master: MASTER_SETTINGS, quiet: [limitSemiSpace(({ survivedBytes }) => survivedBytes * QUIET_SEMI_SPACE_SHARE)] };
+/** With a growth of 0, V8 chooses it. */
+const QUIET_SETTINGS: readonly Setting[] = [
+  ...savingSettings(() => 0),
+  limitSemiSpace(({ survivedBytes }) => survivedBytes * QUIET_SEMI_SPACE_SHARE),
+];
+
+const SETTINGS = { master: MASTER_SETTINGS, quiet: QUIET_SETTINGS };
 
 export type HeapProfile = keyof typeof SETTINGS;
 
@@ -79,6 +109,10 @@ export function heapFlags(
   const wanted = limitsThreads ? [...SETTINGS[profile], ONE_COLLECTOR_THREAD] : SETTINGS[profile];
   const settings = wanted.filter(({ overriddenBy }) => isMeasured && !overriddenBy.some((name) => given.has(name)));
   return (heap) => settings.map(({ flag }) => flag(heap));
+}
+
+function isSaving(heap: HeapState): boolean {
+  return heap.activity !== "busy" && liveBytes(heap) <= MAX_IDLE_BYTES;
 }
 
 function liveBytes({ survivedBytes, tasks }: HeapState): number {

@@ -5,28 +5,48 @@
 import { availableParallelism } from "node:os";
 import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, type HeapSpaceInfo, setFlagsFromString } from "node:v8";
+import { backgroundClock, type Clock } from "../async/clock.ts";
+import { everyTick } from "../async/ticks.ts";
+import { ActivityMeter } from "./activity.ts";
 import { heapFlags, type HeapProfile } from "./heap-settings.ts";
 
+/** An idle daemon may not collect for minutes. */
+const REVISE_MS = 10_000;
+
 /** Sets the flags now, and revises them after each collection. The revisions end when the result is disposed. */
-export function tuneHeap(profile: HeapProfile, countTasks = (): number => 0): Disposable {
+export function tuneHeap(profile: HeapProfile, countTasks = (): number => 0, clock: Clock = backgroundClock): Disposable {
   const nodeOptions = [...process.execArgv, ...(process.env["NODE_OPTIONS"] ?? "").split(/\s+/)];
   const flagsFor = heapFlags(profile, process.versions.v8, nodeOptions, availableParallelism());
   let current: readonly string[] = [];
   let survivedBytes = 0;
+  const meter = new ActivityMeter(clock.now());
   const revise = (collections: readonly PerformanceEntry[]): void => {
     const spaces = getHeapSpaceStatistics();
-    if (collections.some(isFullCollection)) survivedBytes = oldGenerationBytes(spaces);
-    const flags = flagsFor({ survivedBytes, tasks: countTasks(), semiSpaceBytes: semiSpaceBytes(spaces) });
+    const hasCollectedAll = collections.some(isFullCollection);
+    if (hasCollectedAll) survivedBytes = oldGenerationBytes(spaces);
+    // Each minor collection has emptied a semi-space.
+    const allocatedBytes = collections.filter(isMinorCollection).length * semiSpaceBytes(spaces);
+    const activity = meter.record(allocatedBytes, hasCollectedAll, clock.now());
+    const flags = flagsFor({ survivedBytes, tasks: countTasks(), semiSpaceBytes: semiSpaceBytes(spaces), activity });
     for (const flag of flags) if (!current.includes(flag)) setFlagsFromString(flag);
     current = flags;
   };
   revise([]);
   const observer = new PerformanceObserver((list) => revise(list.getEntries()));
   observer.observe({ type: "gc" });
-  return { [Symbol.dispose]: () => observer.disconnect() };
+  const revisions = new DisposableStack();
+  revisions.defer(() => observer.disconnect());
+  revisions.use(everyTick(clock, REVISE_MS, () => revise([])));
+  return revisions;
 }
 
-function isFullCollection({ detail }: PerformanceEntry & { readonly detail?: { readonly kind?: number } }): boolean {
+type Collection = PerformanceEntry & { readonly detail?: { readonly kind?: number } };
+
+function isMinorCollection({ detail }: Collection): boolean {
+  return detail?.kind === constants.NODE_PERFORMANCE_GC_MINOR;
+}
+
+function isFullCollection({ detail }: Collection): boolean {
   return detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }
 

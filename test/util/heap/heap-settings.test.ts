@@ -5,7 +5,7 @@ import { heapFlags } from "../../../src/util/heap/heap-settings.ts";
 
 const MIB = 2 ** 20;
 const V8 = "13.6.233.17-node.37";
-const EMPTY = { survivedBytes: 0, tasks: 0, semiSpaceBytes: MIB };
+const EMPTY = { survivedBytes: 0, tasks: 0, semiSpaceBytes: MIB, activity: "busy" };
 const [GROWTH, SEMI_SPACE, EXTERNAL] = ["--heap-growing-percent", "--semi-space-growth-factor", "--external-memory-accounted-in-global-limit"];
 
 function flags(heap, nodeOptions = []) {
@@ -30,16 +30,21 @@ test("a semi-space does not grow beyond 16 MiB, unless the heap is large", (t) =
 });
 
 test("the semi-space of another daemon grows only with its heap", (t) => {
-  const flagsOf = (survivedBytes) => heapFlags("quiet", V8, [])({ ...EMPTY, survivedBytes, semiSpaceBytes: 2 * MIB });
-  t.deepEqual([0, 30 * MIB, 40 * MIB].map(flagsOf), [[`${SEMI_SPACE}=1`], [`${SEMI_SPACE}=1`], [`${SEMI_SPACE}=2`]]);
+  const flagsOf = (survivedBytes) => heapFlags("quiet", V8, [])({ ...EMPTY, survivedBytes, semiSpaceBytes: 2 * MIB }).at(-1);
+  t.deepEqual([0, 30 * MIB, 40 * MIB].map(flagsOf), [`${SEMI_SPACE}=1`, `${SEMI_SPACE}=1`, `${SEMI_SPACE}=2`]);
+});
+
+test("an idle master saves memory, unless its heap is large", (t) => {
+  t.like(flags({ activity: "idle" }), { [GROWTH]: "10", [SEMI_SPACE]: "1" });
+  t.deepEqual(flags({ activity: "settling", tasks: 100_000 }), flags({ tasks: 100_000 }));
 });
 
 test("an option that the operator gave to Node is not overridden, in any spelling", (t) => {
-  const remaining = (option) => Object.keys(flags({}, [option]));
-  t.deepEqual(remaining("--max-old-space-size=8192"), [GROWTH, SEMI_SPACE, EXTERNAL]);
-  t.deepEqual(remaining("--heap_growing_percent=200"), [SEMI_SPACE, EXTERNAL]);
-  t.deepEqual(remaining('"--max-semi-space-size=64"'), [GROWTH, EXTERNAL]);
-  t.deepEqual(remaining("--no-external-memory-accounted-in-global-limit"), [GROWTH, SEMI_SPACE]);
+  const omitted = (option) => Object.keys(flags({})).filter((name) => !(name in flags({}, [option])));
+  t.deepEqual(omitted("--max-old-space-size=8192"), []);
+  t.deepEqual(omitted("--heap_growing_percent=200"), [GROWTH, "--no-memory-saver-mode", "--incremental-marking-soft-trigger"]);
+  t.deepEqual(omitted('"--max-semi-space-size=64"'), [SEMI_SPACE]);
+  t.deepEqual(omitted("--no-external-memory-accounted-in-global-limit"), [EXTERNAL]);
 });
 
 test("a master with fewer than four cores collects in one thread, unless the operator has sized the pool", (t) => {
@@ -73,4 +78,36 @@ test("V8 accepts the flags at run time, and keeps its semi-space within the limi
   t.is(stderr, "");
   const isTuned = heapFlags("master", process.versions.v8, [])(EMPTY).length > 0;
   t.true(Number(stdout) >= 1 && (!isTuned || Number(stdout) <= 16), stdout);
+});
+
+/** Leaves 80 MB of garbage, rests with a trickle of allocations, and prints the heap's size in MiB before and after. */
+const REST = `
+  import { getHeapStatistics } from "node:v8";
+  import { ManualClock } from "${new URL("../../support/time/manual-clock.ts", import.meta.url).href}";
+  import { tuneHeap } from "${new URL("../../../src/util/heap/tune-heap.ts", import.meta.url).href}";
+  const clock = new ManualClock();
+  tuneHeap("master", () => 0, clock);
+  const size = () => Math.round(getHeapStatistics().total_physical_size / 2 ** 20);
+  const live = [];
+  const allocate = async () => {
+    for (let i = 0; i < 256; i += 1) live.push(new Array(128).fill(i));
+    await new Promise((resolve) => setTimeout(resolve));
+  };
+  for (let turn = 0; turn < 320; turn += 1) await allocate();
+  const before = size();
+  for (let turn = 0; turn < 200 && size() > before / 3; turn += 1) {
+    clock.advance(1_000);
+    live.splice(0, live.length - 4_000);
+    await allocate();
+  }
+  process.stdout.write(JSON.stringify([before, size()]));
+`;
+
+test("a master that has become idle returns the memory of its busy time", async (t) => {
+  const args = ["--no-warnings", "--no-memory-reducer", "--input-type=module", "--eval", REST];
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { env: { ...process.env, NODE_OPTIONS: "" } });
+  t.is(stderr, "");
+  const [before, after] = JSON.parse(stdout);
+  const isTuned = heapFlags("master", process.versions.v8, [])(EMPTY).length > 0;
+  t.true(before > 80 && (!isTuned || after <= before / 3), stdout);
 });
