@@ -18,6 +18,7 @@ import { configFiles } from "./haproxy/config.ts";
 import type { Processes } from "./haproxy/control.ts";
 import { FRONTEND_PREFIX, READY } from "./haproxy/names.ts";
 import { Haproxy } from "./haproxy/process.ts";
+import { ProcessWatch } from "./haproxy/process-watch.ts";
 import { configuredIpv6Ports, takenIpv6Ports } from "./ipv6-ports.ts";
 import { KeepAliveServers } from "./keep-alive.ts";
 import { OldWorkers } from "./old-workers.ts";
@@ -69,6 +70,7 @@ const serverNames = memoized(({ backends }: Plan) => new Set(backends.values().f
 export class Ingress {
   readonly #options: IngressOptions;
   readonly #haproxy: Haproxy;
+  readonly #processWatch: ProcessWatch;
   readonly #certificates: Certificates;
   readonly #reloads: ReloadBudget;
   readonly #oldWorkers: OldWorkers;
@@ -106,6 +108,7 @@ export class Ingress {
   private constructor(options: IngressOptions) {
     this.#options = options;
     this.#haproxy = new Haproxy(options.directory);
+    this.#processWatch = new ProcessWatch(this.#haproxy.control, options.now);
     this.#certificates = new Certificates({
       control: this.#haproxy.control,
       check: (certificates) => checkCertificates(options.program, options.directory, certificates),
@@ -226,8 +229,9 @@ export class Ingress {
     return this.#exclusively(async () => {
       const hasMoreTurns = this.#hasMoreTurns;
       this.#hasMoreTurns = false;
+      const unchanged = this.#processWatch.unchanged(this.#worker?.pid);
       await this.#haproxy.limitLog();
-      const processes = await this.#inspect();
+      const processes = unchanged ?? (await this.#processWatch.record(() => this.#inspect()));
       if (this.#isAdopted && processes?.worker !== undefined) return;
       if (await this.#isProgramReplaced()) return await this.#reconcile({ mustReload: true });
       const isDue = this.#retryAt === undefined ? this.#worker === undefined : this.#options.now() >= this.#retryAt;

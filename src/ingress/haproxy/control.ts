@@ -2,8 +2,9 @@
  * A client of HAProxy's master, which relays commands to the workers. Workers have no socket of their own: they would share it during
  * a reload, and the old one could accept a command that is meant for its successor.
  */
+import { once } from "node:events";
 import { open } from "node:fs/promises";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { withDeadline } from "../../util/async/abort.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
@@ -110,6 +111,11 @@ export class Control {
     await this.#send("reload").catch(() => {});
   }
 
+  /** Opens a connection that sends nothing. The master closes it when it reloads or exits. */
+  async openIdleConnection(): Promise<Socket> {
+    return (await this.#connect()).resume().unref();
+  }
+
   async processes(): Promise<Processes> {
     const response = await this.#send("show proc");
     const rows = response.split("\n").map((line) => line.split(/ +/, 3));
@@ -174,10 +180,8 @@ export class Control {
   }
 
   async #send(request: string, signal?: AbortSignal): Promise<string> {
-    const path = join(this.#directory, MASTER_SOCKET);
-    await using directory = Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES ? await open(this.#directory, "r") : undefined;
     using deadline = withDeadline(signal, COMMAND_TIMEOUT_MS, this.#clock);
-    const socket = connect({ path: directory === undefined ? path : `/proc/self/fd/${directory.fd}/${MASTER_SOCKET}`, signal: deadline.signal });
+    const socket = await this.#connect(deadline.signal);
     socket.write(`${request}\nquit\n`);
     let response = "";
     using timers = new DisposableStack();
@@ -189,9 +193,20 @@ export class Control {
     }
     return response.trim();
   }
+
+  async #connect(signal?: AbortSignal): Promise<Socket> {
+    const path = join(this.#directory, MASTER_SOCKET);
+    await using directory = Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES ? await open(this.#directory, "r") : undefined;
+    const socket = connect({ path: directory === undefined ? path : `/proc/self/fd/${directory.fd}/${MASTER_SOCKET}`, signal });
+    await once(
+      socket.on("error", () => {}),
+      "connect",
+    );
+    return socket;
+  }
 }
 
-function isRunning(pid: number): boolean {
+export function isRunning(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch {

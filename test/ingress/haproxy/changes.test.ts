@@ -1,3 +1,4 @@
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { statSync, writeFileSync } from "node:fs";
 import { Agent } from "node:http";
@@ -204,15 +205,39 @@ test("a new daemon leaves a running HAProxy alone, and otherwise starts one from
   t.is(await readiness(rig), 503);
 });
 
+/** Waits until the periodic maintenance no longer connects to HAProxy. */
+function untilAtRest(rig) {
+  return eventually("maintenance without a connection", async () => {
+    let connections = 0;
+    const count = () => void (connections += 1);
+    subscribe("net.client.socket", count);
+    await rig.ingress.maintain().finally(() => unsubscribe("net.client.socket", count));
+    return connections === 0;
+  });
+}
+
+test("an ingress at rest notices a reload by another program, although its own worker keeps running", async (t) => {
+  const rig = await openRig(t);
+  await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+  await rig.webSocket("a.test");
+  await untilAtRest(rig);
+  rig.haproxy.signal("SIGUSR2");
+  await eventually("the warning", () => rig.ingress.maintain().then(() => rig.warnings.length > 0));
+  t.like(rig.warnings, [{ message: "HAProxy's worker has exited, and is replaced" }]);
+  t.is(await rig.get("a.test"), "web");
+});
+
 for (const victim of ["master", "worker"]) {
   test(`HAProxy is restarted with the current routes after its ${victim} is killed`, async (t) => {
     const rig = await openRig(t);
     await rig.apply({});
     await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
     const worker = await rig.worker();
+    await untilAtRest(rig);
     rig.haproxy.signal("SIGKILL", victim === "worker" ? worker : undefined);
     await eventually("a new worker that serves", async () => {
-      rig.now += RETRY_MS;
+      // The clock stands still until the exit is noticed, so no periodic listing finds it.
+      if (rig.warnings.length > 0) rig.now += RETRY_MS;
       await rig.ingress.maintain();
       return (await rig.worker()) !== worker && (await rig.get("a.test")) === "web";
     });
