@@ -62,6 +62,7 @@ export const CONNECTION_SITES: ConnectionSites = {
   "the caller, which is listed too": {
     "src/ingress/probe.ts": 1,
     "src/security/api-connection.ts": 2,
+    "src/security/kept-connections.ts": 2,
     "src/util/net/metadata-request.ts": 1,
     "src/util/net/send-request.ts": 3,
     "src/wire/channel.ts": 2,

@@ -405,6 +405,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "agent/services-api",
       "security/api-connection",
       "security/api-instances",
+      "security/kept-connections",
       "sdk",
       "master/etcd",
       "telemetry",

@@ -53,7 +53,8 @@ export async function reportTraffic({ ingress, client, clock, onError }: Traffic
         services: services.filter((each) => each.requestsPerSecond + each.errorsPerSecond > 0),
         instances: counted.size === 0 ? undefined : await ingress.instanceTotals(counted),
       };
-      const response = (await client.call({ method: "POST", path: TRAFFIC_PATH, body, signal })).body as ReportResponse | undefined;
+      const reply = await client.call({ method: "POST", path: TRAFFIC_PATH, body, reusesConnection: true, signal });
+      const response = reply.body as ReportResponse | undefined;
       counted = new Set(response?.countInstancesOf);
       pauseMs = pauseAfterResponse(response);
     } catch (error) {

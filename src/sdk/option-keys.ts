@@ -141,7 +141,8 @@ export const TASK_FILTER = { frameworkId: true, agentId: true, finished: true, l
 export const OPERATION_FILTER = { frameworkId: true, agentId: true, uuid: true, finished: true } as const;
 export const LEADER_HISTORY = { ...READ, limit: true } as const;
 export const REGISTRY = { ...READ, kinds: true } as const;
-export const HOST_ACCESS = { ...READ, knownDigest: true } as const;
+export const HOST_ACCESS = { ...READ, knownDigest: true, waitsForChange: true } as const;
+export const FIND_FRAMEWORK = { ...READ, waitsWhile: true } as const;
 export const EVENTS = { snapshot: true, signal: true } as const;
 export const LOGS = { stream: true, offset: true, follow: true, timeoutMs: true, times: true, signal: true } as const;
 export const KILL_TASK = { ...CALL, graceMs: true } as const;
@@ -170,9 +171,10 @@ export const API_SERVER = {
   handlePublic: true,
   forwardTo: true,
   otherStandbys: true,
+  isLongPoll: true,
   onError: true,
 } as const;
 const BEARER = { token: true, ca: true } as const satisfies KeyTable<BearerToken>;
 export const API_CLIENT = { name: true, operator: true, identity: true, bearer: BEARER, timeoutMs: true, trace: true } as const;
-export const API_CALL = { method: true, path: true, body: true, headers: true, isIdempotent: true, signal: true } as const;
+export const API_CALL = { method: true, path: true, body: true, headers: true, isIdempotent: true, reusesConnection: true, signal: true } as const;
 export const API_READ = { path: true, signal: true } as const;

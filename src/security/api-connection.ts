@@ -7,6 +7,7 @@ import { RecentResults } from "../util/base/recent-results.ts";
 import { readBody } from "../util/net/read-body.ts";
 import type { TlsMaterial } from "../core/interfaces/server-security.ts";
 import { grantOf } from "./certificate-grants.ts";
+import { awaitAcknowledgement, closeIdle, KEEPALIVE_MS, keptConnections, withAcknowledgement } from "./kept-connections.ts";
 import { limitConnect, limitTlsHandshake } from "../wire/connect-timeouts.ts";
 
 export interface OutgoingRequest {
@@ -24,6 +25,8 @@ export interface OutgoingRequest {
   readonly signal: AbortSignal | undefined;
   /** Polled until the connection is established, so that a long attempt to reach a frozen instance ends at its takeover. */
   readonly isReplaced?: () => boolean;
+  /** Set it only for a request that may arrive twice; see kept-connections.ts. */
+  readonly reusesConnection?: boolean | undefined;
 }
 
 /** The names of what the responding framework supports, separated by commas. */
@@ -37,13 +40,11 @@ export interface ApiReply {
 }
 
 const TAKEOVER_POLL_MS = 250;
-/** A cut link sends no reset. After this much silence the kernel probes once a second, and ends the connection after ten lost probes. */
-const KEEPALIVE_MS = 3_000;
 
-/** Each request has its own connection. Creating a context for it would cost more than the handshake. */
+/** Most requests have their own connection. Creating a context for it would cost more than the handshake. */
 const secureContexts = new RecentResults<SecureContext>(4);
 
-/** The request was not sent, so it is safe to repeat. */
+/** The request was not sent, or may arrive twice, so it is safe to repeat. */
 export class NotConnected extends MesarchError {}
 
 /** Resolves when the head of the response has arrived. Rejects with `NotConnected`, with "unavailable", or with the signal's reason. */
@@ -56,28 +57,40 @@ export async function sendRequest(outgoing: OutgoingRequest): Promise<IncomingMe
   if (isSecure && material === undefined) {
     throw new MesarchError("unauthenticated", `the API at ${base} requires an identity`, { remedy: "Log in with mesarch login." });
   }
-  const options = { method, path: target, headers, agent: false, signal };
   const checkServerIdentity = (_host: string, certificate: PeerCertificate): Error | undefined =>
     isFramework(certificate, principal) ? undefined : new Error(`it does not have a certificate of framework '${principal}'`);
-  const tls = isSecure && { secureContext: secureContextOf(material!), checkServerIdentity };
-  const request = tls === false ? plainRequest(url, options) : secureRequest(url, { ...options, ...tls });
+  const tls = isSecure ? { secureContext: secureContextOf(material!), checkServerIdentity } : undefined;
+  const pool = outgoing.reusesConnection === true ? keptConnections(principal, tls) : undefined;
+  const connection = pool === undefined ? { headers, agent: false, ...tls } : { headers: withAcknowledgement(headers, body), agent: pool };
+  const request = (isSecure ? secureRequest : plainRequest)(url, { method, path: target, signal, ...connection });
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
   let isConnected = false;
+  let hasTimedOut = false;
+  const onConnected = (): void => {
+    isConnected = true;
+    clearInterval(poll);
+  };
+  const onTimeout = (): void => {
+    hasTimedOut = true;
+    request.destroy(new Error("it does not accept a connection"));
+  };
   request.once("socket", (socket) => {
-    const onTimeout = (): void => void request.destroy(new Error("it does not accept a connection"));
+    if (request.reusedSocket) return awaitAcknowledgement(request, onConnected, onTimeout);
     limitConnect(socket, base, onTimeout);
     if (isSecure) limitTlsHandshake(socket, base, onTimeout);
     socket.once("connect", () => socket.setKeepAlive(true, KEEPALIVE_MS));
-    socket.once(isSecure ? "secureConnect" : "connect", () => (isConnected = true));
+    socket.once(isSecure ? "secureConnect" : "connect", onConnected);
   });
   request.once("response", resolve).on("error", (cause) => {
     if (!isConnected && isReplaced?.()) return reject(new NotConnected("unavailable", `the API at ${base} was replaced`, { cause }));
-    const type = isConnected ? MesarchError : NotConnected;
-    reject(signal?.aborted ? signal.reason : new type("unavailable", `the API at ${base}: ${cause.message}`, { cause }));
+    if (signal?.aborted) return reject(signal.reason);
+    if (pool !== undefined) closeIdle(pool);
+    if (request.reusedSocket && !isConnected && !hasTimedOut) return resolve(sendRequest({ ...outgoing, reusesConnection: false }));
+    reject(new (isConnected ? MesarchError : NotConnected)("unavailable", `the API at ${base}: ${cause.message}`, { cause }));
   });
   request.end(body);
   const poll = setInterval(() => {
-    if (!isConnected && isReplaced?.()) request.destroy(new Error("the connection attempt was cancelled"));
+    if (isReplaced?.()) request.destroy(new Error("the connection attempt was cancelled"));
   }, TAKEOVER_POLL_MS);
   return promise.finally(() => clearInterval(poll));
 }

@@ -65,7 +65,7 @@ export class Follower<Request extends { readonly agentId: string }> {
     const body = { agentId: agentId(), ...request };
     using deadline = withDeadline(signal, timeoutMs, clock);
     try {
-      const result = await read(await api.call({ method: "POST", path: this.#endpoint.path, body, signal: deadline.signal }));
+      const result = await read(await api.call({ method: "POST", path: this.#endpoint.path, body, reusesConnection: true, signal: deadline.signal }));
       this.endOutage();
       return result;
     } catch (error) {

@@ -67,7 +67,11 @@ export class ServicesClient implements ServicesApi {
   }
 
   /** Resolves only with a successful response. */
-  async #send(base: string, standbys: readonly string[], { method, path, body, signal }: ServicesRequest): Promise<IncomingMessage> {
+  async #send(
+    base: string,
+    standbys: readonly string[],
+    { method, path, body, reusesConnection, signal }: ServicesRequest,
+  ): Promise<IncomingMessage> {
     const instance = this.#instances.find(({ url }) => url === base);
     if (instance === undefined) throw new NotConnected("unavailable", `the leader no longer lists ${base} as the services framework`);
     const request = {
@@ -78,6 +82,7 @@ export class ServicesClient implements ServicesApi {
       body: body === undefined ? undefined : JSON.stringify(body),
       material: this.#material(),
       principal: instance.principal,
+      reusesConnection,
       signal,
     };
     const response = await sendToActive(request, { standbys: () => standbys, mayBeOutdated: true });

@@ -58,7 +58,7 @@ export async function reportUsage(options: UsageReporterOptions, signal: AbortSi
       });
       const body: TaskUsageReport = { agentId: options.agentId(), tasks };
       using deadline = withDeadline(signal, TIMEOUT_MS, clock);
-      pauseMs = pauseAfterResponse(await api.call({ method: "POST", path: TASK_USAGE_PATH, body, signal: deadline.signal }));
+      pauseMs = pauseAfterResponse(await api.call({ method: "POST", path: TASK_USAGE_PATH, body, reusesConnection: true, signal: deadline.signal }));
     } catch (error) {
       if (!signal.aborted) options.onError(error);
       pauseMs = pauseAfterError(error, pauseMs);

@@ -14,6 +14,7 @@ import type { OperatorEvent, OperatorRequest, OperatorResponse } from "../../wir
 import { failCall, type Telemetry } from "../../telemetry/telemetry.ts";
 import { throwIfDenied, eventFor, redactFor } from "../permission.ts";
 import { fitted } from "./answer-pages.ts";
+import { asksForHold, HeldQueries, isKnownAnswer } from "./held-queries.ts";
 import { beginCall, NO_ORIGIN } from "../call-traces.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
 import { ShareQueue } from "../../util/async/share-queue.ts";
@@ -90,6 +91,7 @@ export class OperatorCalls {
   readonly #streams = new Shares(limits.operatorStreams);
   /** Lists are prepared one after the other, so a caller may have only a few ahead of the others'. */
   readonly #lists = new ShareQueue("queries", new Shares(pools.listQueries, pools.listQueriesPerConsumer), new Shares(limits.mailboxInputs));
+  readonly #held: HeldQueries;
   #leadership: LeadershipAccess | undefined;
   #hint: LeaderHint | undefined;
   /** The list that is being made ready, or was last. */
@@ -99,6 +101,7 @@ export class OperatorCalls {
     this.#policy = policy;
     this.#numbers = numbers;
     this.#clock = clock;
+    this.#held = new HeldQueries(clock);
     this.#facts = facts;
     this.#telemetry = telemetry;
   }
@@ -118,6 +121,7 @@ export class OperatorCalls {
       pending.reject(new MesarchError("unavailable", "the leader changed before the call was answered; it may have taken effect"));
     }
     this.#pending.clear();
+    this.#held.releaseAll();
     for (const { sink } of this.#subscribers.values()) sink.close();
     for (const { consumer } of this.#subscribers.values()) this.#streams.release(consumer);
     this.#subscribers.clear();
@@ -150,6 +154,8 @@ export class OperatorCalls {
   async #answer(request: OperatorRequest, caller: EdgeCaller, origin: typeof NO_ORIGIN): Promise<OperatorResponse> {
     if (request.call === undefined) throw new MesarchError("invalid", "the request contains no call");
     const { $case } = request.call;
+    const unchanged = asksForHold(request) ? await this.#holdWhileUnchanged(request, caller) : undefined;
+    if (unchanged !== undefined) return this.#fitted(request, unchanged, caller);
     if (scans.has($case)) return this.#lists.run(consumerOf(caller), () => this.#call(request, $case, caller, undefined));
     if (!isAudited(request.call) || this.#leadership === undefined) return this.#call(request, request.call.$case, caller, undefined);
     const span = beginCall(this.#telemetry, `mesarch.v1.OperatorService/${$case.replace(/[A-Z]/g, "_$&").toUpperCase()}`, origin, {
@@ -165,6 +171,21 @@ export class OperatorCalls {
     }
   }
 
+  /**
+   * Returns the response if the caller still has it. That needs no barrier, for which a slow etcd would leave no time after the hold.
+   * A standby does not hold, because its tables may have stopped changing.
+   */
+  async #holdWhileUnchanged(request: OperatorRequest, caller: EdgeCaller): Promise<OperatorResponse | undefined> {
+    const knownResponse = async (): Promise<OperatorResponse | undefined> => {
+      const response = this.#leadership === undefined ? undefined : await this.#facts.answerStale(request, caller);
+      return isKnownAnswer(request, response) ? response : undefined;
+    };
+    await this.#held.hold(caller, async () => (await knownResponse()) !== undefined);
+    const lost = caller.recheck?.();
+    if (lost !== undefined) throw new MesarchError(lost.code, lost.message);
+    return knownResponse();
+  }
+
   async #call(request: OperatorRequest, $case: OperatorCall["$case"], caller: EdgeCaller, traceparent: string | undefined): Promise<OperatorResponse> {
     const leadership = this.#leadership;
     if (leadership === undefined) {
@@ -172,7 +193,7 @@ export class OperatorCalls {
       if (answer !== undefined) return this.#fitted(request, answer, caller);
       throw new MesarchError("no_leader", "this master is not the leader");
     }
-    // Every ingress and standby framework repeats this lookup each second, so a barrier for each would be most of an idle cluster's work.
+    // Every ingress and standby framework keeps repeating this lookup, so a barrier for each would be most of an idle cluster's work.
     const revision = $case === "findFramework" && request.allowStale ? leadership.settledRevision?.() : undefined;
     const lookedUp = revision === undefined ? undefined : await this.#facts.answerStale(request, caller);
     if (lookedUp !== undefined) return this.#fitted(request, { ...lookedUp, revision: revision! }, caller);

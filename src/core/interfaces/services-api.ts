@@ -6,6 +6,8 @@ export interface ServicesRequest {
   readonly path: string;
   /** Sent as JSON. */
   readonly body?: unknown;
+  /** Keeps the connection for a later request. Set it only for polls and reports, which may arrive twice. */
+  readonly reusesConnection?: boolean;
   readonly signal: AbortSignal;
 }
 

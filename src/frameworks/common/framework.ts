@@ -111,6 +111,8 @@ export interface Framework {
   readonly watchAgents?: boolean;
   readonly agentEndpoints?: readonly AgentEndpoint[];
   readonly peerEndpoints?: readonly PeerEndpoint[];
+  /** The paths of requests that only wait for a change; see `isLongPoll` of `serveApi`. */
+  readonly longPolls?: readonly string[];
   /** Loads the stored state. Requests wait until it resolves. */
   start(term: Term, context: FrameworkContext): Promise<ActiveFramework>;
 }

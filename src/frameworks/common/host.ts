@@ -99,6 +99,7 @@ export async function hostFramework(framework: Framework, options: HostOptions):
       const isStandby = active === undefined && instance?.activeAddress !== server.url;
       return isStandby && (isDetour === true || !isLocal(path)) ? instance?.activeAddress : undefined;
     },
+    isLongPoll: (path) => framework.longPolls?.includes(path) === true,
     otherStandbys: () => standbys().filter((each) => each !== server.url),
     handle: (request) =>
       agentEndpoint(request.path)?.handle(request) ??

@@ -1,7 +1,8 @@
 /** Follows the routing table through takeovers of the services framework, and reports the state of one ingress. */
 import { randomUUID } from "node:crypto";
-import { type ApiClient, sameContent } from "../../sdk/index.ts";
+import { type ApiClient, sameContent, systemClock } from "../../sdk/index.ts";
 import { delay } from "../../util/async/abort.ts";
+import { everyTick } from "../../util/async/ticks.ts";
 import { CLIENT_HEADER } from "../common/service-access.ts";
 import { drainingReport } from "./draining.ts";
 import { FeedCopy, type ReceivedTable } from "./feed-copy.ts";
@@ -63,12 +64,13 @@ async function poll(options: FollowerOptions, progress: Omit<FeedRequest, keyof 
   const status = bounded(options.status());
   const path = `${FEED_PATH}?request=${encodeURIComponent(JSON.stringify({ ...status, ...progress }))}`;
   const outdated = new AbortController();
-  const timer = setInterval(() => {
+  using _timer = everyTick(systemClock, STATUS_CHECK_MS, () => {
     if (!sameContent(status, bounded(options.status()))) outdated.abort();
-  }, STATUS_CHECK_MS);
+  });
   try {
     const { body } = await options.client.call({
       path,
+      reusesConnection: true,
       headers: { [CLIENT_HEADER]: "ingress" },
       signal: AbortSignal.any([options.signal, outdated.signal]),
     });
@@ -76,8 +78,6 @@ async function poll(options: FollowerOptions, progress: Omit<FeedRequest, keyof 
   } catch (error) {
     if (outdated.signal.aborted) return undefined;
     throw error;
-  } finally {
-    clearInterval(timer);
   }
 }
 

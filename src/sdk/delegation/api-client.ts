@@ -1,15 +1,15 @@
 /** Calls the HTTP API of a framework that it finds by name, through takeovers, failovers of the masters, and failed links. */
-import { delay, withDeadline, timeoutSignal } from "../../util/async/abort.ts";
+import { delay, withDeadline } from "../../util/async/abort.ts";
 import { systemClock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { loadIdentity } from "../../security/identity-file.ts";
-import type { FrameworkAddress } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { OperatorClient } from "../operator/operator.ts";
 import { headersOf, type TraceHeaders } from "../tracing.ts";
 import { type ApiReply, NotConnected, readReply, replyError } from "../../security/api-connection.ts";
 import { sendToActive } from "../../security/api-instances.ts";
 import * as keys from "../option-keys.ts";
 import { checkOptions } from "../unknown-options.ts";
+import { AddressWatch } from "./address-watch.ts";
 
 export type { ApiReply };
 
@@ -42,22 +42,22 @@ export interface ApiCall {
   readonly headers?: Readonly<Record<string, string>>;
   /** Whether the call is sent again if its reply is lost. Default: true for GET and PUT. */
   readonly isIdempotent?: boolean;
+  /** Keeps the connection for a later call with this option. It is for polls and reports, because such a call may arrive twice. Default false. */
+  readonly reusesConnection?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
 
 const MAX_REPLY_BYTES = 256 * 1024 * 1024;
 const RETRY_MS = 100;
-/** While a reply is awaited, the framework's address is looked up this often: a process that hangs keeps its connections open. */
-const LOOKUP_MS = 1_000;
 
 export class ApiClient {
   readonly #options: ApiClientOptions;
-  #address: FrameworkAddress | undefined;
-  #lookedUpAt = 0;
+  readonly #address: AddressWatch;
 
   constructor(options: ApiClientOptions) {
     checkOptions("ApiClient", options, keys.API_CLIENT);
     this.#options = options;
+    this.#address = new AddressWatch(options.operator, options.name);
   }
 
   /**
@@ -85,7 +85,7 @@ export class ApiClient {
         // The server sets Retry-After only if it has not acted on the request.
         const isRepeatable = outcome instanceof MesarchError || (outcome.status === 503 && (isIdempotent || "retry-after" in outcome.headers));
         if (!isRepeatable) throw last;
-        this.#address = undefined;
+        this.#address.forget();
       }
     } catch (error) {
       if (!signal.aborted || call.signal?.aborted === true) throw error;
@@ -104,7 +104,7 @@ export class ApiClient {
     checkOptions("ApiClient.read", options, keys.API_READ);
     const { path, signal } = options;
     const { identity } = this.#options;
-    const { url: active, principal, standbys } = await this.#currentAddress(signal);
+    const { url: active, principal, standbys } = await this.#address.current(signal);
     const own = identity === undefined ? undefined : loadIdentity(identity);
     const material = own && { key: own.key, cert: own.chain, ca: own.authorities };
     const request = { base: url, method: "GET", target: path, headers: {}, body: undefined, material, principal, signal };
@@ -118,9 +118,9 @@ export class ApiClient {
     }
   }
 
-  async #attempt({ method = "GET", path, body, headers, isIdempotent }: ApiCall, outer: AbortSignal): Promise<ApiReply> {
+  async #attempt({ method = "GET", path, body, headers, isIdempotent, reusesConnection }: ApiCall, outer: AbortSignal): Promise<ApiReply> {
     const { identity, bearer, trace = {} } = this.#options;
-    const { url, principal, standbys } = await this.#currentAddress(outer);
+    const { url, principal, standbys } = await this.#address.current(outer);
     const own = identity === undefined ? undefined : loadIdentity(identity);
     const authorization = bearer !== undefined && url.startsWith("https:") && { authorization: `Bearer ${bearer.token}` };
     const isRaw = body === undefined || typeof body === "string" || body instanceof Uint8Array;
@@ -128,7 +128,7 @@ export class ApiClient {
     const signal = AbortSignal.any([outer, attempt.signal]);
     let receiver = url;
     let isReplaced = false;
-    void this.#watchForTakeover(url, signal, () => {
+    this.#address.onTakeover(url, signal, () => {
       isReplaced = true;
       // A standby notices the takeover too, and only its reply can show that a change was not delivered.
       if (receiver !== url && isIdempotent !== true) return;
@@ -151,37 +151,12 @@ export class ApiClient {
         principal,
         signal,
         isReplaced: () => isReplaced,
+        reusesConnection,
       };
       const response = await sendToActive(request, { standbys: () => standbys?.urls ?? [], onAttempt: (each) => void (receiver = each) });
       return await readReply(response, url, MAX_REPLY_BYTES);
     } finally {
       attempt.abort();
     }
-  }
-
-  /** Refreshes the address in the background, because an instance that is cut off from the masters keeps answering after a takeover. */
-  async #currentAddress(signal: AbortSignal): Promise<FrameworkAddress> {
-    const now = systemClock.now();
-    if (this.#address !== undefined && now - this.#lookedUpAt < LOOKUP_MS) return this.#address;
-    this.#lookedUpAt = now;
-    if (this.#address === undefined) return (this.#address = await this.#find(signal));
-    this.#find(timeoutSignal(LOOKUP_MS)).then(
-      (found) => void (this.#address = found),
-      () => {},
-    );
-    return this.#address;
-  }
-
-  async #watchForTakeover(url: string, signal: AbortSignal, onTakeover: () => void): Promise<void> {
-    while (!signal.aborted) {
-      const found = await delay(LOOKUP_MS, signal)
-        .then(() => this.#find(signal))
-        .catch(() => undefined);
-      if (found !== undefined && found.url !== url) return onTakeover();
-    }
-  }
-
-  #find(signal: AbortSignal): Promise<FrameworkAddress> {
-    return this.#options.operator.findFramework(this.#options.name, { allowStale: true, signal });
   }
 }

@@ -68,6 +68,11 @@ export interface ApiServerOptions {
   readonly forwardTo?: (request: ApiRequest) => string | undefined;
   /** Returns the URLs of the other standbys, which are tried if the instance from `forwardTo` cannot be reached. Default: none. */
   readonly otherStandbys?: () => readonly string[];
+  /**
+   * Whether `handle` only waits for a change on this path. The caller is then authenticated again before it gets the response, and not
+   * periodically during the wait. Default: no path.
+   */
+  readonly isLongPoll?: ((path: string) => boolean) | undefined;
   /** Receives unexpected errors, of which the client learns no details. */
   readonly onError?: (error: unknown) => void;
 }
@@ -87,6 +92,9 @@ const RECHECK_MS = 2_000;
 /** Every agent may have a long poll open, so their requests have a pool of their own, and are checked again less often. */
 const AGENT_REQUESTS = 16_384;
 const REQUESTS_PER_AGENT = 32;
+/** The connections of agents that stay open between requests. Further ones end with their request. */
+const AGENT_CONNECTIONS = 1_024;
+const CONNECTIONS_PER_AGENT = 4;
 const AGENT_RECHECK_MS = 30_000;
 /** A connection that sends nothing is closed after this long. */
 const HEADERS_MS = 10_000;
@@ -106,7 +114,7 @@ export async function serveApi(options: ApiServerOptions): Promise<ApiServer> {
   const { ip, port, advertiseHost = ip } = options;
   // The framework's sessions renew the certificate. This object only reloads the file.
   const identity = options.identity === undefined ? undefined : new StoredIdentity({ path: options.identity });
-  const timeouts = { headersTimeout: HEADERS_MS, requestTimeout: 60_000, connectionsCheckingInterval: HEADERS_MS };
+  const timeouts = { headersTimeout: HEADERS_MS, keepAliveTimeout: HEADERS_MS, requestTimeout: 60_000, connectionsCheckingInterval: HEADERS_MS };
   const server =
     identity === undefined
       ? createServer(timeouts)
@@ -140,8 +148,9 @@ class RequestHandler {
   readonly #bodyBytes = new Shares(BODY_BYTES);
   readonly #agentRequests = new Shares(AGENT_REQUESTS, REQUESTS_PER_AGENT);
   readonly #connections = new Shares(CONNECTIONS);
-  /** The connections that count in `#connections`. The key also identifies the TLS socket that wraps one. */
-  readonly #counted = new Map<string, Consumer>();
+  readonly #agentConnections = new Shares(AGENT_CONNECTIONS, CONNECTIONS_PER_AGENT);
+  /** The connections that count in one of these two pools. The key also identifies the TLS socket that wraps one. */
+  readonly #counted = new Map<string, { readonly pool: Shares; readonly consumer: Consumer }>();
 
   constructor(options: ApiServerOptions, identity: StoredIdentity | undefined) {
     this.#options = options;
@@ -149,17 +158,32 @@ class RequestHandler {
   }
 
   admit(socket: Socket): void {
-    const consumer: Consumer = { key: socket.remoteAddress ?? "", tier: "open" };
+    if (!this.#count(socket, this.#connections, { key: socket.remoteAddress ?? "", tier: "open" })) socket.destroy();
+  }
+
+  /** Moves the connection to this pool. If that has no room, it returns false, and the connection counts in none. */
+  #count(socket: Socket, pool: Shares, consumer: Consumer): boolean {
     const key = connectionKey(socket);
     this.#uncount(key);
-    if (!this.#connections.tryAcquire(consumer)) return void socket.destroy();
-    this.#counted.set(key, consumer);
-    socket.once("close", () => this.#counted.get(key) === consumer && this.#uncount(key));
+    if (socket.destroyed || !pool.tryAcquire(consumer)) return false;
+    const entry = { pool, consumer };
+    this.#counted.set(key, entry);
+    socket.once("close", () => this.#counted.get(key) === entry && this.#uncount(key));
+    return true;
   }
 
   #uncount(key: string): void {
-    const consumer = this.#counted.get(key);
-    if (this.#counted.delete(key)) this.#connections.release(consumer!);
+    const entry = this.#counted.get(key);
+    this.#counted.delete(key);
+    entry?.pool.release(entry.consumer);
+  }
+
+  /** Agents must not use up the connections of users. One that is not kept is bounded by the pool of agents' requests. */
+  #keepsAgentConnection({ socket, headers }: IncomingMessage, consumer: Consumer): boolean {
+    if (this.#counted.get(connectionKey(socket))?.pool === this.#agentConnections) return headers.connection !== "close";
+    if (headers.connection !== "close") return this.#count(socket, this.#agentConnections, consumer);
+    this.#uncount(connectionKey(socket));
+    return false;
   }
 
   /** Never rejects. */
@@ -211,11 +235,7 @@ class RequestHandler {
     let user = await authenticate().finally(authenticating);
     const consumer: Consumer = user.principal === "" ? { key: address, tier: "open" } : { key: shareKeyOf(user), tier: "user" };
     held.defer(acquire(isForAgents ? this.#agentRequests : this.#requests, consumer, 1, "requests"));
-    // The pool of agents' requests now bounds this connection, so it must end with its request.
-    if (isForAgents) {
-      outgoing.setHeader("connection", "close");
-      this.#uncount(connectionKey(socket));
-    }
+    if (isForAgents && !this.#keepsAgentConnection(incoming, consumer)) outgoing.setHeader("connection", "close");
     const declared = headers["transfer-encoding"] === undefined ? Number(headers["content-length"] ?? 0) : MAX_BODY_BYTES;
     if (declared > MAX_BODY_BYTES) return tooLarge();
     held.defer(acquire(this.#bodyBytes, consumer, declared, "request bodies"));
@@ -223,7 +243,10 @@ class RequestHandler {
     if (body === undefined) return tooLarge();
 
     const { signal } = end;
-    void this.#recheck(authenticate, isForAgents ? AGENT_RECHECK_MS : RECHECK_MS, end, (current) => void (user = current));
+    const keepChecking = (): void =>
+      void this.#recheck(authenticate, isForAgents ? AGENT_RECHECK_MS : RECHECK_MS, end, (current) => void (user = current));
+    const isLongPoll = this.#options.isLongPoll?.(path) === true;
+    if (!isLongPoll) keepChecking();
     const isDetour = FORWARD_TO_HEADER in headers;
     const request: ApiRequest = {
       ...{ method, path, query: new URLSearchParams(target.slice(path.length)), headers, body, address, isDetour, signal },
@@ -235,7 +258,12 @@ class RequestHandler {
     if (isDetour && active !== headers[FORWARD_TO_HEADER]) throw new NotConnected("unavailable", "this is not a standby of the requested instance");
     if (active !== undefined) return this.#forward(active, target, request, credentials);
     if (features !== undefined) outgoing.setHeader(FEATURES_HEADER, features.join(","));
-    return handle(request);
+    const response = await handle(request);
+    if (!isLongPoll) return response;
+    signal.throwIfAborted();
+    user = await authenticate();
+    keepChecking();
+    return response;
   }
 
   /** Ends the response when the credentials become invalid. An outage of the masters does not end it. */

@@ -240,22 +240,28 @@ export abstract class OperatorQueries {
     return openTaskFiles(this.connection, await this.task(id, pickOptions(optionsOf(options), keys.READ)), options);
   }
 
-  /** Which sources may reach private ports. Resolves to undefined if the master is of a release without this setting. */
-  async hostAccess(options: ReadOptions & { readonly knownDigest?: number | undefined } = {}): Promise<HostAccessView | undefined> {
+  /**
+   * Which sources may reach private ports. Resolves to undefined if the master is of a release without this setting.
+   * With `waitsForChange`, the leader may delay its answer for up to 3 s while the digest is `knownDigest`.
+   */
+  async hostAccess(
+    options: ReadOptions & { readonly knownDigest?: number | undefined; readonly waitsForChange?: boolean | undefined } = {},
+  ): Promise<HostAccessView | undefined> {
     checkOptions("OperatorClient.hostAccess", options, keys.HOST_ACCESS);
-    const { knownDigest, ...rest } = options;
+    const { knownDigest, waitsForChange, ...rest } = options;
     try {
-      return await this.connection.query({ $case: "getHostAccess", value: { knownDigest } }, "hostAccess", rest);
+      return await this.connection.query({ $case: "getHostAccess", value: { knownDigest, waitsForChange } }, "hostAccess", rest);
     } catch (error) {
       if (error instanceof MesarchError && error.code === "invalid" && error.message.includes("no call")) return undefined;
       throw error;
     }
   }
 
-  /** Finds the API of the framework with this name. Rejects with "not_found". */
-  findFramework(name: string, options: ReadOptions = {}): Promise<FrameworkAddress> {
-    checkOptions("OperatorClient.findFramework", options, keys.READ);
-    return this.connection.query({ $case: "findFramework", value: { name: stringOf("name", name) } }, "frameworkAddress", options);
+  /** Finds the API of the framework with this name. Rejects with "not_found". The leader may delay an answer that equals `waitsWhile` for up to 3 s. */
+  findFramework(name: string, options: ReadOptions & { readonly waitsWhile?: FrameworkAddress | undefined } = {}): Promise<FrameworkAddress> {
+    checkOptions("OperatorClient.findFramework", options, keys.FIND_FRAMEWORK);
+    const value = { name: stringOf("name", name), waitsWhile: options?.waitsWhile };
+    return this.connection.query({ $case: "findFramework", value }, "frameworkAddress", options);
   }
 }
 

@@ -22,6 +22,8 @@ export const pools = Object.freeze({
   /** Pages of lists that are prepared at a time, in all and for one caller. Further queries wait. */
   listQueries: 64,
   listQueriesPerConsumer: 4,
+  /** Queries that wait for a change of their answer. Ingresses share a principal, and each has one. */
+  heldQueries: 2_000,
   /** Tokens that are verified at a time, and tokens that wait for that: in all and for one caller. */
   tokenChecks: 64,
   tokenChecksPerConsumer: 4,

@@ -6,9 +6,11 @@ import { NETWORK_POLICIES_PATH } from "../../../core/model/network/network-polic
 import { channelProblem } from "../../../core/model/problems/workloads.ts";
 import { DNS_SERVER_LABEL } from "../../../core/model/network/service-dns.ts";
 import { ApiClient, MesarchError, OperatorClient, type ReadOptions, type Status, systemClock, type TaskView } from "../../../sdk/index.ts";
+import { withDeadline } from "../../../util/async/abort.ts";
 import type { Framework } from "../../common/framework.ts";
 import { hostFramework, type HostOptions } from "../../common/host.ts";
 import { readOutputEnd } from "../../common/output-end.ts";
+import { FEED_PATH } from "../../routing/feed.ts";
 import { startIssuer } from "../features/routes/acme/issuer.ts";
 import { startAlerts } from "../features/notifications/alerts/start.ts";
 import { groupTables } from "../features/names/agent-endpoint.ts";
@@ -20,7 +22,7 @@ import { runAutoscaler } from "../features/autoscale/autoscaler.ts";
 import { Forecaster } from "../features/capacity/forecaster.ts";
 import { ActiveClient } from "../features/names/dns/active-client.ts";
 import { AllowedClients } from "../features/names/dns/allowed-clients.ts";
-import type { AnswerPage } from "../features/names/dns/answer-log.ts";
+import { type AnswerPage, ANSWERS_PATH, ANSWERS_POLL_MS } from "../features/names/dns/answer-log.ts";
 import { resolve, type Zones } from "../features/names/dns/answers.ts";
 import { Discovery } from "../features/names/dns/discovery.ts";
 import { serveDns } from "../features/names/dns/server.ts";
@@ -28,7 +30,7 @@ import { type NameEntry, ServiceNames } from "../features/names/dns/service-name
 import { HostAccessFollower } from "../features/names/dns/host-access.ts";
 import { ImageStore, type ImageStoreOptions } from "../features/images/image-store.ts";
 import { JobImages } from "../features/images/job-images.ts";
-import { POLL_MS } from "../features/images/standby.ts";
+import { POLL_MS, SYNC_PATH } from "../features/images/standby.ts";
 import { liveIngresses } from "../features/routes/machine/ingresses.ts";
 import { measureServices } from "../metrics.ts";
 import { runHeartbeats } from "../features/notifications/channels/heartbeat.ts";
@@ -67,7 +69,12 @@ export async function hostServices(options: HostOptions, settings: ServicesHostO
     (finder) => new ApiClient({ name: servicesInfo.name, operator: finder, identity, timeoutMs: LOOKUP_TIMEOUT_MS }),
   );
   const discovery = new Discovery((name) => active.get<NameEntry>(`/mesarch/v1/discovery/${name}`));
-  const fetchAnswers = (cursor: string, signal: AbortSignal): Promise<AnswerPage> => active.get(`/mesarch/v1/discovery?after=${cursor}`, signal);
+  const peers = new ApiClient({ name: servicesInfo.name, operator, identity, timeoutMs: 2 * POLL_MS });
+  const fetchAnswers = async (cursor: string, signal: AbortSignal): Promise<AnswerPage> => {
+    using deadline = withDeadline(signal, ANSWERS_POLL_MS + LOOKUP_TIMEOUT_MS);
+    const { body } = await peers.call({ path: `${ANSWERS_PATH}?after=${cursor}&wait=true`, reusesConnection: true, signal: deadline.signal });
+    return body as AnswerPage;
+  };
   using _copying = port === 0 ? undefined : discovery.copyAnswers(fetchAnswers);
   const zones: Zones = { domains, server: options.advertiseHost, lookUp: (name) => discovery.lookUp(name) };
   const clients = new AllowedClients();
@@ -81,7 +88,6 @@ export async function hostServices(options: HostOptions, settings: ServicesHostO
     setSources: (sources) => clients.set(sources),
     onError: (error) => options.reporting.log.warn("cannot update the list of the cluster's hosts; the last one stays in effect", { error }),
   });
-  const peers = new ApiClient({ name: servicesInfo.name, operator, identity, timeoutMs: 2 * POLL_MS });
   await using images = await ImageStore.open({
     ...settings.images,
     host: options.advertiseHost,
@@ -127,6 +133,7 @@ export function servicesFramework(
       { path: NETWORK_POLICIES_PATH, handle: (request) => policiesForAgent(current.services, request) },
     ],
     peerEndpoints: [...images.peerEndpoints, ...usageStore.peerEndpoints],
+    longPolls: [FEED_PATH, ANSWERS_PATH, SYNC_PATH],
     acceptsDeployers: true,
     async start(term, { log, count, principal, url, cluster, exportFailure, spans }) {
       const { signal, session } = term;

@@ -201,7 +201,11 @@ export interface ReportClusterHosts {
 
 export interface GetHostAccess {
   /** If it equals the current digest, the response omits `sources`. */
-  knownDigest?: number | undefined;
+  knownDigest?:
+    | number
+    | undefined;
+  /** The leader delays its answer, for up to 3 s, while the digest is the known one (18.12). Releases up to 0.7.0 ignore it. */
+  waitsForChange?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1353,13 +1357,16 @@ export const ReportClusterHosts: MessageFns<ReportClusterHosts> = {
 };
 
 function createBaseGetHostAccess(): GetHostAccess {
-  return { knownDigest: undefined };
+  return { knownDigest: undefined, waitsForChange: undefined };
 }
 
 export const GetHostAccess: MessageFns<GetHostAccess> = {
   encode(message: GetHostAccess, writer: Writer = new Writer()): Writer {
     if (message.knownDigest !== undefined) {
       writer.uint32(8).uint32(message.knownDigest);
+    }
+    if (message.waitsForChange !== undefined) {
+      writer.uint32(16).bool(message.waitsForChange);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1378,6 +1385,11 @@ export const GetHostAccess: MessageFns<GetHostAccess> = {
             message.knownDigest = reader.uint32();
             continue;
           }
+          case 2: {
+            if (tag !== 16) break;
+            message.waitsForChange = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1394,6 +1406,7 @@ export const GetHostAccess: MessageFns<GetHostAccess> = {
   fromPartial(object: DeepPartial<GetHostAccess>): GetHostAccess {
     const message = createBaseGetHostAccess();
     message.knownDigest = object.knownDigest ?? undefined;
+    message.waitsForChange = object.waitsForChange ?? undefined;
     return message;
   },
 };

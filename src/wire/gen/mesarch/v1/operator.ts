@@ -142,6 +142,8 @@ export interface RecordOwner {
 /** Looks up the API of a framework by the framework's name. Every authenticated caller may do so. */
 export interface FindFramework {
   name: string;
+  /** The leader delays its answer, for up to 3 s, while it would be this one (18.12). Releases up to 0.7.0 ignore it. */
+  waitsWhile?: FrameworkAddress | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1813,13 +1815,16 @@ export const RecordOwner: MessageFns<RecordOwner> = {
 };
 
 function createBaseFindFramework(): FindFramework {
-  return { name: "" };
+  return { name: "", waitsWhile: undefined };
 }
 
 export const FindFramework: MessageFns<FindFramework> = {
   encode(message: FindFramework, writer: Writer = new Writer()): Writer {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
+    }
+    if (message.waitsWhile !== undefined) {
+      FrameworkAddress.encode(message.waitsWhile, writer.uint32(18).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1838,6 +1843,11 @@ export const FindFramework: MessageFns<FindFramework> = {
             message.name = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 18) break;
+            message.waitsWhile = FrameworkAddress.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1854,6 +1864,9 @@ export const FindFramework: MessageFns<FindFramework> = {
   fromPartial(object: DeepPartial<FindFramework>): FindFramework {
     const message = createBaseFindFramework();
     message.name = object.name ?? "";
+    message.waitsWhile = (object.waitsWhile !== undefined && object.waitsWhile !== null)
+      ? FrameworkAddress.fromPartial(object.waitsWhile)
+      : undefined;
     return message;
   },
 };

@@ -1,9 +1,8 @@
 /**
- * A standby's client of the active instance. `ApiClient` polls for a takeover once a second, during which a DNS server would answer
+ * A standby's client of the active instance. `ApiClient` may notice a takeover a second late, during which a DNS server would answer
  * from its cache. A standby is notified of the takeover, so it can repeat its requests immediately.
  */
 import type { ApiClient, OperatorClient } from "../../../../../sdk/index.ts";
-import { anySignal } from "../../../../../util/async/abort.ts";
 
 type Client = Pick<ApiClient, "call">;
 type Finder = Pick<OperatorClient, "findFramework">;
@@ -35,12 +34,11 @@ export class ActiveClient {
     this.#takeover = new AbortController();
   }
 
-  async get<Body>(path: string, signal?: AbortSignal): Promise<Body> {
+  async get<Body>(path: string): Promise<Body> {
     for (;;) {
       const takeover = this.#takeover.signal;
-      using either = anySignal([signal, takeover]);
       try {
-        const { body } = await this.#client.call({ path, signal: either.signal });
+        const { body } = await this.#client.call({ path, signal: takeover });
         return body as Body;
       } catch (error) {
         if (!takeover.aborted) throw error;

@@ -7,6 +7,7 @@ import type { NameEntry, ServiceNames } from "./service-names.ts";
 const FRESH_MS = 250;
 /** While no instance is active, nothing is stopped or replaced, so the last answer is the best one. It is used after this wait. */
 const WAIT_MS = 250;
+/** The least time between the starts of two requests for copies. The active instance holds one until an answer changes. */
 const COPY_MS = 2_000;
 const MAX_REQUESTS = 32;
 
@@ -45,9 +46,11 @@ export class Discovery {
     const copy = async (): Promise<void> => {
       let cursor = "";
       let page: AnswerPage | undefined;
-      for (;;) {
-        if (page?.hasMore !== true) await sleep(intervalMs, undefined, { signal }).catch(() => {});
+      for (let startedAt = performance.now(); ;) {
+        const pauseMs = Math.max(0, startedAt + intervalMs - performance.now());
+        if (page?.hasMore !== true) await sleep(pauseMs, undefined, { signal }).catch(() => {});
         if (signal.aborted) return;
+        startedAt = performance.now();
         // The request fails during a takeover, and if the active instance is of an earlier release.
         page = this.names === undefined ? await fetchPage(cursor, signal).catch(() => undefined) : undefined;
         // The age of a copied answer is unknown, so it never counts as fresh.

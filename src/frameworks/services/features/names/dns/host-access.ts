@@ -13,6 +13,7 @@ export interface HostAccessDeps {
   readonly onError: (error: unknown) => void;
 }
 
+/** The least time between the starts of two queries. The leader holds one until the list changes (18.12), unless it is of an earlier release. */
 const POLL_MS = 2_000;
 const MASTERS_MS = 60_000;
 /** The masters drop a host that has not been reported for a day. */
@@ -42,21 +43,31 @@ export class HostAccessFollower implements Disposable {
   }
 
   async #poll(): Promise<void> {
+    const { clock } = this.#deps;
+    const nextAt = clock.now() + POLL_MS;
+    // A new ingress must not wait for a query that is being held.
+    const reportMeanwhile = (): void => void this.#reportHosts().catch((error: unknown) => this.#noteFailure(error));
+    if (this.#view !== undefined) this.#cancel = clock.after(POLL_MS, reportMeanwhile);
     try {
-      if (await this.#readSources()) await this.#reportHosts();
+      if (await this.#readSources().finally(this.#cancel)) await this.#reportHosts();
       this.#hasFailed = false;
     } catch (error) {
-      if (!this.#hasFailed && !this.#stop.signal.aborted) this.#deps.onError(error);
-      this.#hasFailed = true;
+      this.#noteFailure(error);
     }
-    if (!this.#stop.signal.aborted) this.#cancel = this.#deps.clock.after(POLL_MS, () => void this.#poll());
+    if (!this.#stop.signal.aborted) this.#cancel = clock.after(nextAt - clock.now(), () => void this.#poll());
+  }
+
+  #noteFailure(error: unknown): void {
+    if (!this.#hasFailed && !this.#stop.signal.aborted) this.#deps.onError(error);
+    this.#hasFailed = true;
   }
 
   /** Resolves to false if the master is of a release without this setting. */
   async #readSources(): Promise<boolean> {
     const { operator, clock, setSources } = this.#deps;
     const known = this.#view;
-    const view = await operator.hostAccess({ knownDigest: known?.digest, allowStale: known === undefined, signal: this.#stop.signal });
+    const since = known === undefined ? { allowStale: true } : { allowStale: false, knownDigest: known.digest, waitsForChange: true };
+    const view = await operator.hostAccess({ ...since, signal: this.#stop.signal });
     if (view === undefined) {
       // An older leader during an upgrade must not lift a restriction.
       if (known === undefined) setSources("all");

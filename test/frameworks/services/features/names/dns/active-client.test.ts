@@ -12,10 +12,3 @@ test("a request to a lost instance is repeated with its successor immediately af
   active.followTakeover("http://b", "");
   t.deepEqual([await pending, await active.get("/later")], ["http://b/pending", "http://b/later"]);
 });
-
-test("a cancelled request fails, also during a takeover", async (t) => {
-  const active = new ActiveClient({}, () => lost);
-  const pending = active.get("/", AbortSignal.abort(new Error("cancelled")));
-  active.followTakeover("http://b", "");
-  await t.throwsAsync(pending, { message: "cancelled" });
-});

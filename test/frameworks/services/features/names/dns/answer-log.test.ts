@@ -3,6 +3,7 @@ import { AnswerLog } from "../../../../../../src/frameworks/services/features/na
 import { Discovery } from "../../../../../../src/frameworks/services/features/names/dns/discovery.ts";
 import { eventually } from "../../../../../support/time/eventually.ts";
 import { Catalog } from "./catalog.ts";
+import { ManualClock } from "../../../../../support/time/manual-clock.ts";
 
 /** Its own lookups fail, as when the active instance's host is lost. `copied` resolves when it has the current answers. */
 function standbyOf(t: ExecutionContext, catalog: Catalog) {
@@ -44,4 +45,17 @@ test("pages are bounded, and leave out unchanged answers and unknown names", (t)
   const second = log.after(first.cursor);
   t.deepEqual(namesOf(second), ["c", false]);
   t.deepEqual(namesOf(log.after(second.cursor)), ["", false]);
+});
+
+test("18.12 a standby's request waits until an answer changes, unless its cursor is behind", async (t) => {
+  const log = new AnswerLog();
+  const ended = [];
+  for (const cursor of [log.after("").cursor, "of-another-term"]) {
+    void log.untilChanged(cursor, new ManualClock(), new AbortController().signal).then(() => ended.push(cursor));
+  }
+  await new Promise(setImmediate);
+  t.deepEqual(ended, ["of-another-term"]);
+  log.record("a", { instances: [] });
+  await new Promise(setImmediate);
+  t.is(ended.length, 2);
 });

@@ -101,3 +101,12 @@ test("19.6 the hosts of masters and ingresses are reported when one is new", asy
   await poll();
   t.deepEqual(cluster.reports, [["10.0.0.5"], ["10.0.0.5", "10.0.0.7"]]);
 });
+
+test("18.12 a new ingress is reported while the leader holds the query for the list", async (t) => {
+  const { cluster, poll } = follow(t, () => RESTRICTED);
+  cluster.respond = () => new Promise(() => {});
+  await poll();
+  cluster.ingresses = ["10.0.0.7"];
+  await poll();
+  t.deepEqual(cluster.reports.at(-1), ["10.0.0.5", "10.0.0.7"]);
+});
