@@ -166,6 +166,35 @@ inBrowser("a rollout that is stuck shows why, and is rolled back", async (t) => 
   t.is((await web()).app.instances, 2);
 });
 
+inBrowser("a canary shows the requests of both versions side by side, and is promoted", async (t) => {
+  const view = () => asBob("services", "GET", "services/trial");
+  const release = (cmd) => asBob("services", "PUT", "services", { id: "/trial", cmd, cpus: 0.1, mem: 32, minReadySeconds: 0, canary: {} });
+  const untilRunning = () => eventually("the rollout's end", async () => (await view()).status === "running");
+  await release("sleep 600").then(untilRunning);
+  await release("sleep 601");
+  await eventually("a ready canary", async () => (await view()).canary.state === "waiting");
+  const tab = await site.open(t, "bob", "services/trial");
+  await tab.shows("The canary waits for its promotion");
+
+  // This cluster has no ingress that could count requests.
+  const requests = { canary: { requests: 200, errors: 2, unanswered: 1 }, earlier: { requests: 400, errors: 0, unanswered: 0 } };
+  await tab.page.route("**/mesarch/v1/**/trial*", async (route) => {
+    const response = await route.fetch();
+    const json = await response.json();
+    await route.fulfill({ response, json: json.canary ? { ...json, canary: { ...json.canary, requests } } : json });
+  });
+  await tab.page.getByRole("group", { name: "Canary", exact: true }).getByText("3 of 200 requests").waitFor();
+  await tab.page.getByRole("group", { name: "Earlier version" }).getByText("0 of 400 requests").waitFor();
+  t.deepEqual([await tab.accessibilityViolations(), await tab.clippedParts()], [[], []]);
+  await tab.page.unrouteAll({ behavior: "wait" });
+
+  await tab.confirm("Promote");
+  await untilRunning();
+  t.like(await view(), { app: { cmd: "sleep 601" }, counts: { ready: 1, updated: 1 } });
+  await tab.page.close();
+  await asBob("services", "DELETE", "services/trial");
+});
+
 inBrowser("a job shows its next and past runs, and is run, paused and resumed", async (t) => {
   const job = { name: "report", command: `echo ran # ${HOSTILE}`, description: HOSTILE, schedule: "0 3 29 2 *", cpus: 0.1, mem: 32, disk: 0 };
   await asBob("cron", "PUT", "jobs", job);
