@@ -32,13 +32,14 @@ import { readSandboxCredentials } from "./sandbox-credentials.ts";
 import { SharedWork } from "../util/shared-work.ts";
 import { Sources, type SourcesOptions } from "./sources.ts";
 import { isUpload } from "./uploaded.ts";
+import { collectionExtent, isPulled } from "./collection.ts";
 
 export interface ImagesOptions extends SourcesOptions, Pick<BudgetOptions, "unheldBytes"> {
   /** The absolute path of the directory for the agent's own containerd. It is created on first use. */
   readonly directory: string;
   /** The socket of the containerd to use, or `own`. Default: the host's containerd if there is one, or else the agent's own. */
   readonly containerd?: string | undefined;
-  /** While less than this share of the disk is free, unused images are removed, except for those in `kept`. */
+  /** While less than this share of the disk is free, unused images are removed, except for those in `kept`. Pulled ones go earlier. */
   readonly freeShare: number;
   readonly kept?: readonly string[];
   /** If absent, no image is fetched from other agents. */
@@ -59,8 +60,6 @@ const [ROOT, RUN, AGENT] = ["containerd.io/gc.root", "mesarch/run", "mesarch/age
 /** Limits the attempts of an operation that is interrupted because containerd died. */
 const MAX_ATTEMPTS = 5;
 const COLLECT_MS = 60_000;
-/** Below this share of free blocks or inodes, even the images that were used lately are removed. */
-const CRITICAL_FREE_SHARE = 0.02;
 const BLOB_CHUNK_BYTES = 1024 * 1024;
 
 /** Starts no process until the first image is needed. Throws `invalid` if `kept` has an invalid reference. */
@@ -415,7 +414,11 @@ class ContainerdImages implements Images {
   }
 
   /** Removes the selected images that no run uses, except `kept` and the `excluded` names. Resolves with whether it freed anything. */
-  async #removeUnused(containerd: Containerd, excluded: readonly string[], isSelected: (image: UnusedImage) => boolean): Promise<boolean> {
+  async #removeUnused(
+    containerd: Containerd,
+    excluded: readonly string[],
+    isSelected: (image: UnusedImage, name: string) => boolean,
+  ): Promise<boolean> {
     const kept = new Set([...this.#kept, ...excluded]);
     const { images } = await containerd.call(ImagesService.list, { filters: [] });
     const roots = await this.#roots(containerd, `labels."${RUN}"`);
@@ -425,7 +428,7 @@ class ContainerdImages implements Images {
       const [top, config] = [knownImage(containerd.snapshotter, labels)?.chainId ?? "", configIn(labels)];
       if (kept.has(name) || used.has(top) || used.has(config)) return false;
       const account = chargeIn(labels) ?? NO_OWNER;
-      return isSelected({ account, recentUsers: this.#uses.usersOf(config, account) });
+      return isSelected({ account, recentUsers: this.#uses.usersOf(config, account) }, name);
     });
     for (const { name } of removed) await containerd.call(ImagesService.delete, { name }).catch(ignoreNotFound);
     // The data of a failed pull is kept until its lease has ended.
@@ -472,12 +475,14 @@ class ContainerdImages implements Images {
     const { directory } = await this.#host.getClient(this.#end.signal);
     this.#uses.forgetOld();
     const disk = directory === undefined ? undefined : await statfs(directory);
-    if (disk === undefined || freeFraction(disk) >= this.#options.freeShare) return;
+    if (disk === undefined) return;
     const space = diskSpaceOf(disk);
-    if (space.available < floorBytes(space) || freeFraction(disk) < CRITICAL_FREE_SHARE) return this.prune([]);
+    const extent = collectionExtent(freeFraction(disk), this.#options.freeShare, space.available < floorBytes(space));
+    if (extent === "none") return;
+    if (extent === "all") return this.prune([]);
     await this.#withContainerd(async (containerd) => {
       const isProtected = protectionRule(await readAllCharges(containerd), space.available);
-      await this.#removeUnused(containerd, [], (image) => !isProtected(image));
+      await this.#removeUnused(containerd, [], (image, name) => !isProtected(image) && (extent === "old" || isPulled(name)));
     });
   }
 }

@@ -187,7 +187,7 @@ export const agentOptions = {
   }),
   gcDelay: duration({ doc: "How long to keep the sandbox of a finished task", default: "1week", group: tasks }),
   gcDiskHeadroom: decimal({
-    doc: "Fraction of the disk to keep free; below it, the oldest sandboxes are deleted early, as are unused container images",
+    doc: "Fraction of the disk to keep free; below it, the oldest sandboxes are deleted early, as are unused container images. Unless it is below 0.1, pulled images are deleted from 0.15",
     default: 0.1,
     min: 0,
     max: 0.9,

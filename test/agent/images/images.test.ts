@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, readlinkSync } from "node:fs";
-import { mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, stat, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import anyTest from "ava";
 import { killOwnDaemon } from "../../../src/agent/util/own-daemon.ts";
@@ -13,6 +13,7 @@ import { SmallDisk } from "../../support/hosts/small-disk.ts";
 import { buildImage, ImageWorld, missingPrerequisite, type Layer, makeLayer, run, shellLayer, randomRunId, TestRegistry } from "./image-world.ts";
 import { SmallRegistry } from "./small-registry.ts";
 import { skip } from "../../support/prerequisites.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const test = anyTest.skipIf(missingPrerequisite);
 
@@ -204,6 +205,24 @@ test("the host's containerd is chosen permanently if it is running when the firs
   await using own = await ImageWorld.make({ hostSocket: join(disk.directory, "socket"), containerd: "own" });
   await own.rootFor(run, `${registry.address}/app`);
   t.truthy(own.pid);
+});
+
+test("an unused image is removed from a disk that is 87 % full, and one in use stays", async (t) => {
+  if (SmallDisk.missing) return skip(t, SmallDisk.missing);
+  await using disk = await SmallDisk.mount(24);
+  await using _ = await SmallDiskContainerd.start(disk);
+  await using registry = await TestRegistry.start();
+  const [clock, socket] = [new ManualClock(), join(disk.directory, "socket")];
+  await using w = await ImageWorld.make({ containerd: socket, freeShare: 0.1, clock });
+  const runs = { used: randomRunId(), unused: randomRunId() };
+  for (const [name, id] of Object.entries(runs)) await w.rootFor(id, await registry.push(name, buildImage([await makeLayer(`echo ${name} > name`)])));
+  await w.images.release(runs.unused);
+  const { bavail, blocks, bsize } = await statfs(disk.directory);
+  await writeFile(join(disk.directory, "ballast"), Buffer.alloc(Math.floor(bavail - 0.13 * blocks) * bsize, 1));
+  clock.advance(60_000);
+  const names = async () => (await run("ctr", ["-a", socket, "-n", "mesarch", "images", "ls", "-q"])).stdout;
+  await eventually("the removal", async () => !(await names()).includes("/unused"));
+  t.regex(await names(), /\/used:latest/);
 });
 
 test("a full disk is reported, and images can be used again after pruning", async (t) => {
