@@ -21,6 +21,7 @@ import { agentText, describeAgent } from "../output/agent-details.ts";
 import { taskRow } from "../output/tasks.ts";
 import { noteDataLoss } from "../resources/data-loss.ts";
 import { agentsMatching } from "../search.ts";
+import { withListenAddress } from "../daemons/listen-address.ts";
 
 /** Loaded only to run one: the client commands start without it. */
 const daemon = () => import("../daemons/run-agent.ts");
@@ -39,7 +40,7 @@ export const define: Define = (command, io) => {
       await refuseUnwritable({ directories: { "work-dir": workDir }, files: { "log-file": logFile, "audit-log": auditLog } });
       using signals = daemonSignals(io);
       const { config } = command.opts<{ config?: string }>();
-      await (await daemon()).runAgent(compiled.values, signals, config).catch((error: unknown) => {
+      await (await daemon()).runAgent(await withListenAddress(compiled), signals, config).catch((error: unknown) => {
         if (!(error instanceof DuplicateAgentError) || !isManaged("agent", config)) throw error;
         // The host's supervisor restarts the agent after any exit code but 0.
         io.stderr.write(`${explain(error, [error.message])}\n`);

@@ -28,6 +28,7 @@ import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, repeatable, showConfig } from "../options.ts";
 import { type LogFlags, printChosenLog, selectionOf, selectionOptions, withStreamOptions, withTimestampsOption } from "../task/print-logs.ts";
 import { noteReasons } from "../workload-health.ts";
+import { withListenAddress } from "../daemons/listen-address.ts";
 
 const JOBS = "/mesarch/v1/jobs";
 const MAX_FILE_BYTES = 1024 * 1024;
@@ -213,7 +214,9 @@ function defineServe(command: Command, io: Io): void {
       if (!(await waitWhileClone("cron", command.opts<{ config?: string }>().config, io, signals.signal))) return;
       // The client commands start without these modules.
       const [{ runFramework }, { hostCron }] = await Promise.all([import("../daemons/run-framework.ts"), import("../../frameworks/cron/host.ts")]);
-      await runFramework("cron", compiled.values, signals, (options) => hostCron(options, { launchRate, maxJobsPerPrincipal, unreachableTimeoutMs }));
+      await runFramework("cron", await withListenAddress(compiled), signals, (options) =>
+        hostCron(options, { launchRate, maxJobsPerPrincipal, unreachableTimeoutMs }),
+      );
     });
 }
 

@@ -7,6 +7,7 @@ import { addOptions, compileOptions, showConfig } from "../options.ts";
 import { waitWhileClone } from "../daemons/clone-guard.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { masters } from "../output/views.ts";
+import { withListenAddress } from "../daemons/listen-address.ts";
 
 /** Loaded only to run one: the client commands start without it. */
 const daemon = () => import("../daemons/run-master.ts");
@@ -22,7 +23,7 @@ export const define: Define = (command, io) => {
       await refuseUnwritable({ files: { "log-file": compiled.values.logFile, "audit-log": compiled.values.auditLog } });
       using signals = daemonSignals(io);
       if (!(await waitWhileClone("master", command.opts<{ config?: string }>().config, io, signals.signal))) return;
-      await (await daemon()).runMaster(compiled.values, signals, command.opts<{ config?: string }>().config);
+      await (await daemon()).runMaster(await withListenAddress(compiled), signals, command.opts<{ config?: string }>().config);
     });
   const list = command.command("list").alias("ls").description("list masters with their roles and how up to date they are");
   clientCommand(list).action(() =>

@@ -45,6 +45,7 @@ import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../
 import { type LogFlags, selectionOf, selectionOptions, withTimestampsOption } from "../task/print-logs.ts";
 import { noteReasons } from "../workload-health.ts";
 import { printable } from "../../util/base/printable.ts";
+import { withListenAddress } from "../daemons/listen-address.ts";
 
 const YES_HELP = "do not ask before removing a service that has volumes";
 const RELATED_HELP = `
@@ -343,7 +344,7 @@ function defineServe(command: Command, io: Io): void {
       const statePath = (name: string): string | undefined => defaultStatePath(name, compiled.values.identity, io.env);
       const { imageDir = statePath("uploaded-images"), imageLimit, usageFile = statePath("usage-history") } = compiled.values;
       const settings = { port, domains, volumeRetentionMs, usageFile, images: { directory: imageDir, bytesPerOwner: imageLimit } };
-      await runFramework("services", compiled.values, signals, (options) => hostServices(options, settings));
+      await runFramework("services", await withListenAddress(compiled), signals, (options) => hostServices(options, settings));
     });
 }
 

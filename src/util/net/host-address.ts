@@ -3,7 +3,7 @@ import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { BlockList, createServer, isIP } from "node:net";
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
-import { isLoopback, parseHostPort } from "../../core/model/network/host-port.ts";
+import { hostOf, isLoopback, parseHostPort } from "../../core/model/network/host-port.ts";
 import { firstAddress } from "./own-address.ts";
 import { acceptsConnections, sourceAddress } from "./ports.ts";
 
@@ -46,6 +46,15 @@ export function hasAddress(address: string): boolean {
 export function isNeighbourAddress(address: string): boolean {
   const isInOwnSubnet = (own: NetworkInterfaceInfo): boolean => own.cidr !== null && isInSubnet(address, own.address, Number(own.cidr.split("/")[1]));
   return !hasAddress(address) && interfaceAddresses().some(isInOwnSubnet);
+}
+
+/** Returns this host's own addresses among those of a name. They may include one that no interface lists, such as Debian's 127.0.1.1. */
+export async function ownAddressesOf(name: string): Promise<string[]> {
+  const resolved = await lookup(hostOf(name), { all: true }).catch(() => []);
+  // /etc/hosts often names ::1 on a host whose IPv6 is switched off.
+  const hasIpv6 = interfaceAddresses().some(({ family }) => family === "IPv6");
+  const usable = resolved.filter(({ family }) => family === 4 || hasIpv6);
+  return usable.map(({ address }) => address).filter((address) => hasAddress(address) && !isLinkLocal(address));
 }
 
 /** Whether connections to this address or name arrive at this host. */

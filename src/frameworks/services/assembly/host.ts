@@ -79,7 +79,10 @@ export async function hostServices(options: HostOptions, settings: ServicesHostO
   const zones: Zones = { domains, server: options.advertiseHost, lookUp: (name) => discovery.lookUp(name) };
   const clients = new AllowedClients();
   const allows = (client: string): boolean => clients.allows(client);
-  using _dns = port === 0 ? undefined : await serveDns({ ip, port, allows, resolve: (question) => resolve(question, zones) });
+  using _dns =
+    port === 0
+      ? undefined
+      : await serveDns({ ip, port, advertiseHost: options.advertiseHost, allows, resolve: (question) => resolve(question, zones) });
   const current: CurrentTerm = { services: undefined };
   using _access = new HostAccessFollower({
     operator,

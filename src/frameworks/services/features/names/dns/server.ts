@@ -5,10 +5,13 @@ import { MesarchError } from "../../../../../sdk/index.ts";
 import { type Resolve, respond, UDP_BYTES } from "./messages.ts";
 import { uint16 } from "./response-encoder.ts";
 import { addressesOf, serveUdp } from "./udp-sockets.ts";
+import { ownAddressesOf } from "../../../../../util/net/host-address.ts";
 
 export interface DnsServerOptions {
   readonly ip: string;
   readonly port: number;
+  /** The name or address by which clients find the server. */
+  readonly advertiseHost?: string;
   readonly resolve: Resolve;
   /** Other clients get no response. Default: all are allowed. */
   readonly allows?: (client: string) => boolean;
@@ -22,7 +25,7 @@ const MAX_CONNECTIONS_PER_ADDRESS = 32;
 const CONNECTION_MS = 10_000;
 
 /** Rejects with "conflict" if the port cannot be used. */
-export async function serveDns({ ip, port, resolve, allows = () => true }: DnsServerOptions): Promise<Disposable> {
+export async function serveDns({ ip, port, advertiseHost, resolve, allows = () => true }: DnsServerOptions): Promise<Disposable> {
   let pending = 0;
   const answer = async (message: Buffer, isTcp: boolean): Promise<Buffer | undefined> => {
     if (pending >= MAX_PENDING || message.length > UDP_BYTES.extended) return undefined;
@@ -52,10 +55,11 @@ export async function serveDns({ ip, port, resolve, allows = () => true }: DnsSe
     tcp.close();
     for (const socket of connections) socket.destroy();
   };
+  const advertised = advertiseHost === undefined ? [] : await ownAddressesOf(advertiseHost);
   try {
     await once(tcp.listen(port, ip), "listening");
     udp = await serveUdp(
-      () => addressesOf(ip),
+      () => addressesOf(ip, advertised),
       port,
       async (message, client) => (allows(client) ? answer(message, false) : undefined),
     );

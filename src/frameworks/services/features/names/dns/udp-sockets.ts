@@ -15,11 +15,12 @@ export type Respond = (message: Buffer, client: string) => Promise<Buffer | unde
 /** A bridge gets its address when the first container starts. */
 const RESCAN_MS = 2_000;
 
-/** Returns `ip` itself, or the current addresses of this host if it stands for all of them. */
-export function addressesOf(ip: string): string[] {
+/** Returns `ip` itself, or the current addresses of this host if it stands for all of them. Of 127.0.0.0/8, those have only `advertised`. */
+export function addressesOf(ip: string, advertised: readonly string[] = []): string[] {
   if (ip !== "0.0.0.0" && ip !== "::") return [ip];
   const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
-  return all.filter(({ family, scopeid }) => family === "IPv4" || (ip === "::" && scopeid === 0)).map(({ address }) => address);
+  const listed = all.filter(({ family, scopeid }) => family === "IPv4" || (ip === "::" && scopeid === 0)).map(({ address }) => address);
+  return [...listed, ...advertised.filter((address) => address.startsWith("127."))];
 }
 
 /** Rejects if one of the first addresses cannot be used. An address that appears later is tried until it can. */

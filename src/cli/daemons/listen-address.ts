@@ -1,0 +1,22 @@
+/** Makes a daemon listen where its advertised name leads, unless `--ip` is set. The default, 0.0.0.0, covers only IPv4. */
+import { isIPv4 } from "node:net";
+import { ownAddressesOf } from "../../util/net/host-address.ts";
+
+interface Config {
+  readonly ip: string;
+  readonly advertiseHost: string | undefined;
+  readonly requireSecurity?: boolean;
+  readonly identity?: string | undefined;
+}
+
+export async function withListenAddress<C extends Config>(
+  { values, origins }: { readonly values: C; readonly origins: { readonly ip: string } },
+  resolve: typeof ownAddressesOf = ownAddressesOf,
+): Promise<C> {
+  if (origins.ip !== "default" || values.advertiseHost === undefined) return values;
+  const addresses = await resolve(values.advertiseHost);
+  const isSecured = values.requireSecurity ?? values.identity !== undefined;
+  // Clients fall back to IPv4, and an open daemon may rely on a firewall that covers only that.
+  const needsIpv6 = addresses.some((address) => !isIPv4(address)) && (isSecured || !addresses.some((address) => isIPv4(address)));
+  return needsIpv6 ? { ...values, ip: "::" } : values;
+}
