@@ -69,7 +69,9 @@ export function statusText(service: ServiceDetails, output: readonly string[] = 
     ...volumeUsageLines(service),
     ...protectionLines(service),
     ...output,
-    ...routes.flatMap(({ url, problem }) => (problem === undefined ? [] : [`warning (${url}): ${problem.message}`])),
+    ...routes.flatMap(({ url, problem }) =>
+      problem === undefined ? [] : [`warning (${url}): ${[problem.message, problem.remedy ?? []].flat().join(". ")}`],
+    ),
   ];
   return `${lines.map((line) => printable(line)).join("\n")}\n${instances.length === 0 ? "" : `\n${table(instanceColumns, instances)}`}`;
 }

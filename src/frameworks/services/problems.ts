@@ -213,10 +213,10 @@ function canaryProblem(view: ServiceView): Problem[] {
 
 function routeProblems(view: ServiceView): Problem[] {
   const { id, routes = [], notices = [], health } = view;
-  const closed = (cause: string): Problem =>
-    problemOf(view, { kind: "route", severity: "failure", title: `A route of ${id} does not work`, cause, remedy: "Look at its routes." });
+  const closed = (cause: string, remedy = "Look at its routes."): Problem =>
+    problemOf(view, { kind: "route", severity: "failure", title: `A route of ${id} does not work`, cause, remedy });
   const problems = routes.flatMap(({ url, problem }) =>
-    problem && CLOSED_ROUTE_CODES.has(problem.code) ? [closed(`${url}: ${problem.message}`)] : [],
+    problem && CLOSED_ROUTE_CODES.has(problem.code) ? [closed(`${url}: ${problem.message}`, problem.remedy)] : [],
   );
   if (!needsBackends(view)) return problems;
   const unreachable = notices.find(({ code, message }) => (code === "wrong_port" || code === "loopback") && message === health.reason);

@@ -220,6 +220,7 @@ export interface RouteProblem {
     | "certificate_not_valid"
     | "certificate_expiring";
   readonly message: string;
+  readonly remedy?: string | undefined;
 }
 
 /** The routes and instances that a restore of etcd has left without definitions. `mesarch snapshot accept` gives them up. */

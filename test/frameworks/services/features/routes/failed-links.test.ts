@@ -53,7 +53,11 @@ test("29.5 a service on host ports needs no tunnel, and an ingress's own failed 
   t.is(fail(all, ["agent", "master"]), "degraded");
   t.is(fail(all, ["tunnel", "agent"]), "healthy");
   reader.report({ unreached: [reader.backends()[0].id] });
-  t.regex(cluster.service().health.reason, /reaches no instance: its connections get no answer/);
+  t.regex(cluster.service().health.reason, /reaches no instance: its connections get no answer, for example from TCP port 31\d+ of/);
+  t.regex(
+    serviceProblems(cluster.service(), 0)[0].remedy,
+    /^Open TCP port 31\d+ and the other ports of tasks, by default 31000-32000, from 192.0.2.1/,
+  );
 });
 
 test("29.4 a host that is cut off keeps its tasks, and only containers with a sibling elsewhere are unlisted", (t) => {

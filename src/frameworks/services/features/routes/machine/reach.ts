@@ -35,20 +35,29 @@ export function reachProblem(state: State, serviceId: string, route: Route, ingr
     if (all.length > 0 && obstacles.every((some) => some.length > 0)) return problem(`reaches no instance: ${describeFailures(all)}`);
     if (lossy.length > 0) return problem(`does not reach every instance: ${describeFailures(lossy)}`);
     const tested = backends.find(({ record }) => unreached.includes(backendId(record.taskId)));
-    if (tested !== undefined) return problem(`reaches no instance: its connections get no answer, for example from ${tested.record.launch!.host}`);
+    if (tested === undefined) continue;
+    const [target, port] = [tested.record.launch!.host, hostPortOf(tested, route)];
+    if (port === undefined) return problem(`reaches no instance: its connections get no answer, for example from ${target}`);
+    const remedy = `Open TCP port ${port} and the other ports of tasks, by default 31000-32000, from ${host} to ${target} in every firewall.`;
+    return { ...problem(`reaches no instance: its connections get no answer, for example from TCP port ${port} of ${target}`), remedy };
   }
   return undefined;
 }
 
 /** Returns those of an ingress's links that its requests to the instance would cross. */
-function obstaclesTo({ app, record }: Instance, route: Route, ingress: string, links: readonly Link[]): Link[] {
-  const { host, hostAddress = host, hostPorts } = record.launch!;
+function obstaclesTo(instance: Instance, route: Route, ingress: string, links: readonly Link[]): Link[] {
+  const { host, hostAddress = host } = instance.record.launch!;
   const between = ingress === host || ingress === hostAddress ? [] : links.filter((link) => hasEnd(link, hostAddress));
-  const usesTunnel = typeof hostPorts[portIndexOf(app, route)] !== "number";
+  const usesTunnel = hostPortOf(instance, route) === undefined;
   if (usesTunnel) return between.filter((link) => failsOn(link, "tunnel"));
   // The ports of tasks are not tested. A link on which those of two daemons fail is taken to be cut.
   const isCut = between.some((link) => failsOn(link, "agent")) && between.some((link) => failsOn(link, "master"));
   return isCut ? between : between.filter(losesLargeSegments);
+}
+
+/** Undefined if the ingress connects to the container's own address. */
+function hostPortOf({ app, record }: Instance, route: Route): number | undefined {
+  return record.launch!.hostPorts[portIndexOf(app, route)] ?? undefined;
 }
 
 function linksOf(state: State, host: string | undefined): Link[] {
