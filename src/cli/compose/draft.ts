@@ -51,6 +51,8 @@ export interface Project {
   readonly deployed: ReadonlyMap<string, App>;
   /** The setting in the top-level `x-mesarch`. */
   readonly stableAddresses: boolean | undefined;
+  /** In MiB, from the top-level `x-mesarch`. */
+  readonly defaultMemReservation: number | undefined;
   readonly hasOldDefaults: boolean;
   /** The values to store, by the names of the secrets. */
   readonly secrets: Map<string, Uint8Array>;

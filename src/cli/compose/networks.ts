@@ -25,12 +25,9 @@ export function readNetwork(draft: Draft): void {
     if (name !== "default") project.report.attempt(() => draft.declared("networks", network, name));
     project.report.attempt(() => project.report.object(network, (each) => readAttachment(draft, name, each)));
   }
-  if (keys.get("dns") !== undefined || keys.get("dns_search") !== undefined) {
-    project.report.warn(
-      keys.get("dns") ?? keys.require("dns_search"),
-      "can keep the service from finding the others by name",
-      "Remove it if it needs them.",
-    );
+  const resolver = ["dns", "dns_search"].find((key) => draft.parameters.some((each) => each.key === key.replace("_", "-") && each.value !== "."));
+  if (resolver !== undefined) {
+    project.report.warn(keys.require(resolver), "can keep the service from finding the others by name", "Remove it if it needs them.");
   }
 }
 

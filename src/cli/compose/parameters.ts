@@ -10,7 +10,7 @@ const VALUES = [
   ...["pid", "ipc", "uts", "userns_mode", "cgroup", "cgroup_parent", "shm_size", "pids_limit", "oom_score_adj"],
   ...["cpu_shares", "cpu_period", "cpu_quota", "cpu_rt_period", "cpu_rt_runtime", "cpuset", "memswap_limit", "mem_swappiness"],
 ];
-const LISTS = ["cap_add", "cap_drop", "group_add", "security_opt", "device_cgroup_rules", "tmpfs", "dns", "dns_search", "dns_opt"];
+const LISTS = ["cap_add", "cap_drop", "group_add", "security_opt", "device_cgroup_rules", "tmpfs"];
 const OPTION_NAMES: Readonly<Record<string, string>> = {
   working_dir: "workdir",
   userns_mode: "userns",
@@ -51,6 +51,10 @@ export function readParameters(draft: Draft): void {
   for (const key of FLAGS) keys.read(key, (field) => field.boolean() && add(key, field, "true"));
   for (const key of VALUES) keys.read(key, (field) => field.isEmpty || add(key, field));
   for (const key of LISTS) keys.list(key, (entry) => add(key, entry));
+  for (const key of ["dns", "dns_search", "dns_opt"]) {
+    // An empty entry usually comes from a variable that is not set. As a search domain, it removes those of the host.
+    keys.list(key, (entry) => (entry.string() !== "" ? add(key, entry) : key === "dns_search" && add(key, entry, ".")));
+  }
   keys.list("extra_hosts", (entry) => add("add-host", entry, entry.string().replace(/[:=]/, "=")));
   keys.list("devices", (entry) => add("device", entry, deviceOf(draft, entry)));
   const { report } = draft.project;

@@ -10,6 +10,7 @@ import type { Draft } from "./draft.ts";
 import { type ComposePort, describePort, publishes, readPort } from "./ports.ts";
 import { idPartOf } from "./values.ts";
 import { plainValueOf } from "../../frameworks/common/documents/document.ts";
+import { chooseFreePorts } from "./free-ports.ts";
 
 /** A Compose file does not state which ports carry HTTP. These get an http URL, and on a local cluster a name below `localhost`. */
 const USUAL_HTTP_PORTS: readonly number[] = [80, 3000, 4000, 5000, 8000, 8080];
@@ -28,6 +29,7 @@ interface Obstacle {
 /** Reads the `ports` of all services. Only one of them can have the route for all host names, and port 80 decides which. */
 export function planPorts(drafts: readonly Draft[]): void {
   for (const draft of drafts) draft.ports = draft.check(() => draft.keys.list("ports", (entry) => readPort(entry, draft.project.report))) ?? [];
+  if (drafts[0]?.project.publishes === true) chooseFreePorts(drafts, publicPortOf);
   const unrouted = drafts.filter(({ keys }) => fieldAt(keys.self, "x-mesarch.routes") === undefined);
   const [first] = [80, 443].flatMap((number) => unrouted.filter(({ ports }) => ports.some((port) => publishes(port, number))));
   for (const draft of drafts) if (draft !== first) draft.webRival = first?.name;
@@ -134,7 +136,7 @@ function publishedRoutes(draft: Draft, ports: readonly ComposePort[]): Route[] {
   const routes = eligible.flatMap(({ field, target, count, published = target }) =>
     Array.from({ length: count }, (_, offset): Route => {
       const [port, wanted] = [target + offset, published + offset];
-      const publicPort = wanted in TAKEN_PORTS ? wanted + TAKEN_PORT_OFFSET : wanted;
+      const publicPort = publicPortOf(wanted);
       if (publicPort !== wanted) notes.push(`port ${wanted} of the hosts belongs to ${TAKEN_PORTS[wanted]}, so the ingress uses ${publicPort}`);
       const user = `port ${port} of ${name}`;
       const first = project.portUsers.get(publicPort) ?? user;
@@ -154,6 +156,10 @@ function publishedRoutes(draft: Draft, ports: readonly ComposePort[]): Route[] {
   }
   const web = project.isLocal ? eligible.find(({ target, published = target }) => isUsuallyHttp(target, published)) : undefined;
   return web === undefined ? routes : [{ host, port: web.target }, ...routes];
+}
+
+function publicPortOf(published: number): number {
+  return published in TAKEN_PORTS ? published + TAKEN_PORT_OFFSET : published;
 }
 
 function isUsuallyHttp(target: number, published: number): boolean {

@@ -5,9 +5,7 @@ import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import type { Draft } from "./draft.ts";
 import type { Keys } from "./report.ts";
 import { readMebibytes } from "./values.ts";
-
-/** Small reservations let a whole project fit on a small host. */
-const DEFAULTS = { cpus: 0.1, mem: 256 } as const;
+import { COMPOSE_RESERVATIONS } from "../../frameworks/services/definitions/compose-defaults.ts";
 
 /** The memory limit that the releases up to 0.4.0 gave a service without one, in MiB. */
 export function earlierMemoryLimit(reserved: number): number {
@@ -42,8 +40,8 @@ export function readResources(draft: Draft, deploy: Keys | undefined): void {
   const cpuLimit = either("cpus", readCpus, given?.limits?.cpus);
   const memLimit = either("mem_limit", readMebibytes, given?.limits?.mem) ?? limitFromSwap(draft);
   const reserved = { cpus: given?.reservations?.cpus, mem: either("mem_reservation", readMebibytes, given?.reservations?.mem) };
-  const cpus = reserved.cpus || Math.min(DEFAULTS.cpus, cpuLimit ?? Infinity);
-  const mem = reserved.mem ?? Math.min(DEFAULTS.mem, memLimit ?? Infinity);
+  const cpus = reserved.cpus || Math.min(COMPOSE_RESERVATIONS.cpus, cpuLimit ?? Infinity);
+  const mem = reserved.mem ?? Math.min(draft.project.defaultMemReservation ?? COMPOSE_RESERVATIONS.mem, memLimit ?? Infinity);
   const keptLimit = memLimit === undefined ? keptMemoryLimit(draft, mem) : undefined;
   const resourceLimits = { cpus: cpuLimit ?? "unlimited", mem: memLimit ?? keptLimit ?? "unlimited" };
   if (cpus > (cpuLimit ?? Infinity) || mem > (memLimit ?? Infinity)) {

@@ -16,6 +16,7 @@ import { contentOf, type Fill } from "./local-content.ts";
 import type { Store } from "./sharing.ts";
 import { describeKey, HOLDER_VOLUME, isInside, keysIn, overlaps } from "./stores.ts";
 import type { VolumeUse } from "./volume-uses.ts";
+import { tmpfsFill } from "./tmpfs-volumes.ts";
 
 /** Where a mount finds its data. */
 export interface Placement {
@@ -60,7 +61,7 @@ export function layOut(project: Project, store: Store): Layout {
     else listed.set(key, volume);
     for (const each of same) {
       const isShared = each.draft !== owner;
-      placements.set(each, { path: isShared ? sharedPathOf(key) : pathOf(key), isShared, fill: local?.fill });
+      placements.set(each, { path: isShared ? sharedPathOf(key) : pathOf(key), isShared, fill: local?.fill ?? tmpfsFill(use) });
     }
   }
   warnOfUnused(project, store, deployed === undefined ? [] : keysIn(deployed).filter((key) => earlier.has(key) || names.includes(firstPart(key))));

@@ -22,7 +22,7 @@ import { readDeploy, translateService } from "./service.ts";
 import type { LocalFiles, SourceFile } from "./sources.ts";
 import { hasOldDefaults } from "./stable-addresses.ts";
 import { holderDefinition, planStorage } from "./storage.ts";
-import { idPartOf } from "./values.ts";
+import { idPartOf, readMebibytes } from "./values.ts";
 import { keptImagesOf } from "./kept-images.ts";
 
 export interface ComposeInput extends Pick<Project, "publishes" | "httpsRefusal" | "isLocal" | "overwrite">, Omit<LocalFiles, "directory"> {
@@ -71,6 +71,7 @@ export function translateCompose(input: ComposeInput): Translation {
     role: own.get("role")?.string(),
     network: own.get("network")?.string(),
     stableAddresses: own.flag("stableAddresses"),
+    defaultMemReservation: own.read("defaultMemReservation", readMebibytes) || undefined,
   }));
   const network = settings?.network ?? CLUSTER_NETWORK;
   const networks = readNetworks(keys, { name, dockerName: variables.get("COMPOSE_PROJECT_NAME")! }, report);
@@ -90,6 +91,7 @@ export function translateCompose(input: ComposeInput): Translation {
     networks,
     deployed,
     stableAddresses: settings?.stableAddresses,
+    defaultMemReservation: settings?.defaultMemReservation,
     hasOldDefaults: hasOldDefaults(deployed, settings?.stableAddresses),
     secrets: new Map(),
     localImages: new Map(),

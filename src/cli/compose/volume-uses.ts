@@ -11,12 +11,14 @@ import type { Keys, Report } from "./report.ts";
 import { attemptRead, localPath } from "./sources.ts";
 import { isInside, keysIn, overlaps } from "./stores.ts";
 import { readMebibytes } from "./values.ts";
+import { mountTmpfsVolumes, readTmpfsOptions, type TmpfsOptions } from "./tmpfs-volumes.ts";
 
 interface VolumeSettings {
   readonly size?: number | undefined;
   /** The volume is a directory of this agent, which all instances of all its services share. */
   readonly host?: string | undefined;
   readonly perInstance?: boolean | undefined;
+  readonly tmpfs?: TmpfsOptions | undefined;
 }
 
 export interface VolumeUse extends VolumeSettings {
@@ -84,7 +86,7 @@ export function findUses(drafts: readonly Draft[]): VolumeUse[] {
   // A copy of a read-only path would not show what another mount writes there.
   const isKept = ({ key, mount }: VolumeUse): boolean =>
     mount.path === undefined || (!mount.target.startsWith(INIT_DIRECTORY) && written.some((other) => overlaps(key, other)));
-  const uses = candidates.filter(isKept);
+  const uses = mountTmpfsVolumes(candidates.filter(isKept));
   warnOfSeparateParts(uses.filter(({ mount }) => mount.path !== undefined));
   return uses;
 }
@@ -141,7 +143,10 @@ function readSettings(keys: Keys, report: Report): VolumeSettings {
   keys.read("driver", (field) => field.string() === "local" || field.refuse("only the driver local is supported", mountIt));
   const device = fieldAt(keys.self, "driver_opts.device")?.node;
   const localDevice = device?.kind === "scalar" && String(device.value).startsWith(".") ? String(device.value) : undefined;
-  keys.unsupported("driver_opts", localDevice === undefined ? mountIt : `In the services' volumes, write ${localDevice} in place of this name.`);
+  const remedy = localDevice === undefined ? mountIt : `In the services' volumes, write ${localDevice} in place of this name.`;
+  const tmpfs = readTmpfsOptions(keys.self, report);
+  if (tmpfs === undefined) keys.unsupported("driver_opts", remedy);
+  else keys.ignore("driver_opts");
   keys.read("external", (field) => {
     if (field.node.kind !== "object" && !field.boolean()) return;
     report.warn(
@@ -157,5 +162,5 @@ function readSettings(keys: Keys, report: Report): VolumeSettings {
     if (host !== undefined) for (const key of ["size", "perInstance"]) own.get(key)?.refuse("cannot be combined with host", "Remove one of them.");
     return { host, size: own.read("size", readMebibytes), perInstance: own.flag("perInstance") };
   });
-  return settings ?? {};
+  return { ...settings, tmpfs };
 }

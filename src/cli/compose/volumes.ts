@@ -84,6 +84,7 @@ function addStoredVolume(draft: Draft, use: VolumeUse, { path, isShared, fill }:
   }
   // The subdirectory takes the image's owner and mode, while the volume itself stays closed to the host's other users.
   add(target, posix.join(path, subpath), fill?.from);
+  if (use.tmpfs !== undefined) return;
   if (options.includes("nocopy")) {
     draft.notes.push(`unlike in Docker, the new volume at ${target} belongs to the container's user. Without nocopy, it gets the image's owner`);
   }

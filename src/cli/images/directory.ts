@@ -84,10 +84,10 @@ async function describeLayer(files: readonly LocalFile[], time: Date | undefined
 
 async function* layerOf(files: readonly LocalFile[], time: Date | undefined): AsyncGenerator<Uint8Array, void> {
   for (const { path, name, stats, target } of files) {
-    const type = stats.isDirectory() ? "Directory" : target === undefined ? "File" : "SymbolicLink";
+    const type = stats.isDirectory() || name === "." ? "Directory" : target === undefined ? "File" : "SymbolicLink";
     const size = stats.isFile() ? stats.size : 0;
-    // /dev/null stands for an empty file.
-    const mode = stats.isCharacterDevice() ? 0o644 : stats.mode & (stats.isDirectory() ? 0o3777 : 0o1777);
+    // /dev/null stands for an empty file or directory.
+    const mode = stats.isCharacterDevice() ? (type === "File" ? 0o644 : 0o755) : stats.mode & (stats.isDirectory() ? 0o3777 : 0o1777);
     yield tarHeader({ path: name, type, size, mode, ...ownerOf(stats), mtime: time ?? stats.mtime, linkpath: target });
     if (size > 0) yield* contentOf(path, size);
     yield tarPadding(size);

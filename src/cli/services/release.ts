@@ -35,7 +35,7 @@ function consequenceOf({ app, counts, rollout }: ServiceView, { isStopped }: Rol
   return counts.ready > counts.updated ? ", and the earlier version keeps serving" : "";
 }
 
-function remedyOf({ id, releaseStep, rollout, counts }: ServiceView, { code }: RolloutFailure): string {
+function remedyOf({ id, releaseStep, rollout, counts, waiting }: ServiceView, { code }: RolloutFailure): string {
   if (code === "dependency") return "Correct the dependency, and apply the definitions again.";
   if (code === "step_unknown") return "Check whether the step did its work. Applying the definition again runs it again.";
   if (code === "step_failed") {
@@ -44,5 +44,6 @@ function remedyOf({ id, releaseStep, rollout, counts }: ServiceView, { code }: R
   }
   const canRollBack = rollout?.state === "failed" && counts.ready > counts.updated;
   const correction = `Apply a correction${canRollBack ? `, or run mesarch service rollback ${id}` : ""}.`;
-  return code === "deadline" ? `${correction} If it only needs more time, raise progressDeadlineSeconds.` : correction;
+  if (code !== "deadline") return correction;
+  return `${correction} ${waiting[0]?.remedy || "If it only needs more time, raise progressDeadlineSeconds."}`;
 }

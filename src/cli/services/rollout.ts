@@ -86,9 +86,9 @@ export async function followRollout(api: ApiClient, { changes, steps = [] }: Cha
     if (late === undefined && unmet !== undefined) throw unmet;
     if (late === undefined) return;
     if (performance.now() > deadline) {
-      const { reason } = watches.get(late)!;
+      const { reason, remedy } = watches.get(late)!;
       const message = `${late} is not ready after ${age(deadline - startedAt)}; its rollout continues${reason === undefined ? "" : `: ${printable(reason)}`}`;
-      throw new MesarchError("timed_out", message, { remedy: remedyFor(late) });
+      throw new MesarchError("timed_out", message, { remedy: `${remedy === undefined ? "" : `${printable(remedy)} `}${remedyFor(late)}` });
     }
     await delay(POLL_MS * Math.ceil(watches.size / 100), signal);
   }
@@ -114,6 +114,8 @@ function throwIfFailed(views: readonly ServiceView[], isLate: boolean): void {
 class Watch {
   /** Why it is not ready, if that is known. */
   reason: string | undefined;
+  /** What would help an instance that waits. */
+  remedy: string | undefined;
   readonly #id: string;
   readonly #action: ServiceChange["action"];
   readonly #note: RolloutOptions["note"];
@@ -163,6 +165,7 @@ class Watch {
     for (const line of lines) if (!this.#shown.includes(line)) this.#note(printable(`${this.#id}: ${line}`));
     this.#shown = lines;
     if (view === undefined) return;
+    this.remedy = view.waiting[0]?.remedy || undefined;
     const notice = view.notices?.find(({ code }) => !code.startsWith("host_path"));
     this.reason = view.health?.state === "deploying" ? (view.canary ?? notice)?.message : view.health?.reason;
     await this.#showFailure(view);

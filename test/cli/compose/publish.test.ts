@@ -96,3 +96,18 @@ test("labels for Traefik give a note, and no route", (t) => {
     t.notRegex(translate(project(keys)).notes.join(), /Traefik/, keys);
   }
 });
+
+test("a port without a host port gets a free one if its number is taken, in any order", (t) => {
+  const ports = (own: string, other: string) => {
+    const { web, other: second } = published(own, `  other: { image: a, ${other} }`).apps;
+    return [web, second].map(({ routes }) => routes.map(({ publicPort, host }) => publicPort ?? host).join());
+  };
+  t.deepEqual(ports('"3000"', 'ports: ["3000:3000"]'), ["23000", "3000"]);
+  t.deepEqual(ports('"3000"', 'ports: ["3000", "23000:9"]'), ["3000", "23001,23000"]);
+  t.deepEqual(ports('"80"', 'ports: ["80:8000"]'), ["20080", "*"]);
+  t.deepEqual(ports('"8080"', 'ports: ["18080:9"]'), ["28080", "18080"]);
+  t.deepEqual(ports('"3000-3001"', 'ports: ["3001:9"]'), ["23000,23001", "3001"]);
+  t.deepEqual(ports('"3000"', "x-mesarch: { routes: [{ publicPort: 3000, port: 9 }] }"), ["23000", "3000"]);
+  t.deepEqual(ports('"3000"', 'network_mode: host, ports: ["3000:3000"]'), ["3000", ""]);
+  t.throws(() => ports('"3000:1"', 'ports: ["3000:2"]'), { message: /already leads to/ });
+});

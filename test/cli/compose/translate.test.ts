@@ -297,3 +297,14 @@ test("an autoscaled service mounts a named volume as several replicas do, and is
   t.regex(JSON.stringify(warnings), /reserved cpus, which are only 0.1 by default/);
   t.deepEqual(translate(project(`deploy: { resources: { reservations: { cpus: 1 } } }, ${autoscale}`)).warnings, []);
 });
+
+test("an empty dns_search clears the host's domains, and an empty dns is left out", (t) => {
+  const { apps, warnings } = translate('services: { web: { image: a, dns_search: "", dns: "" } }');
+  t.deepEqual([parametersOf(apps.web).filter((each) => each.startsWith("dns")), warnings], [["dns-search=."], []]);
+});
+
+test("defaultMemReservation applies to the services without a reservation, up to their limits", (t) => {
+  const services = "services: { a: { image: a }, b: { image: a, mem_reservation: 1g }, c: { image: a, mem_limit: 32m } }";
+  const { apps } = translate(`${services}\nx-mesarch: { defaultMemReservation: 64m }`);
+  t.deepEqual([apps.a.mem, apps.b.mem, apps.c.mem], [64, 1024, 32]);
+});

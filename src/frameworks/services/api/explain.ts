@@ -11,6 +11,7 @@ import { withHealth } from "../health.ts";
 import type { Finding } from "../machine/views/demands.ts";
 import type { Notice, ServiceChange, ServiceView, Waiting } from "../views.ts";
 import { type ApiContext, visibleServices } from "./access.ts";
+import { COMPOSE_RESERVATIONS } from "../definitions/compose-defaults.ts";
 
 /** One request explains at most this many services. The others keep the task tracker's reason. */
 const MAX_EXPLAINED = 50;
@@ -22,6 +23,9 @@ const FIRST_SERVICE_PORT = 10_000;
 /** Stopping the old instance first would remove these causes. */
 const CAUSES_OF_OVERLAP: ReadonlySet<Cause["code"]> = new Set(["quota_limit", "quota_guarantees", "port_held_by_old_instance", "in_use"]);
 const STOP_FIRST = "Or let the update stop old instances first: lower upgradeStrategy.minimumHealthCapacity, to 0 for a single instance.";
+const COMPOSE_MEMORY_DEFAULT =
+  `A Compose service without mem_reservation reserves ${COMPOSE_RESERVATIONS.mem} MiB. ` +
+  "To change that for a whole file, add x-mesarch: { defaultMemReservation: 64m } at its top level.";
 const COMPOSE_SETTINGS: Settings = {
   cpus: "deploy.resources.reservations.cpus in its Compose file, or cpus in its definition",
   mem: "mem_reservation in its Compose file, or mem in its definition",
@@ -123,7 +127,7 @@ async function explainWaits({ services: { queries } }: ApiContext, user: User, t
   }
   if (releaseStep?.state !== "waiting" || waiting.some(({ code }) => code === "holder")) return { waiting };
   const outcome = await inTurns(queries.tryStep(trial, app, owner.principal));
-  const message = typeof outcome === "string" ? LAUNCH_PENDING : withRemedy(await describeFor(user, outcome, settingsOf(app)));
+  const message = typeof outcome === "string" ? LAUNCH_PENDING : withRemedy(await describeShortfall(user, app, outcome));
   return outcome === "unknown" ? { waiting } : { waiting, releaseStep: { ...releaseStep, message } };
 }
 
@@ -134,7 +138,7 @@ async function explainWait(user: User, app: App, wait: Waiting, finding: Finding
 }
 
 async function explainFinding(user: User, app: App | undefined, { outcome, volumeHost, home, overlaps }: Finding<Shortfall>): Promise<Explanation> {
-  const { message, remedy, causes } = await describeFor(user, outcome, settingsOf(app));
+  const { message, remedy, causes } = await describeShortfall(user, app, outcome);
   if (home !== undefined) return { message: `${home.message}: ${message}`, remedy: `${remedy} ${home.remedy}`, causes };
   return {
     message: volumeHost === undefined ? message : `waiting for its volume on ${volumeHost}: ${message}`,
@@ -144,6 +148,11 @@ async function explainFinding(user: User, app: App | undefined, { outcome, volum
 }
 
 /** A definition does not record that it came from a Compose file, but all of those have `resourceLimits.mem`. */
-function settingsOf(app: App | undefined): Settings | undefined {
-  return app?.resourceLimits?.mem === undefined ? undefined : COMPOSE_SETTINGS;
+async function describeShortfall(user: User, app: App | undefined, shortfall: Shortfall): Promise<Explanation> {
+  if (app?.resourceLimits?.mem === undefined) return describeFor(user, shortfall);
+  const explanation = await describeFor(user, shortfall, COMPOSE_SETTINGS);
+  // The defaults of the other services matter too, unless this one is too large for an empty host.
+  const isDefault = app.mem === COMPOSE_RESERVATIONS.mem;
+  const lacksMemory = shortfall.obstacles.some(({ code, subject }) => subject === "mem" && (code !== "too_small" || isDefault));
+  return lacksMemory ? { ...explanation, remedy: `${explanation.remedy} ${COMPOSE_MEMORY_DEFAULT}`.trim() } : explanation;
 }

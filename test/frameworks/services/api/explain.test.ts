@@ -232,6 +232,12 @@ test("the remedy for a service that fits on no agent also names its Compose key"
   t.regex((await world.view()).waiting[0].remedy, /^Lower mem_reservation in its Compose file, or mem in its definition, or add/);
 });
 
+test("the remedy for a Compose service on a full host names the default reservation and its keys", async (t) => {
+  const world = start();
+  world.deploy({ mem: 256, cpus: 0.01, instances: 100, resourceLimits: { mem: "unlimited" } });
+  t.regex((await world.view()).waiting[0].remedy, /without mem_reservation reserves 256 MiB.*defaultMemReservation/);
+});
+
 test("the remedy for a lack of memory names the limit or the reservation, also by its Compose key", (t) => {
   const remedyFor = (mem, status) => {
     const { cluster, deploy } = start();
