@@ -20,6 +20,8 @@ export interface Client {
   readonly operator: OperatorClient;
   /** Set if the command runs with a deploy token. */
   readonly bearer?: BearerToken | undefined;
+  /** No option, context or login names the masters. */
+  readonly hasDefaultMasters?: boolean;
   readonly io: Io;
   /** A list on standard output, in the wanted form. */
   list<T extends object>(kind: Kind<T>, rows: readonly T[]): Promise<void>;
@@ -49,7 +51,7 @@ export async function withClient<D extends Declarations = {}>(
   own: D = {} as D,
 ): Promise<void> {
   const declarations: Declarations = { ...clientOptions, ...own };
-  const { values } = await compileOptions(command, declarations, io, (all) => checkClient(all as unknown as ClientConfig), sources);
+  const { values, origins } = await compileOptions(command, declarations, io, (all) => checkClient(all as unknown as ClientConfig), sources);
   const config = values as unknown as ClientConfig;
   const form = config.output;
   const note = (line: string): void => void io.stderr.write(`${line}\n`);
@@ -67,6 +69,8 @@ export async function withClient<D extends Declarations = {}>(
     config,
     operator,
     bearer,
+    hasDefaultMasters:
+      origins["masters"] === "default" && config.context === undefined && String(config.masters) === String(clientOptions.masters.default),
     io,
     list: async (kind, rows) => void io.stdout.write(await renderList(kind, rows, form)),
     document: async (value) => void io.stdout.write(await renderDocument(value, form)),

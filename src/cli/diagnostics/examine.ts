@@ -4,10 +4,8 @@ import { ETCD_DIRECTORY } from "../../core/model/problems/cluster.ts";
 import { workloadProblems } from "../../core/model/problems/workloads.ts";
 import { findCorruption } from "../../master/etcd/corruption.ts";
 import { inspectMember } from "../../master/etcd/inspect.ts";
-import { MesarchError } from "../../util/base/errors.ts";
 import type { Client } from "../client.ts";
 import { list, type Values } from "../config/declare.ts";
-import type { MasterConfig } from "../config/master-options.ts";
 import { etcdAccess } from "../daemons/etcd-access.ts";
 import { frameworkApi } from "../framework-api.ts";
 import { hostPaths } from "../host/layout.ts";
@@ -15,7 +13,8 @@ import { readMtuProbing } from "../host/mtu-probing.ts";
 import { protectionIn, readWorkloads, type Workloads } from "../workload-health.ts";
 import { examineAccess } from "./access-checks.ts";
 import { checkCluster } from "./cluster-checks.ts";
-import { type ClusterFacts, readClusterFacts } from "./cluster-facts.ts";
+import { type ClusterReading, readCluster } from "./cluster-access.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
 import { checkCorruption } from "./corruption-checks.ts";
 import { readDaemonFlags } from "./daemon-flags.ts";
 import { checkEtcdMembers } from "./etcd-checks.ts";
@@ -54,13 +53,13 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   const daemons = await readLocalDaemons(options);
   const directories = options.directories ?? (daemons.master !== undefined && existsSync(ETCD_DIRECTORY) ? [ETCD_DIRECTORY] : []);
   client.note("checking this host, etcd and the cluster");
-  const reading = readClusterFacts(client.operator).catch((error: Error) => error);
+  const reading = readCluster(client, daemons);
   const [host, etcd, cluster] = await Promise.all([
     readHostFacts(daemons, directories),
-    examineEtcd(daemons.master, options.masterConfig, reading),
+    examineEtcd(daemons, options.masterConfig, reading),
     reading,
   ]);
-  const facts = cluster instanceof Error ? undefined : cluster;
+  const { facts } = cluster;
   const flags = await readDaemonFlags(client.operator, facts, daemons);
   const network = await examineNetwork(client.operator, facts);
   const links = await examineLinks(client.operator, facts, daemons.agent);
@@ -75,7 +74,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
       host: [...daemons.findings, ...checkHost(host, now), ...firewall, ...mtuProbing, ...(await checkServiceNames(daemons.agent))],
       etcd,
       cluster: [
-        ...(cluster instanceof Error ? [clusterFailure(cluster)] : checkCluster(cluster, now)),
+        ...(facts === undefined ? cluster.findings : checkCluster(facts, now)),
         ...links,
         ...network,
         ...access,
@@ -94,16 +93,17 @@ export async function examine(client: Client, options: Values<typeof examineOpti
 }
 
 async function examineEtcd(
-  master: MasterConfig | undefined,
+  { master, configured }: LocalDaemons,
   configFile: string | undefined,
-  reading: Promise<ClusterFacts | Error>,
+  reading: Promise<ClusterReading>,
 ): Promise<Finding[]> {
+  if (master === undefined && configured.master) return [skipped("etcd-members", "the master's configuration was not read", "See the check config.")];
   if (master === undefined) return [skipped("etcd-members", "no master is configured on this host", "Run this command on a master's host, too.")];
   const access = await etcdAccess(master).catch((error: Error) => error);
   if (access instanceof Error) return [skipped("etcd-members", access.message, "Run this command as root.")];
   const members = await Promise.all(access.endpoints.map((address) => inspectMember(address, access)));
-  const cluster = await reading;
-  const findings = checkEtcdMembers(members, master.etcdCert !== undefined, cluster instanceof Error ? undefined : cluster.status.faults?.links);
+  const { facts } = await reading;
+  const findings = checkEtcdMembers(members, master.etcdCert !== undefined, facts?.status.faults?.links);
   if (!members.some(({ alarms }) => alarms.includes("CORRUPT"))) return findings;
   const corruption = await findCorruption(access).catch((error: Error) => error);
   if (corruption instanceof Error) {
@@ -111,8 +111,4 @@ async function examineEtcd(
     return [failure("etcd-space", message, "Replace no member yet. Start all members, and repeat this command."), ...findings];
   }
   return corruption === undefined ? findings : [checkCorruption(corruption, { isManaged: master.etcdCaKey !== undefined, configFile }), ...findings];
-}
-
-function clusterFailure(error: Error): Finding {
-  return failure("cluster", error.message, (error instanceof MesarchError && error.remedy) || "Check --masters, and that you are logged in.");
 }

@@ -1,12 +1,13 @@
 /** Reads the configuration of the master and the agent on this host. */
-import { existsSync } from "node:fs";
+import { constants, existsSync } from "node:fs";
+import { access } from "node:fs/promises";
 import { type AgentConfig, agentOptions, checkAgent } from "../config/agent-options.ts";
 import { compile, ConfigError } from "../config/compile.ts";
 import { type Declarations, path, type Values } from "../config/declare.ts";
 import { readConfigFile } from "../config/file.ts";
 import { checkMaster, type MasterConfig, masterOptions } from "../config/master-options.ts";
 import { readOptionFiles } from "../config/option-files.ts";
-import { failure, type Finding, ok } from "./finding.ts";
+import { failure, type Finding, ok, skipped } from "./finding.ts";
 
 const DEFAULT_FILES = { master: "/etc/mesarch/master.yaml", agent: "/etc/mesarch/agent.yaml" };
 
@@ -18,6 +19,8 @@ export const localOptions = {
 export interface LocalDaemons {
   readonly master: MasterConfig | undefined;
   readonly agent: AgentConfig | undefined;
+  /** The daemons that have a configuration file here, even if it is invalid or this user may not read it. */
+  readonly configured: Readonly<Record<"master" | "agent", boolean>>;
   readonly findings: readonly Finding[];
 }
 
@@ -32,6 +35,10 @@ export async function readLocalDaemons({ masterConfig, agentConfig }: Values<typ
     check: (values: Values<D>) => readonly string[],
   ): Promise<Values<D> | undefined> {
     if (file === undefined) return undefined;
+    if (await isDenied(file)) {
+      findings.push(skipped("config", `this user may not read ${file}, so the checks of that daemon are left out`, "Run this command as root."));
+      return undefined;
+    }
     try {
       const sources = { file: await readConfigFile(file) };
       const { values } = compile(options, { ...sources, fromFiles: await readOptionFiles(options, sources) }, check);
@@ -44,9 +51,18 @@ export async function readLocalDaemons({ masterConfig, agentConfig }: Values<typ
     }
   }
 
+  const [masterFile, agentFile] = [orDefault(masterConfig, DEFAULT_FILES.master), orDefault(agentConfig, DEFAULT_FILES.agent)];
   return {
-    master: await read(orDefault(masterConfig, DEFAULT_FILES.master), masterOptions, checkMaster),
-    agent: await read(orDefault(agentConfig, DEFAULT_FILES.agent), agentOptions, checkAgent),
+    master: await read(masterFile, masterOptions, checkMaster),
+    agent: await read(agentFile, agentOptions, checkAgent),
+    configured: { master: masterFile !== undefined, agent: agentFile !== undefined },
     findings,
   };
+}
+
+function isDenied(file: string): Promise<boolean> {
+  return access(file, constants.R_OK).then(
+    () => false,
+    ({ code }: NodeJS.ErrnoException) => code === "EACCES",
+  );
 }

@@ -76,7 +76,7 @@ export async function agentSecurity(config: AgentConfig, reader: ReloadContext):
 }
 
 /** The configured masters may all have been replaced by the time a renewal is due. */
-function learnedMasters(workDir: string): string[] {
+export function learnedMasters(workDir: string): string[] {
   try {
     return readFileSync(workPaths(workDir).masters, "utf8").match(/\S+/g) ?? [];
   } catch {
