@@ -73,6 +73,8 @@ export interface AgentPorts {
   readonly diskChecks?: (() => number) | undefined;
   /** Returns why the host cannot start tasks now. It counts only with `diskProbe`. */
   readonly launchObstacle?: (() => string | undefined) | undefined;
+  /** Returns the error of an empty container, while that fails (8.21). */
+  readonly runtimeFailure?: (() => string | undefined) | undefined;
   /** The agent accepts JWTs without checking their issuer, which the leader reports in its status. */
   readonly acceptsAnyIssuer?: boolean | undefined;
   /** Describes this process for the operator API of Mesos. */

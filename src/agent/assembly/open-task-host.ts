@@ -21,6 +21,7 @@ import type { Containers, InnerCommands } from "../../core/interfaces/containers
 import type { Fetcher } from "../../core/interfaces/fetcher.ts";
 import type { Assembly } from "./assembly.ts";
 import { openControlGroups } from "./open-control-groups.ts";
+import { linkedDirectories } from "../util/linked-directories.ts";
 
 export interface TaskHost {
   readonly containers: Containers & InnerCommands;
@@ -40,7 +41,7 @@ export async function openTaskHost(
 ): Promise<TaskHost> {
   const { processes: maxProcesses, swaps } = options.commonLimits;
   checkDiskRoots(paths.root, options.resources);
-  const hidden = [paths.root, ...(await volumeDirectories(paths.root, options.resources))];
+  const hidden = [paths.root, ...(await linkedDirectories(paths.root)), ...(await volumeDirectories(paths.root, options.resources))];
   const openRuntime = (): Promise<ContainerRuntime | undefined> =>
     ContainerRuntime.open(
       {
@@ -72,8 +73,12 @@ export async function openTaskHost(
   const trial = runtime && new RuntimeTrial(runtime, controlGroups!, paths.runtimeTrial);
   const launchHealth = new LaunchHealth({
     findShortage,
-    runtimeHangs: trial && ((signal) => trial.hangs(signal)),
+    tryRuntime: trial && ((signal) => trial.run(signal)),
     clock,
+    onRuntimeChange: (failure) =>
+      failure === undefined
+        ? log.info("containers start on this host again")
+        : log.warn(`not even an empty container starts on this host: ${failure}`),
     onProblem: (error) => log.warn("cannot run an empty container as a test of the runtime", { error }),
   });
   const openRuns = (directory: string, tools?: HostTools): Promise<ProcessContainers> =>
@@ -89,7 +94,9 @@ export async function openTaskHost(
         gpus: options.gpus,
         runtime,
         tools,
-        onSlowRuntime: () => launchHealth.suspectRuntime(),
+        onSlowRuntime: () => launchHealth.suspectRuntime("slow"),
+        onRuntimeFailure: () => launchHealth.suspectRuntime("failed"),
+        failsAllContainers: () => launchHealth.runtimeFailure !== undefined,
         originOf: (runId) => agent.agent && originOf(agent.agent.state, runId),
         onProblem: (about, error) => log.warn(`${about}; trying again`, { error }),
       }),

@@ -204,6 +204,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     ownMachine: await ownMachine(options.advertiseHost, port, paths.root),
     diskChecks: () => diskProbe.diskChecks,
     launchObstacle: () => host.launchHealth.cause,
+    runtimeFailure: () => host.launchHealth.runtimeFailure,
     acceptsAnyIssuer: options.acceptsAnyIssuer,
     introduceTo: (sandbox) => authorities.install(sandbox),
     namesTasks: options.taskTelemetry.includes("names"),

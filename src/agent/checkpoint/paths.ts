@@ -29,7 +29,7 @@
  *     ├── runs/<run id>       marks of the task's monitor; the adapter that runs things knows more
  *     ├── launched/<run id>   the same, of containers that operators launched
  *     ├── runs/spare-*        directories for future runs, also in launched
- *     ├── runtime-trial       an empty container, while the agent tests a runtime that seems to hang
+ *     ├── runtime-trial       an empty container, while the agent tests its runtime
  *     ├── images              a containerd of its own, if the host has none
  *     ├── dns                 the state of the DNS forwarder, and its Unbound
  *     ├── networks/<run id>   the network namespace of a run that has one, and what it joined

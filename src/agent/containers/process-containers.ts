@@ -34,7 +34,7 @@ import { InnerProcesses } from "./inner-processes.ts";
 import { inspectRun, isFinal, KILLED_STATUS, type Finding } from "./monitor/inspect-run.ts";
 import { KillEnforcer } from "./monitor/kill-enforcer.ts";
 import { type ContainerRuntime, isUnderRuntime, removeContainer } from "./oci/runtime.ts";
-import { findLaunchFailure, findMonitorFailure, stalledLaunch } from "./oci/launch-failure.ts";
+import { findLaunchFailure, findMonitorFailure, type LaunchFailure, stalledLaunch } from "./oci/launch-failure.ts";
 import { hostPathsOf } from "./oci/host-paths-of.ts";
 import { lacksFirstProcess, ProgramStarts } from "./oci/program-starts.ts";
 import { Visitors } from "./oci/visitors.ts";
@@ -55,6 +55,7 @@ import { Spawner } from "./monitor/spawner.ts";
 import { processesBySession, usageOfAll } from "./statistics/usage.ts";
 import { planCommand } from "./plan-command.ts";
 import { hostPathKinds } from "../util/host-path-kinds.ts";
+import { RUNTIME_FAILURE_STATUS } from "../../core/model/containers/runtime-failures.ts";
 
 /** A task that exceeds its `disk` is killed when it has added this much to a nearly full disk. */
 const MAX_GROWTH_IN_SHORTAGE_BYTES = 64 * 1024 ** 2;
@@ -79,6 +80,10 @@ export interface ProcessContainersOptions {
   readonly runtimeStallMs?: number | undefined;
   /** Called when a container's start has made no progress for a quarter of that time. */
   readonly onSlowRuntime?: () => void;
+  /** Called when the runtime has refused to start a container. */
+  readonly onRuntimeFailure?: () => void;
+  /** Whether the runtime is known to refuse even an empty container. */
+  readonly failsAllContainers?: () => boolean;
   /** Identifies a run for a later agent that finds it without this directory (8.20). */
   readonly originOf?: (runId: string) => RunOrigin | undefined;
   /** Runs the monitors. Default: /bin/sh. */
@@ -474,8 +479,15 @@ export class ProcessContainers implements Containers, InnerCommands {
       return { ...finding, state: { ...state, memoryShortage: true } };
     }
     const failure = state.killed || memoryLimit !== undefined ? undefined : await findLaunchFailure(this.#directoryOf(runId), state.status);
-    if (failure !== undefined) return { ...finding, state: { ...state, status: failure.status, launchError: failure.cause } };
+    if (failure !== undefined) return { ...finding, state: { ...state, ...this.#failedLaunch(failure) } };
     return { ...finding, state: { ...state, ...(isSure && { returned }), ...(memoryLimit !== undefined && { memoryLimit }) } };
+  }
+
+  #failedLaunch({ status, cause }: LaunchFailure): { status: number; launchError: string; isHostFault?: true } {
+    if (status !== RUNTIME_FAILURE_STATUS) return { status, launchError: cause };
+    this.#options.onRuntimeFailure?.();
+    if (this.#options.failsAllContainers?.() !== true) return { status, launchError: cause };
+    return { status, launchError: `${cause}. Not even an empty container starts on this host`, isHostFault: true };
   }
 
   /** A process that is blocked in the kernel can outlast SIGKILL, but runs no more code. So the exit is recorded without waiting for it. */

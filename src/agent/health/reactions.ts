@@ -73,7 +73,7 @@ export class DiskReactions implements Feature {
 
   afterStep({ outputs }: StepResult): void {
     const hasNewLeader = this.#context.state.leader !== this.#leaderBeforeStep;
-    if (hasNewLeader && this.#hasFault()) this.#sendPong();
+    if (hasNewLeader && (this.#hasFault() || this.#context.ports.runtimeFailure?.() !== undefined)) this.#sendPong();
     for (const output of outputs) if (output.kind === "kill") this.abortWriter(output.runId);
   }
 

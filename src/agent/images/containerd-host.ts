@@ -17,6 +17,7 @@ import { printable } from "../../util/base/printable.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { userEnvironment } from "../../util/programs/environment.ts";
 import { Containerd, isContainerdDisconnect } from "./containerd.ts";
+import { HostToolError } from "../util/host-tool-error.ts";
 
 export interface ContainerdHostOptions {
   /** An absolute path. The directory is created on first use. */
@@ -118,7 +119,7 @@ export class ContainerdHost implements AsyncDisposable {
     } catch (cause) {
       this.#end.signal.throwIfAborted();
       if (cause instanceof MesarchError) throw cause;
-      throw new MesarchError("unavailable", `containerd does not answer at ${printable(socket)}`, { remedy, cause });
+      throw new HostToolError("unavailable", `containerd does not answer at ${printable(socket)}`, { remedy, cause });
     }
   }
 
@@ -129,12 +130,12 @@ export class ContainerdHost implements AsyncDisposable {
     const isLong = Buffer.byteLength(this.#socket) > MAX_SOCKET_BYTES;
     if (unusable !== undefined || isLong) {
       const why = isLong ? "its path is too long for a socket" : `its path contains "${unusable}"`;
-      throw new MesarchError("refused", `images cannot be stored in ${directory}: ${why}`, {
+      throw new HostToolError("refused", `images cannot be stored in ${directory}: ${why}`, {
         remedy: "Choose another --work-dir, or specify a containerd socket with --containerd.",
       });
     }
     if (process.getuid?.() !== 0) {
-      throw new MesarchError("refused", "container images require the agent to run as root", {
+      throw new HostToolError("refused", "container images require the agent to run as root", {
         remedy: "Only root can mount the layers of an image.",
       });
     }
@@ -152,10 +153,10 @@ export class ContainerdHost implements AsyncDisposable {
         if ((attempt.wasKilled || isContainerdDisconnect(cause)) && !deadline.signal.aborted) continue;
         const remedy = "Install containerd (Debian package containerd), or specify its socket with --containerd.";
         if (attempt.isMissing)
-          throw new MesarchError("refused", "container images require containerd, which is not installed on this host", { remedy, cause });
+          throw new HostToolError("refused", "container images require containerd, which is not installed on this host", { remedy, cause });
         const lastLogLine = lastLine(await readFile(join(directory, "log"), "utf8").catch(() => ""));
         const why = lastLogLine || (cause as Error).message;
-        throw new MesarchError("unavailable", `containerd could not be started: ${why}`, { remedy: `See ${join(directory, "log")}.`, cause });
+        throw new HostToolError("unavailable", `containerd could not be started: ${why}`, { remedy: `See ${join(directory, "log")}.`, cause });
       }
     }
   }

@@ -15,6 +15,7 @@ import { rejectsOverlay } from "./overlay-probe.ts";
 import { mergeChunks } from "./source.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
+import { HostToolError } from "../util/host-tool-error.ts";
 
 /** The containerd namespace that separates our objects from those of other clients. */
 const NAMESPACE = "mesarch";
@@ -73,7 +74,7 @@ export class Containerd implements Disposable {
       if (overlayRoot !== undefined && existsSync(overlayRoot) && (await rejectsOverlay(overlayRoot, signal))) usable.shift();
       signal.throwIfAborted();
       if (usable[0] === undefined)
-        throw new MesarchError("refused", `containerd at ${socket} can use neither of the snapshotters ${SNAPSHOTTERS.join(" and ")}`, {
+        throw new HostToolError("refused", `containerd at ${socket} can use neither of the snapshotters ${SNAPSHOTTERS.join(" and ")}`, {
           remedy: "Enable its native snapshotter, or move its data to a file system that supports overlay mounts.",
         });
       containerd.#snapshotter = usable[0].id;

@@ -8,6 +8,7 @@ import type { NetworkRequest } from "../../core/interfaces/networks.ts";
 import type { NetworkConfiguration, PluginConfiguration } from "./configurations.ts";
 import { isAccessible } from "./is-accessible.ts";
 import { runExclusively } from "../util/run-exclusively.ts";
+import { HostToolError } from "../util/host-tool-error.ts";
 
 /** The stored record of a run's interface. It has everything that a later agent process needs to remove the interface. */
 export interface Attachment {
@@ -214,7 +215,7 @@ export async function findPlugin(type: string, path: string): Promise<string | u
 async function find(type: string, network: string, path: string): Promise<string> {
   const program = await findPlugin(type, path);
   if (program !== undefined) return program;
-  throw new MesarchError("refused", `network ${forMessage(network)} needs the CNI plugin ${forMessage(type)}, which is not in ${path}`, {
+  throw new HostToolError("refused", `network ${forMessage(network)} needs the CNI plugin ${forMessage(type)}, which is not in ${path}`, {
     remedy: "Install it on the agent's host (Debian package containernetworking-plugins), or specify its directory with --network-cni-plugins-dir.",
   });
 }

@@ -35,6 +35,7 @@ function completePong(pong: Pong, { ports, state }: AgentContext, disks: DiskFac
   const { fault } = disks;
   const certificateDoubt = ports.certificateDoubt?.();
   const telemetryFailure = ports.telemetry.exportFailure();
+  const runtimeFailure = ports.runtimeFailure?.();
   const diskChecks = ports.diskChecks?.();
   const report = disks.report();
   const filling = fillingDisks(ports.disks?.disks ?? []);
@@ -43,6 +44,7 @@ function completePong(pong: Pong, { ports, state }: AgentContext, disks: DiskFac
     ...(fault && { fault, agentId: state.identity.agentId }),
     ...(certificateDoubt && { certificateDoubt }),
     ...(telemetryFailure && { telemetryFailure }),
+    ...(runtimeFailure && { runtimeFailure }),
     ...(diskChecks !== undefined && { diskChecks }),
     ...(report && { disks: report }),
     ...(ports.acceptsAnyIssuer === true && { acceptsAnyIssuer: true }),

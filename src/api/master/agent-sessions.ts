@@ -440,6 +440,7 @@ function toInput({ session, parts }: Stream, body: NonNullable<AgentMessage["bod
         acceptsAnyIssuer: body.value.acceptsAnyIssuer,
         ...(body.value.diskChecks !== undefined && { diskChecks: body.value.diskChecks }),
         ...(body.value.telemetryFailure && { telemetryFailure: body.value.telemetryFailure.slice(0, MAX_FAILURE_LENGTH) }),
+        ...(body.value.runtimeFailure && { runtimeFailure: body.value.runtimeFailure.slice(0, MAX_FAILURE_LENGTH) }),
         ...(body.value.fault && { fault: { ...body.value.fault, cause: body.value.fault.cause.slice(0, MAX_FAILURE_LENGTH) } }),
         ...(body.value.disks && { disks: boundedDisks(body.value.disks) }),
         ...(body.value.agentId && { agentId: body.value.agentId }),

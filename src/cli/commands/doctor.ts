@@ -16,7 +16,7 @@ export const define: Define = (command, io) => {
   clientCommand(command, clientOptions, examineOptions)
     .addHelpText(
       "after",
-      "\nThe exit code is 5 if there are failures, or warnings other than about names, the cluster network,\nunscheduled backups, upgrades, services and jobs.\nAs root on a master's host, it can make every check.",
+      "\nThe exit code is 5 if there are failures, or warnings other than about containers, names, the cluster network,\nunscheduled backups, upgrades, services and jobs.\nAs root on a master's host, it can make every check.",
     )
     .action(() =>
       withClient(

@@ -33,6 +33,7 @@ export type Check =
   | "master-settings"
   | "telemetry-namespace"
   | "agents"
+  | "containers"
   | "network"
   | "links"
   | "isolation"
@@ -69,6 +70,7 @@ const OPTIONAL_CHECKS: readonly Check[] = [
   "service-names",
   "host-resolver",
   "mtu-probing",
+  "containers",
   "network",
   "isolation",
   "private-ports",

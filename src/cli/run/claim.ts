@@ -1,11 +1,13 @@
 import { attributeValueText, parseAttributeValue } from "../../core/model/attributes.ts";
 import { type AgentCondition, readPattern, type TaskClaim } from "../../sdk/index.ts";
 import type { Constraint } from "./constraints.ts";
+import { FAILING_RUNTIME_ATTRIBUTE } from "../../core/model/containers/runtime-failures.ts";
 
 /** The constraints as a claim. There is none if a pattern uses JavaScript's syntax beyond the RE2 syntax of the masters. */
-export function claimOf(constraints: readonly Constraint[]): TaskClaim | undefined {
+export function claimOf(constraints: readonly Constraint[], isContainer = false): TaskClaim | undefined {
   const hasUnknownPattern = constraints.some(({ operator, value }) => operator.endsWith("LIKE") && !readPattern(value).ok);
-  return hasUnknownPattern ? undefined : { conditions: [constraints.map(conditionOf)] };
+  const runtime: AgentCondition[] = isContainer ? [{ attribute: FAILING_RUNTIME_ATTRIBUTE, exists: false }] : [];
+  return hasUnknownPattern ? undefined : { conditions: [[...constraints.map(conditionOf), ...runtime]] };
 }
 
 function conditionOf({ field, operator, value }: Constraint): AgentCondition {

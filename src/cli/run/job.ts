@@ -3,7 +3,7 @@ import { checkResultText } from "../../core/model/check-result.ts";
 import { HEALTH_FAILURE_LABEL, labelOf } from "../../core/model/labels.ts";
 import { wasDroppedByAgent } from "../../core/model/task-state.ts";
 import { attributesFromMesos } from "../../core/model/attributes.ts";
-import { afterWaiting, withLastChoice } from "../../frameworks/common/placement/last-choice.ts";
+import { afterWaiting, hasFailingRuntime, withLastChoice } from "../../frameworks/common/placement/last-choice.ts";
 import { firstObstacle } from "../../frameworks/common/placement/rule.ts";
 import { networkRules } from "../../frameworks/common/placement/rules.ts";
 import { satisfies, type Constraint } from "./constraints.ts";
@@ -100,7 +100,7 @@ export class Job {
         const task = buildTask({ ...options.task, name: label }, extras, chosen);
         return volumes.length === 0 ? task : planOnVolume(offer, task, volumes)!;
       };
-      this.#desired.set(label, { key: label, priority: options.task.priority, resources, ports, placement, claim: () => claimOf(options.constraints), build });
+      this.#desired.set(label, { key: label, priority: options.task.priority, resources, ports, placement, claim: () => claimOf(options.constraints, this.#sample.container !== undefined), build });
     }
     for (const desired of this.#desired.values()) this.#tracker.add(desired);
     this.#driver = new TrackerDriver(session, this.#tracker, {
@@ -153,7 +153,9 @@ export class Job {
   }
 
   #allows(offer: Offer): boolean {
-    if (firstObstacle(networkRules(this.#sample.container?.networkInfos), offer) !== undefined) return false;
+    const { container } = this.#sample;
+    if (firstObstacle(networkRules(container?.networkInfos), offer) !== undefined) return false;
+    if (container !== undefined && hasFailingRuntime(offer)) return false;
     const attributes = attributesFromMesos(offer.attributes);
     return attributes.ok && satisfies({ hostname: offer.hostname ?? "", attributes: attributes.value }, this.#options.constraints);
   }

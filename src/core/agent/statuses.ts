@@ -3,7 +3,7 @@ import type { Random } from "../../util/base/random.ts";
 import { containerIdError, containerName } from "../model/containers/container-ids.ts";
 import { exactMillisecondsOf } from "../model/duration.ts";
 import { PORT_HELD_LABEL } from "../model/network/address-holds.ts";
-import { EXIT_STATUS_LABEL, HELD_LABEL, IMAGE_LABEL, labelOf, LAUNCH_HUNG_LABEL, MEMORY_SHORTAGE_LABEL } from "../model/labels.ts";
+import { EXIT_STATUS_LABEL, HELD_LABEL, HOST_FAULT_LABEL, IMAGE_LABEL, labelOf, LAUNCH_HUNG_LABEL, MEMORY_SHORTAGE_LABEL } from "../model/labels.ts";
 import { HOLDER_GONE_LABEL } from "../model/volumes/shared-volumes.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { RunState } from "../interfaces/containers.ts";
@@ -40,6 +40,7 @@ export interface Verdict {
   readonly isMemoryShort?: boolean;
   /** A host path or the container runtime did not respond. */
   readonly isHung?: boolean | undefined;
+  readonly isHostFault?: boolean | undefined;
 }
 
 /** The reason for the kill of a guest. Journals contain this text, and it decides about `HOLDER_GONE_LABEL`. */
@@ -70,6 +71,7 @@ export function statusOf(state: AgentState, task: AgentTask, verdict: Verdict, w
   if (verdict.isPortHeld === true) labels.push({ key: PORT_HELD_LABEL, value: "true" });
   if (verdict.isMemoryShort === true) labels.push({ key: MEMORY_SHORTAGE_LABEL, value: "true" });
   if (verdict.isHung === true) labels.push({ key: LAUNCH_HUNG_LABEL, value: "true" });
+  if (verdict.isHostFault === true) labels.push({ key: HOST_FAULT_LABEL, value: "true" });
   if (isUnannounced(task) && task.run.image !== undefined) {
     // Only a start shows that the task may access its host paths.
     const facts = verdict.state === TaskState.TASK_RUNNING ? task.run.image : { ...task.run.image, hostPaths: undefined };
@@ -237,7 +239,7 @@ function exitOf(task: AgentTask, run: Exited): Verdict {
   if (run.orphaned === true && status !== 0) {
     return { state: TaskState.TASK_KILLED, message: `Killed, because ${HOLDER_ENDED}`, byCommand: true, exitStatus: status, isHolderGone: true };
   }
-  if (run.launchError !== undefined) return { ...notProvided(run.launchError), exitStatus: status, isHung: run.isHung };
+  if (run.launchError !== undefined) return { ...notProvided(run.launchError), exitStatus: status, isHung: run.isHung, isHostFault: run.isHostFault };
   const exceeded = exceededBy(run);
   const excess = exceeded === undefined ? "" : `${inWords(exceeded)}. `;
   const signal = status > 128 && status < 193 && returned !== true ? ` (signal ${status - 128})` : "";

@@ -150,6 +150,8 @@ export type RunState =
       readonly inRuntime?: true;
       /** The adapter killed the runtime, because it made no progress. */
       readonly isHung?: true;
+      /** The launch failed on a host where every container does. */
+      readonly isHostFault?: true;
     }
   /** The monitor died, or gave up, before its child; the adapter made sure that it stays so. Final. */
   | { readonly kind: "neverRan"; readonly launchError?: string }

@@ -18,6 +18,9 @@ export const MEMORY_SHORTAGE_LABEL = "mesarch.memory_shortage";
 /** On a last status, with any value: the launch failed because a host path or the container runtime hung. */
 export const LAUNCH_HUNG_LABEL = "mesarch.launch_hung";
 
+/** On a last status, with any value: the launch failed because of the host's container tools, and would have failed for any definition. */
+export const HOST_FAULT_LABEL = "mesarch.host_fault";
+
 /** A task label with TCP ports in the task's own network, separated by commas. It asks the agent for `LOOPBACK_ONLY_LABEL`. */
 export const PUBLISHED_PORTS_LABEL = "mesarch.published_ports";
 

@@ -24,6 +24,7 @@ export function faultsOf(tables: Tables, live: LiveFacts | undefined, warnings: 
     ...lostHosts(tables, live),
     impairedHosts: impairedHosts(tables, live),
     ...(live && volumeDisks(tables, live)),
+    ...(live && failingRuntimes(tables, live)),
     ...(live && nameClashes(tables, live)),
   };
   return withDisks({ warnings, ...hosts, ...duplicateHosts(tables), leftovers, disks: [], unlistedDisks, stoppedMembers: [] }, [...disks]);
@@ -67,6 +68,17 @@ function impairedHosts(tables: Tables, live: LiveFacts | undefined): ImpairedHos
   const examined = [...(live?.hosts.faults.entries().take(MAX_EXAMINED) ?? [])];
   const impaired = examined.filter(([id]) => !live!.hosts.silences.has(id) && live!.agents.confirmed.has(id));
   return impaired.slice(0, MAX_LISTED).map(([id, { cause }]) => ({ name: nameOf(tables, id), cause }));
+}
+
+/** A host that takes no tasks at all is listed for that. */
+function failingRuntimes(tables: Tables, { hosts, agents }: LiveFacts): Pick<Faults, "failingRuntimes"> {
+  const examined = hosts.runtimeFailures.entries().take(MAX_EXAMINED);
+  const listed = examined
+    .filter(([id]) => !hosts.silences.has(id) && !hosts.faults.has(id) && agents.confirmed.has(id))
+    .map(([id, cause]) => ({ name: nameOf(tables, id), cause }))
+    .take(MAX_LISTED)
+    .toArray();
+  return listed.length === 0 ? {} : { failingRuntimes: { hosts: listed } };
 }
 
 function volumeDisks(tables: Tables, { hosts, agents }: LiveFacts): Pick<Faults, "volumeDisks"> {

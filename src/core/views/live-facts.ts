@@ -43,6 +43,7 @@ export interface LiveFacts {
     readonly silences: ReadonlyMap<string, Silence>;
     readonly faults: ReadonlyMap<string, HostFault>;
     readonly diskReports: ReadonlyMap<string, DiskReport>;
+    readonly runtimeFailures: ReadonlyMap<string, string>;
   };
   readonly subscriptions: { readonly byFramework: ReadonlyMap<string, LiveSubscription> };
   readonly offers: ReadonlyMap<string, LiveOffer>;

@@ -92,6 +92,20 @@ test("29.4 a run passes over a host that is cut off for a while, unless it would
   }
 });
 
+test("8.21 only a run in a container passes over a host on which containers fail, and only for a while", (t) => {
+  for (const [container, early] of [
+    [{ image: "postgres" }, 0],
+    [undefined, 1],
+  ]) {
+    const cluster = withRun({ container, epsilon: "PT1M" }, { attributes: { "mesarch.containers_fail": "true" } });
+    cluster.lookUp = () => access("unused");
+    cluster.pass(4_000);
+    t.is(cluster.starts.length, early);
+    cluster.pass(15_000);
+    t.is(cluster.starts.length, 1);
+  }
+});
+
 test("contradictory fields and invalid groups are refused", (t) => {
   t.throws(() => withRun({ environmentVariables: [{ name: "A", value: "a", secret: "db" }] }), { message: /cannot be combined with value/ });
   t.throws(() => withRun({ container: { image: "a", volumes: [{ containerPath: "/a", hostPath: "/a", secret: "db" }] } }), { message: /hostPath/ });

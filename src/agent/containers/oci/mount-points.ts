@@ -31,15 +31,17 @@ export async function protectMountPoints(given: readonly RunVolume[], sandbox: s
   const home = await realpath(sandbox);
   const volumes: RunVolume[] = [];
   const inSandbox: string[] = [];
+  const targets = new Set<string>();
   for (const volume of given) {
     const isOnHost = volume.target.startsWith("/");
     const target = isOnHost
       ? await onHostPath(volume.target, () => hostMountPoint(volume.target, user))
       : join(home, ...pathComponents(volume.target));
-    volumes.push({ ...volume, target });
+    // The container has its sandbox at the given path, and may not see a link that leads from there to `home`.
+    volumes.push({ ...volume, target: isOnHost ? target : join(sandbox, ...pathComponents(volume.target)) });
+    targets.add(target);
     if (!isOnHost) inSandbox.push(target);
   }
-  const targets = new Set(volumes.map(({ target }) => target));
   const nested = [home, ...targets].find((path) => ancestorsOf(path).some((ancestor) => targets.has(ancestor)));
   if (nested !== undefined) throw unprotected(nested === home ? "the sandbox" : nested, "is inside another volume");
   if (inSandbox.length === 0) return { volumes, lines: [] };

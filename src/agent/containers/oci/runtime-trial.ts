@@ -1,18 +1,24 @@
-/** Distinguishes a runtime that hangs for every container from one that waits for a task's own files, by running an empty container (8.21). */
+/** Runs an empty container, which distinguishes a fault of the host's runtime from one of a task (8.21). */
 import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { RunSpec } from "../../../core/interfaces/containers.ts";
 import { makeDirectory } from "../../../util/files/make-directory.ts";
-import { ProgramError, runProgram } from "../../../util/programs/run-program.ts";
+import { failureReason, ProgramError, runProgram } from "../../../util/programs/run-program.ts";
 import type { ControlGroups } from "../cgroups/control-groups.ts";
 import { joinGroupsPrefix } from "../monitor/launch-script.ts";
 import { processArguments } from "./configuration.ts";
 import { type ContainerRuntime, removeContainer } from "./runtime.ts";
+import { runtimeFiles } from "./runtime-files.ts";
+import { findRuntimeFailure } from "./launch-failure.ts";
+import { printable } from "../../../util/base/printable.ts";
 
 /** An empty container takes a fraction of a second. */
 const TIMEOUT_MS = 20_000;
+const MAX_CAUSE_LENGTH = 300;
 const ROOT = { uid: 0, gid: 0, groups: [] };
+
+export type TrialResult = { readonly kind: "works" | "hangs" } | { readonly kind: "fails"; readonly cause: string };
 
 export class RuntimeTrial {
   readonly #runtime: ContainerRuntime;
@@ -29,16 +35,18 @@ export class RuntimeTrial {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** One call at a time. Rejects if the container cannot be prepared or fails, or with the signal's reason. */
-  async hangs(signal: AbortSignal): Promise<boolean> {
+  /** One call at a time. Rejects if the container cannot be prepared, or with the signal's reason. */
+  async run(signal: AbortSignal): Promise<TrialResult> {
     // An earlier trial has outlasted SIGKILL.
-    if (this.#groups.processesIn(this.#id).length > 0) return true;
+    if (this.#groups.processesIn(this.#id).length > 0) return { kind: "hangs" };
     try {
       await this.#run(signal);
-      return false;
+      return { kind: "works" };
     } catch (error) {
-      if (error instanceof ProgramError && error.failure === "timeout") return true;
-      throw error;
+      if (!(error instanceof ProgramError)) throw error;
+      if (error.failure === "timeout") return { kind: "hangs" };
+      const logged = await findRuntimeFailure(runtimeFiles(this.#directory));
+      return { kind: "fails", cause: logged?.cause ?? printable(failureReason(error).slice(-MAX_CAUSE_LENGTH)) };
     } finally {
       this.#groups.signal(this.#id, "SIGKILL");
       await this.#groups.remove(this.#id).catch(() => {});

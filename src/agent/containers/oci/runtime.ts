@@ -4,7 +4,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
-import { mkdir, readFile, rm, rmdir, writeFile } from "node:fs/promises";
+import { mkdir, readFile, realpath, rm, rmdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { makeDirectory } from "../../../util/files/make-directory.ts";
@@ -158,8 +158,9 @@ export class ContainerRuntime {
     checkCapabilities(spec.container!, this.#ownCapabilities);
     const container = grant === undefined ? spec.container! : withoutImageDevices(spec.container!);
     const bundle = join(runDirectory, BUNDLE);
-    const rootDirectory = join(bundle, ROOT);
-    await mkdir(rootDirectory, { recursive: true, mode: 0o700 });
+    await mkdir(join(bundle, ROOT), { recursive: true, mode: 0o700 });
+    // runc rejects a root whose path has a symbolic link, such as one that leads to the work directory.
+    const rootDirectory = await realpath(join(bundle, ROOT));
     const names = await prepareNameFiles(bundle, rootDirectory, container);
     const own =
       grant === undefined

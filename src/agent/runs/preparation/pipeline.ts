@@ -8,6 +8,7 @@ import type { NetworkInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { ContainerRequest } from "../provisioner.ts";
 import type { ProvisionedResources } from "../run-container.ts";
 import type { LeftOutEdits } from "../../../core/model/containers/local-mounts.ts";
+import { isHostToolError } from "../../util/host-tool-error.ts";
 
 /** What is known about a run between two steps. */
 export interface Preparation {
@@ -48,7 +49,8 @@ export async function runSteps(steps: readonly PreparationStep[], initial: Prepa
       preparation = next instanceof Promise ? await next : next;
     } catch (error) {
       if (signal.aborted) break;
-      return { kind: "failed", failure: step.failure(initial.spec.runId, describeError(error), toMesarchError(error).code) };
+      const failure = step.failure(initial.spec.runId, describeError(error), toMesarchError(error).code);
+      return { kind: "failed", failure: failure.kind === "provisionFailed" && isHostToolError(error) ? { ...failure, isHostFault: true } : failure };
     }
   }
   return signal.aborted ? { kind: "aborted" } : { kind: "ready", preparation };

@@ -53,6 +53,7 @@ export function pong(
     acceptsAnyIssuer,
     fillingDisks,
     telemetryFailure,
+    runtimeFailure,
     fault,
     disks,
   }: Extract<Input, { kind: "agentPong" }>,
@@ -64,6 +65,7 @@ export function pong(
   if (diskChecks !== undefined) state.agents.setDiskChecks(stream, diskChecks);
   stream.fault = fault;
   stream.disks = disks;
+  stream.runtimeFailure = runtimeFailure;
   applyFault(state, tx, stream);
   identity.answered(state, tx, stream, sequence);
 }

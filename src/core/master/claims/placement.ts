@@ -8,6 +8,7 @@ import { type AgentFacts, factsOf } from "../../model/offers/offer-constraints.t
 import { offeredAttributes } from "../../views/mesos/offer.ts";
 import type { Claim } from "../state/claims.ts";
 import { type MasterState, wallClock } from "../state/state.ts";
+import { FAILING_RUNTIME } from "../../model/containers/runtime-failures.ts";
 
 /** An offer constraint lets every attribute pass that is not text. For a claim, that would preempt on rack 2 for a task that needs rack 1. */
 const textualFacts = memoized((agent: AgentRecord): AgentFacts => {
@@ -23,7 +24,12 @@ const textualFacts = memoized((agent: AgentRecord): AgentFacts => {
 export function admitsAgent(state: MasterState, now: number, { message, constraints }: Claim, agentId: string): boolean {
   const agent = state.tables.agents.get(agentId);
   if (agent === undefined || (message.agentId?.value ?? agentId) !== agentId) return false;
-  return !isNearMaintenance(state, now, agent, message.maintenanceLeadSeconds) && (constraints?.admits(textualFacts(agent)) ?? true);
+  return !isNearMaintenance(state, now, agent, message.maintenanceLeadSeconds) && (constraints?.admits(currentFacts(state, agentId, agent)) ?? true);
+}
+
+function currentFacts({ hosts }: MasterState, agentId: string, agent: AgentRecord): AgentFacts {
+  const facts = textualFacts(agent);
+  return hosts.runtimeFailures.has(agentId) ? { ...facts, attributes: [...facts.attributes, FAILING_RUNTIME] } : facts;
 }
 
 function isNearMaintenance(state: MasterState, now: number, agent: AgentRecord, leadSeconds: number | undefined): boolean {

@@ -4,6 +4,7 @@
  * | what has failed                | offers            | the host                                               |
  * | ------------------------------ | ----------------- | ------------------------------------------------------ |
  * | a disk for volumes             | without that disk | works                                                  |
+ * | starting containers            | with an attribute | works                                                  |
  * | starting tasks                 | none              | keeps its tasks                                        |
  * | the disk of the work directory | none              | is lost, and is unreachable after the ping timeout     |
  */
@@ -28,6 +29,7 @@ export function applyFault(state: MasterState, tx: Tx, stream: AgentStream): voi
   clearSuspicion(state, agentId, tx.now);
   setFault(state, tx, agentId, fault);
   setDiskReport(state, tx, agentId, disks);
+  setRuntimeFailure(state, tx, agentId, stream.runtimeFailure);
   if (fault === undefined) state.hosts.disabled.delete(agentId);
   else if (fault.isDiskFailed) state.hosts.disabled.add(agentId);
   if (fault?.isDiskFailed === true) setDiskFailed(state, tx, agentId, fault.cause);
@@ -57,4 +59,13 @@ function setDiskReport(state: MasterState, tx: Tx, agentId: string, report: Disk
   else diskReports.set(agentId, report);
   if (!sameContent(failedRootsOf(earlier), failedRootsOf(report))) allocation.disksChanged(state, tx, agentId);
   noteChange(state, agentId, tx.now);
+}
+
+function setRuntimeFailure(state: MasterState, tx: Tx, agentId: string, failure: string | undefined): void {
+  const { runtimeFailures } = state.hosts;
+  const changesOffers = runtimeFailures.has(agentId) !== (failure !== undefined);
+  if (failure === undefined) runtimeFailures.delete(agentId);
+  else runtimeFailures.set(agentId, failure);
+  // This also ends the filters of the frameworks that have declined the agent.
+  if (changesOffers) allocation.agentConfirmed(state, tx, agentId);
 }

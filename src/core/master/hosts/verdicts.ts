@@ -94,6 +94,7 @@ export function forgetFaults(state: MasterState, agentId: string, now: number): 
   const { hosts } = state;
   if (hosts.diskReports.delete(agentId) || hosts.workDiskFailureOf(agentId) !== undefined) noteChange(state, agentId, now);
   hosts.faults.delete(agentId);
+  hosts.runtimeFailures.delete(agentId);
 }
 
 function announce(state: MasterState, tx: Tx, agentId: string, verdict: AgentVerdict, reason: string): void {

@@ -230,8 +230,8 @@ function withoutHeldPorts({ tables }: MasterState, offer: Offer): Offer {
 }
 
 /** The offer as its framework understands it (Mesos 6.1; without MULTI_ROLE there is no allocation_info). */
-function toldTo({ tables }: MasterState, { capabilities }: Subscription, offer: Offer): OfferMessage {
-  return offerMessage(tables, offer, {
+function toldTo({ tables, hosts }: MasterState, { capabilities }: Subscription, offer: Offer): OfferMessage {
+  return offerMessage(tables, hosts, offer, {
     allocationRole: capabilities.has("MULTI_ROLE") ? offer.role : undefined,
     reservations: capabilities.has("RESERVATION_REFINEMENT") ? "refined" : "role",
   });

@@ -48,6 +48,7 @@ export interface AgentStream {
   readonly warnings?: AgentWarnings;
   /** From its last pong (5.9). */
   fault?: HostFault | undefined;
+  runtimeFailure?: string | undefined;
   disks?: DiskReport | undefined;
   /** What launches of this session have brought (8.14). */
   readonly frameworks: RecentFrameworks;

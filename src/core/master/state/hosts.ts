@@ -33,6 +33,7 @@ export class Hosts {
   /** What agents have last reported about their hosts (5.9). */
   readonly faults: Map<string, HostFault> = new Map();
   readonly diskReports: Map<string, DiskReport> = new Map();
+  readonly runtimeFailures: Map<string, string> = new Map();
   /** Confirmed agents that have taken no tasks since the disk of their work directory failed. The brake counts them as disconnected (5.5). */
   readonly disabled: Set<string> = new Set();
   /** The verdicts on suspects, and on agents whose disks have failed. */

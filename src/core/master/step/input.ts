@@ -100,6 +100,7 @@ export type Input =
       readonly acceptsAnyIssuer?: boolean | undefined;
       readonly diskChecks?: number | undefined;
       readonly telemetryFailure?: string | undefined;
+      readonly runtimeFailure?: string | undefined;
       readonly fillingDisks?: readonly DiskSpace[] | undefined;
       readonly fault?: HostFault | undefined;
       readonly disks?: DiskReport | undefined;

@@ -8,6 +8,7 @@ import { choreProblem, isRefusedCompaction } from "./chores.ts";
 import { duplicateProblem } from "./duplicates.ts";
 import {
   failedDiskProblem,
+  failingRuntimeProblem,
   hostProblem,
   impairedHostProblem,
   otherHostsProblem,
@@ -66,6 +67,7 @@ export function clusterProblems(status: StatusFacts): Problem[] {
   // Nor are these, so that an upgrade does not change that code.
   all.push(...(status.faults?.nameClashes?.clashes ?? []).map(nameClashProblem));
   all.push(...(status.faults?.chores?.chores ?? []).filter(isRefusedCompaction).map(choreProblem));
+  all.push(...(status.faults?.failingRuntimes?.hosts ?? []).map(failingRuntimeProblem));
   return all.sort(byImportance);
 }
 

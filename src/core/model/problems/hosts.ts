@@ -1,6 +1,6 @@
 /** Decides whether an agent's host is lost. */
 import type { AgentView } from "../../../wire/gen/mesarch/v1/operator.ts";
-import type { FailedDisk } from "../../../wire/gen/mesarch/v1/overview.ts";
+import type { FailedDisk, ImpairedHost } from "../../../wire/gen/mesarch/v1/overview.ts";
 import { command, type Problem } from "./problem.ts";
 
 /** `suspect`: its agent is disconnected, so it may soon be lost. `planned`: it is drained, or down for maintenance. */
@@ -10,6 +10,7 @@ export interface HostFacts extends Pick<AgentView, "confirmed" | "silence" | "dr
   readonly isUnreachable: boolean;
 }
 
+export const FAILING_RUNTIME_OCCURRENCE = "containers";
 const MAX_NAME_LENGTH = 128;
 
 /** Agents choose their own names. */
@@ -100,6 +101,17 @@ export function impairedHostProblem(name: string, cause: string): Problem {
     title: `Host ${name} takes no new tasks`,
     cause: `${name} gets no new tasks, because ${cause}`,
     remedy: `Its tasks keep running, and it gets new ones when the cause has ended. If that lasts, read the agent's log on ${name}.`,
+  };
+}
+
+export function failingRuntimeProblem({ name, cause }: ImpairedHost): Problem {
+  return {
+    ...hostProblem(name, false),
+    isImpaired: true,
+    occurrence: FAILING_RUNTIME_OCCURRENCE,
+    title: `Containers fail on host ${name}`,
+    cause: `not even an empty container starts on ${name}: ${cause}`,
+    remedy: `Repair runc or the kernel's settings on ${name}. Until a test passes there, it is the last choice for containers. It still gets plain commands.`,
   };
 }
 

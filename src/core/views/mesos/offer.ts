@@ -5,14 +5,15 @@ import type { MesosForm } from "../../model/resources/resources.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { type Attribute, type ExecutorID, type Offer, type URL, Value_Type } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { executorIdOf, type Tables } from "../../registry/tables.ts";
-import type { LiveOffer } from "../live-facts.ts";
+import type { LiveFacts, LiveOffer } from "../live-facts.ts";
 import { CUT_OFF_VALUE, NO_NETWORK_ATTRIBUTE } from "../../model/network/cluster-network.ts";
+import { FAILING_RUNTIME } from "../../model/containers/runtime-failures.ts";
 
 const NO_NETWORK: Attribute = { name: NO_NETWORK_ATTRIBUTE, type: Value_Type.TEXT, text: { value: "true" } };
 const CUT_OFF = { ...NO_NETWORK, text: { value: CUT_OFF_VALUE } };
 
 /** `form.allocationRole` is set on the offer as well as on its resources. */
-export function offerMessage(tables: Tables, { id, frameworkId, agentId, resources }: LiveOffer, form: MesosForm): Offer {
+export function offerMessage(tables: Tables, hosts: LiveFacts["hosts"], { id, frameworkId, agentId, resources }: LiveOffer, form: MesosForm): Offer {
   const agent = tables.agents.get(agentId);
   const unavailability = agent && tables.maintenance.schedule.ofAgent(agent)?.unavailability;
   const { hostname = "", domain } = agent?.info ?? {};
@@ -23,7 +24,7 @@ export function offerMessage(tables: Tables, { id, frameworkId, agentId, resourc
     agentId: { value: agentId },
     hostname,
     url: agentUrl(agent),
-    attributes: offeredAttributes(agent),
+    attributes: hosts.runtimeFailures.has(agentId) ? [...offeredAttributes(agent), FAILING_RUNTIME] : offeredAttributes(agent),
     executorIds: executorsOn(tables, agentId, frameworkId),
     ...(domain !== undefined && { domain }),
     ...(unavailability !== undefined && { unavailability }),

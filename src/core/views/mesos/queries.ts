@@ -186,7 +186,7 @@ function* offersOf(tables: Tables, live: LiveFacts, frameworkId: string, maxOffe
     const offer = live.offers.get(id);
     if (offer === undefined) continue;
     const form = { reservations: "refined", allocationRole: offer.role } as const;
-    yield { list: "offers", value: offerMessage(tables, offer, form) };
+    yield { list: "offers", value: offerMessage(tables, live.hosts, offer, form) };
   }
 }
 

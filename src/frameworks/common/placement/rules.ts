@@ -4,6 +4,8 @@ import { type AgentTraits, timeWindowOf } from "../../../sdk/index.ts";
 import { type Constraint, type ConstraintChecker, fieldOf, isPinnedTo } from "../constraints.ts";
 import { constraintRule, type Siblings } from "./constraint-rule.ts";
 import type { PlacementRule } from "./rule.ts";
+import { CONTAINERS_FAIL, hasFailingRuntime } from "./last-choice.ts";
+import { FAILING_RUNTIME_ATTRIBUTE } from "../../../core/model/containers/runtime-failures.ts";
 
 /** The part of a framework's state that the rules read. */
 export interface PlacementContext {
@@ -62,6 +64,12 @@ export function networkRules(networks: Requirements["networks"], isOnlyHost?: (h
   };
   return [{ obstacle, claim: () => ({ conditions: [[{ attribute: NO_NETWORK_ATTRIBUTE, exists: false }]] }) }];
 }
+
+/** For a container that could run on several hosts. It only states a preference, so use it inside `withLastChoice`. */
+export const WORKING_RUNTIME_RULE: PlacementRule<AgentTraits> = {
+  obstacle: (agent) => (hasFailingRuntime(agent) ? { code: "placement", subject: CONTAINERS_FAIL } : undefined),
+  claim: () => ({ conditions: [[{ attribute: FAILING_RUNTIME_ATTRIBUTE, exists: false }]] }),
+};
 
 /** Excludes an agent from `leadMs` before its window until the end. A window without a duration lasts until it is removed. */
 export function maintenanceRule(now: () => number, leadMs: number, reason: string): PlacementRule {

@@ -1,7 +1,7 @@
 /** Decides on which agents a job may run. */
 import { tryingLastChoice } from "../../common/placement/last-choice.ts";
 import { forTrial, type PlacementRule } from "../../common/placement/rule.ts";
-import { agentRules, maintenanceRule } from "../../common/placement/rules.ts";
+import { agentRules, maintenanceRule, WORKING_RUNTIME_RULE } from "../../common/placement/rules.ts";
 import type { Demand } from "../../common/waiting/demand.ts";
 import { type JobSpec, roleOf } from "../jobs/job.ts";
 import { hostPortsOf, resourcesOf } from "../jobs/task-info.ts";
@@ -9,7 +9,11 @@ import type { State } from "./state.ts";
 
 export function rulesOf(state: State, spec: JobSpec, now: () => number): PlacementRule[] {
   const constraints = (spec.constraints ?? []).map(([field, operator, value]) => ({ field, operator, value }));
-  return [...agentRules(state, { constraints, networks: spec.container?.networkInfos }), maintenanceRule(now, 0, "it is in its maintenance window")];
+  return [
+    ...agentRules(state, { constraints, networks: spec.container?.networkInfos }),
+    maintenanceRule(now, 0, "it is in its maintenance window"),
+    ...(spec.container === undefined ? [] : [WORKING_RUNTIME_RULE]),
+  ];
 }
 
 /** Describes a run to a trial placement, which explains a wait. */

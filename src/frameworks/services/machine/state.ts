@@ -65,8 +65,8 @@ export interface Service extends VolumeHolder {
   wasRouted?: boolean;
   /** When a held port last kept one of its tasks off an agent (28.3). */
   portHeldAt?: number;
-  /** A host that is cut off has just suited its waiting instances; see converge/cut-off-hosts.ts. */
-  hasLastChoice?: boolean;
+  /** Set if an offer of a last choice has suited its waiting instances. A host that is cut off is only for those that are missing. */
+  lastChoiceFor?: "missing" | "all" | undefined;
   /** At the last convergence, these indexes kept a reachable instance because its successor is, or would be, on such a host. */
   keptReachable?: readonly number[];
   /** For a holder: the task beside which its guests could start at its last convergence. */

@@ -1,5 +1,5 @@
 /** Explains in plain words why a task has ended, from its last status. */
-import { EXIT_STATUS_LABEL, MEMORY_SHORTAGE_LABEL } from "../../../core/model/labels.ts";
+import { EXIT_STATUS_LABEL, HOST_FAULT_LABEL, MEMORY_SHORTAGE_LABEL } from "../../../core/model/labels.ts";
 import type { TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
 
 export interface Explanation {
@@ -69,6 +69,9 @@ const EXIT_STATUSES: Readonly<Record<number, Explanation>> = {
 
 /** `state` is a name such as "TASK_FAILED". */
 export function explainEnding(state: string, { reason, healthy, labels }: LastStatus = {}): Explanation {
+  if (labels?.labels.some(({ key }) => key === HOST_FAULT_LABEL) === true) {
+    return { title: "Its host could not start a container", advice: "Repair the host. The task itself needs no change." };
+  }
   const [, title, advice] = Object.values(REASONS).find(([number]) => number === reason) ?? [];
   if (title !== undefined) return { title, advice };
   if (state === "TASK_KILLED" && healthy === false) {

@@ -91,8 +91,10 @@ test.serial.skipIf(Containers.missing)("8.21 an empty container tells a runtime 
   const rig = await ContainerRig.open(t);
   const [directory, signal] = [`${rig.host.directory}/trial`, new AbortController().signal];
   const runtime = await ContainerRuntime.open({ runs: [], hidden: [rig.host.directory] });
-  t.false(await new RuntimeTrial(runtime, controlGroups, directory, LONG_GRACE_MS).hangs(signal));
-  t.true(await new RuntimeTrial({ prepare: async () => program("sleep", "1000") }, controlGroups, directory, 100).hangs(signal));
+  const trial = (runtime, timeoutMs = LONG_GRACE_MS) => new RuntimeTrial(runtime, controlGroups, directory, timeoutMs).run(signal);
+  t.deepEqual(await trial(runtime), { kind: "works" });
+  t.deepEqual(await trial({ prepare: async () => program("sh", "-c", "echo refused >&2; exit 1") }), { kind: "fails", cause: "refused" });
+  t.deepEqual(await trial({ prepare: async () => program("sleep", "1000") }, 100), { kind: "hangs" });
   t.false(existsSync(directory));
 });
 

@@ -183,3 +183,18 @@ test("8.23 a new leader sends the earlier kills to an agent that cannot report",
   world.run(5_000);
   t.deepEqual([killsIn(s), s.state.agents.confirmed.has(agent.id)], [1, false]);
 });
+
+test("8.21 a host on which containers fail is listed, and is still offered, with an attribute", (t) => {
+  const world = new World(1);
+  const { s, agents } = world;
+  const attributes = () => s.output.findLast(({ event }) => event?.offers).event.offers.offers[0].attributes.map(({ name }) => name);
+  world.reportRuntime(agents[0], "no namespaces");
+  world.run(5_000);
+  t.deepEqual(
+    [problems(s), attributes(), s.state.offers.size],
+    [["not even an empty container starts on h0: no namespaces"], ["mesarch.containers_fail"], 1],
+  );
+  world.reportRuntime(agents[0], undefined);
+  world.run(5_000);
+  t.deepEqual([problems(s), attributes(), s.state.offers.size], [[], [], 1]);
+});

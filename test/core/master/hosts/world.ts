@@ -32,6 +32,10 @@ export class World {
     this.#reports.set(agent.id, { fault, disks });
   }
 
+  reportRuntime(agent, runtimeFailure) {
+    this.#reports.set(agent.id, { runtimeFailure });
+  }
+
   /** As an agent of release 0.6.0 does. */
   reportWithoutDisks(agent, fault) {
     this.#reports.set(agent.id, { fault });

@@ -52,6 +52,7 @@ export class AgentDouble {
   incarnation: Incarnation;
   storedEpoch: EpochId | undefined;
   #disks: DiskReport | undefined;
+  #runtimeFailure: string | undefined;
   #uuids = 0;
   #lastUpdate: TaskUpdate | undefined;
 
@@ -211,6 +212,12 @@ export class AgentDouble {
     this.#scenario.step({ kind: "agentPong", session: this.session, sequence: 0, disks });
   }
 
+  /** Its automatic pongs repeat the failure. */
+  reportRuntime(runtimeFailure: string | undefined): void {
+    this.#runtimeFailure = runtimeFailure;
+    this.#scenario.step({ kind: "agentPong", session: this.session, sequence: 0, runtimeFailure });
+  }
+
   /** Says an update about the task of this id. */
   update(taskId: string | undefined, state: TaskState, more: Partial<TaskStatus> = {}, latest: TaskState = state): TaskStatus {
     const held = this.byTask(taskId);
@@ -300,7 +307,14 @@ export class AgentDouble {
         for (const launchId of body.value.start) this.held.get(launchId)!.unstarted = false;
         break;
       case "ping":
-        if (automatic) this.#scenario.step({ kind: "agentPong", session: this.session, sequence: body.value.sequence, disks: this.#disks });
+        if (automatic)
+          this.#scenario.step({
+            kind: "agentPong",
+            session: this.session,
+            sequence: body.value.sequence,
+            disks: this.#disks,
+            runtimeFailure: this.#runtimeFailure,
+          });
         break;
       case "acknowledge": {
         const held = this.held.get(body.value.launchId);

@@ -18,16 +18,17 @@ import { requiredHome } from "../tasks/required-homes.ts";
 /** Keeps one step short. The next offer of such a host continues. */
 const REQUESTS_PER_STEP = 100;
 
-/** The instances of a version share their placement, so those that are missing get their own. */
+/** The instances of a version share their placement, so those that may use a last choice get their own. */
 export function reviewLastChoices(state: State, service: Service): void {
-  if (service.hasLastChoice !== true) return;
-  service.hasLastChoice = false;
+  const { lastChoiceFor } = service;
+  if (lastChoiceFor === undefined) return;
+  service.lastChoiceFor = undefined;
   const free = service.instances
     .values()
     .filter(({ request, homeWait }) => request !== undefined && request.isWidened !== true && homeWait === undefined);
   const reachable = reachableIndexes(state, service);
-  const missing = free.filter(({ record }) => !reachable.has(record.index));
-  for (const instance of missing.take(REQUESTS_PER_STEP).toArray()) widenRequest(state, instance);
+  const allowed = free.filter(({ record }) => lastChoiceFor === "all" || !reachable.has(record.index));
+  for (const instance of allowed.take(REQUESTS_PER_STEP).toArray()) widenRequest(state, instance);
 }
 
 /** Returns the ready instances that must not count when a reachable instance is stopped. */

@@ -2,7 +2,7 @@
 import { type DesiredTask, type Offer, type Placement, zoneOf } from "../../../../sdk/index.ts";
 import { fieldOf, isHostField } from "../../../common/constraints.ts";
 import type { Siblings } from "../../../common/placement/constraint-rule.ts";
-import { withLastChoice } from "../../../common/placement/last-choice.ts";
+import { isCutOff, withLastChoice } from "../../../common/placement/last-choice.ts";
 import { forClaim, forOffers, type PlacementRule } from "../../../common/placement/rule.ts";
 import { type App, isStateful } from "../../definitions/app.ts";
 import { Counter } from "../indexes.ts";
@@ -27,8 +27,9 @@ export function sharedPlacementOf(state: State, service: Service, runVersion: st
   if (known !== undefined) return known;
   const { placement, claim } = freePlacementOf(state, service, runVersion);
   // Whether that host may be used depends on the instance, which `reviewLastChoices` decides.
-  const noteLastChoice = (): boolean => {
-    service.hasLastChoice = true;
+  const noteLastChoice = (offer: Offer): boolean => {
+    if (isCutOff(offer)) service.lastChoiceFor ??= "missing";
+    else service.lastChoiceFor = "all";
     state.dirty.add(service);
     return false;
   };

@@ -2,8 +2,8 @@
 import type { AgentReport } from "../../../../sdk/index.ts";
 import type { Siblings } from "../../../common/placement/constraint-rule.ts";
 import { firstObstacle, type PlacementRule } from "../../../common/placement/rule.ts";
-import { agentRules, maintenanceRule } from "../../../common/placement/rules.ts";
-import { type App, isStateful, persistentVolumes } from "../../definitions/app.ts";
+import { agentRules, maintenanceRule, WORKING_RUNTIME_RULE } from "../../../common/placement/rules.ts";
+import { type App, isStateful, persistentVolumes, usesHostNetwork } from "../../definitions/app.ts";
 import { guestConstraintRule, guestRoomRule, holderRule } from "../volumes/guests/guest-rules.ts";
 import type { VolumeRecord } from "../records.ts";
 import type { Service, State } from "../state.ts";
@@ -13,6 +13,7 @@ import { heldPortRule } from "./held-port-rule.ts";
 import { loopbackPortRule } from "./loopback-port-rule.ts";
 import { roomRule } from "./room-rule.ts";
 import { diskConditionOf } from "../instances/failed-disks.ts";
+import { IDLE_COMMAND } from "../../definitions/idle-holder.ts";
 
 export interface Task {
   readonly app: App;
@@ -41,7 +42,15 @@ export function rulesOf(state: State, { app, principal, siblings, isPinned, purp
     ...(isPinned === true || isGuest || purpose === "copy" ? [] : [roomRule(state, app, principal)]),
     ...(purpose === "copy" ? [] : [heldPortRule(state, { app, principal, isTrial: purpose === "trial" })]),
     ...(purpose === "copy" || app.loopbackPorts === undefined ? [] : [loopbackPortRule(state, app, principal)]),
+    ...(isPinned === true || isGuest || purpose !== undefined || !needsRuntime(app) ? [] : [WORKING_RUNTIME_RULE]),
   ];
+}
+
+/** A generated holder is a plain command, but it decides the host of its guests. */
+function needsRuntime(app: App): boolean {
+  const { container, files = [], tty, cmd } = app;
+  const hasMounts = files.length > 0 || container?.volumes.some((volume) => !("persistent" in volume)) === true;
+  return container?.docker !== undefined || hasMounts || !usesHostNetwork(app) || tty || cmd === IDLE_COMMAND;
 }
 
 /** Applies the rules that need no offer. */

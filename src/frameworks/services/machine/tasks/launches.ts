@@ -113,14 +113,14 @@ export function requestOffer(state: State, instance: Instance, reservesOnly: boo
   instance.request = { requirements, homeLack: instance.homeWait && new HomeLack(state, service, app) };
 }
 
-/** Replaces the request of a waiting instance with one that also has its last choices: hosts other than its home, and those that are cut off. */
+/** Replaces the request of a waiting instance with one that also has its last choices: hosts other than its home, and those with a fault. */
 export function widenRequest(state: State, instance: Instance): void {
   const { app, service, record, homeWait, request } = instance;
   const { requirements, homeLack } = request!;
   const further = homeLack === undefined ? [] : [homeFirstRule(() => homeWait!.home, homeLack)];
   const free = freePlacementOf(state, service, record.runVersion, further);
   const hasWaited = afterWaiting(() => state.now);
-  const elsewhere = withLastChoice(free.placement, () => isMissing(state, instance) && hasWaited());
+  const elsewhere = withLastChoice(free.placement, (offer) => (!isCutOff(offer) || isMissing(state, instance)) && hasWaited());
   const atHome = homeWait && homePlacementOf(state, instance, homeWait.home).placement;
   const placement: Placement = (offer, planned, spend) => {
     spend(INSTANCE_COST * service.instances.size);

@@ -1,8 +1,9 @@
 /** Suggests what to change in a definition whose instance has failed. */
 import { NO_IMAGE_SUPPORT } from "../../../../core/model/images/image-facts.ts";
-import { labelOf, LAUNCH_HUNG_LABEL, MEMORY_SHORTAGE_LABEL } from "../../../../core/model/labels.ts";
+import { HOST_FAULT_LABEL, labelOf, LAUNCH_HUNG_LABEL, MEMORY_SHORTAGE_LABEL } from "../../../../core/model/labels.ts";
 import { exitStatus, MesarchError, TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
+import { RUNTIME_FAILURE_STATUS } from "../../../../core/model/containers/runtime-failures.ts";
 
 const BY_REASON: ReadonlyMap<Reason | undefined, string> = new Map([
   [Reason.REASON_CONTAINER_LIMITATION_MEMORY, "Raise mem, which is in MiB, or make the program use less memory."],
@@ -38,8 +39,13 @@ function memoryRemedy({ resourceLimits, mem }: App, status: TaskStatus): string 
 }
 
 /** Lists the parts of this definition that an agent needs before it can start the program. */
-function launchRemedy({ container, fetch, user }: App, { message = "" }: TaskStatus): string | undefined {
-  if (message.includes(NO_IMAGE_SUPPORT)) {
+function launchRemedy({ container, fetch, user }: App, status: TaskStatus): string | undefined {
+  if (labelOf(status, HOST_FAULT_LABEL) !== undefined) return "The host is at fault, and not the definition. Repair it; the instance is retried.";
+  // The agent has the image and the files by then, and tests its runtime within seconds.
+  if (exitStatus(status) === RUNTIME_FAILURE_STATUS) {
+    return "If mesarch status lists its host, repair that. Otherwise correct the mount or option that the runtime's error names.";
+  }
+  if (status.message?.includes(NO_IMAGE_SUPPORT) === true) {
     return "Start the agent, or mesarch dev, as root on a host that can run containers, or choose other hosts with constraints.";
   }
   const parts = [

@@ -285,7 +285,11 @@ export interface Pong {
     | number
     | undefined;
   /** Absent while all disks work. A change is sent like one of `fault`. */
-  disks?: DiskReport | undefined;
+  disks?:
+    | DiskReport
+    | undefined;
+  /** The error of an empty container. Absent while that starts, and on a host without the container tools (8.21). */
+  runtimeFailure?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1940,6 +1944,7 @@ function createBasePong(): Pong {
     agentId: undefined,
     diskChecks: undefined,
     disks: undefined,
+    runtimeFailure: undefined,
   };
 }
 
@@ -1971,6 +1976,9 @@ export const Pong: MessageFns<Pong> = {
     }
     if (message.disks !== undefined) {
       DiskReport.encode(message.disks, writer.uint32(66).fork()).join();
+    }
+    if (message.runtimeFailure !== undefined) {
+      writer.uint32(642).string(message.runtimeFailure);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2029,6 +2037,11 @@ export const Pong: MessageFns<Pong> = {
             message.disks = DiskReport.decode(reader, reader.uint32());
             continue;
           }
+          case 80: {
+            if (tag !== 642) break;
+            message.runtimeFailure = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2059,6 +2072,7 @@ export const Pong: MessageFns<Pong> = {
     message.disks = (object.disks !== undefined && object.disks !== null)
       ? DiskReport.fromPartial(object.disks)
       : undefined;
+    message.runtimeFailure = object.runtimeFailure ?? undefined;
     return message;
   },
 };

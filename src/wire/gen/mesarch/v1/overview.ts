@@ -117,7 +117,16 @@ export interface Faults {
     | FailedLinks
     | undefined;
   /** Absent while there are none. */
-  chores?: FailingChores | undefined;
+  chores?:
+    | FailingChores
+    | undefined;
+  /** The first few hosts on which even an empty container fails. Absent while there are none. */
+  failingRuntimes?: FailingRuntimes | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface FailingRuntimes {
+  hosts: ImpairedHost[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -691,6 +700,7 @@ function createBaseFaults(): Faults {
     nameClashes: undefined,
     links: undefined,
     chores: undefined,
+    failingRuntimes: undefined,
   };
 }
 
@@ -740,6 +750,9 @@ export const Faults: MessageFns<Faults> = {
     }
     if (message.chores !== undefined) {
       FailingChores.encode(message.chores, writer.uint32(642).fork()).join();
+    }
+    if (message.failingRuntimes !== undefined) {
+      FailingRuntimes.encode(message.failingRuntimes, writer.uint32(722).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -828,6 +841,11 @@ export const Faults: MessageFns<Faults> = {
             message.chores = FailingChores.decode(reader, reader.uint32());
             continue;
           }
+          case 90: {
+            if (tag !== 722) break;
+            message.failingRuntimes = FailingRuntimes.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -872,6 +890,55 @@ export const Faults: MessageFns<Faults> = {
     message.chores = (object.chores !== undefined && object.chores !== null)
       ? FailingChores.fromPartial(object.chores)
       : undefined;
+    message.failingRuntimes = (object.failingRuntimes !== undefined && object.failingRuntimes !== null)
+      ? FailingRuntimes.fromPartial(object.failingRuntimes)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseFailingRuntimes(): FailingRuntimes {
+  return { hosts: [] };
+}
+
+export const FailingRuntimes: MessageFns<FailingRuntimes> = {
+  encode(message: FailingRuntimes, writer: Writer = new Writer()): Writer {
+    for (const v of message.hosts) {
+      ImpairedHost.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): FailingRuntimes {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseFailingRuntimes();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.hosts = appended(message.hosts, ImpairedHost.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<FailingRuntimes>): FailingRuntimes {
+    return FailingRuntimes.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FailingRuntimes>): FailingRuntimes {
+    const message = createBaseFailingRuntimes();
+    message.hosts = object.hosts?.map((e) => ImpairedHost.fromPartial(e)) || [];
     return message;
   },
 };

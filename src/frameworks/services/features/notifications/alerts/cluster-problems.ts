@@ -4,6 +4,7 @@ import { clusterProblems, hostOfEndpoint } from "../../../../../core/model/probl
 import {
   expiredAgentProblem,
   failedDiskProblem,
+  failingRuntimeProblem,
   hostName,
   hostProblem,
   hostStateOf,
@@ -71,10 +72,11 @@ function findHosts(findings: Findings, { status, agents, isPartial, agentsOn }: 
     if (isExpired) findings.addListed(expiredAgentProblem(name));
     else findings.addListed(diskFailure === undefined ? hostProblem(name, silence === "silent") : failedDiskProblem(name, diskFailure));
   }
-  for (const { name, cause } of status.faults?.impairedHosts ?? []) {
+  const impaired = (status.faults?.impairedHosts ?? []).map(({ name, cause }) => impairedHostProblem(name, cause));
+  for (const problem of [...impaired, ...(status.faults?.failingRuntimes?.hosts ?? []).map(failingRuntimeProblem)]) {
     // Channels know a host only by its name, so its return is announced first.
-    if (incidents.has(keyOf("host", name))) continue;
-    findings.addListed(impairedHostProblem(name, cause), { key: impairmentKeyOf(name) });
+    if (incidents.has(keyOf("host", problem.subject))) continue;
+    findings.addListed(problem, { key: impairmentKeyOf(problem.subject) });
   }
   for (const { key, kind, subject } of incidents.values()) if (kind === "host" && agentsOn(subject).length === 0) findings.removed.add(key);
   if (!isPartial) findings.sources.add("hosts");
