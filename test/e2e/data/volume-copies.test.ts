@@ -69,7 +69,7 @@ function longestPause(name, since) {
 
 ava.before(async () => {
   if (missingDatabases) return;
-  cluster = await AppCluster.start({ hosts: 3, without: ["cron", "ingress"] });
+  cluster = await AppCluster.start({ hosts: 3, hostsDiffer: true, without: ["cron", "ingress"] });
   [h1, h2] = cluster.hosts;
   await pushDatabases(cluster);
 });

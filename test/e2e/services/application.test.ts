@@ -113,7 +113,7 @@ async function untilRoutesChange(): Promise<void> {
 
 ava.before(async () => {
   if (missing) return;
-  cluster = await AppCluster.start({ hosts: 3 });
+  cluster = await AppCluster.start({ hosts: 3, hostsDiffer: true });
   [h1, h2, h3] = cluster.hosts;
 });
 

@@ -94,7 +94,7 @@ async function processPhoto(t, hosts, name) {
 
 ava.before(async () => {
   if (missing) return;
-  cluster = await AppCluster.start({ hosts: 3, without: ["cron"] });
+  cluster = await AppCluster.start({ hosts: 3, hostsDiffer: true, without: ["cron"] });
   laptop = cluster.outside;
   await laptop.provide("buildah");
   laptop.write("/etc/containers/policy.json", JSON.stringify({ default: [{ type: "insecureAcceptAnything" }] }));
@@ -140,6 +140,65 @@ test("an update sends only its new layer, fails no request, and leaves nginx run
   t.deepEqual([...new Set(exchanges.map(({ body }) => body.trim()))], ["1", "2"]);
   t.deepEqual(await tasksOf("proxy"), proxies);
   await processPhoto(t, cluster.hosts, "second");
+});
+
+test("tmpfs volumes, an empty dns_search and a port without a host port work", async (t) => {
+  t.timeout(TIMEOUT_MS);
+  const image = await cluster.pushImage("tool");
+  const serve = (script, keys) => ({ image, command: ["sh", "-c", `${script}; exec httpd -f -p 9000 -h /tmp`], init: true, ...keys });
+  const tmpfs = (o) => ({ driver_opts: { type: "tmpfs", device: "tmpfs", o } });
+  const services = {
+    reader: serve("ln -s /shared/note /tmp/index.html", { user: "1002", ports: ["9000"], volumes: ["shared:/shared:ro"] }),
+    writer: serve(
+      "echo note > /shared/note; { stat -f -c %T /own; stat -c %u /own; stat -c %a /shared; grep search /etc/resolv.conf; } > /tmp/index.html",
+      {
+        user: "1001",
+        ports: ["9000:9000"],
+        dns_search: "",
+        volumes: ["own:/own", "shared:/shared"],
+      },
+    ),
+  };
+  const volumes = { own: tmpfs("size=8m,uid=1001"), shared: tmpfs("size=64m") };
+  laptop.write("/root/keys/compose.yaml", JSON.stringify({ services, volumes, "x-mesarch": { defaultMemReservation: "32m" } }));
+  t.regex(await sh("mesarch service apply keys/compose.yaml --publish"), /reader: port 9000 has no host port.* uses 29000/);
+  const [host] = cluster.hosts;
+  const page = (port) => eventually(`port ${port}`, () => host.sh(`curl -fsS http://${host.address}:${port}/`));
+  t.regex(await page(9000), /^tmpfs\n1001\n1777\nsearch keys\.\S*services\.mesarch$/);
+  t.is(await page(29000), "note");
+  t.notRegex(await sh("mesarch service apply keys/compose.yaml --publish"), /: (update|restart)/);
+  await sh("mesarch service remove keys --yes");
+});
+
+test("8.21 a host on which containers fail is listed and blamed, is their last choice, and still runs commands", async (t) => {
+  t.timeout(TIMEOUT_MS);
+  const host = cluster.hosts[2];
+  const onHost = `--constraint hostname:IS:${host.name}`;
+  const problems = async () => JSON.parse(await sh("mesarch status -o json")).problems.filter(({ kind }) => kind === "host");
+  await host.sh(`cd /usr/local/sbin; cp runc working; sed -i '1a case " $* " in *" run "*) echo no namespaces >\\&2; exit 1; esac' runc`);
+  t.regex(await sh(`! mesarch run --image tool ${onHost} -- true`), /the container runtime exited with status 1: no namespaces/);
+  await eventually("the listed host", async () => (await problems()).length > 0);
+  t.like(await problems(), [{ cause: `not even an empty container starts on ${host.name}: no namespaces` }]);
+  t.regex(await sh(`mesarch run ${onHost} -- echo plain`), /^plain$/m);
+  t.notRegex(await sh("mesarch run --image tool --instances 6 -- true"), new RegExp(`launched on ${host.name}`));
+
+  await host.sh("cd /usr/local/sbin; mv working runc");
+  await eventually("the end of the problem", async () => (await problems()).length === 0);
+  t.regex(await sh(`mesarch run --image tool ${onHost} -- echo contained`), /^contained$/m);
+});
+
+test("doctor skips the checks that a user without a login or rights cannot make", async (t) => {
+  t.timeout(TIMEOUT_MS);
+  const { out } = await cluster.hosts[1].run("HOME=/nonexistent setpriv --reuid 65534 --regid 65534 --clear-groups mesarch doctor -o json");
+  const { items } = JSON.parse(out);
+  t.deepEqual(
+    items.filter(({ status }) => status === "failure"),
+    [],
+  );
+  t.like(
+    items.find(({ check }) => check === "cluster"),
+    { status: "skipped", message: "the masters answer only users with a login" },
+  );
 });
 
 test("after the loss of their host, the application and the worker continue from the copy, behind the same nginx", async (t) => {

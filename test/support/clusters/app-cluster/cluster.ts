@@ -12,6 +12,7 @@ import { HostCluster } from "../three-hosts/host-cluster.ts";
 import type * as Client from "./client.ts";
 import { BASE_LAYER } from "./layers.ts";
 import type * as Registry from "./registry.ts";
+import { applyDifferences } from "../../hosts/differences.ts";
 
 const REGISTRY = "registry.example";
 const PROGRAMS = ["containerd", "haproxy", "unbound", "curl", "btrfs"];
@@ -36,6 +37,8 @@ export interface AppClusterOptions {
   /** Leaves out the long timeouts of `CONFIGS`. */
   readonly hasDefaultTiming?: boolean;
   readonly hostOptions?: IsolatedHostsOptions;
+  /** Gives each host some of the rows of differences.ts. */
+  readonly hostsDiffer?: boolean;
   /** Runs on each host before `mesarch setup`. */
   readonly install?: (host: IsolatedHost, cluster: AppCluster) => Promise<void>;
 }
@@ -46,12 +49,14 @@ export class AppCluster extends HostCluster {
 
   readonly client: Remote<typeof Client> = this.outside.load(import.meta.resolve("./client.ts"));
   readonly #registry: Remote<typeof Registry> = this.outside.load(import.meta.resolve("./registry.ts"));
+  #hostsDiffer = false;
 
   static async start(options: AppClusterOptions = {}): Promise<AppCluster> {
     const { hosts = 1, masters = hosts, without, configs = {}, setupFlags, install, hasDefaultTiming = false, hostOptions } = options;
     const defaults: typeof CONFIGS = hasDefaultTiming ? { agent: CONFIGS["agent"]! } : CONFIGS;
     await using onFailure = new AsyncDisposableStack();
     const cluster = onFailure.use(new AppCluster(await isolatedHosts(hosts + 1, { ...hostOptions, runsContainers: true }), masters));
+    cluster.#hostsDiffer = options.hostsDiffer === true;
     await cluster.#registry.start(cluster.outside.address, [REGISTRY, "outside.example"]);
     const extended = Object.entries(configs).map(([daemon, text]) => [daemon, (defaults[daemon] ?? "") + text]);
     for (const host of cluster.hosts) await install?.(host, cluster);
@@ -62,6 +67,7 @@ export class AppCluster extends HostCluster {
   }
 
   protected override async prepare(host: IsolatedHost): Promise<void> {
+    if (this.#hostsDiffer) await applyDifferences(host, this.hosts);
     host.write("/etc/resolv.conf", `nameserver ${this.outside.address}\n`);
     await installContainerTools(host, ["containerd", "unbound", "curl"]);
     await host.provide("haproxy");
@@ -86,7 +92,7 @@ export class AppCluster extends HostCluster {
   /** Returns the daemons' last warnings and the tasks' last errors, for the report of a failed test. */
   async logs(): Promise<string> {
     const script = `for log in /var/log/mesarch/*.log; do echo "$(hostname) $log"; grep -aiE 'warn|error' $log | tail -n 8 | cut -c -400; done
-      find /var/lib/mesarch/agent/sandboxes -maxdepth 2 -name stderr -size +0 -exec tail -v -n 8 {} + || true`;
+      find /var/lib/mesarch/agent/sandboxes/ -maxdepth 2 -name stderr -size +0 -exec tail -v -n 8 {} + || true`;
     return (await Promise.all(this.hosts.map((host) => host.sh(script).catch(String)))).join("\n");
   }
 }

@@ -7,6 +7,7 @@ import { type IsolatedHost, isolatedHosts } from "../../hosts/isolated-hosts.ts"
 import type { Remote } from "../../hosts/remote-module.ts";
 import type * as Client from "./client.ts";
 import { HostCluster } from "./host-cluster.ts";
+import { applyDifferences } from "../../hosts/differences.ts";
 
 export const FRAMEWORKS = ["services", "cron"] as const;
 
@@ -32,6 +33,7 @@ export class ThreeHosts extends HostCluster {
   }
 
   protected override async prepare(host: IsolatedHost): Promise<void> {
+    await applyDifferences(host, this.hosts);
     if (this.#hasIngresses) await host.provide("haproxy");
   }
 
