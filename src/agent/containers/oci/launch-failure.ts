@@ -26,10 +26,15 @@ export async function findLaunchFailure(runDirectory: string, status: number): P
   const program = status === 0 ? undefined : await readProgram(runDirectory);
   if (program === undefined) return undefined;
   const failure = await findRuntimeFailure(runtimeFiles(runDirectory));
-  if (failure !== undefined || program.kind === "session" || !EXEC_STATUSES[program.hasInit ? "init" : "runtime"].includes(status)) return failure;
+  if (failure !== undefined || program.kind === "session") return failure;
+  const lastError = (): Promise<string> => lastLine(join(runDirectory, "sandbox"), program.hasTerminal ? "stdout" : "stderr");
   // The runtime has reported success by the time it executes the program, so this error only shows in the program's output.
-  const line = await lastLine(join(runDirectory, "sandbox"), program.hasTerminal ? "stdout" : "stderr");
-  return parseExecFailure(line, program, status);
+  const mayBeExec = EXEC_STATUSES[program.hasInit ? "init" : "runtime"].includes(status);
+  const execFailure = mayBeExec ? parseExecFailure(await lastError(), program, status) : undefined;
+  if (execFailure !== undefined || program.kind !== "container" || (await readFirstPid(runtimeFiles(runDirectory))) !== undefined) return execFailure;
+  // A runtime that crashes, or lacks a library, writes no log.
+  const line = await lastError();
+  return { status: 125, cause: bounded(`the container runtime exited with status ${status}${line === "" ? "" : `: ${line}`}`) };
 }
 
 /** For a runtime that the agent has killed, because it made no progress. */
