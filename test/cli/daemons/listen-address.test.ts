@@ -11,7 +11,7 @@ for (const [name, addresses, more, origin, expected] of [
   ["both families, and it is secured", [V4, V6], { requireSecurity: true }, "default", "::"],
   ["both families, and it has an identity", [V4, V6], { identity: "a.pem" }, "default", "::"],
   ["both families, and it is open", [V4, V6], { requireSecurity: false }, "default", "0.0.0.0"],
-]) {
+] as const) {
   test(`a daemon listens on ${expected} if its name leads to ${name}`, async (t) => {
     const compiled = { values: { ip: "0.0.0.0", advertiseHost: "h1.example", ...more }, origins: { ip: origin } };
     t.is((await withListenAddress(compiled, async () => addresses)).ip, expected);
