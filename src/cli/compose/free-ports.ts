@@ -10,7 +10,7 @@ import { type ComposePort, describePort } from "./ports.ts";
 
 /** These lie below the ports of tasks and of outgoing connections, and browsers block none of them. */
 const FREE_PORTS = { first: 20_000, count: 10_000 };
-/** Only one service has the route for HTTPS. `obstacleOf` tells the others what to do. */
+/** Only one service has the route for HTTPS. The others get a remedy from `obstacleOf`. */
 const HTTPS_PORT = 443;
 
 /** `publicPortOf` returns the port of the ingress for a published one. */

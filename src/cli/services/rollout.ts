@@ -114,7 +114,7 @@ function throwIfFailed(views: readonly ServiceView[], isLate: boolean): void {
 class Watch {
   /** Why it is not ready, if that is known. */
   reason: string | undefined;
-  /** What would help an instance that waits. */
+  /** The remedy for its first waiting instance. */
   remedy: string | undefined;
   readonly #id: string;
   readonly #action: ServiceChange["action"];
