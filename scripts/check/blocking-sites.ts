@@ -66,7 +66,7 @@ export const BLOCKING_SITES: BlockingSites = {
     "src/agent/containers/oci/program-starts.ts": 1,
     "src/agent/containers/oci/runtime-files.ts": 5,
     "src/agent/containers/oci/runtime-trial.ts": 2,
-    "src/agent/containers/oci/runtime.ts": 15,
+    "src/agent/containers/oci/runtime.ts": 16,
     "src/agent/containers/oci/seccomp-profile.ts": 1,
     "src/agent/fetcher/fetcher.ts": 1,
     "src/agent/images/containerd.ts": 2,
