@@ -6,6 +6,7 @@ import { parse, stringify } from "yaml";
 import { isOn, ThreeHosts } from "../support/clusters/three-hosts/cluster.ts";
 import { missingProgram } from "../support/hosts/host-programs.ts";
 import { Isolation } from "../support/hosts/isolated-hosts.ts";
+import { JournaledDisk } from "../support/hosts/journaled-disk.ts";
 import { runDrill } from "../support/hosts/run-drill.ts";
 import { eventually } from "../support/time/eventually.ts";
 import { gaps } from "../telemetry/gaps.ts";
@@ -16,6 +17,7 @@ const packages = join(root, ".tools/otel-node");
 const Host = {
   missing:
     Isolation.missing ??
+    JournaledDisk.missing ??
     missingProgram("haproxy") ??
     missingPrerequisites("OpenTelemetry's collector and HTTP instrumentation", {
       "run scripts/install/collector-from-source.sh .tools/otelcol": OtelCollector.isBuilt,
@@ -36,7 +38,9 @@ const SERVER = `
   require("http").createServer((_, response) => response.end("ok")).listen(process.env.PORT0);`;
 
 test.serial.skipIf(Host.missing)("during a host's power cut, a retried request is one trace, and every child has its parent", async (t) => {
-  const cluster = await ThreeHosts.start(CONFIGS, { hasIngresses: true });
+  t.timeout(900_000);
+  // Only a host with its own disk gets a new boot id, by which the drill knows that tasks ended with it.
+  const cluster = await ThreeHosts.start(CONFIGS, { hasIngresses: true, hostOptions: { diskMebibytes: 2_048 } });
   const { outside, hosts } = cluster;
   const [entrance, , victim] = hosts;
   const collector = outside.load(import.meta.resolve("./remote-collector.ts"));
@@ -50,6 +54,7 @@ test.serial.skipIf(Host.missing)("during a host's power cut, a retried request i
     await host.sh(`chmod -R a+rX /var/otel
       printf 'OTEL_EXPORTER_OTLP_ENDPOINT=http://${outside.address}:${PORT}\\nOTEL_METRICS_EXPORTER=none\\n' >> /etc/mesarch/environment
       echo '${settings}' >> /etc/mesarch/ingress.yaml
+      sync --file-system /var/otel
       mesarch host restart agent ingress`);
   }
   await cluster.untilComplete();
@@ -66,7 +71,7 @@ test.serial.skipIf(Host.missing)("during a host's power cut, a retried request i
 
   const retried = async () => (await collector.spans()).filter(({ attributes }) => attributes["mesarch.ingress.failed_instance"] === lost);
   const connection = `--masters ${cluster.addresses.join()} --identity admin.pem --timeout 1min`;
-  const flags = "--canaries 1 --hold 1s --objective 2min --url http://shop.test/secret?secret --request-timeout 30s";
+  const flags = "--canaries 1 --hold 1s --objective 2min --url http://shop.test/secret?secret --recovery-timeout 3min --request-timeout 10s";
   const { code, out, err } = await runDrill(outside, `mesarch drill run ${connection} ${flags}`, {
     async fault() {
       await victim.cutPower();

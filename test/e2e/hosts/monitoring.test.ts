@@ -40,6 +40,15 @@ async function alertsBecome(t, expected: string): Promise<void> {
   t.deepEqual(found, [expected]);
 }
 
+async function untilScraped(server, count: number): Promise<void> {
+  await eventually("all targets", async () => {
+    const { activeTargets } = await server.api("targets");
+    const failures = activeTargets.filter(({ health }) => health !== "up").map(({ scrapeUrl, lastError }) => `${scrapeUrl}: ${lastError}`);
+    if (failures.length > 0 || activeTargets.length !== count) throw new Error([`${activeTargets.length} targets`, ...failures].join("\n"));
+    return true;
+  });
+}
+
 test.serial.skipIf(Host.missing)("the example scrapes every daemon over TLS, with a token that lasts for years", async (t) => {
   for (const [line, command, file] of read("examples/monitoring/prometheus.yml").matchAll(/(mesarch .*) > (\S+)/g)) {
     t.true(read("docs/monitor/metrics.md").includes(line), line);
@@ -48,12 +57,7 @@ test.serial.skipIf(Host.missing)("the example scrapes every daemon over TLS, wit
   const { exp } = JSON.parse(Buffer.from(files["mesarch.token"].split(".")[1], "base64url"));
   t.true(exp > Date.now() / 1000 + 9 * YEAR_SECONDS);
   await prometheus.start(cluster.addresses, files);
-  await eventually("all targets", async () => {
-    const { activeTargets } = await prometheus.api("targets");
-    const failures = activeTargets.filter(({ health }) => health !== "up").map(({ scrapeUrl, lastError }) => `${scrapeUrl}: ${lastError}`);
-    if (failures.length > 0) throw new Error(failures.join("\n"));
-    return activeTargets.length === 12;
-  });
+  await untilScraped(prometheus, 12);
   await prometheus.until('count by (service_namespace) (target_info{service_namespace!=""}) == 12');
 });
 
@@ -74,9 +78,11 @@ test.serial.skipIf(Host.missing)("the manual's job finds and scrapes the labelle
   const jobs = discovery.servers.map((url, index) => ({ ...job, job_name: `via-${index}`, marathon_sd_configs: [{ ...discovery, servers: [url] }] }));
   const own = cluster.hosts[0].load(import.meta.resolve("../../support/monitoring/remote-prometheus.ts"));
   t.teardown(() => own.stop());
-  await own.start(cluster.addresses, files, jobs);
+  const hosts = cluster.hosts.map(({ name, address }) => `${address} ${name}\n`).join("");
+  await own.start(cluster.addresses, { ...files, hosts }, jobs);
+  await untilScraped(own, 9);
   await own.until('count(has_token{service="/measured"} == 0) == 9');
-  t.is((await own.api("targets")).activeTargets.length, 9);
+  t.is((await own.query("up")).length, 9);
   for (const id of ["measured", "other"]) await cluster.admin.callServices("DELETE", `/v2/apps/${id}?force=true`);
   await eventually("their removal", async () => (await cluster.admin.callServices("GET", "/v2/deployments")).length === 0);
 });

@@ -111,7 +111,10 @@ test("a span has the retries and the instance that responded, and a failure mark
   const good = await rig.instance("good");
   const { backend: closing } = await recordingInstance(t, "", ({ socket }) => socket.destroy());
   const { backend: flaky, requests } = await recordingInstance(t, "flaky", ({ socket }) => requests.length === 1 && socket.destroy());
-  const { backend: breaking } = await recordingInstance(t, "", (_, response) => void response.write("half", () => response.socket.end()) ?? true);
+  const { backend: breaking } = await recordingInstance(t, "", (_, response) => {
+    response.write("half", () => response.socket.end());
+    return true;
+  });
   const leaving = createServer((_, response) => response.end("leaving")).listen(0, LOOPBACK);
   t.teardown(() => leaving.close());
   await once(leaving, "listening");

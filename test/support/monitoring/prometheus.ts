@@ -23,7 +23,10 @@ export class Prometheus implements AsyncDisposable {
     return Prometheus.start(({ job_name }) => ({ job_name, honor_labels: true, static_configs: [{ targets }] }));
   }
 
-  /** `editJob` adapts the example's job, or else each of `jobs`, and `files` are written beside the configuration. */
+  /**
+   * `editJob` adapts the example's job, or else each of `jobs`, and `files` are written beside the configuration.
+   * Prometheus alone sees a file named `hosts` as /etc/hosts, which needs root.
+   */
   static async start(editJob: (job) => object, files: Readonly<Record<string, string>> = {}, jobs?: readonly object[]): Promise<Prometheus> {
     const prometheus = new Prometheus();
     const path = (name: string): string => join(prometheus.#directory, name);
@@ -70,7 +73,9 @@ export class Prometheus implements AsyncDisposable {
 
   async #spawn(): Promise<void> {
     [this.#port] = await freePorts(1);
+    const withOwnHosts = ["unshare", "--mount", "--propagation", "private", "sh", "-c", 'mount --bind hosts /etc/hosts && exec "$@"', "sh"];
     const command = [
+      ...(existsSync(join(this.#directory, "hosts")) ? withOwnHosts : []),
       join(programs, "prometheus"),
       "--config.file=prometheus.yml",
       "--storage.tsdb.path=data",
