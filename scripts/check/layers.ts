@@ -64,11 +64,11 @@ const SERVICE_FEATURES: Readonly<Record<string, readonly string[]>> = {
   isolation: ["backups"],
   routes: [],
   names: [],
+  traces: [],
   canary: ["routes", "traces"],
   usage: ["routes", "canary"],
   autoscale: ["usage"],
   images: [],
-  traces: [],
   notifications: ["routes", "capacity"],
 };
 const featurePath = (name: string): string => `frameworks/services/features/${name}`;

@@ -11,9 +11,9 @@
  *
  * The first trial runs when the agent starts.
  */
+import type { TrialResult } from "../../core/interfaces/containers.ts";
 import { repeat } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
-import type { TrialResult } from "../containers/oci/runtime-trial.ts";
 
 const INTERVAL_MS = 3_000;
 const RETRY_MS = 15_000;

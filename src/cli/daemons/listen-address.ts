@@ -1,5 +1,4 @@
 /** Makes a daemon listen where its advertised name leads, unless `--ip` is set. The default, 0.0.0.0, covers only IPv4. */
-import { isIPv4 } from "node:net";
 import { ownAddressesOf } from "../../util/net/host-address.ts";
 
 interface Config {
@@ -16,7 +15,8 @@ export async function withListenAddress<C extends Config>(
   if (origins.ip !== "default" || values.advertiseHost === undefined) return values;
   const addresses = await resolve(values.advertiseHost);
   const isSecured = values.requireSecurity ?? values.identity !== undefined;
+  const ipv6 = addresses.filter((address) => address.includes(":"));
   // Clients fall back to IPv4, and an open daemon may rely on a firewall that covers only that.
-  const needsIpv6 = addresses.some((address) => !isIPv4(address)) && (isSecured || !addresses.some((address) => isIPv4(address)));
+  const needsIpv6 = ipv6.length > 0 && (isSecured || ipv6.length === addresses.length);
   return needsIpv6 ? { ...values, ip: "::" } : values;
 }

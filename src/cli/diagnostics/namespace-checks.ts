@@ -10,8 +10,8 @@ export function checkTelemetryNamespace(status: Status | undefined, daemons: rea
   if (!daemons.some(({ flags }) => exportsWithoutNamespace(new URLSearchParams(flags["telemetry"])))) return [];
   const message = "services, cron and the ingress export no service.namespace, so a collector mixes their series with those of another cluster";
   const remedy =
-    `If clusters share a collector, add service.namespace=${status.clusterId} to ${ATTRIBUTES} in /etc/mesarch/environment on every host, ` +
-    "and run mesarch host restart. In Prometheus, the jobs of these daemons then begin with that id.";
+    `If clusters share a collector, add service.namespace=${status.clusterId} to ${ATTRIBUTES} in /etc/mesarch/environment, ` +
+    "and run mesarch host restart, on each host. In Prometheus, the jobs of these daemons then begin with that id.";
   return [{ ...ok("telemetry-namespace", message), remedy }];
 }
 

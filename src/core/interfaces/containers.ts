@@ -296,3 +296,6 @@ export interface Containers extends AsyncDisposable {
 
 /** The first two are on a local file system. `special` is a socket, a device or a pipe. */
 export type HostPathKind = "directory" | "file" | "special" | "network";
+
+/** The outcome of running an empty container (8.21). */
+export type TrialResult = { readonly kind: "works" | "hangs" } | { readonly kind: "fails"; readonly cause: string };

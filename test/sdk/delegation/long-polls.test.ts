@@ -22,7 +22,7 @@ const poll = { method: "POST", path: "/", body: {}, reusesConnection: true, sign
 function leaderWith(url, { holds }) {
   const leader = { url, asked: 0, answered: 0, findFramework };
   const answerStale = async () => ({ answer: { $case: "frameworkAddress", value: { url: leader.url, principal: "" } } });
-  const clock = { ...systemClock, now: () => 0, after: (ms, run) => clearTimeout.bind(null, setTimeout(run, ms).unref()) };
+  const clock = { ...systemClock, now: () => 0, after: (ms, run) => clearTimeout.bind(null, setTimeout(() => run(), ms).unref()) };
   const calls = new OperatorCalls({}, clock, { answerStale, complete: (response) => response }, new TelemetryRecorder());
   calls.begin({ settledRevision: () => 1 });
   async function findFramework(name, { waitsWhile }) {

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { RunSpec } from "../../../core/interfaces/containers.ts";
+import type { RunSpec, TrialResult } from "../../../core/interfaces/containers.ts";
 import { makeDirectory } from "../../../util/files/make-directory.ts";
 import { failureReason, ProgramError, runProgram } from "../../../util/programs/run-program.ts";
 import type { ControlGroups } from "../cgroups/control-groups.ts";
@@ -17,8 +17,6 @@ import { printable } from "../../../util/base/printable.ts";
 const TIMEOUT_MS = 20_000;
 const MAX_CAUSE_LENGTH = 300;
 const ROOT = { uid: 0, gid: 0, groups: [] };
-
-export type TrialResult = { readonly kind: "works" | "hangs" } | { readonly kind: "fails"; readonly cause: string };
 
 export class RuntimeTrial {
   readonly #runtime: ContainerRuntime;
