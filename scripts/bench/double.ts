@@ -51,7 +51,7 @@ export const double: Benchmark = async (context) => {
       ...breakdown(done),
     ],
     conditions: [
-      `double: ${done.length} rounds of each kind in turn, ${AGENTS} agents in one process, ${TASKS} running tasks, etcd heartbeat 50 ms, election 500 ms`,
+      `double: ${done.length} rounds of each kind in turn, ${AGENTS} agents in one process, ${TASKS} running tasks, etcd heartbeat 100 ms, election 500 ms`,
     ],
   };
 };
