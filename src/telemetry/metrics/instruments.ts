@@ -198,7 +198,7 @@ export const daemonMetrics = Object.freeze({
   }),
   eventLoopDelayMedian: gauge("nodejs.eventloop.delay.p50", "s", "Median event loop delay since the last collection"),
   eventLoopDelayHigh: gauge("nodejs.eventloop.delay.p99", "s", "99th percentile of the event loop delay since the last collection"),
-  eventLoopDelayMax: gauge("nodejs.eventloop.delay.max", "s", "Maximum event loop delay since the last collection"),
+  eventLoopDelayMax: gauge("nodejs.eventloop.delay.max", "s", "Maximum event loop delay since the last collection; sampling can make it 100 ms too low"),
   eventLoopUtilization: gauge("nodejs.eventloop.utilization", "1", "Fraction of time that the event loop was busy since the last collection"),
 });
 
