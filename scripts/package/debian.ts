@@ -1,11 +1,12 @@
 /** Builds the Debian package from a built checkout. docs/start/install.md describes what it contains. */
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { DAEMONS, unitFile } from "../../src/cli/daemons/systemd-units.ts";
 import { SYSCTL_TEXT } from "../../src/cli/host/mtu-probing.ts";
 import { licenseNotices, notice, runtimePackages } from "../build/licenses.ts";
+import { type Architecture, hostArchitecture, nodeRelease } from "./architecture.ts";
 import { exampleConfig } from "./example-config.ts";
 import { run, Tree } from "./tree.ts";
 
@@ -24,16 +25,8 @@ const COMPLETIONS = {
   zsh: "usr/share/zsh/vendor-completions/_mesarch",
   fish: "usr/share/fish/vendor_completions.d/mesarch.fish",
 };
-const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "arm64" };
 
 const template = (name: string): string => readFileSync(join(import.meta.dirname, "debian", name), "utf8");
-
-/** Debian and OCI use the same names. */
-export function architecture(): string {
-  const name = ARCHITECTURES[process.arch];
-  if (process.platform !== "linux" || name === undefined) throw new Error("packages can be built only on Linux, for amd64 or arm64");
-  return name;
-}
 
 /** Puts the time before the commit, because apt must be able to order the builds of one release. */
 export function debianVersion({ version, time }: Build): string {
@@ -43,27 +36,24 @@ export function debianVersion({ version, time }: Build): string {
 }
 
 /** Returns the path of the package, in `output`. */
-export function buildDebian(root: string, build: Build, output: string): string {
+export function buildDebian(root: string, build: Build, output: string, architecture: Architecture): string {
   const tree = new Tree(mkdtempSync(join(tmpdir(), "mesarch-deb-")));
   try {
-    addProgram(tree, root);
+    addProgram(tree, root, architecture);
     addManual(tree, root, build);
     addIntegration(tree, build);
-    const file = join(output, `mesarch_${debianVersion(build)}_${architecture()}.deb`);
-    pack(tree, build, file);
+    const file = join(output, `mesarch_${debianVersion(build)}_${architecture}.deb`);
+    pack(tree, build, file, architecture);
     return file;
   } finally {
     rmSync(tree.root, { recursive: true });
   }
 }
 
-function addProgram(tree: Tree, root: string): void {
-  const nodeLicense = join(dirname(process.execPath), "../LICENSE");
-  // The Node of a distribution is linked against its libraries, and has no licence file in this place.
-  if (!existsSync(nodeLicense)) {
-    throw new Error(`${process.execPath} is not part of a Node release archive. Unpack one from nodejs.org, and put its bin folder first on PATH`);
-  }
-  tree.copyFile(process.execPath, `${FILES}/node`);
+/** Node is the only file that depends on the architecture. */
+function addProgram(tree: Tree, root: string, architecture: Architecture): void {
+  const release = nodeRelease(root, architecture);
+  tree.copyFile(join(release, "bin/node"), `${FILES}/node`);
   const packages = runtimePackages(root);
   const outermost = packages.filter((folder) => !folder.includes("/node_modules/"));
   tree.copyBelow(FILES, root, [
@@ -98,12 +88,12 @@ function addProgram(tree: Tree, root: string): void {
     tree.copyFile(join(root, JAR), "usr/share/java/mesarch-mesos-driver.jar");
     tree.link(`${FILES}/${JAR}`, "/usr/share/java/mesarch-mesos-driver.jar");
   }
-  const node = notice(`Node.js ${process.version}`, readFileSync(nodeLicense, "utf8"));
+  const node = notice(`Node.js ${process.version}`, readFileSync(join(release, "LICENSE"), "utf8"));
   tree.write(`${DOC}/third-party-licenses.txt`, node + licenseNotices(root, packages) + readFileSync(join(root, "dist/src/ui-licenses.txt"), "utf8"));
   // This also shows that the copy runs.
+  const runner = architecture === hostArchitecture() ? join(tree.root, FILES, "node") : process.execPath;
   const program = [join(tree.root, FILES, "dist/src/cli/main.js"), "completion"];
-  for (const [shell, path] of Object.entries(COMPLETIONS))
-    tree.write(path, `${run(join(tree.root, FILES, "node"), [...program, shell], { env: {} })}\n`);
+  for (const [shell, path] of Object.entries(COMPLETIONS)) tree.write(path, `${run(runner, [...program, shell], { env: {} })}\n`);
 }
 
 function addManual(tree: Tree, root: string, build: Build): void {
@@ -134,13 +124,13 @@ export function addIntegration(tree: Tree, build: Build): void {
 }
 
 /** Adds the control files to a tree, and writes the archive. */
-export function pack(tree: Tree, build: Build, file: string): void {
+export function pack(tree: Tree, build: Build, file: string, architecture: Architecture = hostArchitecture()): void {
   const cwd = tree.root;
   run("chmod", ["-R", "u+w,go=u-w,a-s", cwd]);
   const checksums = run("sh", ["-c", "find usr -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum"], { cwd });
   const fields = {
     Version: debianVersion(build),
-    Architecture: architecture(),
+    Architecture: architecture,
     Maintainer: maintainer(),
     "Installed-Size": Number.parseInt(run("du", ["-sk", "--apparent-size", cwd])),
   };

@@ -5,7 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import { architecture, type Build } from "./debian.ts";
+import { hostArchitecture } from "./architecture.ts";
+import type { Build } from "./debian.ts";
 import { run } from "./tree.ts";
 
 interface Descriptor {
@@ -43,7 +44,7 @@ export async function buildImage(debianPackage: string, build: Build, output: st
     const layers = [join(scratch, "base.tar"), join(scratch, "mesarch.tar")] as const;
     writeBase(layers[0], { ...process.env, SOURCE_DATE_EPOCH: String(build.time) });
     run("sh", ["-c", 'dpkg-deb --fsys-tarfile "$0" > "$1"', debianPackage, layers[1]]);
-    const file = join(output, `mesarch_${build.version}_${architecture()}.oci.tar`);
+    const file = join(output, `mesarch_${build.version}_${hostArchitecture()}.oci.tar`);
     await writeArchive(layers, build, join(scratch, "layout"), file);
     return file;
   } finally {
@@ -70,7 +71,7 @@ export async function writeArchive(layers: readonly string[], { version, time }:
     await pipeline(createReadStream(layer), createGzip(), createWriteStream(pending));
     compressed.push(await store(`${OCI}.layer.v1.tar+gzip`));
   }
-  const platform = { architecture: architecture(), os: "linux" };
+  const platform = { architecture: hostArchitecture(), os: "linux" };
   const config = await storeJson(`${OCI}.config.v1+json`, {
     created: new Date(time * 1000).toISOString(),
     ...platform,

@@ -4,15 +4,17 @@ import { mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { root } from "../install/tools.ts";
+import { hostArchitecture, parseArchitecture } from "./architecture.ts";
 import { buildDebian } from "./debian.ts";
 import { buildImage } from "./image.ts";
 import { buildNpm } from "./npm.ts";
 import { run } from "./tree.ts";
 
-const USAGE = `usage: npm run package -- [--output DIRECTORY] [--no-build] [deb] [image] [npm]
+const USAGE = `usage: npm run package -- [--arch amd64|arm64] [--output DIRECTORY] [--no-build] [deb] [image] [npm]
   deb          the Debian package (the default); needs dpkg-deb
   image        an OCI image archive, and the Debian package that it contains; also needs mmdebstrap
   npm          the npm package, checked by publint and attw
+  --arch       the architecture of the Debian package; default: that of this host
   --output     default: dist/packages
   --no-build   use the program and the Java driver as they were last built`;
 
@@ -22,11 +24,19 @@ async function main(): Promise<void> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
     allowNegative: true,
-    options: { output: { type: "string" }, build: { type: "boolean", default: true }, help: { type: "boolean", short: "h" } },
+    options: {
+      arch: { type: "string" },
+      output: { type: "string" },
+      build: { type: "boolean", default: true },
+      help: { type: "boolean", short: "h" },
+    },
   });
   if (values.help === true) return console.log(USAGE);
   const kinds = new Set(positionals.length === 0 ? ["deb"] : positionals);
   if (!kinds.isSubsetOf(new Set(["deb", "image", "npm"]))) throw new Error(USAGE);
+  const chosen = values.arch === undefined ? undefined : parseArchitecture(values.arch);
+  if (kinds.has("image") && chosen !== undefined && chosen !== hostArchitecture())
+    throw new Error(`an image for ${chosen} can be built only on such a host. Build the image there, or leave out "image"`);
   const output = resolve(values.output ?? join(root, "dist/packages"));
   mkdirSync(output, { recursive: true });
 
@@ -44,8 +54,9 @@ async function main(): Promise<void> {
     version: run(process.execPath, [join(root, "dist/src/cli/main.js"), "--version"]),
     time: Number(run("git", ["log", "-1", "--format=%ct"], { cwd: root })),
   };
-  progress(`building the Debian package of ${build.version}`);
-  const debianPackage = buildDebian(root, build, output);
+  const architecture = chosen ?? hostArchitecture();
+  progress(`building the Debian package of ${build.version} for ${architecture}`);
+  const debianPackage = buildDebian(root, build, output, architecture);
   console.log(debianPackage);
   if (!kinds.has("image")) return;
   progress("building the image; downloading and installing Debian takes a few minutes");

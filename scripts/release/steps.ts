@@ -87,6 +87,8 @@ export function otherSteps(bugs: string | undefined): Step[] {
     interop("systems", "cassandra django django-image grpc hadoop patroni rails storm wildfly", "examples"),
     interop("compose", "compose docker-compose podman", "src/cli/compose", "src/agent/containers/oci"),
     interop("disks", "copies disks failed-disks", "src/agent/copies", "src/agent/health", "src/agent/space", "src/agent/volumes"),
+    interop("ec2", "ec2", "src/cli/cloud", "src/util/net/metadata-request.ts"),
+    interop("arm64", "arm64", "scripts/package", "package-lock.json", "src/cli/dev"),
     interop("roll", "roll", "proto", "src/api/master", "src/core/agent", "src/core/master/agents"),
     interop(
       "telemetry",
