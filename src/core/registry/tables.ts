@@ -113,7 +113,10 @@ export class Tables {
   /** Adds a task of a load. It is packed immediately, so its objects do not outlive the young generation. */
   loadTask(record: TaskRecord, pack: PackTask): void {
     const packed = this.tasks.has(record.launchId) ? undefined : pack(record);
-    if (packed === undefined) return void this.apply({ table: "tasks", id: record.launchId, record });
+    if (packed === undefined) {
+      this.apply({ table: "tasks", id: record.launchId, record });
+      return this.tasks.keepUnpacked(record.launchId);
+    }
     this.tasks.addPacked(record, packed);
     this.#indexTask(record);
     this.#reviewVerdicts(record.agentId);

@@ -1,4 +1,5 @@
 import test from "ava";
+import { limits } from "../../../src/core/model/bounds/limits.ts";
 import { findTask } from "../../../src/core/registry/lookup.ts";
 import { Tables } from "../../../src/core/registry/tables.ts";
 import { TablesSnapshot } from "../../../src/core/registry/tables-snapshot.ts";
@@ -72,6 +73,28 @@ test("4.7: the tasks that changed last, and large tasks, are not packed", (t) =>
   tables.tasks.packOldest(packTask);
   t.deepEqual(packedIds(tables), [idOf(3)]);
   t.is(tables.tasks.get(idOf(2)).seq, 2);
+});
+
+test("4.7: the first step after a load does not encode the large tasks again", (t) => {
+  const tables = new Tables(0);
+  for (const serial of [1, 2, 3]) tables.loadTask(row(serial, "x".repeat(MAX_PACKED_BYTES)), packTask);
+  tables.apply(changeOf(row(4)));
+  const encoded = [];
+  tables.tasks.packOldest((record) => (encoded.push(record.launchId), packTask(record)));
+  t.deepEqual(encoded, [idOf(4)]);
+  t.is(tables.tasks.size, 4);
+});
+
+test("4.7: one step encodes at most about a batch of large tasks, and later steps pack the tasks behind them", (t) => {
+  const tables = new Tables(0);
+  const command = { value: "x".repeat(limits.batchBytes / 2), uris: [], arguments: [] };
+  for (const serial of [1, 2, 3]) tables.apply(changeOf({ ...row(serial), info: { ...row(serial).info, command } }));
+  tables.apply(changeOf(row(4)));
+  const encoded = [];
+  tables.tasks.packOldest((record) => (encoded.push(record.launchId), packTask(record)));
+  t.deepEqual(encoded, [idOf(1), idOf(2)]);
+  tables.tasks.packOldest(packTask);
+  t.deepEqual(packedIds(tables), [idOf(4)]);
 });
 
 test("4.7: the change of a packed task keeps its position in the indexes, and can be undone", (t) => {

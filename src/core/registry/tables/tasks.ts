@@ -8,6 +8,8 @@
  * Reading a packed row leaves it packed, so two reads may return equal objects that are not identical.
  */
 import { assert } from "../../../util/base/assert.ts";
+import { limits } from "../../model/bounds/limits.ts";
+import { measure } from "../../model/bounds/message-size.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import { taskResources } from "../../model/resources/task-resources.ts";
 import type { AgentRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
@@ -111,15 +113,22 @@ export class TaskTable {
     this.#put(record.launchId, undefined, record, this.#summarize(record, packed));
   }
 
-  /** Call it after each step or batch. Its work is then bounded by the changes of that step. */
+  /** For a row that is known to be too large to pack. It holds until the row changes. */
+  keepUnpacked(id: string): void {
+    this.#recent.delete(id);
+  }
+
+  /** Call it after each step or batch. Small changes can displace large rows, so it encodes at most about one batch. */
   packOldest(pack: PackTask): void {
     if (this.#recent.size <= this.#maxRecent) return;
+    let encodedBytes = 0;
     for (const id of this.#recent) {
       const record = this.get(id)!;
       const packed = pack(record);
       if (packed !== undefined) this.#rows.set(id, this.#summarize(record, packed));
       this.#recent.delete(id);
-      if (this.#recent.size <= this.#maxRecent) return;
+      encodedBytes += packed?.bytes ?? estimateBytes(record);
+      if (this.#recent.size <= this.#maxRecent || encodedBytes >= limits.batchBytes) return;
     }
   }
 
@@ -136,6 +145,12 @@ export class TaskTable {
     this.uploads.change(id, before, after);
     this.batchRows += Number(isBatch(after)) - Number(isBatch(before));
   }
+}
+
+/** An encoded element takes at least a tag and one more byte. */
+function estimateBytes(record: TaskRecord): number {
+  const { bytes, elements } = measure(record);
+  return bytes + 2 * elements;
 }
 
 function summaryOf(row: Row): TaskSummary {
