@@ -45,7 +45,9 @@ export class FirewallRepair {
   async repair(signal?: AbortSignal, monitor?: ChangeMonitor): Promise<FirewallEvents> {
     // A run that joins during the listing may be missing from it.
     const runs = [...this.#runs];
-    if (runs.every(([, run]) => run.isIntact?.() === true)) return { restored: 0 };
+    // Runs share the result of one listing, and asking whether it holds reads files.
+    const checks = new Set(runs.map(([, run]) => run.isIntact));
+    if (checks.values().every((isIntact) => isIntact?.() === true)) return { restored: 0 };
     const expected = runs.flatMap(([, run]) => run.expected);
     const isUnchanged = monitor?.beginCheck();
     const before = await presentRules(expected);
