@@ -4,6 +4,9 @@ import type { CredentialPage, CredentialView, IssuedCredential } from "../../wir
 import type { CertificateHolders } from "./certificate-holders.ts";
 import type { KnownAuthority } from "./known-authorities.ts";
 
+/** A token and its CA may have been created by different masters. */
+const MAX_CLOCK_SKEW_MS = 600_000;
+
 /** `authorities` are the trusted CAs, of which the last one issues. */
 export function withCaStates(
   page: CredentialPage,
@@ -14,6 +17,7 @@ export function withCaStates(
   const newest = authorities.at(-1)!;
   const isBeingReplaced = authorities.length > 1;
   const isFirstOfIdentities = page.next === "";
+  const tokenIds = new Set(issued.filter(({ isToken }) => isToken).map(({ id }) => id));
   const signers = new Map(issued.map(({ id, authority }) => [id, authority]));
   const connected = isFirstOfIdentities ? holders.connectedIssuers() : undefined;
   const stateOf = (authority: KnownAuthority | undefined): CaState => (authority === newest ? "current" : authority ? "old" : "forgotten");
@@ -24,6 +28,8 @@ export function withCaStates(
     if (issuer !== undefined) return stateOf(authorities.find(({ name }) => name === issuer));
     const signer = signers.get(id);
     if (signer !== undefined) return stateOf(authorities.find(({ fingerprint }) => fingerprint.startsWith(signer)));
+    // A token is never renewed, so one that is older than every trusted CA was signed by a forgotten one.
+    if (tokenIds.has(id) && (issuedMs ?? Infinity) < authorities[0]!.createdMs - MAX_CLOCK_SKEW_MS) return "forgotten";
     if (!isBeingReplaced) return undefined;
     // Older masters do not record the CA. A certificate's dates are rounded down to seconds.
     return issuedMs === undefined ? "unknown" : issuedMs < newest.createdMs + 1_000 ? "old" : "current";

@@ -104,3 +104,19 @@ test("1.10: the list shows each identity's CA, from its holder if that is connec
     ["old", "old", "current", "forgotten", "old", "current", "old", "unknown"],
   );
 });
+
+test("1.10: a token whose CA an older master did not record has ended if it is older than every trusted CA", (t) => {
+  const { holders } = master();
+  holders.setAuthorities([NEW]);
+  const createdMs = 86_400_000;
+  const issued = [
+    { id: "token from before", isToken: true, issuedMs: 0 },
+    { id: "token from a slow clock", isToken: true, issuedMs: createdMs - 5_000 },
+    { id: "identity that may have been renewed", isToken: false, issuedMs: 0 },
+  ];
+  const { credentials } = withCaStates({ credentials: issued }, issued, [{ name: NEW, fingerprint: "bbbb", createdMs }], holders);
+  t.deepEqual(
+    credentials.map(({ ca }) => ca),
+    ["forgotten", undefined, undefined],
+  );
+});
