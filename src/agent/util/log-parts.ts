@@ -8,7 +8,7 @@
  * So each byte has a position for good. The sandbox is the task's to change, so nothing here is followed through a link.
  */
 import { constants, lstatSync } from "node:fs";
-import { type FileHandle, lstat, open, rm } from "node:fs/promises";
+import { type FileHandle, lstat, open, rename, rm, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
 export interface LogPart {
@@ -90,26 +90,33 @@ export async function currentEnd(path: string): Promise<number> {
   return (request.begin ?? end) + size;
 }
 
-/** Empties a log whose `content` has been copied. Call it within a turn. Rejects with a system error. */
-export async function emptyLog(log: Pick<FileHandle, "truncate">, content: LogPart): Promise<void> {
+/**
+ * Empties a log whose `content` has been copied. Call it within a turn. Rejects with a system error.
+ *
+ * The new position is stored first, so that after a crash readers get the content twice instead of missing it. It is stored afterwards if
+ * the disk is full, or if the writer is not paused, because all that it writes until the truncation is lost.
+ */
+export async function emptyLog(log: Pick<FileHandle, "truncate">, content: LogPart, isWriterPaused: boolean = false): Promise<void> {
   for (const request of endRequests) {
     if (request.path === content.path) request.begin ??= content.begin;
   }
   for (const listener of rotationListeners) listener(content.path);
   emptying = content;
   try {
+    const storeBegin = (): Promise<boolean> => writeBegin(content.path, content.begin + content.size).then(() => true);
+    const isStored = isWriterPaused && (await storeBegin().catch(() => false));
     await log.truncate(0);
-    await writeBegin(content.path, content.begin + content.size);
+    if (!isStored) await storeBegin();
   } finally {
     emptying = undefined;
   }
 }
 
 async function writeBegin(path: string, begin: number): Promise<void> {
-  const place = beginPath(path);
-  await rm(place, { force: true });
-  await using file = await open(place, "wx", 0o640);
-  await file.writeFile(`${begin}\n`);
+  const temporary = `${beginPath(path)}.new`;
+  await rm(temporary, { force: true });
+  await writeFile(temporary, `${begin}\n`, { flag: "wx", mode: 0o640 });
+  await rename(temporary, beginPath(path));
 }
 
 async function readBegin(path: string): Promise<number> {

@@ -45,6 +45,7 @@ async function rotate(directory: string, name: string, bounds: LogBounds, pauseW
   const { end: begin } = await movedParts(path);
   const place = await makePlace(path, bounds.kept);
   let moved = size;
+  let isPaused = false;
   using paused = new DisposableStack();
   if (place !== undefined) {
     try {
@@ -52,14 +53,14 @@ async function rotate(directory: string, name: string, bounds: LogBounds, pauseW
       await using copy = await open(place, "wx", 0o640);
       if (process.getuid?.() === 0) await copy.chown(uid, gid);
       moved = await copyRange(0, size, log, copy);
-      paused.use(await pauseWriter());
+      isPaused = paused.use(await pauseWriter()) !== undefined;
       moved = await copyRange(moved, (await log.stat()).size + bounds.bytes, log, copy);
     } catch (error) {
       await rm(place, { force: true });
       throw error;
     }
   }
-  await emptyLog(log, { path, begin, size: moved });
+  await emptyLog(log, { path, begin, size: moved }, isPaused);
   return true;
 }
 

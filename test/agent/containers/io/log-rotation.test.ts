@@ -6,6 +6,7 @@ import { basename, join } from "node:path";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { LogRotation, rotateLog } from "../../../../src/agent/containers/io/log-rotation.ts";
 import { openOutput } from "../../../../src/agent/containers/monitor/prepare-run.ts";
+import { lookAt } from "../../../../src/agent/sandboxes/sandbox-logs.ts";
 import { LogCursor, movedParts } from "../../../../src/agent/util/log-parts.ts";
 import { eventually } from "../observed-runs.ts";
 
@@ -137,4 +138,26 @@ test("a reader that is behind postpones the deletion of what it has not read, bu
   cursor.position = "unreadmuch too large".length;
   await writeFile(join(run, "stdout"), "again too large");
   t.is(await afterCheck(), "again too large");
+});
+
+test.serial("a reader misses nothing if the agent crashes just after it has emptied a log", async (t) => {
+  const directory = await sandbox(t);
+  const path = join(directory, "stdout");
+  const pauseWriter = async () => new DisposableStack();
+  for (const content of ["first round", "second round"]) {
+    await writeFile(path, content);
+    await rotateLog(directory, "stdout", BOUNDS, pauseWriter);
+  }
+  await writeFile(path, "read, unread");
+  await using file = await open(path);
+  const prototype = Object.getPrototypeOf(file);
+  const { truncate } = prototype;
+  t.teardown(() => void (prototype.truncate = truncate));
+  prototype.truncate = async function (length: number): Promise<never> {
+    await truncate.call(this, length);
+    throw new Error("crash");
+  };
+  await t.throwsAsync(rotateLog(directory, "stdout", BOUNDS, pauseWriter), { message: "crash" });
+  const look = await lookAt(path, "first roundsecond roundread, ".length, false);
+  t.is(Buffer.from(look!.data).toString(), "unread");
 });
