@@ -7,7 +7,7 @@ export const canaryBugs: readonly PlantedBug[] = [
   {
     name: "canaries: a ready canary makes its version the one that has worked",
     file: "src/frameworks/services/machine/rules/canary.ts",
-    find: "if (!hasCanary(service)) markProven(state, service);",
+    find: "if (!isUnpromoted(service)) markProven(state, service);",
     replace: "markProven(state, service);",
     seeds: 10,
     ...search,

@@ -8,13 +8,13 @@ import { ingressKey } from "../routes/machine/known-ingresses.ts";
 import type { Comparison, Traffic } from "./decision.ts";
 import { type LastReport, NO_COMPARISON, type Observation, Observations } from "./observation.ts";
 
-/** An ingress usually reports every 5 s. */
+/** An ingress usually reports every 5 s. In a large cluster, the limit is at least two of its longer intervals. */
 const SILENCE_MS = 30_000;
 /** A lost host or link leaves only its open requests unanswered, which can fall into this many reports. */
 const EXCUSED_LAPSES = 2;
 
 /** Returns the ids of the services whose instances the next report should count. It ignores an ingress that does not follow the table. */
-export function countRequests(state: State, report: TrafficReport): string[] {
+export function countRequests(state: State, report: TrafficReport, intervalMs: number = 0): string[] {
   const { byService } = state.of(Observations);
   if (byService.size === 0) return [];
   const live = new Set(liveIngresses(state).map(ingressKey));
@@ -34,7 +34,8 @@ export function countRequests(state: State, report: TrafficReport): string[] {
     const added = canary === undefined ? NO_COMPARISON : comparisonOf(service, canary, earlier, lapses);
     observation.total = sumOf([observation.total, added]);
     const recent = added.canary.requests > 0 ? added : (last?.recent ?? NO_COMPARISON);
-    observation.reports.set(key, { at: state.now, epoch, totals, recent, lapses });
+    const expiresAt = state.now + Math.max(SILENCE_MS, 2 * intervalMs);
+    observation.reports.set(key, { at: state.now, expiresAt, epoch, totals, recent, lapses });
   }
   return Array.from(byService.keys(), ({ record }) => record.id);
 }
@@ -71,9 +72,9 @@ export function trafficOf(state: State, service: Service, { total, reports }: Ob
   const live = areIngressesKnown(state) ? liveIngresses(state) : [];
   const times = live.map((ingress) => reports.get(ingressKey(ingress))?.at ?? -Infinity);
   const until = live.length === 0 ? -Infinity : Math.min(...times);
-  const silent = live.length === 0 ? "an ingress" : `the ingress on ${live[times.indexOf(until)]!.host}`;
+  const silent = live.find((ingress) => state.now > (reports.get(ingressKey(ingress))?.expiresAt ?? -Infinity));
   const recent = sumOf(reports.values().map((report) => report.recent));
-  return { total, recent, until, silentIngress: state.now - until > SILENCE_MS ? silent : undefined };
+  return { total, recent, until, silentIngress: live.length === 0 ? "an ingress" : silent && `the ingress on ${silent.host}` };
 }
 
 function sumOf(comparisons: Iterable<Comparison>): Comparison {

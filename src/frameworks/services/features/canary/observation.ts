@@ -21,6 +21,8 @@ export interface Observation {
 
 export interface LastReport {
   readonly at: number;
+  /** Without a further report, the ingress counts as silent after this time. */
+  readonly expiresAt: number;
   readonly epoch: string;
   /** By task id. */
   readonly totals: ReadonlyMap<string, RequestCounts>;
@@ -39,7 +41,8 @@ export class Observations {
 /** Returns undefined unless the service's rollout is running a canary. */
 export function observationOf(state: State, service: Service): Observation | undefined {
   const { byService } = state.of(Observations);
-  if (!hasCanary(service) || !isDeploying(service) || modeOf(service) !== "rolling") return void byService.delete(service);
+  const isSuspended = service.record.indexes.length === 0;
+  if (isSuspended || !hasCanary(service) || !isDeploying(service) || modeOf(service) !== "rolling") return void byService.delete(service);
   const attemptId = attemptOf(service);
   if (byService.get(service)?.attemptId !== attemptId) {
     const empty = { readySince: undefined, total: NO_COMPARISON, outage: undefined, undecidedSince: undefined };

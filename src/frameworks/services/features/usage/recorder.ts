@@ -40,8 +40,9 @@ export class Recorder implements LoadSource {
 
   recordTraffic(report: TrafficReport): ReportResponse {
     return this.#read((state) => {
-      const countInstancesOf = countRequests(state, report);
-      return { ...this.#meter.recordTraffic(state, report), ...(countInstancesOf.length > 0 && { countInstancesOf }) };
+      const response = this.#meter.recordTraffic(state, report);
+      const countInstancesOf = countRequests(state, report, response.intervalMs);
+      return { ...response, ...(countInstancesOf.length > 0 && { countInstancesOf }) };
     });
   }
 

@@ -8,6 +8,7 @@ import type { Proposed } from "../changes/proposal.ts";
 import { currentVersion, type Service, type State, updateService } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
 import { countFailure, dependenciesOf, emitDeployment, wakeDependents } from "./deployments.ts";
+import { hasCanary } from "../rules/canary.ts";
 import { failureOf, isStopped, needsStep } from "../rules/rollout-view.ts";
 import { dropWaitingStep } from "./step-launches.ts";
 
@@ -47,14 +48,14 @@ export function followDependencies(state: State, service: Service): void {
 }
 
 /**
- * Call this before the changes are committed. Undoing a step or a failed rollout ends its deployment, which would let its dependents
- * start without the version that they waited for.
+ * Call this before the changes are committed. Undoing a step, a canary or a failed rollout ends its deployment, which would let its
+ * dependents start without the version that they waited for.
  */
 export function stopAbandonedDependents(state: State, changes: readonly Proposed[]): void {
   const changed = new Set(changes.flatMap(({ id, action }) => (action === "none" ? [] : [id])));
   const undone = changes.filter(({ id, after, edit, runVersion }) => {
     const service = state.services.get(id);
-    if (service === undefined || !(needsStep(service) || isStopped(service))) return false;
+    if (service === undefined || !(needsStep(service) || isStopped(service) || hasCanary(service))) return false;
     return after === undefined || (edit.isRollback === true && runVersion !== currentVersion(service).runVersion);
   });
   for (const id of new Set(undone.flatMap((each) => [each.id, ...ancestorsOf(each.id)]))) {

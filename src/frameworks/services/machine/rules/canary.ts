@@ -10,15 +10,20 @@ import { capacityOf } from "./rollout.ts";
 /** An instance of the earlier version counts as failing for this long after it has crashed. */
 const RECENT_CRASH_MS = 60_000;
 
+/** It also accepts a service that has been deleted, and so has no versions. */
 export function hasCanary(service: Service): boolean {
-  const { app, runVersion } = currentVersion(service);
-  const { unpromoted, proven } = service.record;
-  return app.canary !== undefined && unpromoted?.includes(runVersion) === true && proven[0] !== runVersion && !isRemoving(service);
+  return !isRemoving(service) && isUnpromoted(service);
 }
 
-/** Call it when an instance of the current version has worked. */
+function isUnpromoted(service: Service): boolean {
+  const { app, runVersion } = currentVersion(service);
+  const { unpromoted, proven } = service.record;
+  return app.canary !== undefined && unpromoted?.includes(runVersion) === true && proven[0] !== runVersion;
+}
+
+/** Call it when an instance of the current version has worked. A removal promotes nothing, because it can be undone. */
 export function noteWorkingVersion(state: State, service: Service): void {
-  if (!hasCanary(service)) markProven(state, service);
+  if (!isUnpromoted(service)) markProven(state, service);
 }
 
 export function markProven(state: State, service: Service): void {

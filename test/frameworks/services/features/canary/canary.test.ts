@@ -1,7 +1,10 @@
 /** Canary releases on the simulated machine. */
 import test from "ava";
 import * as commands from "../../../../../src/frameworks/services/machine/commands/commands.ts";
+import { factsOf } from "../../../../../src/frameworks/services/features/notifications/alerts/cluster-check.ts";
+import { findServiceProblems } from "../../../../../src/frameworks/services/features/notifications/alerts/service-problems.ts";
 import { serviceProblems } from "../../../../../src/frameworks/services/problems.ts";
+import { Rig } from "../notifications/alerts/rig.ts";
 import { CANARY, World } from "./world.ts";
 
 const MANUAL = { canary: { instances: 1 } };
@@ -264,5 +267,78 @@ test("30.1: a drain moves the canary and the earlier instances, each with its ow
     world.drain(world.agent(agentId), "safe");
     world.passUntil(() => world.instances().every((each) => each.agentId !== agentId), 30_000);
     t.deepEqual(world.serving, MIXED);
+  }
+});
+
+test("a rollback reaches a notification channel once, with the counts", async (t) => {
+  const [world, rig] = [released("bad"), new Rig(t)];
+  const { machine } = world;
+  rig.find = (findings, incidents) =>
+    machine.command(world.now, (state) => findServiceProblems(findings, factsOf(state, machine.queries, "/web"), incidents, world.now));
+  for (let seconds = 0; seconds < 120; seconds += 3) {
+    world.pass(3_000);
+    await rig.run(3);
+  }
+  const [notification, ...others] = rig.inboxes.get("ops");
+  t.like(notification, { event: "problem", title: "The rollout of /web has failed", items: [{ kind: "rollout", subject: "/web" }] });
+  t.regex(notification.items[0].message, /the canary failed 100 of 100 requests, and the earlier version 0 of 200/);
+  t.deepEqual([others, rig.warnings], [[], []]);
+});
+
+test("30.3: a service with a canary can be removed while another one has a canary", (t) => {
+  const world = released("good", MANUAL, 10_000);
+  for (const cmd of ["old", "good"]) {
+    world.apply({ id: "other", cmd, ...MANUAL });
+    world.pass(20_000);
+  }
+  world.command((state) => commands.remove(state, "/other", { force: true }));
+  world.passUntil(() => world.machine.queries.serviceIds().length === 1);
+  world.promote();
+  world.passUntil(isOver(world));
+  t.deepEqual([world.serving, world.format], [GOOD, 1]);
+});
+
+test("30.1: a removal that is undone does not promote the canary", (t) => {
+  const world = released("good", MANUAL, 10_000);
+  const { deploymentId } = world.command((state) => commands.remove(state, "/web", { force: true }));
+  world.command((state) => commands.cancelDeployment(state, deploymentId, {}));
+  world.pass(30_000);
+  t.deepEqual([world.serving, world.format], [MIXED, 3]);
+});
+
+test("30.2: the time in which a service is being suspended does not promote its canary", (t) => {
+  const world = released("good", { ...UNROUTED, canary: { seconds: 20 } }, 10_000);
+  const report = world.report.bind(world);
+  world.report = () => {};
+  world.command((state) => commands.scale(state, "/web", 0, { force: true }));
+  world.pass(30_000);
+  t.is(world.service().status, "deploying");
+  world.report = report;
+  world.passUntil(() => world.liveTasks().length === 0);
+  world.command((state) => commands.scale(state, "/web", 3, { force: true }));
+  world.passUntil(() => world.serving.length === 3);
+  t.deepEqual(world.serving, MIXED);
+});
+
+test("a dependent that waits for a canary keeps its version if a user rolls the canary back", (t) => {
+  const world = new World(MANUAL);
+  const dependent = { id: "front", dependencies: ["/web"] };
+  world.apply({ ...dependent, cmd: "old front" });
+  world.pass(20_000);
+  const kept = taskOf(world, "old front");
+  world.release("good");
+  world.apply({ ...dependent, cmd: "new front" });
+  world.pass(20_000);
+  world.command((state) => commands.rollback(state, "/web", undefined, { force: true }));
+  world.pass(30_000);
+  t.deepEqual([world.serving, taskOf(world, "old front")?.id, taskOf(world, "new front")?.id], [OLD, kept.id, undefined]);
+});
+
+test("30.2: an ingress of a large cluster is not silent between its rare reports", (t) => {
+  const world = Object.assign(released("good", { canary: { seconds: 600 } }), { intervalMs: 60_000 });
+  world.pass(240_000);
+  for (let seconds = 0; seconds < 60; seconds += 10) {
+    world.pass(10_000);
+    t.is(world.service().canary.state, "observing");
   }
 });

@@ -1,4 +1,4 @@
-/** A service on the simulated machine, with an ingress that counts the requests of each instance and reports them every 5 s. */
+/** A service on the simulated machine, with an ingress that counts the requests of each instance and reports them. */
 import { countRequests } from "../../../../../src/frameworks/services/features/canary/counting.ts";
 import { promote } from "../../../../../src/frameworks/services/features/canary/review.ts";
 import { backendId, reportIngress } from "../../../../../src/frameworks/services/features/routes/machine/ingresses.ts";
@@ -12,6 +12,7 @@ const healthChecks = [{ protocol: "COMMAND", command: { value: "check" }, maxCon
 export class World extends SilentCluster {
   /** For each instance, in one report. */
   requests = 100;
+  intervalMs = 5_000;
   isDatabaseDown = false;
   isIngressSilent = false;
   /** The commands whose instances answer no request. */
@@ -64,7 +65,7 @@ export class World extends SilentCluster {
     for (const end = this.now + ms; this.now < end;) {
       this.run(250);
       this.#poll();
-      if (this.now % 5_000 < 250 && !this.isIngressSilent) this.#report();
+      if (this.now % this.intervalMs < 250 && !this.isIngressSilent) this.#report();
     }
   }
 
@@ -92,6 +93,8 @@ export class World extends SilentCluster {
       return this.totals.get(taskId);
     });
     const instances = this.counted.includes("/web") ? { epoch: "1", totals } : undefined;
-    this.counted = this.machine.command(this.now, (state) => countRequests(state, { host: "a", httpPort: 80, services: [], instances }));
+    this.counted = this.machine.command(this.now, (state) =>
+      countRequests(state, { host: "a", httpPort: 80, services: [], instances }, this.intervalMs),
+    );
   }
 }
