@@ -189,7 +189,8 @@ for (const { name } of folders) {
         const [wanted, ...args] = words(line).map((word) => word.replace(/\{[A-Z]\}/g, (each) => placeholders[each]));
         // These need a cluster that has recovered from the previous change of the leader.
         if (["status", "leader", "drill"].includes(args[0]!)) await cluster.whole();
-        const { code, err } = await runCliWithEnv(env, ...args);
+        // The command `chaos` replaces its process.
+        const { code, err } = await (args[0] === "chaos" ? cluster.command(env, ...args) : runCliWithEnv(env, ...args));
         t.is(code, Number(wanted), `mesarch ${args.join(" ")}\n${err}`);
       }
     };

@@ -63,8 +63,16 @@ export class Reopened implements AsyncDisposable {
   }
 
   /** Runs a program that imports "mesarch" to its end. */
-  async program(...args: readonly string[]): Promise<CliResult> {
-    const program = new MesarchProcess(args, { MESARCH_MASTERS: this.masters }, WITH_SDK, this.directory);
+  program(...args: readonly string[]): Promise<CliResult> {
+    return this.#run(new MesarchProcess(args, { MESARCH_MASTERS: this.masters }, WITH_SDK, this.directory));
+  }
+
+  /** Runs a command in a process of its own. */
+  command(env: Readonly<Record<string, string>>, ...args: readonly string[]): Promise<CliResult> {
+    return this.#run(new MesarchProcess(args, env));
+  }
+
+  async #run(program: MesarchProcess): Promise<CliResult> {
     this.#programs.add(program);
     const { code } = await program.start().exited;
     this.#programs.delete(program);

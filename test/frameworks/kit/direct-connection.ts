@@ -49,7 +49,7 @@ export class DirectConnection extends FrameworkDouble {
   send(call: Call): void {
     if (call.type === "removeRole") return void this.#wantedRoles.delete(call.role);
     if ("role" in call) this.#addRole(call.role);
-    else if ("inverseOfferId" in call) void this.#sdk[call.type](call.inverseOfferId, call);
+    else if ("inverseOfferId" in call) void this.#sdk[call.type](call.inverseOfferId, { refuseSeconds: call.refuseSeconds });
     else if (call.type === "message") void this.#sdk.message(call.agentId, call.executorId, call.data);
     // `makeCall` would first await the replies to earlier launches, which have already arrived here.
     else if (call.type === "reconcile") void this.#sdk.reconcile(call.tasks);

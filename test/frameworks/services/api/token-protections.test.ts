@@ -298,6 +298,7 @@ test("the calls that a token can make are those above, reads and uploads", async
   }
   t.true(routes.includes("DELETE /v2/deployments/:id"));
   t.deepEqual(accepted.filter((route) => !route.includes("/mesarch/v1/images/")).sort(), [
+    "POST /mesarch/v1/promote/*",
     "POST /mesarch/v1/restart/*",
     "POST /mesarch/v1/rollback/*",
     "PUT /mesarch/v1/secrets/*",
