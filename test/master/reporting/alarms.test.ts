@@ -6,7 +6,7 @@ import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 test("an alarm is logged once while its cause persists, and again if it recurs later", (t) => {
   const clock = new ManualClock(1_000_000);
   const { log, lines } = new TelemetryRecorder();
-  const report = new MasterReport({ clock } as never);
+  const report = new MasterReport({ clock, options: { name: "m0" } } as never);
   const logged = (): number => lines.filter(({ message }) => message === "agents are away").length;
   for (let minutes = 0; minutes < 60; minutes += 5) {
     report.alarm("agents-away", "agents are away", log);
