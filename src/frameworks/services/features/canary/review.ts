@@ -8,7 +8,7 @@ import { stopInstance } from "../../machine/instances/instances.ts";
 import { openSeries } from "../../machine/instances/stability.ts";
 import { failRollout } from "../../machine/rollout/rollout-failures.ts";
 import { hasBaseline, isBaselineUnstable, isCanaryAvailable, markProven } from "../../machine/rules/canary.ts";
-import { currentVersion, type Service, type State } from "../../machine/state.ts";
+import { currentVersion, type Service, type State, updateService } from "../../machine/state.ts";
 import type { ChangeOptions, ChangeResult } from "../../views.ts";
 import { recordCanary } from "../traces/machine/deployment-spans.ts";
 import { trafficOf } from "./counting.ts";
@@ -78,8 +78,10 @@ export function promote(state: State, id: string, version: string, { dryRun, aut
 function promoteCanary(state: State, service: Service, observation: Observation, command: Pick<ChangeOptions, "author"> | undefined): void {
   const requests = trafficOf(state, service, observation)?.total;
   const how = command === undefined ? `the canary was promoted after ${currentVersion(service).app.canary!.seconds} s` : "promoted the canary";
+  const message = requests ? `${how}: ${describeRequests(requests)}` : how;
   markProven(state, service);
-  recordEvent(state, service, { kind: "rollout", message: requests ? `${how}: ${describeRequests(requests)}` : how, author: command?.author });
+  if (command === undefined) updateService(state, service, { promotion: { at: state.now, message } });
+  recordEvent(state, service, { kind: "rollout", message, author: command?.author });
   recordCanary(state, service, observation.startedAt, { name: "promoted" }, requests);
   state.dirty.add(service);
 }

@@ -5,6 +5,8 @@ import type { Proposed } from "./proposal.ts";
 import { onlyScales } from "./scaling.ts";
 import type { RolloutAttempt } from "../records.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
+import { hasCanary } from "../rules/canary.ts";
+import { isHalted } from "../rules/rollout-rules.ts";
 import { attemptOf, failureOf, isStopped, needsStep } from "../rules/rollout-view.ts";
 
 /** Scaling continues the attempt, so it neither repeats a release step nor resumes a stopped rollout. */
@@ -23,7 +25,8 @@ export function attemptFor(state: State, service: Service, proposed: Proposed, i
       defersScaling: awaitsStep || undefined,
     };
   }
-  if (!isDeploying(service)) return {};
+  // A suspension ends the deployment, but not its canary.
+  if (!isDeploying(service)) return hasCanary(service) && !isHalted(service) ? { rollbackTo, wasScaled: true } : {};
   return {
     attemptId: attemptOf(service),
     rollbackTo,
@@ -41,7 +44,7 @@ export function rollbackToAfter(state: State, service: Service, proposed: Propos
 
 function unfinishedRollbackTo(service: Service): string | undefined {
   const { deployment } = service.record;
-  return isDeploying(service) || deployment?.isHalted === true ? deployment!.rollbackTo : undefined;
+  return isDeploying(service) || deployment?.isHalted === true || hasCanary(service) ? deployment?.rollbackTo : undefined;
 }
 
 /** `project` is that of the deploy token that makes the change, if one does. */

@@ -118,11 +118,13 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   const { app, runVersion } = currentVersion(service);
   resolveSurplus(state, service, mode !== "rolling");
   const { stops, launches } = planOf(state, service, mode);
+  const canaryIndexes = hasCanary(service) ? canaryIndexesOf(service) : undefined;
   for (const [member, reason] of keepingReachable(state, service, mode, stops)) {
     if (reason === "updated" && isUndecided(state, service, member.index)) continue;
     if (reason === "updated" && member.isLaunched && isUpdateHeld(state, service, member.index)) continue;
     if ("ended" in member) dropEnded(state, service, member.ended);
-    else if (reason !== "updated" || !awaitsRoom(state, member.instance)) stopInstance(state, member.instance, reason);
+    else if (reason !== "updated" || canaryIndexes?.has(member.index) === false || !awaitsRoom(state, member.instance))
+      stopInstance(state, member.instance, reason);
     else if (successorOf(member.instance) === undefined) launches.push({ index: member.index, runVersion });
   }
   let [wakeAt, launched] = [Infinity, 0];

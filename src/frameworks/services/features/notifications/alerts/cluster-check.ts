@@ -133,6 +133,7 @@ export function factsOf(state: State, queries: Services["queries"], id: string):
       .get(id)!
       .instances.values()
       .some(({ phase }) => phase === "unconfirmed"),
+    promotion: state.services.get(id)!.record.promotion,
     lacksForecast: !state.of(Forecast).isComplete,
     ownHosts: () => [...hostsOf(state, id), ...(view.sharing?.host === undefined ? [] : [hostName(view.sharing.host)])],
     absentIngresses: () => absentIngresses(state).map(({ host }) => host),

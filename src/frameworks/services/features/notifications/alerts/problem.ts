@@ -113,6 +113,10 @@ export function impairmentKeyOf(host: string): string {
   return `impairment/${host}`;
 }
 
+export function promotionKeyOf(serviceId: string): string {
+  return `promotion/${serviceId}`;
+}
+
 /** Returns one printable line that takes at most `maxBytes` in JSON. */
 export function clip(text: string, maxBytes: number): string {
   let line = printable(text.slice(0, maxBytes + 1).replaceAll("\n", " "));

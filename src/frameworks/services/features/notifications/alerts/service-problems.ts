@@ -1,15 +1,17 @@
 /** Adds the listed problems of one service to a check, with the hosts that would explain them, and marks what the view cannot decide. */
 import { hostName } from "../../../../../core/model/problems/hosts.ts";
 import type { Problem as Listed, ProblemKind } from "../../../../../core/model/problems/problem.ts";
+import type { ServiceRecord } from "../../../machine/records.ts";
 import { domainOf, serviceProblems } from "../../../problems.ts";
 import type { ServiceView } from "../../../views.ts";
 import type { Incidents } from "./incident.ts";
-import { type Findings, keyOf, type Tracking } from "./problem.ts";
+import { type Findings, keyOf, type Problem, promotionKeyOf, type Tracking } from "./problem.ts";
 
 export interface ServiceFacts {
   readonly view: ServiceView;
   /** The states of some instances are not known yet, as after a takeover. */
   readonly isUnconfirmed: boolean;
+  readonly promotion?: ServiceRecord["promotion"];
   /** This term has not examined the loss of every host yet. */
   readonly lacksForecast: boolean;
   /** Returns the hosts of its instances and volumes. */
@@ -23,6 +25,8 @@ export interface ServiceFacts {
 const STARTING_GRACE_MS = 120_000;
 /** A takeover forgets crash loops, so one has ended only if the last failure is this old. */
 const CRASH_LOOP_MS = 120_000;
+/** A promotion is announced if a check finds it within this time, which covers a takeover. */
+const PROMOTION_MS = 300_000;
 /** These need the states of the instances. */
 const INSTANCE_KINDS: readonly ProblemKind[] = ["service", "rollout", "degraded", "route", "backup", "copy", "image"];
 
@@ -31,12 +35,19 @@ export const SERVICE_KINDS: readonly ProblemKind[] = [...INSTANCE_KINDS, "volume
 
 /** @param now milliseconds since 1970. */
 export function findServiceProblems(findings: Findings, facts: ServiceFacts, incidents: Incidents, now: number): void {
-  const { view, isUnconfirmed } = facts;
+  const { view, isUnconfirmed, promotion } = facts;
   if (view.status === "removing") return;
   for (const problem of serviceProblems(view, now)) {
     if (!isUnconfirmed || !INSTANCE_KINDS.includes(problem.kind)) findings.addListed(problem, trackingOf(problem, facts, findings));
   }
   for (const key of undecidedKeys(facts, incidents.get(keyOf("service", view.id))?.isCrashLoop === true, now)) findings.unknown.add(key);
+  if (promotion !== undefined && now - promotion.at < PROMOTION_MS) findings.problems.set(promotionKeyOf(view.id), promotionNotice(view, promotion));
+}
+
+/** It is not in the list of problems. With the kind `recovery`, earlier releases also announce it once, and announce no end. */
+function promotionNotice({ id, owner }: ServiceView, { at, message }: NonNullable<ServiceRecord["promotion"]>): Problem {
+  const [key, title] = [promotionKeyOf(id), `The canary of ${id} was promoted`];
+  return { key, kind: "recovery", source: "volumes", subject: id, title, message, graceMs: 0, owner: owner.principal, occurrence: String(at) };
 }
 
 function trackingOf({ kind, index, state }: Listed, facts: ServiceFacts, findings: Findings): Tracking {

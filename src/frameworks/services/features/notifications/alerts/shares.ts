@@ -1,6 +1,6 @@
 /** Bounds the number of incidents. The problems that exceed a share become one problem that counts them. */
 import { type Incidents, isInfrastructure } from "./incident.ts";
-import { clip, keyOf, type Problem } from "./problem.ts";
+import { clip, keyOf, type Problem, promotionKeyOf } from "./problem.ts";
 
 export interface SharedProblem extends Problem {
   /** `infrastructure`, `host:NAME` for the consequences of a lost host, `owner:PRINCIPAL`, or `summary`. */
@@ -45,6 +45,9 @@ export class Shares {
     const pool: Pool = isInfrastructure(problem) ? "infrastructure" : host === undefined ? "owner" : "host";
     const name = { infrastructure: "", host, owner: clip(problem.owner ?? "", 64) }[pool];
     const share = `${pool}:${name}`;
+    const isHalfFull = 2 * (this.#used.get(share) ?? 0) >= LIMITS[pool].each || 2 * (this.#used.get(pool) ?? 0) >= LIMITS[pool].total;
+    // A promotion must neither take the place of a problem nor be counted as one.
+    if (isHalfFull && problem.key === promotionKeyOf(problem.subject)) return;
     const isShareFull = (this.#used.get(share) ?? 0) >= LIMITS[pool].each;
     if (!isShareFull && (this.#used.get(pool) ?? 0) < LIMITS[pool].total) {
       this.#count(share);
