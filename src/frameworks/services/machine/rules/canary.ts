@@ -10,15 +10,16 @@ import { capacityOf } from "./rollout.ts";
 /** An instance of the earlier version counts as failing for this long after it has crashed. */
 const RECENT_CRASH_MS = 60_000;
 
-/** It also accepts a service that has been deleted, and so has no versions. */
+/** It also accepts a service that has no version yet, or has been deleted. */
 export function hasCanary(service: Service): boolean {
   return !isRemoving(service) && isUnpromoted(service);
 }
 
 function isUnpromoted(service: Service): boolean {
-  const { app, runVersion } = currentVersion(service);
   const { unpromoted, proven } = service.record;
-  return app.canary !== undefined && unpromoted?.includes(runVersion) === true && proven[0] !== runVersion;
+  if (unpromoted === undefined) return false;
+  const { app, runVersion } = currentVersion(service);
+  return app.canary !== undefined && unpromoted.includes(runVersion) && proven[0] !== runVersion;
 }
 
 /** Call it when an instance of the current version has worked. A removal promotes nothing, because it can be undone. */

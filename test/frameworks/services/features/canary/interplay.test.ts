@@ -29,8 +29,10 @@ function notifying(world, rig) {
 test("an automatic promotion is announced once, with the counts, and is no problem", async (t) => {
   const [world, rig] = [new World({ canary: { seconds: 10 } }), new Rig(t)];
   const pass = notifying(world, rig);
+  // A new channel gets no earlier notices.
+  await pass(9);
   world.release("good");
-  world.passUntil(() => world.format === 1);
+  world.passUntil(() => world.messages.some((message) => message.includes("promoted")));
   world.takeOver();
   await pass(30);
   t.deepEqual(serviceProblems(world.service(), world.now), []);

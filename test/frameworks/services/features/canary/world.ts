@@ -85,7 +85,7 @@ export class World extends SilentCluster {
   }
 
   #report() {
-    const totals = this.machine.queries.readyInstances("/web").map(({ taskId }) => {
+    const totals = (this.machine.queries.readyInstances("/web") ?? []).map(({ taskId }) => {
       const total = this.totals.get(taskId) ?? { id: backendId(taskId), requests: 0, errors: 0, unanswered: 0 };
       const errors = this.isDatabaseDown || this.commandOf(taskId) === "bad" ? this.requests : 0;
       const unanswered = total.unanswered + (this.hanging.includes(this.commandOf(taskId)) ? this.requests : 0);
