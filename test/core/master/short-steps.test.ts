@@ -67,6 +67,7 @@ function build(size: typeof SMALL): World {
     const state = TaskState.TASK_RUNNING;
     const row = { launchId, frameworkId: framework.id, info, agentId, agentTerm: 1, generation: 1, state, latestState: state, role: "*", launchedAt: i };
     s.tables.apply({ table: "tasks", id: launchId, record: TaskRecord.fromPartial(row) });
+    s.tables.tasks.packOldest(packTask);
   }
   return { s, framework };
 }
@@ -213,7 +214,6 @@ test.serial("13.8 no input, and nothing that falls due, makes a step that is lon
 test.serial("5.1 7.5 a framework that subscribes again in a healthy cluster causes no scan of its agents", (t) => {
   const [small, large] = [3_000, 6_000].map((agents) => {
     const world = build({ agents, tasks: agents });
-    world.s.tables.tasks.packOldest(packTask);
     world.s.failover();
     return operationsOf(() => world.framework.subscribe());
   });
