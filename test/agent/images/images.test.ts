@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, readlinkSync } from "node:fs";
-import { mkdir, readdir, readFile, stat, statfs, writeFile } from "node:fs/promises";
+import { mkdir, readFile, readdir, rm, stat, statfs, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import anyTest from "ava";
 import { killOwnDaemon } from "../../../src/agent/util/own-daemon.ts";
@@ -211,6 +211,10 @@ test("an unused image is removed from a disk that is 87 % full, and one in use s
   if (SmallDisk.missing) return skip(t, SmallDisk.missing);
   await using disk = await SmallDisk.mount(24);
   await using _ = await SmallDiskContainerd.start(disk);
+  // The agent measures the disk at the path that containerd reports, which is below the mount point.
+  const reported = join(disk.directory.replace(/^\/proc\/\d+\/root/, ""), "data");
+  await symlink(join(disk.directory, "data"), reported);
+  await using _link = { [Symbol.asyncDispose]: () => rm(reported) };
   await using registry = await TestRegistry.start();
   const [clock, socket] = [new ManualClock(), join(disk.directory, "socket")];
   await using w = await ImageWorld.make({ containerd: socket, freeShare: 0.1, clock });
