@@ -63,6 +63,11 @@ export function updateKnownLeader(known: KnownLeader | undefined, epoch: Epoch, 
   return { ...state, epoch, beganAt: Math.min(expectedAt, now - state.ledMs) };
 }
 
+/** Heartbeats that have waited during this process's own pause cannot relate the clocks, so they add only to a leader that is known. */
+export function canUseHeartbeat(known: KnownLeader | undefined, epoch: Epoch, hasBacklog: boolean): boolean {
+  return !hasBacklog || (known !== undefined && compareEpochs(known.epoch, epoch) === 0);
+}
+
 /** A leader of 0.6.0 or earlier reports only how long its transaction has been unanswered. It counts as having served until it sent that. */
 export function olderLeader(epoch: Epoch, stuckMs: number, now: number): KnownLeader {
   return { epoch, beganAt: now - stuckMs, ledMs: 0 };

@@ -51,6 +51,8 @@ const toWire: { readonly [K in VerdictKind]: Verdict_Kind } = {
 const fromWire = new Map<Verdict_Kind, VerdictKind>(Object.entries(toWire).map(([kind, wire]) => [wire, kind as VerdictKind]));
 
 const none = new Uint8Array(0);
+/** After a pause of this length, the age of a heartbeat that has waited matters to the record of a gap (5.6). */
+const LONG_PAUSE_MS = 500;
 
 export class Watchtower implements AsyncDisposable {
   readonly #options: WatchtowerOptions;
@@ -66,6 +68,7 @@ export class Watchtower implements AsyncDisposable {
   /** From here on nobody is believed without a proof (2.19). */
   #proofsOnly = false;
   #lastBeatAt: number;
+  #longPauseEndedAt = -Infinity;
   #cancelBeat: () => void = () => {};
   #closed = false;
 
@@ -107,6 +110,11 @@ export class Watchtower implements AsyncDisposable {
 
   get heartbeatMs(): number {
     return this.#options.heartbeatMs;
+  }
+
+  /** Whether this process has just resumed, so that a heartbeat which it reads now may have waited for long. */
+  get hasBacklog(): boolean {
+    return this.#present() - this.#longPauseEndedAt <= this.#options.heartbeatMs;
   }
 
   get candidates(): readonly KnownCandidate[] {
@@ -214,6 +222,7 @@ export class Watchtower implements AsyncDisposable {
     const { clock, heartbeatMs } = this.#options;
     const now = clock.now();
     if (now - this.#lastBeatAt > heartbeatMs + this.#suspicion.silenceMs / 4) {
+      if (now - this.#lastBeatAt > heartbeatMs + LONG_PAUSE_MS) this.#longPauseEndedAt = now;
       this.#lastBeatAt = now;
       this.#suspicion.restartSilence(now);
     }
