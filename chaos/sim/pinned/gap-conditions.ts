@@ -22,6 +22,14 @@ export function successorIsCutOff(evidence: Evidence): boolean {
   return evidence.faults.all.some(({ name }) => name === "stepDown") && isCutThroughoutTerm(evidence, 0, SHORT_TERM_MS);
 }
 
+export function successorWasFrozen(evidence: Evidence): boolean {
+  const terms = evidence.of("leads");
+  return terms.slice(1).some((next, index) => {
+    const freezes = evidence.faults.all.filter(({ name, target }) => name === "freezeMaster" && target === `master/${next.value.master}`);
+    return freezes.some(({ from, to }) => from < terms[index]!.t && Math.abs(next.t - to) < SHORT_TERM_MS);
+  });
+}
+
 /** Whether a clock was set, and masters were cut apart from about the beginning of one leadership until the next. */
 function isCutThroughoutTerm(evidence: Evidence, earliestMs: number, latestMs: number): boolean {
   const faults = evidence.faults.all;

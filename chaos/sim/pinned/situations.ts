@@ -24,6 +24,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     kind: "mixed",
     occurs: gaps.successorIsCutOff,
   },
+  "queued-heartbeats": { title: "a master is frozen throughout the term that it succeeds", kind: "mixed", occurs: gaps.successorWasFrozen },
   "unlisted-leader": { title: "a leader stores only the probe of a full store", kind: "mixed", occurs: conditions.leaderOnlyProbes },
   "merged-hold": { title: "a hold begins and ends in one batch", kind: "priorities", occurs: conditions.holdIsMerged },
   "late-kill": { title: "a kill waits for a slow commit", kind: "hosts", occurs: conditions.killIsLate },
