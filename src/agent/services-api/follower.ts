@@ -54,7 +54,7 @@ export class Follower<Request extends { readonly agentId: string }> {
     this.#interruption.abort();
   }
 
-  /** Returns undefined if the call or `read` has failed, or the signal has fired. */
+  /** Returns undefined if the agent has no id yet, the call or `read` has failed, or the signal has fired. */
   async poll<T>(
     request: Omit<Request, "agentId">,
     read: (reply: unknown) => T | Promise<T>,
@@ -63,6 +63,8 @@ export class Follower<Request extends { readonly agentId: string }> {
   ): Promise<T | undefined> {
     const { api, agentId, clock } = this.#options;
     const body = { agentId: agentId(), ...request };
+    // An agent that registers again can have runs before it has an id.
+    if (body.agentId === "") return undefined;
     using deadline = withDeadline(signal, timeoutMs, clock);
     try {
       const result = await read(await api.call({ method: "POST", path: this.#endpoint.path, body, reusesConnection: true, signal: deadline.signal }));

@@ -78,3 +78,11 @@ test("an idle follower ends its outage and has no timer", async (t) => {
   stop.abort();
   await idle;
 });
+
+test("an agent without an id does not poll, and reports no outage", async (t) => {
+  const calls = [];
+  const options = { api: { call: async (request) => calls.push(request) }, agentId: () => "", clock: new ManualClock(), onUnreachable: t.fail };
+  const follower = new Follower(options, { path: "/feed", retryMs: 500 });
+  t.is(await follower.poll({}, identity, never), undefined);
+  t.deepEqual([calls, follower.isFailing], [[], false]);
+});
