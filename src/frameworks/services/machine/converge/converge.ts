@@ -37,7 +37,7 @@ import { unplacedPeers } from "../volumes/peers.ts";
 import { transferVolumes } from "../volumes/removals.ts";
 import { awaitDependencies, leaveDeployment, wakeDependentsAfterStart } from "../rollout/deployments.ts";
 import { advanceStep, giveUpStep } from "../rollout/release-steps.ts";
-import { rollBackIfAsked, watchProgress } from "./rollout-deadline.ts";
+import { CRASH_LOOP_FAILURES, rollBackIfAsked, watchProgress } from "./rollout-deadline.ts";
 import { followDependencies } from "../rollout/rollout-failures.ts";
 import { canaryIndexesOf, hasCanary, runsBeside } from "../rules/canary.ts";
 import { fallbackIndexesOf, isHalted, modeOf } from "../rules/rollout-rules.ts";
@@ -225,11 +225,23 @@ function firstUnreadyIndex(service: Service): number {
   return Math.min(...record.indexes.filter((index) => !ready.has(index) && !staysEnded(service, index)));
 }
 
+/** The index in which the earlier version keeps crashing while all other missing instances wait for it. The new version gets no turn elsewhere. */
+function indexBlockingSequence(service: Service): number | undefined {
+  if (currentVersion(service).app.startOrder !== "SEQUENTIAL") return undefined;
+  const { record, instances, volumes, backoffs } = service;
+  const first = firstUnreadyIndex(service);
+  if ((backoffs.get(backoffKey(first, record.proven[0] ?? ""))?.failures ?? 0) < CRASH_LOOP_FAILURES) return undefined;
+  const ready = new Set(instances.values().flatMap((instance) => (instance.isReady ? [instance.record.index] : [])));
+  const hasTurn = volumes.entries().some(([index, volume]) => index !== first && !ready.has(index) && stageOf(volume) === "active");
+  return hasTurn ? undefined : first;
+}
+
 /** The instances in `uncounted` are taken to be not ready. */
 function planOf(state: State, service: Service, mode: Mode, uncounted?: ReadonlySet<Instance>): Plan<InstanceMember> {
   const { app, runVersion } = currentVersion(service);
   const { indexes, proven, deployment } = service.record;
   const fallbackIndexes = fallbackIndexesOf(service);
+  const blocked = mode === "rolling" ? indexBlockingSequence(service) : undefined;
   const instances = [...service.instances.values()].filter(isInRollout);
   // The planner keeps the first of two duplicates, so the reachable one comes first.
   instances.sort((a, b) => Number(isBehindCut(state, a)) - Number(isBehindCut(state, b)));
@@ -247,7 +259,7 @@ function planOf(state: State, service: Service, mode: Mode, uncounted?: Readonly
     fallback: proven[0] === runVersion || hasLostHolder(state, service, proven[0]) ? undefined : proven[0],
     strategy: app.upgradeStrategy,
     isStateful: isStateful(app) || service.volumes.size > 0 || stopsFirst(app) || replacesInPlace(service),
-    mayFallBack: (index) => fallbackIndexes.has(index),
+    mayFallBack: (index) => fallbackIndexes.has(index) && index !== blocked,
     canary,
   });
 }

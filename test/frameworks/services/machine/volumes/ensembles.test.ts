@@ -69,6 +69,25 @@ test("instances that name each other keep a sequential start", (t) => {
   t.deepEqual(...addresses(cluster));
 });
 
+test("a correction replaces a crashing instance for which the new indexes of a sequential start wait", (t) => {
+  const cluster = new SimulatedCluster();
+  const database = { container: { volumes: [{ containerPath: "data", persistent: { size: 8 } }] }, startOrder: "SEQUENTIAL" };
+  const commands = () => cluster.liveTasks().map(({ info }) => info.command.value);
+  const health = { healthChecks: [{ protocol: "COMMAND", command: { value: "check" } }], maxLaunchDelaySeconds: 5 };
+  cluster.apply({ ...database, ...health, cmd: "old", instances: 1 });
+  cluster.run(MINUTE);
+  cluster.report(cluster.liveTasks()[0], { healthy: false });
+  cluster.run(0);
+  cluster.apply({ ...database, ...health, cmd: "new", instances: 2 }, { force: true });
+  // From now on, the old version crashes at each start.
+  cluster.onStep = () => {
+    for (const { info } of cluster.liveTasks()) if (info.command.value === "old") info.command = { ...info.command, value: "crash" };
+  };
+  cluster.crash(cluster.liveTasks()[0]);
+  cluster.run(2 * MINUTE);
+  t.deepEqual([commands(), cluster.service().status], [["new", "new"], "running"]);
+});
+
 test("instances wait for a seed without failing, and need no extra task", (t) => {
   const cluster = new SimulatedCluster();
   cluster.apply({ ...ENSEMBLE, templates: [{ env: "SEED", text: "{{address web 0}}" }] });
