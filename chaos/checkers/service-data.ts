@@ -74,9 +74,14 @@ function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, use
   const wipes = requests.filter(({ value }) => uses.some((use) => value.volumes.includes(use.value.volume)));
   if (!isLost(last) || [...acceptances, ...wipes].some(({ seq }) => seq > last.seq)) return;
   const isUnrecorded = known.every((use) => familyOf(use) !== familyOf(last));
-  if (isUnrecorded && wasInContact(evidence, last.value.volume, next)) return report(last, "although a host in contact has that one");
+  // Only generations show which volume is the later one, and a plain volume has none (21.7).
+  const isComparable = [last, next].every((use) => hasSnapshots(writers, use));
+  const isReturn = !isComparable && wasInBackup(evidence, next, last) && !isLeft(evidence, volume, isInEffect);
+  const reportUnlessReturn = (cause: string): void =>
+    isReturn ? tally.exempted("I65: an index returns to the volume that the backup has, which never had traffic") : report(last, cause);
+  if (isUnrecorded && wasInContact(evidence, last.value.volume, next)) return reportUnlessReturn("although a host in contact has that one");
   if (evidence.of("restoreAccepted").some((event) => isInEffect(event) && event.seq > last.seq)) return;
-  if (wasReported(evidence, last.value.volume, gaps.at(-1)!.until, volume)) report(last, "although an instance on that one was reported");
+  if (wasReported(evidence, last.value.volume, gaps.at(-1)!.until, volume)) reportUnlessReturn("although an instance on that one was reported");
   else tally.exempted("I65: an empty volume replaces one that the backup lacks, and that no host in contact has");
 }
 
@@ -87,6 +92,28 @@ function lostPeriods(evidence: Evidence): { readonly from: number; readonly unti
     const { restore, firstCommit = restore } = lost;
     return { from: Math.min(firstCommit.t, restore.t), until: lost.servicesLoadedAt };
   });
+}
+
+/** Whether the record of the volume was stored before `lostUse`, and no restore has undone that write. */
+function wasInBackup(evidence: Evidence, use: Served, lostUse: Served): boolean {
+  const stored = evidence.of("commit").find(({ value }) => value.rows.some(({ id }) => id.endsWith(`/volume/${use.value.volume}`)));
+  if (stored === undefined || stored.seq > lostUse.seq) return false;
+  return !evidence.branches.some(({ lost }) => lost !== undefined && lost.restore.seq < use.seq && lost.includes(stored));
+}
+
+/** Whether a wipe, a removal or a switch back has taken the volume from its index, and no later request has returned it. */
+function isLeft(evidence: Evidence, volume: string, isInEffect: (request: HistoryEvent) => boolean): boolean {
+  const lastOf = (requests: readonly HistoryEvent[]): number => Math.max(-1, ...requests.filter(isInEffect).map(({ seq }) => seq));
+  const releases = evidence.of("volumesReleased").filter(({ value }) => value.volumes.includes(volume));
+  const changes = evidence.of("serviceChange").filter(({ value }) => value.volumes?.includes(volume) === true);
+  const switches = (side: "from" | "to"): HistoryEvent[] =>
+    evidence.of("volumeAccepted").filter(({ value }) => value[side]?.includes(volume) === true);
+  return lastOf([...releases, ...switches("from")]) > lastOf([...changes, ...switches("to")]);
+}
+
+function hasSnapshots(writers: Writers, { t, value }: Served): boolean {
+  const family = writers.familyOf(value.volume);
+  return writers.all.some(({ start }) => start.t <= t && start.value.state !== undefined && writers.familyOf(start.value.volume) === family);
 }
 
 /** Whether the volume exists, and its agent has answered one leader both before the use, in the framework's current term, and after it. */

@@ -1,6 +1,6 @@
 import test from "ava";
 import { calm, type Story } from "../history-builder.ts";
-import { accepted, excused, rejected } from "../verdicts.ts";
+import { accepted, excused, rejected, verdictOn } from "../verdicts.ts";
 
 const ACTOR = "framework/services";
 
@@ -90,6 +90,50 @@ test("I65: after a restore, an empty volume gets no traffic while a host in cont
   rejected(t, inContact(restored().observe("restoreAccepted", ACTOR, { framework: "services" })), "I65", /a host in contact has/);
   accepted(t, inContact(acceptedByOwner(restored())), "I65");
   excused(t, contact(served(restored(), "w")), /I65: an empty volume/);
+});
+
+const RETURN = /I65: an index returns to the volume that the backup has/;
+const IN_CONTACT = /on volume v in place of w, although a host in contact has/;
+const unchanged = (history: Story): Story => history;
+const recorded = (history: Story, volume = "v"): Story => history.commit({ table: "meta", id: `services/volume/${volume}` });
+
+/** The index gets traffic on w after the backup, and its first traffic on v after the restore, while the host of w is in contact. */
+function returnsAfterRestore(backup: Story, lost = unchanged, afterRestore = unchanged): Story {
+  const contact = (history: Story): Story => history.observe("agentContact", "master/m1", { agent: "s1" }, { epoch: history.epoch });
+  const restored = acrossRestore(backup, (history) =>
+    served(
+      released(lost(history))
+        .running("a")
+        .row("a", { volumes: ["w"] }),
+      "w",
+    ).exits("a"),
+  );
+  return contact(served(contact(afterRestore(restored)).after(2_000), "v"));
+}
+
+test("I65: after a restore, an index may return to the volume that the backup has, even if that never had traffic", (t) => {
+  excused(t, returnsAfterRestore(recorded(calm())), RETURN);
+  rejected(t, returnsAfterRestore(recorded(calm(), "other")), "I65", IN_CONTACT);
+  rejected(t, returnsAfterRestore(calm(), recorded), "I65", IN_CONTACT);
+  rejected(t, returnsAfterRestore(calm(), unchanged, recorded), "I65", IN_CONTACT);
+});
+
+test("I65: after a restore, an index does not return to a volume that it had left before the backup", (t) => {
+  const switched = (history: Story, from: string, to: string): Story =>
+    history.observe("volumeAccepted", ACTOR, { service: "db", index: 0, from: [from], to: [to] });
+  rejected(t, returnsAfterRestore(released(recorded(calm()))), "I65", IN_CONTACT);
+  rejected(t, returnsAfterRestore(switched(recorded(calm()), "v", "x")), "I65", IN_CONTACT);
+  excused(t, returnsAfterRestore(switched(released(recorded(calm())), "x", "v")), RETURN);
+});
+
+test("I65: after a restore, an index does not return to the volume that the backup has if both volumes have snapshots", (t) => {
+  const starts = (history: Story, volume: string): Story => {
+    const state = { lineage: `L-${volume}`, generation: 1, role: "writer" } as const;
+    return history.observe("writerStart", "agent/h-s1", { task: `t-${volume}`, service: "db", index: 0, host: "h-s1", volume, state, found: {} });
+  };
+  const outcomeOf = (backup: Story): string => verdictOn(returnsAfterRestore(backup, (lost) => starts(lost, "w")).events, "I65").outcome;
+  t.is(outcomeOf(starts(recorded(calm()), "v")), "violated");
+  t.is(outcomeOf(recorded(calm())), "held");
 });
 
 test("I65: an index that has returned to an earlier volume may leave it after a wipe of that one", (t) => {
