@@ -60,7 +60,7 @@ function withinMaximum(tally: Tally, evidence: Evidence, capacity: Capacity): vo
 
 /** A stop is judged when it is decided, if that is recorded, and again when its signal arrives. */
 function aboveMinimum(tally: Tally, evidence: Evidence, capacity: Capacity, all: readonly Process[]): void {
-  const { minReady, replacesEarly, until = Infinity } = capacity.value;
+  const { minReady, replacesEarly, startupMs, until = Infinity } = capacity.value;
   const stops = new Map(evidence.of("instanceStopping").map((stop) => [stop.value.task, stop]));
   // A broken instance was never ready, so stopping it takes no capacity away.
   const working = all.filter(({ value }) => !value.isBroken);
@@ -75,6 +75,8 @@ function aboveMinimum(tally: Tally, evidence: Evidence, capacity: Capacity, all:
       if (ready.length < minReady) tally.violated(`stopping ${task} left ${ready.length} ready instances instead of ${minReady}`, process, ...ready);
     };
     const stop = stops.get(task);
+    // An instance that is not ready yet has no clients. An update may replace it while the service recovers from an outage.
+    if (stop !== undefined && startupMs !== undefined && stop.t < knownToRunAt(evidence, task) + startupMs) continue;
     if (stop !== undefined) {
       // The decision of an earlier term may not have been stored.
       const isStopping = (other?: EventOf<"instanceStopping">): boolean => other?.value.term === stop.value.term && other.t <= stop.t;
@@ -96,6 +98,10 @@ function replacementTimes(evidence: Evidence, service: string): Map<string, numb
       return [instance.task, Math.min(first?.[0] ?? Infinity, instance.unreachableAt)];
     }),
   );
+}
+
+function knownToRunAt(evidence: Evidence, task: string): number {
+  return evidence.updates(task).find(({ value }) => value.state === "TASK_RUNNING")?.t ?? Infinity;
 }
 
 function runsAt({ t, value }: Process, time: number): boolean {

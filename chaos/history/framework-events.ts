@@ -38,6 +38,8 @@ export interface FrameworkObservations {
     readonly until?: number;
     /** An instance on a silent host may have a replacement beyond `maxTotal`, and an unreachable one is given up. */
     readonly replacesEarly?: true;
+    /** The service has no checks, so an instance is ready this long after the framework has learned that it runs. */
+    readonly startupMs?: number;
   };
   /** A process of a broken release never becomes ready. */
   readonly serviceProcess: WitnessedProcess & {

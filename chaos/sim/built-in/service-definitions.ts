@@ -9,7 +9,7 @@ export interface SimService {
   /** Further fields, which depend on the number of the release. */
   readonly fieldsOf?: (release: number, volumeMb: number) => object;
   /** Written out, not computed by the framework's own code. A service with it is never scaled, killed or removed. */
-  readonly capacity?: { readonly minReady: number; readonly maxTotal: number; readonly replacesEarly?: true };
+  readonly capacity?: { readonly minReady: number; readonly maxTotal: number; readonly replacesEarly?: true; readonly startupMs?: number };
   /** The service is not changed during the faults. Only a replaceable one may get early replacements. */
   readonly steady?: "replaceable" | "exclusive";
   readonly hasVolume?: true;

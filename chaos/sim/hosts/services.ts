@@ -16,7 +16,7 @@ export const HOST_SERVICES: readonly SimService[] = [
     id: "/rolling",
     instances: 2,
     fields: { upgradeStrategy: { minimumHealthCapacity: 1, maximumOverCapacity: 0.5 } },
-    capacity: { minReady: 2, maxTotal: 3, replacesEarly: true },
+    capacity: { minReady: 2, maxTotal: 3, replacesEarly: true, startupMs: 2_000 },
   },
   { id: SPREAD, instances: 3, fields: {}, steady: "replaceable" },
   { id: "/slow", instances: 1, fields: { minReadySeconds: 6 }, steady: "replaceable" },

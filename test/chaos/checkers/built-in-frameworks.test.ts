@@ -1,12 +1,13 @@
 import test from "ava";
 import type { CronEntry, FrameworkObservations } from "../../../chaos/history/framework-events.ts";
 import { calm } from "../history-builder.ts";
-import { accepted, rejected, untested } from "../verdicts.ts";
+import { accepted, rejected, untested, verdictOn } from "../verdicts.ts";
 
 type History = ReturnType<typeof calm>;
 
 const instance = (history: History, task: string, more: Partial<FrameworkObservations["serviceProcess"]> = {}): History =>
   history.observe("serviceProcess", `witness/${task}`, { task, service: "web", release: "1", isBroken: false, ...more });
+const outcomeOf = ({ events }: History, invariant: string): string => verdictOn(events, invariant).outcome;
 const listed = (history: History, ...tasks: readonly string[]): History =>
   history.observe("serviceListed", "operator/services", { service: "web", release: "1", instances: 1, tasks });
 
@@ -115,6 +116,22 @@ test("I44: below the minimum, only a broken instance may be stopped", (t) => {
   };
   accepted(t, stopped(true), "I44");
   rejected(t, stopped(false), "I44", /left 1 ready instances instead of 2/);
+});
+
+test("I44: an instance may be stopped below the minimum until it is ready, even if its signal arrives later", (t) => {
+  const starting = (more = {}): History => {
+    const history = calm().observe("serviceCapacity", "operator/services", { service: "web", minReady: 1, maxTotal: 2, ...more });
+    return instance(history.launched("new"), "new", { signalledAt: 1e9, endedAt: 1e9 });
+  };
+  const reported = (history: History): History => history.told("new", { state: "TASK_RUNNING" });
+  const stopped = (history: History): History => history.observe("instanceStopping", "framework/services", { task: "new", term: "1-1", listed: [] });
+  const startupMs = 2_000;
+  t.is(outcomeOf(stopped(reported(starting({ startupMs })).after(1_900)), "I44"), "held");
+  t.is(outcomeOf(stopped(reported(starting({ startupMs }).after(5_000))), "I44"), "held");
+  t.is(outcomeOf(stopped(starting({ startupMs }).after(5_000)), "I44"), "held");
+  rejected(t, stopped(reported(starting({ startupMs })).after(2_100)), "I44", /stopping new left 0 ready/);
+  rejected(t, reported(starting({ startupMs })), "I44", /stopping new left 0 ready/);
+  rejected(t, stopped(reported(starting())), "I44", /stopping new left 0 ready/);
 });
 
 test("I48: an earlier release starts only as a fallback, in its own index or after a scaling", (t) => {
