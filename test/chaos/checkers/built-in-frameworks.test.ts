@@ -194,6 +194,32 @@ test("I93: a release gets further instances only after its promotion, and a work
   rejected(t, record(canary(), "canaryRejected"), "I93", /working release 1 was rolled back/);
 });
 
+test("I93: an instance that is stopping, lost or ended does not count, and an index counts once", (t) => {
+  const start = (history: History, task: string, index: number, more = {}): History =>
+    history.launched(task).observe("canaryProcess", "framework/services", { release: "1", task, index, ...more });
+  const canary = (more = {}): History =>
+    start(calm().observe("canaryRelease", "framework/services", { release: "1", instances: 1, isFaulty: false }), "first", 0, more);
+  const stop = (history: History, task: string): History =>
+    history.observe("instanceStopping", "framework/services", { task, term: "1-1", listed: [] });
+  const tooMany = /second is one of 2 instances/;
+
+  accepted(t, start(stop(canary(), "first"), "second", 1), "I93");
+  rejected(t, stop(start(canary(), "second", 1), "first"), "I93", tooMany);
+  rejected(t, start(stop(canary(), "other"), "second", 1), "I93", tooMany);
+
+  for (const state of ["TASK_UNREACHABLE", "TASK_GONE_BY_OPERATOR", "TASK_UNKNOWN"] as const) {
+    t.is(outcomeOf(start(canary().toldByMaster("first", state), "second", 1), "I93"), "held", state);
+    rejected(t, start(canary(), "second", 1).toldByMaster("first", state), "I93", tooMany);
+  }
+  rejected(t, start(canary().toldByMaster("first", "TASK_RUNNING"), "second", 1), "I93", tooMany);
+
+  accepted(t, start(canary({ endedAt: 1_000 }).after(2_000), "second", 1), "I93");
+
+  const replaced = (): History => start(canary(), "replacement", 0);
+  accepted(t, replaced(), "I93");
+  rejected(t, start(stop(replaced(), "first"), "second", 1), "I93", tooMany);
+});
+
 test("I58: a step needs an attempt of its own, and an instance needs a step of its release that has succeeded", (t) => {
   const attempt = (history: History): History => history.observe("releaseAttempt", "framework/services", { release: "1" });
   const start = (history: History, more = {}): History =>

@@ -219,19 +219,21 @@ function hasLostHolder(state: State, { versions, record }: Service, runVersion: 
   return app?.volumesFrom !== undefined && holderOf(state, app, record.owner.principal) === undefined;
 }
 
-function firstUnreadyIndex(service: Service): number {
-  const { record, instances } = service;
-  const ready = new Set(instances.values().flatMap((instance) => (instance.isReady ? [instance.record.index] : [])));
-  return Math.min(...record.indexes.filter((index) => !ready.has(index) && !staysEnded(service, index)));
+function readyIndexesOf({ instances }: Service): Set<number> {
+  return new Set(instances.values().flatMap((instance) => (instance.isReady ? [instance.record.index] : [])));
+}
+
+function firstUnreadyIndex(service: Service, ready: ReadonlySet<number> = readyIndexesOf(service)): number {
+  return Math.min(...service.record.indexes.filter((index) => !ready.has(index) && !staysEnded(service, index)));
 }
 
 /** The index in which the earlier version keeps crashing while all other missing instances wait for it. The new version gets no turn elsewhere. */
 function indexBlockingSequence(service: Service): number | undefined {
   if (currentVersion(service).app.startOrder !== "SEQUENTIAL") return undefined;
-  const { record, instances, volumes, backoffs } = service;
-  const first = firstUnreadyIndex(service);
+  const { record, volumes, backoffs } = service;
+  const ready = readyIndexesOf(service);
+  const first = firstUnreadyIndex(service, ready);
   if ((backoffs.get(backoffKey(first, record.proven[0] ?? ""))?.failures ?? 0) < CRASH_LOOP_FAILURES) return undefined;
-  const ready = new Set(instances.values().flatMap((instance) => (instance.isReady ? [instance.record.index] : [])));
   const hasTurn = volumes.entries().some(([index, volume]) => index !== first && !ready.has(index) && stageOf(volume) === "active");
   return hasTurn ? undefined : first;
 }

@@ -88,6 +88,29 @@ test("a correction replaces a crashing instance for which the new indexes of a s
   t.deepEqual([commands(), cluster.service().status], [["new", "new"], "running"]);
 });
 
+test("a correction begins in the crashing index of a sequential start, and keeps the ready instance until others are ready", (t) => {
+  const cluster = new SimulatedCluster();
+  const volumes = [{ containerPath: "data", persistent: { size: 8 } }];
+  const healthChecks = [{ protocol: "COMMAND", command: { value: "check" } }];
+  const database = { container: { volumes }, startOrder: "SEQUENTIAL", healthChecks, maxLaunchDelaySeconds: 5 };
+  cluster.apply({ ...database, cmd: "old", instances: 2 });
+  cluster.run(MINUTE);
+  const [bystander, failing] = cluster.liveTasks();
+  cluster.report(failing, { healthy: false });
+  cluster.run(0);
+  cluster.apply({ ...database, cmd: "new", instances: 3 }, { force: true });
+  let readyWithoutBystander: number | undefined;
+  cluster.onStep = (): void => {
+    const others = cluster.liveTasks().filter((task) => task !== bystander);
+    for (const { info } of others) if (info.command.value === "old") info.command = { ...info.command, value: "crash" };
+    if (!cluster.liveTasks().includes(bystander)) readyWithoutBystander ??= cluster.service().counts.ready;
+  };
+  cluster.crash(failing);
+  cluster.run(3 * MINUTE);
+  const commands = cluster.liveTasks().map(({ info }) => info.command.value);
+  t.deepEqual([commands, readyWithoutBystander], [["new", "new", "new"], 2]);
+});
+
 test("instances wait for a seed without failing, and need no extra task", (t) => {
   const cluster = new SimulatedCluster();
   cluster.apply({ ...ENSEMBLE, templates: [{ env: "SEED", text: "{{address web 0}}" }] });
