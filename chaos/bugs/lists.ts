@@ -9,6 +9,7 @@ import type { PlantedBug } from "./seeds/planted-bug.ts";
 import { storyBugs } from "./stories.ts";
 import { clockBugs } from "./tests/clocks.ts";
 import { homeBugs } from "./tests/homes.ts";
+import { idBugs } from "./tests/ids.ts";
 import { machineBugs } from "./tests/machines.ts";
 import { roomBugs } from "./tests/room.ts";
 import { taskOutputBugs } from "./tests/task-output.ts";
@@ -23,6 +24,6 @@ export const LISTS: Readonly<Record<string, readonly KnownBug[]>> = {
   stories: storyBugs.map(byStories),
   room: [...roomBugs, ...homeBugs].map(byTest),
   clocks: clockBugs.map(byTest),
-  machines: [...machineBugs, ...taskOutputBugs].map(byTest),
+  machines: [...machineBugs, ...taskOutputBugs, ...idBugs].map(byTest),
   real: [...clusterBugs, ...frameworkBugs, ...userFrameworkBugs].map(byRealRun),
 };

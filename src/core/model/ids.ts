@@ -92,9 +92,26 @@ export function idsNamed(
     if (cleanText(id) === "") continue;
     if (ids.has(id)) return [id];
     const begun = parseIssuedId(id) === undefined ? candidates(id).filter((each) => each.startsWith(id)) : [];
+    if (begun.length === 1 && parseIssuedId(begun[0]!) === undefined && isSameSeries(id, begun[0]!)) return [];
     if (begun.length > 0) return begun;
   }
   return [];
+}
+
+/**
+ * Whether two ids differ at most in a final counter, as web-1 and web-14 do. Neither then abbreviates the other: web-1 may be the
+ * whole id of something that the cluster has forgotten.
+ */
+export function isSameSeries(first: string, second: string): boolean {
+  const series = withoutCounter(first);
+  return series !== undefined && series === withoutCounter(second);
+}
+
+/** Returns undefined if the id ends in no counter. Eight or more hex digits are a random suffix or a time, which users do abbreviate. */
+function withoutCounter(id: string): string | undefined {
+  const end = id.slice(-8);
+  const counter = /^[0-9a-f]{8}$/.test(end) ? undefined : /\d+$/.exec(end)?.[0];
+  return counter === undefined ? undefined : id.slice(0, -counter.length);
 }
 
 /**

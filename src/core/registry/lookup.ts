@@ -1,6 +1,6 @@
 /** Finding what an operator names by an id or the beginning of one. */
 import { cleanText } from "../../util/base/clean-text.ts";
-import { idsNamed } from "../model/ids.ts";
+import { idsNamed, isSameSeries } from "../model/ids.ts";
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { isExecutor, type Tables, taskIdOf } from "./tables.ts";
 import type { OrderedRows } from "./tables/rows.ts";
@@ -50,7 +50,9 @@ function* lookFor(tables: Tables, id: string, isMeant: IsMeant): Generator<undef
     if (outcome.kind !== "none") return outcome;
   }
   const live = choose(yield* begunWith(tables.tasks.summaries(), id, isMeant), false);
-  return live.kind === "none" ? choose(yield* begunWith(finishedTasks(tables).map((task) => new TaskSummary(task)), id, isMeant), true) : live;
+  const found = live.kind === "none" ? choose(yield* begunWith(finishedTasks(tables).map((task) => new TaskSummary(task)), id, isMeant), true) : live;
+  // Checked after the choice, because dropping a candidate earlier could make an ambiguous prefix unique.
+  return found.kind === "found" && isSameSeries(id, taskIdOf(found.record)) ? { kind: "none" } : found;
 }
 
 /** Tasks in history. */

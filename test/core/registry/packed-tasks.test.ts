@@ -129,7 +129,7 @@ test("4.7: searching and sorting tasks decodes none of those that do not match",
     t.regex(source.text(source.row(id), id), /web\.\d/);
     for (const sort of Object.values(source.sorts)) sort(source.row(id), id);
   }
-  t.is(findTask(tables, "web.3").record.launchId, idOf(30));
+  t.is(findTask(tables, idOf(30).slice(0, -1)).record.launchId, idOf(30));
   t.deepEqual(decoded, [idOf(30)]);
 });
 
