@@ -57,7 +57,7 @@ test("setup warns about a port in use, and the ingress takes it later, without r
 
 test("an agent's host gets an ingress with a token, and both ingresses reach all instances", async (t) => {
   t.regex((await h2.run("mesarch host add-ingress")).err, /needs a token for mesarch-ingress\n.*mesarch token create/);
-  const token = await until("a token", () => h1.sh(/`(mesarch token create .*?)`/.exec(manual)![1]!));
+  const token = await until("a token", () => h1.sh(/^mesarch token create [^#]*/m.exec(manual)![0]));
   await h2.sh(`mesarch host add-ingress --token ${token}`);
   t.regex(await h2.sh("mesarch host status"), /ingress +running/);
   const placement = { instances: 2, cpus: 0.1, constraints: [["hostname", "UNIQUE"]] };

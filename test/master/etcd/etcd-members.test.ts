@@ -110,21 +110,22 @@ test("3.4 the leader of an idle etcd is polled as seldom as its other members", 
   await using etcd = await EtcdCluster.start({ members: 3 });
   await using store = connectStore({ endpoints: etcd.endpoints, pulseMs: 100 });
   await using writer = connectStore({ endpoints: etcd.endpoints, pulseMs: 3_600_000 });
-  await eventually("a leader", () => store.members().some(({ isLeader }) => isLeader));
-  const leader = store.members().find(({ isLeader }) => isLeader).endpoint;
+  const leader = () => store.members().find(({ isLeader }) => isLeader)?.endpoint;
   const pulses: string[] = [];
   const onStream = ({ headers }) => {
     if (!headers[":path"].endsWith("/Status")) return;
     pulses.push(`http://${headers[":authority"]}`);
     // This adds an entry to the log between two polls, as idle barriers do.
-    if (pulses.at(-1) === leader) writer.barrier({ candidateKey: "cand/none", createRevision: 1 }, new AbortController().signal).catch(() => {});
+    if (pulses.at(-1) === leader()) writer.barrier({ candidateKey: "cand/none", createRevision: 1 }, new AbortController().signal).catch(() => {});
   };
   subscribe("http2.client.stream.created", onStream);
   t.teardown(() => unsubscribe("http2.client.stream.created", onStream));
-  const ofLeader = await eventually("12 polls, of which the leader gets less than half", () => {
+  // A member that responds late is polled more often for a while, so only a settled window counts.
+  const roles = await eventually("12 polls, of which each member gets 3 to 5", () => {
     const latest = pulses.filter((endpoint) => etcd.endpoints.includes(endpoint)).slice(-12);
-    const count = latest.filter((endpoint) => endpoint === leader).length;
-    return latest.length === 12 && count < 6 && count;
+    const members = store.members().map((member) => ({ ...member, polls: latest.filter((endpoint) => endpoint === member.endpoint).length }));
+    const isSettled = members.every(({ healthy, polls }) => healthy && polls >= 3 && polls <= 5);
+    return latest.length === 12 && leader() !== undefined && isSettled && members.map(({ isLeader }) => isLeader);
   });
-  t.true(ofLeader >= 3);
+  t.deepEqual(roles.toSorted(), [false, false, true]);
 });
