@@ -1,7 +1,6 @@
 /** Encodes a task that the tables keep at rest (4.7). It has the task as it is in memory, so reading it needs no key. */
 import type { PackedTask } from "../core/registry/task-summary.ts";
 import { CopyingReader } from "../wire/counting-reader.ts";
-import { encoded } from "../wire/encoded.ts";
 import { TaskRecord } from "../wire/gen/mesarch/v1/registry.ts";
 import { TaskStatus } from "../wire/gen/mesos/v1/mesos.ts";
 
@@ -15,9 +14,9 @@ class EncodedTask implements PackedTask {
   readonly #withoutStatus: string;
   readonly #status: string | undefined;
 
-  constructor(withoutStatus: Uint8Array, status: Uint8Array | undefined) {
-    this.#withoutStatus = textOf(withoutStatus);
-    this.#status = status && textOf(status);
+  constructor(withoutStatus: string, status: string | undefined) {
+    this.#withoutStatus = withoutStatus;
+    this.#status = status;
   }
 
   get bytes(): number {
@@ -36,14 +35,9 @@ class EncodedTask implements PackedTask {
 }
 
 export function packTask(record: TaskRecord): PackedTask | undefined {
-  const withoutStatus = encoded(TaskRecord, { ...record, status: undefined });
-  const status = record.status && encoded(TaskStatus, record.status);
+  const withoutStatus = TaskRecord.encode({ ...record, status: undefined }).finishAsLatin1();
+  const status = record.status && TaskStatus.encode(record.status).finishAsLatin1();
   return withoutStatus.length + (status?.length ?? 0) > MAX_PACKED_BYTES ? undefined : new EncodedTask(withoutStatus, status);
-}
-
-function textOf(bytes: Uint8Array): string {
-  scratch.set(bytes);
-  return scratch.toString("latin1", 0, bytes.length);
 }
 
 /** The reader copies what it reads, so the next call may overwrite its input. */

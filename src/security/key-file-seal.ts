@@ -1,5 +1,5 @@
 /** Encrypts the secrets of tasks with a key derived from the --authority-key file. */
-import { createHash } from "node:crypto";
+import { createHash, createSecretKey, type KeyObject } from "node:crypto";
 import type { TaskSeal } from "../core/interfaces/task-seal.ts";
 import { type StoreEntryRecord, type TaskRecord, TaskSecrets } from "../wire/gen/mesarch/v1/registry.ts";
 import { Credential, type Secret, type TaskInfo } from "../wire/gen/mesos/v1/mesos.ts";
@@ -19,14 +19,15 @@ type Sealed = Pick<TaskRecord, "info" | "sealedSecrets">;
 
 export class KeyFileSeal implements TaskSeal {
   readonly id: string;
-  readonly #key: Buffer;
-  readonly #previousKey: Buffer | undefined;
+  /** With a key in a buffer, a cipher takes four times as long to create. */
+  readonly #key: KeyObject;
+  readonly #previousKey: KeyObject | undefined;
   /** A cache, because a task is stored again on every state change. An empty entry means that the task has no secrets. */
   readonly #cache = new WeakMap<TaskInfo, Sealed>();
 
   private constructor(key: Buffer, previousKey: Buffer | undefined) {
-    this.#previousKey = previousKey;
-    this.#key = key;
+    this.#previousKey = previousKey && createSecretKey(previousKey);
+    this.#key = createSecretKey(key);
     this.id = createHash("sha256").update(key).update(FORMAT).digest("hex").slice(0, 16);
   }
 
@@ -65,7 +66,7 @@ export class KeyFileSeal implements TaskSeal {
   openedEntry(record: StoreEntryRecord): StoreEntryRecord {
     if (record.sealedValue === undefined) return record;
     const opened = this.#decryptWithEitherKey(record.sealedValue);
-    return opened === undefined ? record : { ...record, ...opened, sealedValue: undefined };
+    return opened === undefined ? record : { ...record, ...opened, value: new Uint8Array(opened.value), sealedValue: undefined };
   }
 
   #openDefinition(record: TaskRecord, sealed: Uint8Array): TaskRecord {
@@ -79,7 +80,7 @@ export class KeyFileSeal implements TaskSeal {
   #decryptWithEitherKey(sealed: Uint8Array): { value: Uint8Array; needsEncryption: boolean } | undefined {
     const current = decrypted(sealed, this.#key);
     const value = current ?? (this.#previousKey && decrypted(sealed, this.#previousKey));
-    return value && { value: new Uint8Array(value), needsEncryption: current === undefined };
+    return value && { value, needsEncryption: current === undefined };
   }
 
   #seal(whole: TaskInfo): Sealed {

@@ -1,5 +1,5 @@
 /** Encrypts secrets for storage that others can read. The key is derived from a key file that all masters share. */
-import { createCipheriv, createDecipheriv, randomBytes, scrypt } from "node:crypto";
+import { type CipherKey, createCipheriv, createDecipheriv, randomBytes, scrypt } from "node:crypto";
 import { promisify } from "node:util";
 
 const CIPHER = "aes-256-gcm";
@@ -30,7 +30,7 @@ export async function unseal(sealed: Uint8Array, keyFile: string): Promise<Uint8
   return decrypted(bytes.subarray(SALT), await deriveKey(keyFile, bytes.subarray(0, SALT)));
 }
 
-export function encrypted(secret: Uint8Array, key: Buffer): Buffer {
+export function encrypted(secret: Uint8Array, key: CipherKey): Buffer {
   const nonce = randomBytes(NONCE);
   const cipher = createCipheriv(CIPHER, key, nonce);
   const sealed = Buffer.concat([cipher.update(secret), cipher.final()]);
@@ -38,11 +38,14 @@ export function encrypted(secret: Uint8Array, key: Buffer): Buffer {
 }
 
 /** Returns undefined if the bytes were encrypted with a different key. */
-export function decrypted(bytes: Uint8Array, key: Buffer): Buffer | undefined {
+export function decrypted(bytes: Uint8Array, key: CipherKey): Buffer | undefined {
   try {
     const decipher = createDecipheriv(CIPHER, key, bytes.subarray(0, NONCE));
     decipher.setAuthTag(bytes.subarray(NONCE, NONCE + TAG));
-    return Buffer.concat([decipher.update(bytes.subarray(NONCE + TAG)), decipher.final()]);
+    const secret = decipher.update(bytes.subarray(NONCE + TAG));
+    // GCM has no last block, so this only checks the tag.
+    decipher.final();
+    return secret;
   } catch {
     return undefined;
   }

@@ -1,5 +1,6 @@
 /** Splits a confidential task into the part that is encrypted and the part that every master can read (13.16). */
 import { OWNER_LABEL } from "../core/model/access/task-owner.ts";
+import { CopyingReader } from "../wire/counting-reader.ts";
 import { encoded } from "../wire/encoded.ts";
 import { TaskRecord } from "../wire/gen/mesarch/v1/registry.ts";
 import { type CommandInfo, Environment_Variable_Type, type TaskInfo } from "../wire/gen/mesos/v1/mesos.ts";
@@ -42,7 +43,7 @@ export function withoutDefinition(record: TaskRecord): TaskRecord {
 
 /** A master that could not decrypt the task may have stored a newer status. Its message stays. */
 export function withDefinition(record: TaskRecord, bytes: Uint8Array): TaskRecord {
-  const { info, status } = TaskRecord.decode(bytes);
+  const { info, status } = TaskRecord.decode(new CopyingReader(bytes));
   return {
     ...record,
     info: { ...record.info!, ...definitionOf(info!) },

@@ -27,10 +27,22 @@ export class Writer {
     const bytes = new Uint8Array(this.#pos);
     if (bytes.length > SHORT_COPY_BYTES) buffer.copy(bytes, 0, 0, bytes.length);
     else for (let i = 0; i < bytes.length; i += 1) bytes[i] = buffer[i]!;
+    this.#reset();
+    return bytes;
+  }
+
+  /** Like `finish`, but returns a string with one character for each byte. */
+  finishAsLatin1(): string {
+    const text = this.#buffer.toString("latin1", 0, this.#pos);
+    this.#reset();
+    return text;
+  }
+
+  #reset(): void {
+    const buffer = this.#buffer;
     if (buffer.length <= MAX_REUSED_BYTES && buffer.length > (spare?.length ?? 0)) spare = buffer;
     this.#buffer = empty!;
     this.#pos = 0;
-    return bytes;
   }
 
   /** Starts a nested message. Its length is assumed to take one byte, until `join` knows it. */
