@@ -1,5 +1,6 @@
 /** Recognizes the situations in which a gap is hard to date (I88). situations.ts describes each. */
 import type { Evidence } from "../../checkers/evidence.ts";
+import type { EventOf } from "../../history/event.ts";
 
 /** A leader and its first heartbeat are this close. */
 const FIRST_HEARTBEAT_MS = 100;
@@ -9,8 +10,14 @@ export function batchPrecedesGap(evidence: Evidence): boolean {
   return evidence.faults.all.some(({ name, from }) => {
     if (name !== "killAtCommit") return false;
     const last = evidence.of("commit").find(({ t }) => t >= from);
-    if (last === undefined || last.value.rows.some(({ table }) => table === "leader")) return false;
-    return evidence.of("serviceProbe").findLast(({ t }) => t < last.t)?.value.isServed === false;
+    return last !== undefined && precedesRecordOfGap(evidence, last);
+  });
+}
+
+export function restoresBatchBeforeGap(evidence: Evidence): boolean {
+  return evidence.of("restored").some(({ value }) => {
+    const last = evidence.of("commit").findLast(({ revision = Infinity }) => revision <= value.to);
+    return last !== undefined && precedesRecordOfGap(evidence, last);
   });
 }
 
@@ -28,6 +35,11 @@ export function successorWasFrozen(evidence: Evidence): boolean {
     const freezes = evidence.faults.all.filter(({ name, target }) => name === "freezeMaster" && target === `master/${next.value.master}`);
     return freezes.some(({ from, to }) => from < terms[index]!.t && Math.abs(next.t - to) < SHORT_TERM_MS);
   });
+}
+
+function precedesRecordOfGap(evidence: Evidence, commit: EventOf<"commit">): boolean {
+  if (commit.value.rows.some(({ table }) => table === "leader")) return false;
+  return evidence.of("serviceProbe").findLast(({ t }) => t < commit.t)?.value.isServed === false;
 }
 
 /** Whether a clock was set, and masters were cut apart from about the beginning of one leadership until the next. */

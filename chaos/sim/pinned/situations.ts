@@ -18,6 +18,7 @@ export interface Situation {
 
 export const SITUATIONS: Readonly<Record<string, Situation>> = {
   "batch-before-gap": { title: "a leader dies after a batch that precedes the record of its gap", kind: "mixed", occurs: gaps.batchPrecedesGap },
+  "gap-in-backup": { title: "etcd is restored to a batch that precedes the record of its gap", kind: "mixed", occurs: gaps.restoresBatchBeforeGap },
   "unheard-leaders": { title: "a master succeeds a leader that it never heard, and a clock was set", kind: "mixed", occurs: gaps.leaderIsUnheard },
   "brief-successor": {
     title: "a master hands over, loses its link to the successor, and leads again",

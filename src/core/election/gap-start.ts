@@ -10,6 +10,7 @@
  *   reported a gap that its row has              the end of that gap            when its next batch was due
  *   crashed right after a heartbeat              when its link closed           the same
  *   fell silent, and may only have been cut off  its last heartbeat or batch    when its next batch was due
+ *   led before a restore of etcd                 as above                       the election
  *
  * A leader reports in its heartbeats and in the head of each batch. If no heartbeat has reached this process, the last batch must be dated.
  * Only that depends on the masters' wall clocks. Times that end in `At` are on this process's monotonic clock.
@@ -83,16 +84,23 @@ export function findGapStart(evidence: GapEvidence): GapStart {
   const { leader, head, now } = evidence;
   const knowsLastLeader = leader !== undefined && compareEpochs(leader.epoch, head?.epoch ?? NO_EPOCH) >= 0;
   const start = knowsLastLeader ? fromLeader(leader, evidence) : fromLastBatch(evidence);
-  return { earliestAt: Math.min(start.earliestAt, now), latestAt: Math.min(start.latestAt, now) };
+  // A restore has lost the later batches, which would show how long leaders served.
+  const latestAt = precedesRestore(knowsLastLeader ? leader.epoch : head?.epoch, evidence) ? now : start.latestAt;
+  return { earliestAt: Math.min(start.earliestAt, now), latestAt: Math.min(latestAt, now) };
+}
+
+function precedesRestore(epoch: Epoch | undefined, { generation }: GapEvidence): boolean {
+  return epoch?.generation !== generation;
 }
 
 function fromLastBatch(evidence: GapEvidence): GapStart {
-  const { head, headCommit, generation, now, wallMs } = evidence;
+  const { head, headCommit, now, wallMs } = evidence;
   const byWallClockAt = now - (wallMs - (head?.wallMs ?? wallMs));
-  // Leaders up to 0.6.0 write nothing while they are idle, and a restore has lost the last batches.
-  if (head?.ledMs === undefined || head.epoch?.generation !== generation) return { earliestAt: byWallClockAt, latestAt: now };
+  // Leaders up to 0.6.0 write nothing while they are idle.
+  if (head?.ledMs === undefined || head.epoch === undefined) return { earliestAt: byWallClockAt, latestAt: now };
 
-  const sent = whenSent(byWallClockAt, headCommit);
+  // A restore may have written the head again, so its revision can be much younger than the batch.
+  const sent = whenSent(byWallClockAt, precedesRestore(head.epoch, evidence) ? { ...headCommit, afterAt: -Infinity } : headCommit);
   const leader = { epoch: head.epoch, beganAt: sent.earliestAt - head.ledMs, ledMs: head.ledMs };
   const { earliestAt, latestAt } = fromLeader(leader, { ...evidence, crashedAt: undefined });
   return { earliestAt, latestAt: latestAt + (sent.latestAt - sent.earliestAt) };

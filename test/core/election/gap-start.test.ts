@@ -8,6 +8,7 @@ const leader = { epoch, beganAt: 1_000, ledMs: 20_000 };
 const stalled = { ...leader, gap: { fromMs: 16_000, uncertainMs: 900 } };
 const loaded = { afterAt: -Infinity, beforeAt: 50_000 };
 const watched = { afterAt: 18_500, beforeAt: 19_500 };
+const restored = { leader: undefined, generation: 2 };
 const HOUR_MS = 3_600_000;
 const evidence = {
   headCommit: loaded,
@@ -23,9 +24,24 @@ const evidence = {
 const cases = [
   ["without a heartbeat, the last batch bounds the beginning", { leader: undefined }, [19_000, 25_000]],
   ["a later leader that sent no heartbeat counts by its batch", { head: { ...head, epoch: { ...epoch, revision: 9 } } }, [19_000, 25_000]],
-  ["after a restore, the beginning has no upper bound", { leader: undefined, generation: 2 }, [19_000, 60_000]],
+  ["after a restore, the beginning has no upper bound", restored, [19_000, 60_000]],
   ["the last batch of an earlier release gives no upper bound", { leader: undefined, head: { ...head, ledMs: undefined } }, [19_000, 60_000]],
-  ["a wall clock that is behind gives no negative gap", { leader: undefined, wallMs: 0, generation: 2 }, [60_000, 60_000]],
+  ["a wall clock that is behind gives no negative gap", { leader: undefined, wallMs: 0, head: { ...head, ledMs: undefined } }, [60_000, 60_000]],
+  ["a restored batch continues a stall that the row lacks", { ...restored, head: { ...head, gap: stalled.gap } }, [17_000, 60_000]],
+  [
+    "a restored batch continues the failover of a leader without a row",
+    { ...restored, newestRow: undefined, head: { ...head, gap: { fromMs: -900, uncertainMs: 0 } } },
+    [100, 60_000],
+  ],
+  ["a restored batch is not younger than this master's copy of it", { ...restored, wallMs: 0 }, [50_000, 60_000]],
+  ["a restored batch can be older than its revision", { ...restored, headCommit: { afterAt: 49_000, beforeAt: 50_000 } }, [19_000, 60_000]],
+  ["a silent leader may have served until a restore", { generation: 2 }, [21_000, 60_000]],
+  ["a leader may have recovered from its reported gap before a restore", { leader: stalled, generation: 2 }, [17_000, 60_000]],
+  [
+    "a leader that was elected after a restore bounds the beginning again",
+    { leader: { ...stalled, epoch: { ...epoch, generation: 2 } }, generation: 2 },
+    [17_000, 17_900],
+  ],
   ["a batch is not younger than this master's copy of it", { leader: undefined, wallMs: 0 }, [50_000, 56_000]],
   ["wall clocks that agree with the revisions seen date the batch", { leader: undefined, headCommit: watched }, [19_000, 25_000]],
   ["the revisions seen overrule a wall clock that is behind", { leader: undefined, headCommit: watched, wallMs: 0 }, [13_500, 25_500]],
