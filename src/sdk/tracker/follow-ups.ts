@@ -31,9 +31,12 @@ export class FollowUps {
 
   /** Kills or reconciles a launched task, and does so again later unless an update settles the question. */
   check(entry: Entry): void {
-    const { phase, taskId } = entry.task;
+    const { phase, taskId, agentId } = entry.task;
     if (phase !== "killing") return void this.#toReconcile.add(entry);
-    this.#outbox.calls.push({ type: "kill", taskId, graceMs: entry.graceMs });
+    // A kill without an agent works even if an adopted task has a wrong agent id. But if a restored backup lacks the task, that
+    // kill waits for every missing agent (5.4). So only a repeated kill names the agent.
+    const namesAgent = entry.retries > 0 && agentId !== "";
+    this.#outbox.calls.push({ type: "kill", taskId, graceMs: entry.graceMs, ...(namesAgent && { agentId }) });
     this.scheduleCheck(entry);
   }
 

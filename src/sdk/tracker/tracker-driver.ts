@@ -188,7 +188,12 @@ export async function makeCall(session: SchedulerSession, call: TrackerCall): Pr
     case "decline":
       return session.decline(call.offerId, { refuseSeconds: call.refuseSeconds });
     case "kill":
-      return session.kill(call.taskId, { ...call.trace, timeoutMs: LONG_TIMEOUT_MS, graceMs: call.graceMs });
+      return session.kill(call.taskId, {
+        ...call.trace,
+        timeoutMs: LONG_TIMEOUT_MS,
+        graceMs: call.graceMs,
+        ...(call.agentId !== undefined && { agentId: call.agentId }),
+      });
     case "acknowledge":
       return session.acknowledge(call.status);
     case "reconcile":

@@ -182,7 +182,7 @@ export type TrackerCall =
       readonly trace?: TraceHeaders;
     }
   | { readonly type: "decline"; readonly offerId: string; readonly refuseSeconds: number }
-  | { readonly type: "kill"; readonly taskId: string; readonly graceMs: number | undefined; readonly trace?: TraceHeaders }
+  | { readonly type: "kill"; readonly taskId: string; readonly agentId?: string; readonly graceMs: number | undefined; readonly trace?: TraceHeaders }
   | { readonly type: "acknowledge"; readonly status: TaskStatus }
   | { readonly type: "reconcile"; readonly tasks: readonly TaskReference[] }
   | { readonly type: "claim"; readonly claims: readonly Claim[] }

@@ -181,7 +181,7 @@ test("a kill is repeated until the task has ended, and a killed task is not laun
   tracker.kill("t", { graceMs: 5 });
   const calls = [{ type: "kill", taskId: "t", graceMs: 5 }];
   t.like(step(tracker, reconciled("t", TASK_UNREACHABLE)), { calls, wakeAt: 10 });
-  t.deepEqual(tracker.take(10).calls, calls);
+  t.deepEqual(tracker.take(10).calls, [{ ...calls[0], agentId: "a" }]);
   t.deepEqual(step(tracker, subscribed).calls, calls);
   const last = step(tracker, reconciled("t", TASK_DROPPED));
   t.like(last, { changes: [{ type: "ended", outcome: "never_started" }], wakeAt: undefined });
