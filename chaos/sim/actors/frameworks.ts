@@ -355,9 +355,11 @@ export class SimFramework implements SchedulerListener, Meddler {
     return !this.#usesVolumes && this.#workload.wishes(new Set()).length === 0 && this.#workload.surplus === undefined;
   }
 
+  /** A repeated request names the task's agent. Without it, the answer waits for every agent that is missing since a restore (5.4). */
   #reconcile(tasks: readonly string[]): void {
+    const references = tasks.map((taskId) => ({ taskId, agentId: this.#unanswered.has(taskId) ? this.#workload.get(taskId)?.agent : undefined }));
     for (const task of tasks) this.#unanswered.add(task);
-    void this.#call("reconcile", { framework: this.name, tasks }, (client) => client.reconcile(tasks));
+    void this.#call("reconcile", { framework: this.name, tasks }, (client) => client.reconcile(references));
   }
 
   #offered(offer: Offer): void {

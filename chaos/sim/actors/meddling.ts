@@ -63,7 +63,7 @@ function kill(meddler: Meddler, { task }: Value<EventOf<"update">>): void {
 }
 
 function ask(meddler: Meddler, { task }: Value<EventOf<"update">>): void {
-  meddler.meddle("reconcile", { framework: meddler.name, tasks: [task] }, (client) => client.reconcile([task]));
+  meddler.meddle("reconcile", { framework: meddler.name, tasks: [task] }, (client) => client.reconcile([{ taskId: task }]));
 }
 
 function acknowledge(meddler: Meddler, { task, agent, uuid }: Value<EventOf<"agentUpdate">>): void {

@@ -100,8 +100,8 @@ export class PlainScheduler implements SchedulerClient {
     return this.#call(calls.acknowledgeCall(agentId?.value ?? "", taskId?.value ?? "", uuid ?? new Uint8Array()));
   }
 
-  reconcile(tasks: readonly string[]): Promise<Standpoint> {
-    return this.#call(calls.reconcileCall(tasks.map((taskId) => ({ taskId }))));
+  reconcile(tasks: readonly calls.TaskReference[]): Promise<Standpoint> {
+    return this.#call(calls.reconcileCall(tasks));
   }
 
   suppress(): Promise<Standpoint> {

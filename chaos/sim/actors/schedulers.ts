@@ -1,5 +1,5 @@
 /** What a framework's scheduler process has of masters: calls, as a session of the SDK has them, and what it is told. */
-import type { Claim, Offer, SchedulerEvent, TaskInfo, TaskStatus } from "../../../src/sdk/index.ts";
+import type { Claim, Offer, SchedulerEvent, TaskInfo, TaskReference, TaskStatus } from "../../../src/sdk/index.ts";
 import { type ExecutorInfo, type Offer_Operation, Offer_Operation_Type, type OperationStatus } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import type { OpenCall, Standpoint } from "../../history/recorder.ts";
 import type { Network } from "../world/network.ts";
@@ -19,7 +19,7 @@ export interface SchedulerClient {
   /** To an executor; it may be lost. */
   message(agent: string, executor: string, text: string): Promise<Standpoint>;
   acknowledge(status: TaskStatus): Promise<Standpoint>;
-  reconcile(tasks: readonly string[]): Promise<Standpoint>;
+  reconcile(tasks: readonly TaskReference[]): Promise<Standpoint>;
   /** No more offers, until they are asked for again: also by the next leader. */
   suppress(): Promise<Standpoint>;
   claim(claims: readonly Claim[]): Promise<Standpoint>;

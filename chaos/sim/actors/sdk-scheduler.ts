@@ -1,6 +1,6 @@
 /** A scheduler that leaves it all to a session of the SDK, as users do. */
 import { epochText } from "../../../src/util/base/epoch.ts";
-import { FrameworkRemovedError, MesarchError, type Offer, type SchedulerEvent, type SchedulerSession, type TaskInfo, type TaskStatus } from "../../../src/sdk/index.ts";
+import { FrameworkRemovedError, MesarchError, type Offer, type SchedulerEvent, type SchedulerSession, type TaskInfo, type TaskReference, type TaskStatus } from "../../../src/sdk/index.ts";
 import { openSession } from "../../../src/sdk/scheduler/scheduler.ts";
 import type { ExecutorInfo, Offer_Operation, OperationStatus } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Standpoint } from "../../history/recorder.ts";
@@ -85,8 +85,8 @@ export class SdkScheduler implements SchedulerClient {
     return this.#call((session) => session.acknowledge(status));
   }
 
-  reconcile(tasks: readonly string[]): Promise<Standpoint> {
-    return this.#call((session) => session.reconcile(tasks.map((taskId) => ({ taskId }))));
+  reconcile(tasks: readonly TaskReference[]): Promise<Standpoint> {
+    return this.#call((session) => session.reconcile(tasks));
   }
 
   suppress(): Promise<Standpoint> {

@@ -135,6 +135,20 @@ export function containerGetsOldTable(evidence: Evidence): boolean {
   });
 }
 
+/** The launch went to a healthy agent. The missing agents are more than two and more than a third, so they stay members (5.5). */
+export function lostLaunchMeetsMissingAgents(evidence: Evidence): boolean {
+  const { savedAt, restoredAt } = restoreOf(evidence);
+  const contacts = evidence.of("agentContact").filter(({ t }) => t < (evidence.finalAt ?? Infinity));
+  const agents = new Set(contacts.map(({ value }) => value.agent));
+  const returned = new Set(contacts.filter(({ t }) => t > restoredAt).map(({ value }) => value.agent));
+  const missing = agents.size - returned.size;
+  if (missing <= 2 || 3 * missing <= agents.size) return false;
+  const started = new Set(evidence.witnesses.lives.map(({ task }) => task));
+  return evidence.calls("launch").some(({ invokedAt, value: { agent, tasks } }) => {
+    return savedAt < invokedAt && invokedAt < restoredAt && returned.has(agent) && tasks.some(({ task }) => !started.has(task));
+  });
+}
+
 /** The processes of these services that run when the framework has loaded the restored backup. */
 function survivors(evidence: Evidence, tasks: RegExp): Life[] {
   const { restoredAt } = restoreOf(evidence);

@@ -68,6 +68,11 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     kind: "builtIn",
     occurs: conditions.agentMissesTerm,
   },
+  "missing-after-restore": {
+    title: "a launch is lost in a restore, and too many other agents stay away to become unreachable",
+    kind: "mixed",
+    occurs: conditions.lostLaunchMeetsMissingAgents,
+  },
   "silent-drain": { title: "an update begins while a silent host is being drained", kind: "builtIn", occurs: conditions.updateMeetsSilentDrain },
   "frozen-cron": {
     title: "a frozen cron instance gets two requests for a run",
