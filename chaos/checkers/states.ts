@@ -2,6 +2,7 @@
 import type { EventOf, HistoryEvent } from "../history/event.ts";
 import type { TaskStateName } from "../../src/sdk/index.ts";
 import { parseEpoch } from "./epochs.ts";
+import type { Call } from "../history/calls.ts";
 import type { Evidence } from "./evidence.ts";
 import { at, isRestored, type Launch, type LaunchVersion, type TaskRow } from "./registry-log.ts";
 import { END, isEnd, isOpinion, needsNoRow, progress } from "./states-table.ts";
@@ -74,6 +75,7 @@ function told(tally: Tally, evidence: Evidence): void {
       if (times > (asked.get(key)?.times ?? 0)) tally.violated(`${event.value.framework} was told ${times} times that ${event.value.task} is refused`, event);
     }
     if (isOfEarlierLaunch(evidence, event, asked.get(key))) continue;
+    if ((heard.get(key)?.rank ?? -1) < 0 && answersBeforeRelaunch(evidence, event)) continue;
     const life = lifeOf(evidence, event, launches.get(event.value.uuid));
     if (life > (heard.get(key)?.life ?? 0)) heard.delete(key);
     const known = heard.get(key);
@@ -109,6 +111,19 @@ function isOfEarlierLaunch({ registry }: Evidence, { t, value: { task, state, so
   const index = all.findLastIndex(({ versions }) => versions.some(({ row, past, commit }) => commit.t <= t && (row?.state ?? past) === state));
   const [earlier, next] = [all[index], all[index + 1]];
   return earlier !== undefined && next !== undefined && earlier.versions[0]!.commit.t < asked.at && asked.at <= next.versions[0]!.commit.t;
+}
+
+/**
+ * A framework has reconciled a launch that never arrived, and has launched that id again before the answer came (10.4). The answer
+ * waits for the batch that has the new row, but it precedes all updates of that row.
+ */
+function answersBeforeRelaunch(evidence: Evidence, { t, actor, value: { task, state, reason } }: EventOf<"update">): boolean {
+  if (reason !== "REASON_RECONCILIATION" || !isEnd(state) || !needsNoRow(state)) return false;
+  const storedAt = evidence.registry.byTask.get(task)?.[0]?.versions[0]?.commit.t;
+  if (storedAt === undefined) return false;
+  const relaunch = evidence.attempts(task).slice(1).findLast(({ invokedAt }) => invokedAt <= Math.min(t, storedAt));
+  const asks = (call: Call<"reconcile">): boolean => call.actor === actor && call.value.tasks.includes(task) && call.invokedAt <= storedAt;
+  return relaunch !== undefined && evidence.calls("reconcile").some(asks);
 }
 
 function wrongAfter(evidence: Evidence, known: Heard, event: EventOf<"update">): string | undefined {

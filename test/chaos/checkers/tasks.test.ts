@@ -129,6 +129,18 @@ test("I7: a refusal that is told when its id was asked for again says nothing of
   rejected(t, refused(calm().offer("o-1").launch("t1", { offer: "o-1" })), "I7", /t1 is TASK_STAGING after it had ended as TASK_DROPPED/);
 });
 
+test("I7: the answer about a launch that never arrived does not end a relaunch that overtook it", (t) => {
+  const lost = (): Story => calm().offer("o-1").launch("t1", { offer: "o-1" }).unknown().after(1);
+  const relaunched = (story: Story): Story => story.offer("o-2").launch("t1", { offer: "o-2" }).after(1).staged("t1").ok().after(1);
+  const gone = (story: Story): Story => story.toldByMaster("t1", "TASK_GONE", "REASON_RECONCILIATION");
+  const staging = (story: Story): Story => story.toldByMaster("t1", "TASK_STAGING", "REASON_RECONCILIATION");
+  const fault = /t1 is TASK_STAGING after it had ended as TASK_GONE/;
+  accepted(t, staging(staging(gone(relaunched(lost().reconcile("f1", "t1").ok())))), "I7");
+  rejected(t, staging(gone(relaunched(lost()).reconcile("f1", "t1").ok())), "I7", fault);
+  rejected(t, staging(gone(staging(relaunched(lost().reconcile("f1", "t1").ok())))), "I7", fault);
+  rejected(t, staging(gone(relaunched(calm().reconcile("f1", "t1").ok()))), "I7", fault);
+});
+
 test("I7: that a task is refused is told once on a stream, for each time that it was asked for", (t) => {
   const refused = (story: Story): Story => story.toldByMaster("t1", "TASK_DROPPED", "REASON_INVALID_OFFERS");
   const asked = (offer = "o-1"): Story => calm().offer(offer).launch("t1", { offer });
