@@ -41,5 +41,12 @@ function earliestPromotion(evidence: Evidence, { release, seconds = Infinity }: 
 function keptUntil(evidence: Evidence, { value: { task, endedAt = Infinity } }: Process): number {
   const stoppedAt = evidence.of("instanceStopping").find(({ value }) => value.task === task)?.t ?? Infinity;
   const lostAt = evidence.updates(task).find(({ value }) => LOST_STATES.has(value.state))?.t ?? Infinity;
-  return Math.min(endedAt, stoppedAt, lostAt);
+  return Math.min(endedAt, stoppedAt, lostAt, orphanedAt(evidence, task));
+}
+
+/** When a restore lost the instance's record. Such an instance keeps serving until the restored service has replaced it (30.1). */
+function orphanedAt(evidence: Evidence, task: string): number {
+  const stored = evidence.of("commit").find(({ value }) => value.rows.some(({ id }) => id.endsWith(`/instance/${task}`)));
+  if (stored === undefined) return Infinity;
+  return evidence.branches.find(({ lost }) => lost?.includes(stored))?.from ?? Infinity;
 }

@@ -220,6 +220,30 @@ test("I93: an instance that is stopping, lost or ended does not count, and an in
   rejected(t, start(stop(replaced(), "first"), "second", 1), "I93", tooMany);
 });
 
+test("I93: after a restore, only the instances that the backup lacks do not count", (t) => {
+  const store = (history: History, task: string): History => history.commit({ table: "meta", id: `services/instance/${task}` });
+  const run = (history: History, task: string, index: number): History =>
+    history.launched(task).observe("canaryProcess", "framework/services", { release: "1", task, index });
+  const start = (history: History, task: string, index: number): History => run(store(history, task), task, index);
+  const release = (): History => calm().observe("canaryRelease", "framework/services", { release: "1", instances: 1, isFaulty: false });
+  const losing = (history: History, write: (history: History) => History): History => {
+    const { revision } = history;
+    return write(history).restored(revision);
+  };
+  const orphaned = (): History => losing(release(), (history) => start(history, "first", 1));
+  const tooMany = /second is one of 2 instances/;
+
+  accepted(t, start(orphaned(), "second", 0), "I93");
+  const restoredTwice = losing(orphaned(), (history) => start(history, "second", 0));
+  accepted(t, start(restoredTwice, "third", 2), "I93");
+  rejected(t, start(start(orphaned(), "second", 0), "third", 2), "I93", /third is one of 2 instances/);
+
+  const spreadBeforeRestore = losing(release(), (history) => start(start(history, "first", 1), "second", 0));
+  rejected(t, spreadBeforeRestore, "I93", tooMany);
+  const onlyLaunchLost = losing(store(release(), "first"), (history) => run(store(history, "first"), "first", 1));
+  rejected(t, start(onlyLaunchLost, "second", 0), "I93", tooMany);
+});
+
 test("I58: a step needs an attempt of its own, and an instance needs a step of its release that has succeeded", (t) => {
   const attempt = (history: History): History => history.observe("releaseAttempt", "framework/services", { release: "1" });
   const start = (history: History, more = {}): History =>
