@@ -42,7 +42,7 @@ import { followDependencies } from "../rollout/rollout-failures.ts";
 import { canaryIndexesOf, hasCanary, runsBeside } from "../rules/canary.ts";
 import { fallbackIndexesOf, isHalted, modeOf } from "../rules/rollout-rules.ts";
 import { isStopped, needsStep } from "../rules/rollout-view.ts";
-import { type Member, type Mode, type Plan, planBeside, planRollout } from "../rules/rollout.ts";
+import { capacityOf, type Member, type Mode, type Plan, planBeside, planRollout } from "../rules/rollout.ts";
 import { awaitsRoom, awaitsWriters, isUpdateHeld, replacesInPlace, reviewHomes, successorOf } from "./home-waits.ts";
 import { indexesWithoutReachableHost, reviewLastChoices, unreachableSuccessors } from "./cut-off-hosts.ts";
 
@@ -227,14 +227,18 @@ function firstUnreadyIndex(service: Service, ready: ReadonlySet<number> = readyI
   return Math.min(...service.record.indexes.filter((index) => !ready.has(index) && !staysEnded(service, index)));
 }
 
-/** The index in which the earlier version keeps crashing while all other missing instances wait for it. The new version gets no turn elsewhere. */
-function indexBlockingSequence(service: Service): number | undefined {
-  if (currentVersion(service).app.startOrder !== "SEQUENTIAL") return undefined;
+/** The index in which the earlier version keeps crashing while new indexes wait for it. The new version gets no turn elsewhere. */
+function indexBlockingSequence(service: Service, fallbackIndexes: ReadonlySet<number>): number | undefined {
+  const { app } = currentVersion(service);
+  if (app.startOrder !== "SEQUENTIAL") return undefined;
   const { record, volumes, backoffs } = service;
   const ready = readyIndexesOf(service);
   const first = firstUnreadyIndex(service, ready);
   if ((backoffs.get(backoffKey(first, record.proven[0] ?? ""))?.failures ?? 0) < CRASH_LOOP_FAILURES) return undefined;
-  const hasTurn = volumes.entries().some(([index, volume]) => index !== first && !ready.has(index) && stageOf(volume) === "active");
+  const others = [...volumes].filter(([index, volume]) => index !== first && !ready.has(index) && stageOf(volume) === "active");
+  // The earlier version takes as many indexes as ready instances are missing, beginning with the first.
+  const missing = capacityOf(record.indexes.length, app.upgradeStrategy, true).minReady - ready.size;
+  const hasTurn = others.length >= missing || others.some(([index]) => !fallbackIndexes.has(index));
   return hasTurn ? undefined : first;
 }
 
@@ -243,7 +247,7 @@ function planOf(state: State, service: Service, mode: Mode, uncounted?: Readonly
   const { app, runVersion } = currentVersion(service);
   const { indexes, proven, deployment } = service.record;
   const fallbackIndexes = fallbackIndexesOf(service);
-  const blocked = mode === "rolling" ? indexBlockingSequence(service) : undefined;
+  const blocked = mode === "rolling" ? indexBlockingSequence(service, fallbackIndexes) : undefined;
   const instances = [...service.instances.values()].filter(isInRollout);
   // The planner keeps the first of two duplicates, so the reachable one comes first.
   instances.sort((a, b) => Number(isBehindCut(state, a)) - Number(isBehindCut(state, b)));

@@ -111,6 +111,25 @@ test("a correction begins in the crashing index of a sequential start, and keeps
   t.deepEqual([commands, readyWithoutBystander], [["new", "new", "new"], 2]);
 });
 
+test("a correction starts although the old version crashes in several indexes of a sequential start", (t) => {
+  const cluster = new SimulatedCluster();
+  const volumes = [{ containerPath: "data", persistent: { size: 8 } }];
+  const healthChecks = [{ protocol: "COMMAND", command: { value: "check" } }];
+  const database = { container: { volumes }, startOrder: "SEQUENTIAL", healthChecks, maxLaunchDelaySeconds: 5 };
+  cluster.apply({ ...database, cmd: "old", instances: 2 });
+  cluster.run(MINUTE);
+  for (const task of cluster.liveTasks()) cluster.report(task, { healthy: false });
+  cluster.run(0);
+  cluster.apply({ ...database, cmd: "new", instances: 3 }, { force: true });
+  cluster.onStep = (): void => {
+    for (const { info } of cluster.liveTasks()) if (info.command.value === "old") info.command = { ...info.command, value: "crash" };
+  };
+  for (const task of cluster.liveTasks()) cluster.crash(task);
+  cluster.run(3 * MINUTE);
+  const commands = cluster.liveTasks().map(({ info }) => info.command.value);
+  t.deepEqual([commands, cluster.service().status], [["new", "new", "new"], "running"]);
+});
+
 test("instances wait for a seed without failing, and need no extra task", (t) => {
   const cluster = new SimulatedCluster();
   cluster.apply({ ...ENSEMBLE, templates: [{ env: "SEED", text: "{{address web 0}}" }] });
