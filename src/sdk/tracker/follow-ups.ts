@@ -34,8 +34,8 @@ export class FollowUps {
     const { phase, taskId, agentId } = entry.task;
     if (phase !== "killing") return void this.#toReconcile.add(entry);
     // A kill without an agent works even if an adopted task has a wrong agent id. But if a restored backup lacks the task, that
-    // kill waits for every missing agent (5.4). So only a repeated kill names the agent.
-    const namesAgent = entry.retries > 0 && agentId !== "";
+    // kill waits for every missing agent (5.4). So repeated kills alternate between the two forms.
+    const namesAgent = entry.retries % 2 === 1 && agentId !== "";
     this.#outbox.calls.push({ type: "kill", taskId, graceMs: entry.graceMs, ...(namesAgent && { agentId }) });
     this.scheduleCheck(entry);
   }

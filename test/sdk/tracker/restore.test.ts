@@ -1,7 +1,8 @@
-/** A tracker and a master after a restore of etcd. */
+/** How a master answers the repeated kills of a tracker, mainly after a restore of etcd. */
 import test from "ava";
 import { TaskState, TaskTracker } from "../../../src/sdk/index.ts";
 import { FrameworkInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { Scenario } from "../../core/master/kit/scenario.ts";
 import { DirectConnection } from "../../frameworks/kit/direct-connection.ts";
 import { domainOf } from "../../frameworks/kit/scripted-agent.ts";
@@ -32,4 +33,23 @@ test("5.4 the kill of a task that the backup lacks waits only for the task's own
     for (const event of connection.inbox.splice(0)) if (event.type === "update") tracker.handle(event);
   }
   t.like([tracker.get("lost"), tracker.get("unheard")], [{ phase: "ended" }, { phase: "killing" }]);
+});
+
+test("a lost kill is repeated successfully even if the task was adopted with a wrong agent id", (t) => {
+  const scenario = new Scenario();
+  const [agent, other] = [scenario.agent({ hostname: "h1" }), scenario.agent({ hostname: "h2" })];
+  const framework = scenario.subscribe({ failoverTimeout: 60 });
+  framework.launch(agent, "t");
+
+  const tracker = new TaskTracker({ suppress: false, retryMs: RETRY_MS });
+  tracker.adopt("t", { taskId: "t", agentId: other.id });
+  tracker.handle(reconciled("t", TaskState.TASK_RUNNING));
+  tracker.kill("t");
+  // The first kill never reaches the master.
+  tracker.take(0);
+  for (const now of [100 * RETRY_MS, 200 * RETRY_MS]) {
+    const { taskId, agentId } = tracker.take(now).calls.find((call) => call.type === "kill")!;
+    framework.call({ type: Call_Type.KILL, kill: { taskId: { value: taskId }, agentId: agentId === undefined ? undefined : { value: agentId } } });
+  }
+  t.is(agent.of("kill").length, 1);
 });
