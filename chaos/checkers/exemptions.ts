@@ -4,6 +4,7 @@
  */
 export const EXEMPTIONS = [
   "I11: the kill of a task that the backup lacks was answered with TASK_UNKNOWN",
+  "I44: an update stops an instance that was not ready yet",
   "I47: a request after a restore covers a writer that the backup has as a copy",
   "I49: the agent has not yet checked its repaired disk",
   "I52: a new term does not serve discovery yet",

@@ -66,17 +66,19 @@ function aboveMinimum(tally: Tally, evidence: Evidence, capacity: Capacity, all:
   const working = all.filter(({ value }) => !value.isBroken);
   for (const process of working) {
     const { task, signalledAt } = process.value;
+    const stop = stops.get(task);
+    // An instance that is not ready yet has no clients. An update may replace it while the service recovers from an outage.
+    const wasStarting = stop !== undefined && startupMs !== undefined && stop.t < knownToRunAt(evidence, task) + startupMs;
     const judge = (time: number, others: readonly Process[]): void => {
       if (time < Math.max(capacity.t, process.t) || time >= until) return;
       // By default an unreachable instance is given up, and the kill arrives when its agent returns.
       if (replacesEarly === true && evidence.updates(task).some(({ t, value }) => value.state === "TASK_UNREACHABLE" && t <= time)) return;
       tally.tested();
       const ready = others.filter((other) => other !== process && servesAt(other, time));
-      if (ready.length < minReady) tally.violated(`stopping ${task} left ${ready.length} ready instances instead of ${minReady}`, process, ...ready);
+      if (ready.length >= minReady) return;
+      if (wasStarting) tally.exempted("I44: an update stops an instance that was not ready yet");
+      else tally.violated(`stopping ${task} left ${ready.length} ready instances instead of ${minReady}`, process, ...ready);
     };
-    const stop = stops.get(task);
-    // An instance that is not ready yet has no clients. An update may replace it while the service recovers from an outage.
-    if (stop !== undefined && startupMs !== undefined && stop.t < knownToRunAt(evidence, task) + startupMs) continue;
     if (stop !== undefined) {
       // The decision of an earlier term may not have been stored.
       const isStopping = (other?: EventOf<"instanceStopping">): boolean => other?.value.term === stop.value.term && other.t <= stop.t;

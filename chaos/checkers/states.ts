@@ -132,7 +132,7 @@ function wrongAfter(evidence: Evidence, known: Heard, event: EventOf<"update">):
   if (known.ended !== undefined) {
     if (state === known.ended) return undefined;
     if (source === "master" && needsNoRow(state) && isForgotten(evidence, event)) return undefined;
-    if (known.ended === "TASK_ERROR" && isRefusalOfRepeat(evidence, event)) return undefined;
+    if ((known.ended === "TASK_ERROR" || needsNoRow(known.ended)) && isRefusalOfRepeat(evidence, event)) return undefined;
     return `after it had ended as ${known.ended}`;
   }
   const rank = progress(state);
@@ -140,7 +140,7 @@ function wrongAfter(evidence: Evidence, known: Heard, event: EventOf<"update">):
   return undefined;
 }
 
-/** If the reply to a refused ACCEPT is lost, the call is repeated, and refused for its dead offers (10.3). */
+/** An ACCEPT without a reply is repeated, and refused for its dead offers (10.3). The task never had a row, whatever was told before. */
 function isRefusalOfRepeat(evidence: Evidence, { t, actor, value: { task, state, source, reason } }: EventOf<"update">): boolean {
   const isRefusal = source === "master" && state === "TASK_DROPPED" && reason === "REASON_INVALID_OFFERS";
   if (!isRefusal || evidence.registry.byTask.has(task)) return false;
