@@ -115,12 +115,11 @@ function isOfEarlierLaunch({ registry }: Evidence, { t, value: { task, state, so
 
 /**
  * A framework has reconciled a launch that never arrived, and has launched that id again before the answer came (10.4). The answer
- * waits for the batch that has the new row, but it precedes all updates of that row.
+ * may wait for the batch that has the new row, but it precedes all updates of that row. A relaunch that is refused has no row.
  */
 function answersBeforeRelaunch(evidence: Evidence, { t, actor, value: { task, state, reason } }: EventOf<"update">): boolean {
   if (reason !== "REASON_RECONCILIATION" || !isEnd(state) || !needsNoRow(state)) return false;
-  const storedAt = evidence.registry.byTask.get(task)?.[0]?.versions[0]?.commit.t;
-  if (storedAt === undefined) return false;
+  const storedAt = evidence.registry.byTask.get(task)?.[0]?.versions[0]?.commit.t ?? Infinity;
   const relaunch = evidence.attempts(task).slice(1).findLast(({ invokedAt }) => invokedAt <= Math.min(t, storedAt));
   const asks = (call: Call<"reconcile">): boolean => call.actor === actor && call.value.tasks.includes(task) && call.invokedAt <= storedAt;
   return relaunch !== undefined && evidence.calls("reconcile").some(asks);

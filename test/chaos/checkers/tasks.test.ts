@@ -136,6 +136,9 @@ test("I7: the answer about a launch that never arrived does not end a relaunch t
   const staging = (story: Story): Story => story.toldByMaster("t1", "TASK_STAGING", "REASON_RECONCILIATION");
   const fault = /t1 is TASK_STAGING after it had ended as TASK_GONE/;
   accepted(t, staging(staging(gone(relaunched(lost().reconcile("f1", "t1").ok())))), "I7");
+  const twice = (story: Story): Story => story.toldByMaster("t1", "TASK_ERROR", "REASON_TASK_INVALID").toldByMaster("t1", "TASK_ERROR", "REASON_TASK_INVALID");
+  const refused = lost().reconcile("f1", "t1").ok().offer("o-2").launch("t1", { offer: "o-2" });
+  accepted(t, twice(gone(refused)), "I7");
   rejected(t, staging(gone(relaunched(lost()).reconcile("f1", "t1").ok())), "I7", fault);
   rejected(t, staging(gone(staging(relaunched(lost().reconcile("f1", "t1").ok())))), "I7", fault);
   rejected(t, staging(gone(relaunched(calm().reconcile("f1", "t1").ok()))), "I7", fault);
