@@ -26,6 +26,8 @@ import { beginSilence, forgetFaults, forgetHost, logVerdict } from "../hosts/ver
 
 /** What a ping costs, in items of a step: it is sent at once. */
 const PING_COST = 2;
+/** The sequence number of a pong that answers no ping (8.17). */
+const UNSOLICITED = 0;
 
 /** At promotion, and when steps were undone: whoever is not watched is looked at when a full window has passed. */
 export function begin(state: MasterState, now: number): void {
@@ -66,7 +68,7 @@ export function pong(
   stream.fault = fault;
   stream.disks = disks;
   stream.runtimeFailure = runtimeFailure;
-  applyFault(state, tx, stream);
+  applyFault(state, tx, stream, { isResponse: sequence !== UNSOLICITED });
   identity.answered(state, tx, stream, sequence);
 }
 

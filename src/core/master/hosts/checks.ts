@@ -44,7 +44,7 @@ export function led(state: MasterState, agentId: string, now: number): void {
 }
 
 export function confirmed(state: MasterState, tx: Tx, stream: AgentStream): void {
-  applyFault(state, tx, stream);
+  applyFault(state, tx, stream, { isResponse: true });
   state.hosts.nextTrials.set(stream.agentId, tx.now);
 }
 

@@ -21,19 +21,24 @@ import { noteChange } from "./watchers.ts";
 /** An agent whose disk works again connects and registers within this time. */
 const RETURN_MS = 5_000;
 
-/** Called for each pong, and when the agent confirms. */
-export function applyFault(state: MasterState, tx: Tx, stream: AgentStream): void {
+/**
+ * Called for each pong, and when the agent confirms.
+ * @param isResponse false for an unsolicited pong. That does not show that the agent can receive, so a suspect stays one (5.8).
+ */
+export function applyFault(state: MasterState, tx: Tx, stream: AgentStream, { isResponse }: { readonly isResponse: boolean }): void {
   const { agentId, fault, disks } = stream;
   if (stream.phase !== "confirmed") return applyBeforeConfirmation(state, tx, stream);
-  setCutOff(state, tx, agentId, false);
-  clearSuspicion(state, agentId, tx.now);
+  if (isResponse) {
+    setCutOff(state, tx, agentId, false);
+    clearSuspicion(state, agentId, tx.now);
+  }
   setFault(state, tx, agentId, fault);
   setDiskReport(state, tx, agentId, disks);
   setRuntimeFailure(state, tx, agentId, stream.runtimeFailure);
   if (fault === undefined) state.hosts.disabled.delete(agentId);
   else if (fault.isDiskFailed) state.hosts.disabled.add(agentId);
   if (fault?.isDiskFailed === true) setDiskFailed(state, tx, agentId, fault.cause);
-  else endSilence(state, tx, agentId, "the agent responds again");
+  else if (!state.hosts.suspects.has(agentId)) endSilence(state, tx, agentId, "the agent responds again");
 }
 
 /** The report of an unreachable agent is forgotten at its deadline, unless a pong repeats it. */

@@ -6,7 +6,7 @@ import { agentView, statusView } from "../../../../src/core/views/records.ts";
 import { AWARE } from "../kit/scenes.ts";
 import { World } from "./world.ts";
 
-function settled(count, settings) {
+function settled(count?, settings?) {
   const world = new World(count, settings);
   world.run(2_000);
   return { world, s: world.s, agent: world.agents[0] };
@@ -269,4 +269,36 @@ test("5.8 a probe outlasts the two heartbeats that carry a standby's opinion", (
     t.true(probeTimeoutMs({ hostCheckIntervalMs: checkIntervalFor(1_000, heartbeatMs) }) >= 2 * heartbeatMs + 250);
   }
   t.deepEqual([checkIntervalFor(0, 5_000), checkIntervalFor(100, 100), checkIntervalFor(9_000, 1_000)], [0, 100, 9_000]);
+});
+
+const FAILED_DISK = { fault: { cause: "the disk is read-only", isDiskFailed: true }, disks: { volumeDisks: [], failingLaunchIds: [] } };
+
+for (const [situation, outcome, reports] of [
+  ["a silent host", "unanswered", [{}]],
+  ["a silent host whose disk fails and recovers", "unanswered", [FAILED_DISK, {}]],
+  ["a host that only a standby reaches", "standby", [{}]],
+] as const) {
+  test(`5.8 ${situation} is offered after it answers a ping, but not after an unsolicited pong`, (t) => {
+    const { world, s, agent } = settled();
+    world.set(agent, outcome);
+    world.run(3_000);
+    for (const report of reports) s.step({ kind: "agentPong", session: agent.session, sequence: 0, ...report });
+    world.run(1_000);
+    t.false(world.verdicts.includes("h0 responding"));
+    t.is(s.state.offers.size, 0);
+    world.heal(agent);
+    agent.pong();
+    world.run(2_000);
+    t.is(s.state.offers.size, 1);
+  });
+}
+
+test("5.8 unsolicited pongs do not cancel the suspicion of a host that cannot receive", (t) => {
+  const { world, s, agent } = settled();
+  world.set(agent, "unanswered");
+  world.run(1_300);
+  s.step({ kind: "agentPong", session: agent.session, sequence: 0 });
+  t.true(s.state.hosts.suspects.has(agent.id));
+  world.run(3_000);
+  t.deepEqual(world.verdicts, ["h0 silent"]);
 });
