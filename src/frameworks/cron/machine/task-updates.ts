@@ -1,7 +1,8 @@
 /** Applies the status updates of tasks to their runs. */
-import { repeatsStoredState } from "../../../core/model/reconciliation.ts";
+import { isFromMaster, repeatsStoredState } from "../../../core/model/reconciliation.ts";
 import { wasDroppedByAgent } from "../../../core/model/task-state.ts";
 import { exitStatus, type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason as Reason, taskStateName } from "../../../sdk/index.ts";
+import { CLOCK_TOLERANCE_MS } from "./due-times.ts";
 import { parseTaskId } from "./launches.ts";
 import { addRun, type AttemptResult, endAttempt, relaunch, reviewRun } from "./runs.ts";
 import type { ActiveRun, State } from "./state.ts";
@@ -15,8 +16,10 @@ export function screenUpdate(state: State, status: TaskStatus): boolean {
   const active = state.runsByTaskId.get(status.taskId?.value ?? "");
   if (active === undefined) return true;
   const hasFailed = status.state === TaskState.TASK_FAILED || status.state === TaskState.TASK_KILLED;
-  // The agent's own update follows, with the exit status and the reason that this answer lacks.
-  if (hasFailed && repeatsStoredState(status)) {
+  const spansRestore = active.run.launch?.generation !== state.term.generation && isDatedAfterRestore(state, status);
+  const needsProof = status.state === TaskState.TASK_FINISHED && spansRestore;
+  // The agent's own update follows, with the exit status and the reason that this answer lacks. See also `hasEndedAfterRestore`.
+  if ((hasFailed || needsProof) && repeatsStoredState(status)) {
     active.awaitsDetailsUntil ??= state.now.monotonic + state.settings.reconcileWaitMs;
     if (state.now.monotonic < active.awaitsDetailsUntil) return false;
   }
@@ -58,7 +61,7 @@ function onEnded(state: State, active: ActiveRun, change: Ended): void {
   if (run.launch === undefined) return endAttempt(state, active, result);
   // A task from before a restore may have ended long ago, and what follows its end may have happened already.
   const isUncertain = outcome === "never_started" || outcome === "unknown";
-  if (run.launch.generation !== state.term.generation && (isUncertain || (result.endedAt ?? 0) <= state.generationSince)) {
+  if (run.launch.generation !== state.term.generation && (isUncertain || !hasEndedAfterRestore(state, status))) {
     const message = "the cluster was restored since its launch; retries and dependent jobs may have run, and are not repeated";
     const mayHaveRetried = outcome !== "finished" || undefined;
     return endAttempt(state, active, { ...result, outcome: isUncertain ? "unknown" : result.outcome, message, mayHaveRetried }, "none");
@@ -72,6 +75,20 @@ function onEnded(state: State, active: ActiveRun, change: Ended): void {
   const isFailure = outcome === "failed" || outcome === "never_started" || wasEvicted;
   const retries = outcome === "unknown" ? job.definition.spec.retryUnknown : isFailure;
   endAttempt(state, active, result, retries ? "retry" : "final");
+}
+
+/**
+ * The time alone is no proof: the agent's clock may be ahead, and a master dates its own statuses when it creates them. But an agent
+ * sends its update only until cron has acknowledged it, so an end that only a master reports may have been handled before the restore.
+ */
+function hasEndedAfterRestore(state: State, status: TaskStatus | undefined): boolean {
+  return status !== undefined && !isFromMaster(status) && isDatedAfterRestore(state, status);
+}
+
+/** A time in the future comes from a wrong clock, and shows nothing. */
+function isDatedAfterRestore({ generationSince, now }: State, status: TaskStatus): boolean {
+  const time = timeOf(status) ?? 0;
+  return generationSince < time && time <= now.wall + CLOCK_TOLERANCE_MS;
 }
 
 function resultOf({ outcome, status, error }: Ended, stopReason: string | undefined): AttemptResult {
