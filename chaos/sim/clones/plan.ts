@@ -45,7 +45,8 @@ export function withClones({ broken: _broken, told: _told, ...drawn }: Plan): Pl
     probesService: false,
     agentPingTimeoutMs: PING_TIMEOUT_MS,
     frameworks: drawn.frameworks.slice(0, 1),
-    actions: drawn.actions.filter(({ framework }) => framework === 0),
+    // `killUnheard` partitions an agent and resets its streams. An original could then not answer the probe for its clone.
+    actions: drawn.actions.filter(({ framework, name }) => framework === 0 && name !== "killUnheard"),
     orders: drawn.orders.filter(({ name }) => name === "convert"),
   };
   const chance = new Chance(plan.seed, "clones");

@@ -1,6 +1,8 @@
 /** What is drawn by a seed can be satisfied, and revisions have one scale through restores. */
 import test from "ava";
 import { isSufficient } from "../../../chaos/sim/broken.ts";
+import { withClones } from "../../../chaos/sim/clones/plan.ts";
+import { withCrowd } from "../../../chaos/sim/crowd-plans.ts";
 import { orderNames } from "../../../chaos/sim/orders.ts";
 import { drawPlan, endAt, healAt, type Plan } from "../../../chaos/sim/plan.ts";
 import { RevisionScale } from "../../../chaos/sim/world/revision-scale.ts";
@@ -33,6 +35,14 @@ test("nothing is killed so late that what replaces it could not be there, and it
 test("frameworks that exclude an agent by offer constraints are drawn in a share of the seeds", (t) => {
   const averse = plans.filter(({ frameworks }) => frameworks.some(({ avoids }) => avoids !== undefined));
   t.true(averse.length > plans.length / 10);
+});
+
+test("no framework partitions an agent in a plan with clones, because an original must be able to answer (I91)", (t) => {
+  const partitionsAgent = ({ actions }: Plan): boolean => actions.some(({ framework, name }) => framework === 0 && name === "killUnheard");
+  const drawn = plans.filter(partitionsAgent);
+  t.true(drawn.length > 0);
+  const cloned = drawn.flatMap((plan) => [withClones(plan), withCrowd(plan)]);
+  t.is(cloned.filter(partitionsAgent).length, 0);
 });
 
 test("a plan made smaller may not be sufficient any more, and that is seen", (t) => {
