@@ -148,6 +148,14 @@ function recoveriesBefore(evidence: Evidence, { start, previous }: Writer): Even
   return [...Map.groupBy(shown, ({ value }) => value.id).values()].flatMap((stages) => {
     const launchedAt = stages.find(({ value }) => value.stage === "starting")?.t ?? Infinity;
     const isUsed = launchedAt < previous!.start.t && stages.every(({ t, value }) => t < previous!.start.t || value.stage === "done");
-    return isUsed ? [] : (stages.findLast(({ t, value }) => t <= start.t && value.lost !== undefined) ?? []);
+    return isUsed ? [] : (statementAtLaunch(evidence, stages.filter(({ t, value }) => t <= start.t && value.lost !== undefined)) ?? []);
   });
+}
+
+/** A restore can show an earlier stage again, whose interval is still provisional, while the instance is already being started. */
+function statementAtLaunch(evidence: Evidence, statements: readonly EventOf<"transferShown">[]): EventOf<"transferShown"> | undefined {
+  const last = statements.at(-1);
+  const launched = statements.findLast(({ value }) => value.stage === "starting");
+  if (last === undefined || launched === undefined) return last;
+  return evidence.of("restored").some(({ seq }) => launched.seq < seq && seq < last.seq) ? launched : last;
 }
