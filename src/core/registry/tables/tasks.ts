@@ -21,8 +21,8 @@ import { OrderedRows } from "./rows.ts";
 import { UploadIndex } from "./upload-index.ts";
 import { priorityOfTask } from "../../model/offers/priority.ts";
 
-/** Short tasks end before so many others have changed, so they are never packed. */
-export const RECENT_TASKS = 1_000;
+/** A saturated leader has thousands of short tasks in progress. Packing them between their changes would cost it a third of its rate. */
+export const RECENT_TASKS = 10_000;
 
 type Row = TaskRecord | TaskSummary;
 
