@@ -139,7 +139,7 @@ function wrongAfter(evidence: Evidence, known: Heard, event: EventOf<"update">):
   return undefined;
 }
 
-/** An ACCEPT without a reply is repeated, and refused for its dead offers (10.3). The task never had a row, whatever was told before. */
+/** An ACCEPT without a reply is repeated, and refused for its dead offers (10.3). The task never had a row, so an earlier answer does not count. */
 function isRefusalOfRepeat(evidence: Evidence, { t, actor, value: { task, state, source, reason } }: EventOf<"update">): boolean {
   const isRefusal = source === "master" && state === "TASK_DROPPED" && reason === "REASON_INVALID_OFFERS";
   if (!isRefusal || evidence.registry.byTask.has(task)) return false;

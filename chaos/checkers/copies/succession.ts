@@ -148,7 +148,12 @@ function recoveriesBefore(evidence: Evidence, { start, previous }: Writer): Even
   return [...Map.groupBy(shown, ({ value }) => value.id).values()].flatMap((stages) => {
     const launchedAt = stages.find(({ value }) => value.stage === "starting")?.t ?? Infinity;
     const isUsed = launchedAt < previous!.start.t && stages.every(({ t, value }) => t < previous!.start.t || value.stage === "done");
-    return isUsed ? [] : (statementAtLaunch(evidence, stages.filter(({ t, value }) => t <= start.t && value.lost !== undefined)) ?? []);
+    return isUsed
+      ? []
+      : (statementAtLaunch(
+          evidence,
+          stages.filter(({ t, value }) => t <= start.t && value.lost !== undefined),
+        ) ?? []);
   });
 }
 

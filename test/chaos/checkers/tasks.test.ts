@@ -147,10 +147,10 @@ test("I7: the answer about a launch that never arrived does not end a relaunch t
 test("I7: the repeat of a launch that never arrived may be dropped after a reconciliation has ended it", (t) => {
   const lost = (): Story => calm().offer("o-1").launch("t1", { offer: "o-1" }).unknown().after(1);
   const repeated = (story: Story): Story => story.offer("o-2").launch("t1", { offer: "o-2" }).after(1);
-  const told = (story: Story): Story =>
+  const answered = (story: Story): Story =>
     story.toldByMaster("t1", "TASK_GONE", "REASON_RECONCILIATION").toldByMaster("t1", "TASK_DROPPED", "REASON_INVALID_OFFERS");
-  accepted(t, told(repeated(lost())), "I7");
-  rejected(t, told(repeated(lost().staged("t1"))), "I7", /t1 is TASK_DROPPED after it had ended as TASK_GONE/);
+  accepted(t, answered(repeated(lost())), "I7");
+  rejected(t, answered(repeated(lost().staged("t1"))), "I7", /t1 is TASK_DROPPED after it had ended as TASK_GONE/);
 });
 
 test("I7: that a task is refused is told once on a stream, for each time that it was asked for", (t) => {
