@@ -110,7 +110,7 @@ export function isSameSeries(first: string, second: string): boolean {
 /** Returns undefined if the id ends in no counter. Eight or more hex digits are a random suffix or a time, which users do abbreviate. */
 function withoutCounter(id: string): string | undefined {
   const end = id.slice(-8);
-  const counter = /^[0-9a-f]{8}$/.test(end) ? undefined : /\d+$/.exec(end)?.[0];
+  const counter = /^[0-9a-f]{8}$/.test(end) ? undefined : /\d{1,8}$/.exec(end)?.[0];
   return counter === undefined ? undefined : id.slice(0, -counter.length);
 }
 
