@@ -69,10 +69,16 @@ export function headroomOf(disks: readonly Disk[], app: App): number {
   return headroomFor(volumes.reduce((sum, { persistent }, position) => sum + Math.max(persistent.size, disks[position]?.size ?? 0), 0));
 }
 
-/** For a volume that no longer needs snapshots. */
-export function releaseHeadroom(record: VolumeRecord, offer: Offer): Offer_Operation[] {
+/**
+ * Releases the headroom that a launch of `app` does not need: all of it if the set dissolves, and otherwise what was reserved twice.
+ * That happens if the volume is offered while its headroom is in another offer.
+ */
+export function releaseSpareHeadroom(record: VolumeRecord, app: App, offer: Offer): Offer_Operation[] {
+  const isDissolving = record.set?.launch?.dissolves === true;
+  const headroom = isDissolving ? 0 : headroomOf(record.disks, app);
+  if (headroom === 0 && !isDissolving) return [];
   const reserved = offeredFor(record, offer).find(isRootSpace);
-  const value = Math.round(((reserved?.scalar?.value ?? 0) - (record.amounts["disk"] ?? 0)) * 1_000) / 1_000;
+  const value = Math.round(((reserved?.scalar?.value ?? 0) - (record.amounts["disk"] ?? 0) - headroom) * 1_000) / 1_000;
   return value > 0 ? [unreserveOperation([{ ...reserved!, scalar: { value } }])] : [];
 }
 

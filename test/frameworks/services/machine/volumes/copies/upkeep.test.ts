@@ -10,6 +10,7 @@ import {
   wipe,
 } from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
 import { protectionOf } from "../../../../../../src/frameworks/services/protection.ts";
+import { TaskState } from "../../../../../../src/sdk/index.ts";
 import { CopyCluster, instructionIn, MINUTE, reservedOn, SECOND, withEachCrash } from "./copy-cluster.ts";
 
 const volumeId = (cluster: CopyCluster) => cluster.machine.queries.volumes("/web")[0]!.persistenceId;
@@ -99,6 +100,28 @@ test("a volume that grows takes its copy and its headroom along", (t) => {
     cluster.liveTasks().map(({ info }) => info.resources.find(({ disk }) => disk?.persistence)!.scalar!.value),
     [300, 300],
   );
+});
+
+test("headroom is not reserved twice if another offer holds it when the instance restarts", (t) => {
+  let splitOffers = 0;
+  class SplitCluster extends CopyCluster {
+    protected override stepMachine(): boolean {
+      for (const offer of this.connection.inbox.flatMap((event) => (event.type === "offers" ? event.offers : []))) {
+        if (splitOffers === 0 || offer.hostname !== "agent0" || !offer.resources.some(({ disk }) => disk?.persistence)) continue;
+        splitOffers--;
+        offer.resources = offer.resources.filter(({ name, disk, reservations }) => name !== "disk" || disk?.persistence || reservations.length === 0);
+      }
+      return super.stepMachine();
+    }
+  }
+  const cluster = new SplitCluster(2);
+  cluster.define();
+  cluster.run(20 * SECOND);
+  splitOffers = 1;
+  cluster.report(cluster.liveTasks("/web")[0]!, { state: TaskState.TASK_FAILED });
+  cluster.run(20 * SECOND);
+  t.like(cluster.instances(), [{ isReady: true }]);
+  t.deepEqual([splitOffers, reservedOn(cluster.writerHost)["disk"]], [0, 356]);
 });
 
 test("an existing volume gets a copy, and gives it up with its headroom when durability is removed", (t) => {
