@@ -77,8 +77,14 @@ function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, use
   // Only generations show which volume is the later one, and a plain volume has none (21.7).
   const isComparable = [last, next].every((use) => hasSnapshots(writers, use));
   const isReturn = !isComparable && wasInBackup(evidence, next, last) && !isLeft(evidence, volume, isInEffect);
+  const isNamed = evidence.of("volumeNamed").some(({ t, value }) => {
+    const isOfIndex = value.service === service && value.index === index;
+    return isOfIndex && t >= gaps.at(-1)!.until && writers.familyOf(value.volume) === familyOf(last);
+  });
   const reportUnlessReturn = (cause: string): void =>
-    isReturn ? tally.exempted("I65: an index returns to the volume that the backup has, which never had traffic") : report(last, cause);
+    isReturn && isNamed
+      ? tally.exempted("I65: an index returns to the volume that the backup has, and a notice names the later one")
+      : report(last, cause);
   if (isUnrecorded && wasInContact(evidence, last.value.volume, next)) return reportUnlessReturn("although a host in contact has that one");
   if (evidence.of("restoreAccepted").some((event) => isInEffect(event) && event.seq > last.seq)) return;
   if (wasReported(evidence, last.value.volume, gaps.at(-1)!.until, volume)) reportUnlessReturn("although an instance on that one was reported");

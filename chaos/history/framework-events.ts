@@ -93,6 +93,8 @@ export interface FrameworkObservations {
   readonly restoreAccepted: { readonly framework: string };
   /** Discovery has begun to list an instance on this volume. */
   readonly volumeServed: { readonly service: string; readonly index: number; readonly volume: string };
+  /** After a restore of etcd, a notice about the index names this volume. */
+  readonly volumeNamed: { readonly service: string; readonly index: number; readonly volume: string };
   /** The last definition, and the tasks that the framework lists at the end of the run. */
   readonly serviceListed: { readonly service: string; readonly release: string; readonly instances: number; readonly tasks: readonly string[] };
   /** A process of the service with `everyHost`. `agent` is an id. */

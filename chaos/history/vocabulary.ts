@@ -111,6 +111,7 @@ const observations: Readonly<Record<ObservationName, true>> = {
   volumeAccepted: true,
   restoreAccepted: true,
   volumeServed: true,
+  volumeNamed: true,
   hostReachability: true,
   hostSilent: true,
   hostReport: true,

@@ -21,6 +21,7 @@ import { type BuiltInWorkload, writeKeys } from "./workload.ts";
 /** Scaled down, so that a small cluster and a short run reach these limits. */
 const SETTINGS = { replacementsPerSecond: 2, copyReplacementMs: 25_000, rebalanceDelayMs: 3_000 };
 const LOOKUP_MS = 5;
+const VOLUME_TOKENS = /[\da-f-]{36}(?=-\d+ on )/g;
 
 export class ServicesWorkload implements BuiltInWorkload {
   readonly framework: Instances<Services>;
@@ -62,7 +63,10 @@ export class ServicesWorkload implements BuiltInWorkload {
       this.ingress.recordListing(services, term.generation);
       const instance = this.framework.all.find(({ process }) => process?.clock === clock);
       if (instance !== undefined) this.onServing(services, instance);
-      services.subscribe((event) => this.commands.receive(event));
+      services.subscribe((event) => {
+        this.commands.receive(event);
+        if (event.type === "instance" && event.change === "readiness") this.#recordNamedVolumes(services, event.instance.serviceId);
+      });
       return services;
     });
     this.ingress = new SimIngress(this.framework);
@@ -78,6 +82,7 @@ export class ServicesWorkload implements BuiltInWorkload {
     for (const service of this.#services) {
       this.framework.newest.request(async (services) => {
         this.#routingTable.compare(services, service.id);
+        this.#recordNamedVolumes(services, service.id);
         if (this.#problemOf(services, service) === undefined) this.#restTimes.get(service.id)!.push(this.#cluster.time.now);
         else if (isHealed) await this.#repair(services, service);
       });
@@ -110,6 +115,18 @@ export class ServicesWorkload implements BuiltInWorkload {
       if (queries === undefined || app === undefined) continue;
       const tasks = queries.instances(service.id).map(({ taskId }) => taskId);
       framework.observe("serviceListed", { service: service.id, release: app.env["RELEASE"] as string, instances: app.instances, tasks });
+    }
+  }
+
+  /** A notice names a volume by its id, or by its version if it is kept. */
+  #recordNamedVolumes({ queries }: Services, service: string): void {
+    if (this.#cluster.time.now < this.#restoredAt) return;
+    for (const { message, indexes } of queries.service(service)?.notices ?? []) {
+      const removals = queries.removals(service).filter(({ version }) => message.includes(version));
+      const kept = removals.flatMap(({ version }) => queries.removal(service, version)!.volumes.map(tokenOf));
+      for (const volume of [...(message.match(VOLUME_TOKENS) ?? []), ...kept]) {
+        for (const index of indexes) this.framework.observe("volumeNamed", { service, index, volume });
+      }
     }
   }
 

@@ -270,6 +270,7 @@ function volumeProblems(view: ServiceView, now: number): Problem[] {
     ...lacking,
     ...protection,
     ...foundDataProblems(view),
+    ...unrecordedVolumeProblems(view),
     ...copies.flatMap((volumes) => inventoryProblem(view, volumes)),
     ...copies.flatMap((volumes) => [...imageProblem(view, volumes), ...failedRecoveryProblem(view, volumes), ...recoveryNotice(view, volumes, now)]),
   ];
@@ -281,6 +282,15 @@ function foundDataProblems(view: ServiceView): Problem[] {
   return notices.map(({ message, indexes }) =>
     problemOf(view, { kind: "volume", severity: "failure", title, cause: message, remedy, index: indexes[0]! }),
   );
+}
+
+function unrecordedVolumeProblems(view: ServiceView): Problem[] {
+  const [title, remedy] = [
+    `Service ${view.id} may run on outdated data`,
+    "Check which volume has the data that you need. Clients may have written to both.",
+  ];
+  const notices = (view.notices ?? []).filter(({ code }) => code === "volume_unrecorded");
+  return notices.map(({ message }) => problemOf(view, { kind: "volume", title, cause: message, remedy }));
 }
 
 /** An instance that has stopped shows the same cause in the health of its service. */

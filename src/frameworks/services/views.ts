@@ -280,6 +280,7 @@ export interface Notice {
     | "volume_found"
     | "volume_importing"
     | "volume_kept"
+    | "volume_unrecorded"
     | "volume_unusable"
     | "constraint_unmet"
     | "every_host"

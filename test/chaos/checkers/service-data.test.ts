@@ -96,9 +96,10 @@ const RETURN = /I65: an index returns to the volume that the backup has/;
 const IN_CONTACT = /on volume v in place of w, although a host in contact has/;
 const unchanged = (history: Story): Story => history;
 const recorded = (history: Story, volume = "v"): Story => history.commit({ table: "meta", id: `services/volume/${volume}` });
+const named = (history: Story, volume = "w", index = 0): Story => history.observe("volumeNamed", ACTOR, { service: "db", index, volume });
 
 /** The index gets traffic on w after the backup, and its first traffic on v after the restore, while the host of w is in contact. */
-function returnsAfterRestore(backup: Story, lost = unchanged, afterRestore = unchanged): Story {
+function returnsAfterRestore(backup: Story, lost = unchanged, afterRestore = unchanged, notice: typeof unchanged = named): Story {
   const contact = (history: Story): Story => history.observe("agentContact", "master/m1", { agent: "s1" }, { epoch: history.epoch });
   const restored = acrossRestore(backup, (history) =>
     served(
@@ -108,7 +109,7 @@ function returnsAfterRestore(backup: Story, lost = unchanged, afterRestore = unc
       "w",
     ).exits("a"),
   );
-  return contact(served(contact(afterRestore(restored)).after(2_000), "v"));
+  return notice(contact(served(contact(afterRestore(restored)).after(2_000), "v")));
 }
 
 test("I65: after a restore, an index may return to the volume that the backup has, even if that never had traffic", (t) => {
@@ -116,6 +117,12 @@ test("I65: after a restore, an index may return to the volume that the backup ha
   rejected(t, returnsAfterRestore(recorded(calm(), "other")), "I65", IN_CONTACT);
   rejected(t, returnsAfterRestore(calm(), recorded), "I65", IN_CONTACT);
   rejected(t, returnsAfterRestore(calm(), unchanged, recorded), "I65", IN_CONTACT);
+});
+
+test("I65: after a restore, an index returns to the volume that the backup has only if a notice about it names the later one", (t) => {
+  const notices = [unchanged, (history: Story): Story => named(history, "other"), (history: Story): Story => named(history, "w", 1)];
+  for (const notice of notices) rejected(t, returnsAfterRestore(recorded(calm()), unchanged, unchanged, notice), "I65", IN_CONTACT);
+  rejected(t, returnsAfterRestore(recorded(calm()), named, unchanged, unchanged), "I65", IN_CONTACT);
 });
 
 test("I65: after a restore, an index does not return to a volume that it had left before the backup", (t) => {

@@ -7,7 +7,7 @@ import { extraCopyNotices } from "./copies/extra-copies.ts";
 import { isDiverged, rollbackAdvice } from "./copies/index-views.ts";
 import { awaitsChoice } from "./copies/rollbacks.ts";
 import { isVerified } from "./copies/sets.ts";
-import { describeEarlierData, keptFinds, lateDataNotices } from "./inventory/empty-volumes.ts";
+import { describeEarlierData, keptFinds, lateDataNotices, unrecordedVolumeNotices } from "./inventory/empty-volumes.ts";
 import { indexesAwaitingOwner, isHeld, isImporting } from "./losses.ts";
 import { expiryOf } from "./removals.ts";
 import { unmetConstraints } from "./volume-constraints.ts";
@@ -20,6 +20,7 @@ export function volumeNotices(state: State, service: Service): Notice[] {
     ...rollbackNotices(state, service),
     ...ownerNotices(state, service),
     ...lateDataNotices(state, service),
+    ...unrecordedVolumeNotices(state, service),
     ...unusableNotices(state, service),
     ...keptNotices(state, service),
     ...extraCopyNotices(state, service),

@@ -8,6 +8,7 @@
  */
 import type { Notice } from "../../../views.ts";
 import { reviewInstance } from "../../instances/instances.ts";
+import { predatesRestore } from "../../instances/task-ids.ts";
 import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { awaitsChoice } from "../copies/rollbacks.ts";
@@ -18,6 +19,7 @@ import { persistenceId } from "../volume-resources.ts";
 import { saveVolume } from "../volumes.ts";
 import { isAboutToAnswer, latestOfOthers } from "./facts.ts";
 import { hostOf } from "./found-sets.ts";
+import type { FoundVolume } from "./inventory-state.ts";
 import { unrecordedVolumes } from "./unrecorded-volumes.ts";
 
 /** 50,000 agents have been asked by then. One that never finishes its answer must not keep every service from getting volumes. */
@@ -72,16 +74,35 @@ export function lateDataNotices(state: State, service: Service): Notice[] {
   });
 }
 
+/**
+ * The volume that the backup has for an index may have been replaced since. A plain volume shows neither its index nor its age, and even an
+ * instance on it does not prove that the owner stayed with it. So the framework warns, and holds nothing. It shows later sets as kept.
+ */
+export function unrecordedVolumeNotices(state: State, service: Service): Notice[] {
+  if (state.settings.isRestored !== true) return [];
+  const restored = [...service.volumes.values()].filter((volume) => predatesRestore(state, volume.token) && !servesBesideData(state, volume));
+  const found = restored.length === 0 ? [] : unrecordedVolumes(state, restored[0]!).filter(({ lineage }) => lineage === undefined);
+  if (found.length === 0) return [];
+  const message =
+    `the restored backup of etcd lacks ${nameVolumes(state, found)}, which may have newer data than an instance uses now. ` +
+    "To use that data, copy it with mesarch data restore directory. Once a volume is no longer needed, remove it with mesarch volume destroy";
+  return [{ code: "volume_unrecorded", message, indexes: restored.map(({ index }) => index).sort((a, b) => a - b) }];
+}
+
 /** Names the earlier data of the volume's index, and the command that uses it. Undefined if none is known. */
 export function describeEarlierData(state: State, volume: VolumeRecord): string | undefined {
   const kept = keptFinds(state, volume);
   const found = [...kept.map((each) => ({ volumeId: persistenceId(each, 0), agentId: each.agentId })), ...unrecordedVolumes(state, volume)];
   if (found.length === 0) return undefined;
-  const names = found.slice(0, MAX_NAMED).map(({ volumeId, agentId }) => `${volumeId} on ${hostOf(state, agentId)}`);
-  const more = found.length > MAX_NAMED ? ", and others that mesarch volume list shows" : "";
   const version = kept[0] && state.volumes.removals.get(kept[0].serviceId)!.record.version;
   const step = version === undefined ? "copy it with mesarch data restore directory" : `run mesarch data restore kept ${volume.serviceId} ${version}`;
-  return `earlier data of the service is in the volume${found.length > 1 ? "s" : ""} ${names.join(", ")}${more}. To use that data, ${step}`;
+  return `earlier data of the service is in ${nameVolumes(state, found)}. To use that data, ${step}`;
+}
+
+function nameVolumes(state: State, found: readonly Pick<FoundVolume, "volumeId" | "agentId">[]): string {
+  const names = found.slice(0, MAX_NAMED).map(({ volumeId, agentId }) => `${volumeId} on ${hostOf(state, agentId)}`);
+  const more = found.length > MAX_NAMED ? ", and others that mesarch volume list shows" : "";
+  return `the volume${found.length > 1 ? "s" : ""} ${names.join(", ")}${more}`;
 }
 
 /** The sets of this index that the inventory has found and kept. The latest comes first, but one that was held may be empty, and comes last. */

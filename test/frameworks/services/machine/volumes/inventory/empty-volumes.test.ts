@@ -1,5 +1,5 @@
 import test from "ava";
-import { accept, switchVolumes } from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
+import { accept, switchVolumes, wipe } from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
 import { serviceProblems } from "../../../../../../src/frameworks/services/problems.ts";
 import { destroyVolumeOperation } from "../../../../../../src/sdk/index.ts";
 import { CopyCluster, MINUTE, SECOND, VOLUME } from "../copies/copy-cluster.ts";
@@ -72,6 +72,30 @@ test("21.14 a volume that an operator has destroyed holds nothing", (t) => {
   cluster.define(PLAIN);
   cluster.run(10 * SECOND);
   t.is(cluster.service().counts.ready, 1);
+});
+
+test("21.7 an index returns to the plain volume that the backup has, and a problem names the later one until that is destroyed", (t) => {
+  const cluster = new CopyCluster(3);
+  const volume = () => cluster.machine.queries.volumes("/web")[0];
+  const problems = () => serviceProblems(cluster.service(), cluster.now).filter(({ title }) => title.includes("outdated data"));
+  cluster.define(PLAIN);
+  cluster.run(10 * SECOND);
+  const [older, restore] = [volume(), cluster.backUp()];
+  cluster.act(wipe, older.persistenceId, { keeps: true });
+  cluster.run(10 * SECOND);
+  const later = volume();
+  restore();
+  cluster.run(MINUTE);
+  cluster.takeOver();
+  cluster.run(MINUTE);
+  t.deepEqual([cluster.service().counts.ready, volume().persistenceId], [1, older.persistenceId]);
+  t.regex(problems()[0].cause, new RegExp(`lacks the volume ${later.persistenceId} on ${later.host},.* data restore directory`));
+
+  const host = cluster.agentOn(later.host);
+  const disk = host.total.toMesos({ reservations: "refined" }).find((each) => each.disk?.persistence?.id === later.persistenceId);
+  cluster.operate(host, destroyVolumeOperation(disk));
+  cluster.run(31 * SECOND);
+  t.deepEqual(problems(), []);
 });
 
 test("21.14 a new volume waits for the list of an agent in contact", (t) => {
