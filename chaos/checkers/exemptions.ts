@@ -26,6 +26,7 @@ export const EXEMPTIONS = [
   "I81: the restored list of ingresses lacks the ingress",
   "I88: a master's wall clock was set, and the new leader did not see the old one's end",
   "I88: the client's own link to the leader was slow or lost packets",
+  "I93: an instance that the backup lacks serves an index that has no other",
 ] as const;
 
 export type Exemption = (typeof EXEMPTIONS)[number];

@@ -1,7 +1,7 @@
 import test from "ava";
 import type { CronEntry, FrameworkObservations } from "../../../chaos/history/framework-events.ts";
 import { calm } from "../history-builder.ts";
-import { accepted, rejected, untested, verdictOn } from "../verdicts.ts";
+import { accepted, excused, rejected, untested, verdictOn } from "../verdicts.ts";
 
 type History = ReturnType<typeof calm>;
 
@@ -220,7 +220,7 @@ test("I93: an instance that is stopping, lost or ended does not count, and an in
   rejected(t, start(stop(replaced(), "first"), "second", 1), "I93", tooMany);
 });
 
-test("I93: after a restore, only the instances that the backup lacks do not count", (t) => {
+test("I93: after a restore, an instance that the backup lacks may run, but serves only an index that has no other", (t) => {
   const store = (history: History, task: string): History => history.commit({ table: "meta", id: `services/instance/${task}` });
   const run = (history: History, task: string, index: number): History =>
     history.launched(task).observe("canaryProcess", "framework/services", { release: "1", task, index });
@@ -237,6 +237,14 @@ test("I93: after a restore, only the instances that the backup lacks do not coun
   const restoredTwice = losing(orphaned(), (history) => start(history, "second", 0));
   accepted(t, start(restoredTwice, "third", 2), "I93");
   rejected(t, start(start(orphaned(), "second", 0), "third", 2), "I93", /third is one of 2 instances/);
+
+  const route = (history: History, ...web: string[]): History =>
+    history.observe("ingressTable", "framework/services", { backends: { web }, fetchedAt: history.now, generation: 2, ready: {}, stopping: [] });
+  const beside = (index: number): History =>
+    start(orphaned(), "second", 0).launched("old").observe("canaryProcess", "framework/services", { release: "0", task: "old", index });
+  accepted(t, route(beside(1), "second", "old"), "I93");
+  excused(t, route(beside(2), "first", "second", "old"), /serves an index that has no other/);
+  rejected(t, route(beside(1), "first", "second", "old"), "I93", /2 instances of the unpromoted release 1 get requests/);
 
   const spreadBeforeRestore = losing(release(), (history) => start(start(history, "first", 1), "second", 0));
   rejected(t, spreadBeforeRestore, "I93", tooMany);

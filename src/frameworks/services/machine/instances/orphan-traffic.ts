@@ -1,7 +1,8 @@
 /** Decides which orphans may serve, and which of them get their service's traffic. */
 import { TaskState } from "../../../../sdk/index.ts";
 import { isCheckPassed } from "../../launch/checks.ts";
-import { currentVersion, type State } from "../state.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+import { isListed } from "./listing.ts";
 import type { DescribedOrphan, Orphan } from "./orphan-state.ts";
 
 /** It runs, and no check is known to fail. That is enough to keep traffic that it has already. */
@@ -28,8 +29,22 @@ export function withTraffic<Each extends Orphan>(state: State, serviceId: string
   const service = state.services.get(serviceId);
   if (service?.primary !== undefined) return [];
   const serving = orphans.filter(isServing);
-  if (service === undefined || currentVersion(service).app.primaryCheck === undefined) return serving;
+  if (service === undefined || serving.length === 0) return serving;
+  if (currentVersion(service).app.primaryCheck === undefined) return besideCanary(service, serving);
   return serving.filter(({ record }) => state.instances.silentHosts.get(record.launch!.agentId) === undefined);
+}
+
+/**
+ * Any orphan may be an earlier canary. So while a canary has traffic, an orphan keeps its own only until another instance serves its
+ * index (30.1). It keeps running, and gets traffic again if that instance fails. An orphan with a volume may have the only current data.
+ */
+function besideCanary<Each extends Orphan>({ record: { unpromoted, indexes }, instances }: Service, serving: Each[]): Each[] {
+  const listed = [...instances.values()].filter((each) => isListed(each) && each.app.primaryCheck === undefined);
+  if (!listed.some(({ record }) => unpromoted?.includes(record.runVersion) === true)) return serving;
+  // The canary of a single instance runs beside it, and must not get all requests.
+  if (indexes.length === 1 && listed.length === 1) return serving;
+  const served = new Set(listed.flatMap(({ isReady, record }) => (isReady ? [record.index] : [])));
+  return serving.filter(({ record: { launch } }) => launch!.volumeToken !== undefined || !served.has(launch!.index));
 }
 
 export function orphansOf(state: State, serviceId: string): Orphan[] {

@@ -1,5 +1,6 @@
 /** Decides when the orphans of a service give way to its instances. The backup may be out of date, so an orphan stays in case of doubt. */
 import { isStateful } from "../../definitions/app.ts";
+import { backendsChanged } from "../feature.ts";
 import { isUndecided } from "../volumes/inventory/stage.ts";
 import { holdsUpGuest } from "../volumes/guests/guest-orphans.ts";
 import { siblingsOf } from "../placement/placement.ts";
@@ -21,7 +22,9 @@ const REVIEW_MS = 2_000;
 
 /** Stops the service's orphans when each of its indexes is ready, and earlier only as far as the replacements need their place. */
 export function replaceOrphans(state: State, service: Service): void {
-  const { id, owner, indexes } = service.record;
+  const { id, owner, indexes, unpromoted } = service.record;
+  // Which orphans get traffic also depends on the canary. Its promotion changes no instance, so discovery would miss it.
+  if (unpromoted !== undefined && state.orphans.byService.has(id)) backendsChanged(state, id);
   if (isRemovalFromBackup(state, service)) return;
   holdAfterEnded(state, service);
   if (!state.orphans.byService.has(id)) return;
