@@ -3,6 +3,8 @@
  * simulation prints the counts. Each needs the two tests that CONTRIBUTING.md describes.
  */
 export const EXEMPTIONS = [
+  "I7: a relaunch overtakes the answer about a launch that never arrived",
+  "I7: a repeated launch is refused after the answer that it never arrived",
   "I11: the kill of a task that the backup lacks was answered with TASK_UNKNOWN",
   "I44: an update stops an instance that was not ready yet",
   "I47: a request after a restore covers a writer that the backup has as a copy",

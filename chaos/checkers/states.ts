@@ -2,8 +2,8 @@
 import type { EventOf, HistoryEvent } from "../history/event.ts";
 import type { TaskStateName } from "../../src/sdk/index.ts";
 import { parseEpoch } from "./epochs.ts";
-import type { Call } from "../history/calls.ts";
 import type { Evidence } from "./evidence.ts";
+import { answersBeforeRelaunch, wasQueryOpenAtLaunch } from "./late-answers.ts";
 import { at, isRestored, type Launch, type LaunchVersion, type TaskRow } from "./registry-log.ts";
 import { END, isEnd, isOpinion, needsNoRow, progress } from "./states-table.ts";
 import { Tally, type Verdict } from "./verdict.ts";
@@ -11,10 +11,21 @@ import { Tally, type Verdict } from "./verdict.ts";
 /** Tested: states that followed another. */
 export function states(evidence: Evidence): readonly Verdict[] {
   const tally = new Tally("I7");
-  told(tally, evidence);
+  const lateAnswers = new Set(evidence.of("update").filter((update) => answersBeforeRelaunch(evidence, update)));
+  told(tally, evidence, lateAnswers);
+  if (lateAnswers.size > 0) countExcusedByLateAnswers(tally, evidence);
   journaled(tally, evidence);
   for (const launch of evidence.registry.launches.values()) written(tally, evidence, launch);
   return [tally.verdict()];
+}
+
+/** A late answer excuses findings about the updates that follow it. A second pass, which ignores no answer, shows how many. */
+function countExcusedByLateAnswers(tally: Tally, evidence: Evidence): void {
+  const strict = new Tally("I7");
+  told(strict, evidence, new Set());
+  const findingsOf = ({ violations, exemptions }: Verdict): number => violations + exemptions.length;
+  const excused = findingsOf(strict.verdict()) - findingsOf(tally.verdict());
+  for (let count = 0; count < excused; count += 1) tally.exempted("I7: a relaunch overtakes the answer about a launch that never arrived");
 }
 
 /** What one listener heard of a task. */
@@ -36,7 +47,7 @@ interface Asked {
 const REFUSALS: ReadonlySet<string> = new Set(["REASON_INVALID_OFFERS", "REASON_TASK_INVALID"]);
 
 /** A framework has one stream at a time, so what each of its processes hears is in order. */
-function told(tally: Tally, evidence: Evidence): void {
+function told(tally: Tally, evidence: Evidence, lateAnswers: ReadonlySet<HistoryEvent>): void {
   const heard = new Map<string, Heard>();
   /** Who has a stream from before a restore, and when each asked for its last one. */
   const before = new Set<string>();
@@ -75,7 +86,7 @@ function told(tally: Tally, evidence: Evidence): void {
       if (times > (asked.get(key)?.times ?? 0)) tally.violated(`${event.value.framework} was told ${times} times that ${event.value.task} is refused`, event);
     }
     if (isOfEarlierLaunch(evidence, event, asked.get(key))) continue;
-    if ((heard.get(key)?.rank ?? -1) < 0 && answersBeforeRelaunch(evidence, event)) continue;
+    if ((heard.get(key)?.rank ?? -1) < 0 && lateAnswers.has(event)) continue;
     const life = lifeOf(evidence, event, launches.get(event.value.uuid));
     if (life > (heard.get(key)?.life ?? 0)) heard.delete(key);
     const known = heard.get(key);
@@ -83,7 +94,8 @@ function told(tally: Tally, evidence: Evidence): void {
     else {
       tally.tested();
       const problem = wrongAfter(evidence, known, event);
-      if (problem !== undefined) tally.violated(`${event.value.framework} was told that ${event.value.task} is ${event.value.state} ${problem}`, known.last, event);
+      if (problem !== undefined && isRefusalAfterAnswer(evidence, known, event)) tally.exempted("I7: a repeated launch is refused after the answer that it never arrived");
+      else if (problem !== undefined) tally.violated(`${event.value.framework} was told that ${event.value.task} is ${event.value.state} ${problem}`, known.last, event);
       take(event, known);
     }
     // With mark_gone, the leader rewrites the TASK_KILLED of an evicted task and keeps its source (17.5).
@@ -113,25 +125,13 @@ function isOfEarlierLaunch({ registry }: Evidence, { t, value: { task, state, so
   return earlier !== undefined && next !== undefined && earlier.versions[0]!.commit.t < asked.at && asked.at <= next.versions[0]!.commit.t;
 }
 
-/**
- * A framework has reconciled a launch that never arrived, and has launched that id again before the answer came (10.4). The answer
- * may wait for the batch that has the new row, but it precedes all updates of that row. A relaunch that is refused has no row.
- */
-function answersBeforeRelaunch(evidence: Evidence, { t, actor, value: { task, state, reason } }: EventOf<"update">): boolean {
-  if (reason !== "REASON_RECONCILIATION" || !isEnd(state) || !needsNoRow(state)) return false;
-  const storedAt = evidence.registry.byTask.get(task)?.[0]?.versions[0]?.commit.t ?? Infinity;
-  const relaunch = evidence.attempts(task).slice(1).findLast(({ invokedAt }) => invokedAt <= Math.min(t, storedAt));
-  const asks = (call: Call<"reconcile">): boolean => call.actor === actor && call.value.tasks.includes(task) && call.invokedAt <= storedAt;
-  return relaunch !== undefined && evidence.calls("reconcile").some(asks);
-}
-
 function wrongAfter(evidence: Evidence, known: Heard, event: EventOf<"update">): string | undefined {
   const { state, source, uuid } = event.value;
   if (uuid !== "" && known.uuids.has(uuid)) return undefined; // a repetition; what it says is I18's business
   if (known.ended !== undefined) {
     if (state === known.ended) return undefined;
     if (source === "master" && needsNoRow(state) && isForgotten(evidence, event)) return undefined;
-    if ((known.ended === "TASK_ERROR" || needsNoRow(known.ended)) && isRefusalOfRepeat(evidence, event)) return undefined;
+    if (known.ended === "TASK_ERROR" && isRefusalOfRepeat(evidence, event)) return undefined;
     return `after it had ended as ${known.ended}`;
   }
   const rank = progress(state);
@@ -149,6 +149,11 @@ function isRefusalOfRepeat(evidence: Evidence, { t, actor, value: { task, state,
   // The SDK repeats an unanswered call on its next stream, and the history shows that as one call.
   const streams = [...evidence.calls("subscribe").map(({ invocation }) => invocation), ...evidence.of("subscribed")];
   return streams.some((stream) => stream.actor === actor && stream.t >= first.invokedAt && stream.t <= Math.min(t, first.endedAt));
+}
+
+/** The task was reported as gone while its ACCEPT was still being repeated (10.4). Both statuses mean that it does not run. */
+function isRefusalAfterAnswer(evidence: Evidence, { ended }: Heard, refusal: EventOf<"update">): boolean {
+  return ended !== undefined && needsNoRow(ended) && isRefusalOfRepeat(evidence, refusal) && wasQueryOpenAtLaunch(evidence, refusal);
 }
 
 function wasDrainedForGood(evidence: Evidence, { t, value: { agent } }: EventOf<"update">): boolean {

@@ -1,7 +1,7 @@
 /** I6, I7 and I8: launches, states and starts. */
 import test from "ava";
 import { calm, SMALL, type Story } from "../history-builder.ts";
-import { accepted, rejected, untested, violated } from "../verdicts.ts";
+import { accepted, excused, rejected, untested, violated } from "../verdicts.ts";
 
 const done = (story: Story): Story => story.after(20_000).phase("final");
 
@@ -135,7 +135,7 @@ test("I7: the answer about a launch that never arrived does not end a relaunch t
   const gone = (story: Story): Story => story.toldByMaster("t1", "TASK_GONE", "REASON_RECONCILIATION");
   const staging = (story: Story): Story => story.toldByMaster("t1", "TASK_STAGING", "REASON_RECONCILIATION");
   const fault = /t1 is TASK_STAGING after it had ended as TASK_GONE/;
-  accepted(t, staging(staging(gone(relaunched(lost().reconcile("f1", "t1").ok())))), "I7");
+  excused(t, staging(staging(gone(relaunched(lost().reconcile("f1", "t1").ok())))), /I7: a relaunch overtakes/);
   const twice = (story: Story): Story => story.toldByMaster("t1", "TASK_ERROR", "REASON_TASK_INVALID").toldByMaster("t1", "TASK_ERROR", "REASON_TASK_INVALID");
   const refused = lost().reconcile("f1", "t1").ok().offer("o-2").launch("t1", { offer: "o-2" });
   accepted(t, twice(gone(refused)), "I7");
@@ -144,13 +144,31 @@ test("I7: the answer about a launch that never arrived does not end a relaunch t
   rejected(t, staging(gone(relaunched(calm().reconcile("f1", "t1").ok()))), "I7", fault);
 });
 
-test("I7: the repeat of a launch that never arrived may be dropped after a reconciliation has ended it", (t) => {
+test("I7: only a reconciliation that is unanswered at the relaunch explains a late answer", (t) => {
   const lost = (): Story => calm().offer("o-1").launch("t1", { offer: "o-1" }).unknown().after(1);
-  const repeated = (story: Story): Story => story.offer("o-2").launch("t1", { offer: "o-2" }).after(1);
-  const answered = (story: Story): Story =>
-    story.toldByMaster("t1", "TASK_GONE", "REASON_RECONCILIATION").toldByMaster("t1", "TASK_DROPPED", "REASON_INVALID_OFFERS");
-  accepted(t, answered(repeated(lost())), "I7");
-  rejected(t, answered(repeated(lost().staged("t1"))), "I7", /t1 is TASK_DROPPED after it had ended as TASK_GONE/);
+  const asked = (story: Story): Story => story.reconcile("f1", "t1").ok().after(1);
+  const gone = (story: Story): Story => story.toldByMaster("t1", "TASK_GONE", "REASON_RECONCILIATION").after(1);
+  const overtaken = (story: Story): Story =>
+    gone(story.offer("o-2").launch("t1", { offer: "o-2" }).after(1).staged("t1").ok().after(1)).toldByMaster("t1", "TASK_STAGING", "REASON_RECONCILIATION");
+  const [exemption, fault] = [/I7: a relaunch overtakes/, /t1 is TASK_STAGING after it had ended as TASK_GONE/];
+  rejected(t, overtaken(gone(asked(lost()))), "I7", fault);
+  rejected(t, overtaken(gone(gone(asked(asked(lost()))))), "I7", fault);
+  excused(t, overtaken(gone(asked(asked(lost())))), exemption);
+  excused(t, overtaken(asked(gone(gone(asked(lost()))))), exemption);
+  // The first call is repeated on a new stream, so it is answered twice.
+  const repeated = gone(lost().reconcile("f1", "t1")).subscribed().ok();
+  excused(t, overtaken(gone(asked(repeated))), exemption);
+});
+
+test("I7: the repeat of a launch that never arrived may be dropped after a reconciliation has ended it", (t) => {
+  const lost = (story: Story, offer: string): Story => story.offer(offer).launch("t1", { offer }).unknown().after(1);
+  const asked = (story: Story): Story => story.reconcile("f1", "t1").ok().after(1);
+  const gone = (story: Story): Story => story.toldByMaster("t1", "TASK_GONE", "REASON_RECONCILIATION").after(1);
+  const dropped = (story: Story): Story => story.subscribed().toldByMaster("t1", "TASK_DROPPED", "REASON_INVALID_OFFERS");
+  const fault = /t1 is TASK_DROPPED after it had ended as TASK_GONE/;
+  excused(t, dropped(gone(asked(lost(calm(), "o-1")))), /I7: a repeated launch is refused/);
+  rejected(t, dropped(gone(asked(lost(calm(), "o-1").staged("t1").after(1)))), "I7", fault);
+  rejected(t, dropped(gone(lost(gone(asked(lost(calm(), "o-1"))), "o-2"))), "I7", fault);
 });
 
 test("I7: that a task is refused is told once on a stream, for each time that it was asked for", (t) => {
