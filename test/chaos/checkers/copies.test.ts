@@ -126,16 +126,16 @@ test("I70: the lost writes lie within the stated interval, whose start depends o
 
 test("I70: an earlier stage that a restore shows again does not replace the interval that was stated at the launch", (t) => {
   const { all, copied } = written();
-  const stating = (until: number, isRestored: boolean): Story => {
+  const stating = (until: number, isRestored: boolean, provisionalUntil = all["a"]! - 500): Story => {
     const history = written().history.observe("recoveryRequested", FRAMEWORK, INDEX);
     const backup = history.revision;
     shown(history, "recovery", "starting", copied["a"]!, until);
     if (isRestored) history.restored(backup);
-    return starts(shown(history, "recovery", "stopping", copied["a"]!, all["a"]! - 500), "b", "h-s2", 2, copied);
+    return starts(shown(history, "recovery", "stopping", copied["a"]!, provisionalUntil), "b", "h-s2", 2, copied);
   };
   accepted(t, stating(all["a"]!, true), "I70");
   rejected(t, stating(all["a"]!, false), "I70", /but its recovery stated/);
-  rejected(t, stating(all["a"]! - 10, true), "I70", /but its recovery stated/);
+  rejected(t, stating(all["a"]! - 10, true, all["a"]), "I70", /but its recovery stated/);
 });
 
 test("I70: undoing a recovery removes the older writes that it brought back, and no others", (t) => {
