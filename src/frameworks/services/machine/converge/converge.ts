@@ -235,7 +235,9 @@ function indexBlockingSequence(service: Service, fallbackIndexes: ReadonlySet<nu
   const ready = readyIndexesOf(service);
   const first = firstUnreadyIndex(service, ready);
   if ((backoffs.get(backoffKey(first, record.proven[0] ?? ""))?.failures ?? 0) < CRASH_LOOP_FAILURES) return undefined;
-  const others = [...volumes].filter(([index, volume]) => index !== first && !ready.has(index) && stageOf(volume) === "active");
+  // An index that was scaled away keeps its volume, but starts nothing.
+  const unready = new Set(record.indexes).difference(ready);
+  const others = [...volumes].filter(([index, volume]) => index !== first && unready.has(index) && stageOf(volume) === "active");
   // The earlier version takes as many indexes as ready instances are missing, beginning with the first.
   const missing = capacityOf(record.indexes.length, app.upgradeStrategy, true).minReady - ready.size;
   const hasTurn = others.length >= missing || others.some(([index]) => !fallbackIndexes.has(index));

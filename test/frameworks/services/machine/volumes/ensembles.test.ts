@@ -1,6 +1,8 @@
 /** Services whose instances name each other in their templates, and groups of services that depend on each other. */
 import test from "ava";
 import * as commands from "../../../../../src/frameworks/services/machine/commands/commands.ts";
+import { wipe } from "../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
+import { volumesOf } from "../../../../../src/frameworks/services/machine/volumes/storage-changes.ts";
 import { TaskState } from "../../../../../src/sdk/index.ts";
 import { SimulatedCluster, type SimulatedTask } from "../../driver.ts";
 
@@ -12,6 +14,36 @@ const ENSEMBLE = {
   portDefinitions: [{ name: "peer" }],
   templates: [{ env: "PEERS", text: [0, 1, 2].map((index) => `{{address web ${index}}}:{{port web ${index} peer}}`).join() }],
 };
+const DATABASE = {
+  container: { volumes: [{ containerPath: "data", persistent: { size: 8 } }] },
+  startOrder: "SEQUENTIAL",
+  healthChecks: [{ protocol: "COMMAND", command: { value: "check" } }],
+  maxLaunchDelaySeconds: 5,
+};
+
+function withOldDatabase(instances: number): SimulatedCluster {
+  const cluster = new SimulatedCluster();
+  cluster.apply({ ...DATABASE, cmd: "old", instances });
+  cluster.run(MINUTE);
+  return cluster;
+}
+
+/** The failing tasks become unhealthy, and crash once the new version is applied. From then on, the old version crashes at each start. */
+function correctDatabase(cluster: SimulatedCluster, failing: readonly SimulatedTask[], instances: number): void {
+  const bystanders = cluster.liveTasks().filter((task) => !failing.includes(task));
+  for (const task of failing) cluster.report(task, { healthy: false });
+  cluster.run(0);
+  cluster.apply({ ...DATABASE, cmd: "new", instances }, { force: true });
+  cluster.onStep = (): void => {
+    const others = cluster.liveTasks().filter((task) => !bystanders.includes(task));
+    for (const { info } of others) if (info.command.value === "old") info.command = { ...info.command, value: "crash" };
+  };
+  for (const task of failing) cluster.crash(task);
+}
+
+function commandsOf(cluster: SimulatedCluster): string[] {
+  return cluster.liveTasks().map(({ info }) => info.command.value);
+}
 
 function peersOf({ info }: SimulatedTask): string {
   return Buffer.from(info.command!.environment!.variables.find(({ name }) => name === "PEERS")!.secret!.value!.data!).toString();
@@ -70,64 +102,42 @@ test("instances that name each other keep a sequential start", (t) => {
 });
 
 test("a correction replaces a crashing instance for which the new indexes of a sequential start wait", (t) => {
-  const cluster = new SimulatedCluster();
-  const database = { container: { volumes: [{ containerPath: "data", persistent: { size: 8 } }] }, startOrder: "SEQUENTIAL" };
-  const commands = () => cluster.liveTasks().map(({ info }) => info.command.value);
-  const health = { healthChecks: [{ protocol: "COMMAND", command: { value: "check" } }], maxLaunchDelaySeconds: 5 };
-  cluster.apply({ ...database, ...health, cmd: "old", instances: 1 });
-  cluster.run(MINUTE);
-  cluster.report(cluster.liveTasks()[0], { healthy: false });
-  cluster.run(0);
-  cluster.apply({ ...database, ...health, cmd: "new", instances: 2 }, { force: true });
-  // From now on, the old version crashes at each start.
-  cluster.onStep = () => {
-    for (const { info } of cluster.liveTasks()) if (info.command.value === "old") info.command = { ...info.command, value: "crash" };
-  };
-  cluster.crash(cluster.liveTasks()[0]);
+  const cluster = withOldDatabase(1);
+  correctDatabase(cluster, cluster.liveTasks(), 2);
   cluster.run(2 * MINUTE);
-  t.deepEqual([commands(), cluster.service().status], [["new", "new"], "running"]);
+  t.deepEqual([commandsOf(cluster), cluster.service().status], [["new", "new"], "running"]);
 });
 
 test("a correction begins in the crashing index of a sequential start, and keeps the ready instance until others are ready", (t) => {
-  const cluster = new SimulatedCluster();
-  const volumes = [{ containerPath: "data", persistent: { size: 8 } }];
-  const healthChecks = [{ protocol: "COMMAND", command: { value: "check" } }];
-  const database = { container: { volumes }, startOrder: "SEQUENTIAL", healthChecks, maxLaunchDelaySeconds: 5 };
-  cluster.apply({ ...database, cmd: "old", instances: 2 });
-  cluster.run(MINUTE);
+  const cluster = withOldDatabase(2);
   const [bystander, failing] = cluster.liveTasks();
-  cluster.report(failing, { healthy: false });
-  cluster.run(0);
-  cluster.apply({ ...database, cmd: "new", instances: 3 }, { force: true });
+  correctDatabase(cluster, [failing], 3);
+  const { onStep } = cluster;
   let readyWithoutBystander: number | undefined;
   cluster.onStep = (): void => {
-    const others = cluster.liveTasks().filter((task) => task !== bystander);
-    for (const { info } of others) if (info.command.value === "old") info.command = { ...info.command, value: "crash" };
+    onStep();
     if (!cluster.liveTasks().includes(bystander)) readyWithoutBystander ??= cluster.service().counts.ready;
   };
-  cluster.crash(failing);
   cluster.run(3 * MINUTE);
-  const commands = cluster.liveTasks().map(({ info }) => info.command.value);
-  t.deepEqual([commands, readyWithoutBystander], [["new", "new", "new"], 2]);
+  t.deepEqual([commandsOf(cluster), readyWithoutBystander], [["new", "new", "new"], 2]);
 });
 
 test("a correction starts although the old version crashes in several indexes of a sequential start", (t) => {
-  const cluster = new SimulatedCluster();
-  const volumes = [{ containerPath: "data", persistent: { size: 8 } }];
-  const healthChecks = [{ protocol: "COMMAND", command: { value: "check" } }];
-  const database = { container: { volumes }, startOrder: "SEQUENTIAL", healthChecks, maxLaunchDelaySeconds: 5 };
-  cluster.apply({ ...database, cmd: "old", instances: 2 });
-  cluster.run(MINUTE);
-  for (const task of cluster.liveTasks()) cluster.report(task, { healthy: false });
-  cluster.run(0);
-  cluster.apply({ ...database, cmd: "new", instances: 3 }, { force: true });
-  cluster.onStep = (): void => {
-    for (const { info } of cluster.liveTasks()) if (info.command.value === "old") info.command = { ...info.command, value: "crash" };
-  };
-  for (const task of cluster.liveTasks()) cluster.crash(task);
+  const cluster = withOldDatabase(2);
+  correctDatabase(cluster, cluster.liveTasks(), 3);
   cluster.run(3 * MINUTE);
-  const commands = cluster.liveTasks().map(({ info }) => info.command.value);
-  t.deepEqual([commands, cluster.service().status], [["new", "new", "new"], "running"]);
+  t.deepEqual([commandsOf(cluster), cluster.service().status], [["new", "new", "new"], "running"]);
+});
+
+test("a correction of a sequential start does not wait for an index that was scaled away and has kept its volume", (t) => {
+  const cluster = withOldDatabase(3);
+  cluster.apply({ ...DATABASE, cmd: "old", instances: 1 });
+  cluster.run(MINUTE);
+  cluster.command((state) => wipe(state, "/web", volumesOf(state.services.get("/web")).find(({ index }) => index === 1).persistenceId));
+  cluster.run(MINUTE);
+  correctDatabase(cluster, cluster.liveTasks(), 2);
+  cluster.run(3 * MINUTE);
+  t.deepEqual([commandsOf(cluster), cluster.service().status], [["new", "new"], "running"]);
 });
 
 test("instances wait for a seed without failing, and need no extra task", (t) => {
