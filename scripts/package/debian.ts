@@ -90,7 +90,7 @@ function addProgram(tree: Tree, root: string, architecture: Architecture): void 
   }
   const node = notice(`Node.js ${process.version}`, readFileSync(join(release, "LICENSE"), "utf8"));
   tree.write(`${DOC}/third-party-licenses.txt`, node + licenseNotices(root, packages) + readFileSync(join(root, "dist/src/ui-licenses.txt"), "utf8"));
-  // This also shows that the copy runs.
+  // For the host's architecture, this also shows that the copy runs.
   const runner = architecture === hostArchitecture() ? join(tree.root, FILES, "node") : process.execPath;
   const program = [join(tree.root, FILES, "dist/src/cli/main.js"), "completion"];
   for (const [shell, path] of Object.entries(COMPLETIONS)) tree.write(path, `${run(runner, [...program, shell], { env: {} })}\n`);
