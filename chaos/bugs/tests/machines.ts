@@ -51,6 +51,14 @@ export const machineBugs: readonly TestBug[] = [
     title: "restored from an older snapshot",
   },
   {
+    name: "a drain that finishes early forgets its deadline",
+    file: "src/core/master/maintenance/review.ts",
+    find: "{ ...drain, drained: true }",
+    replace: "{ ...drain, drained: true, killAt: undefined }",
+    testFile: "test/core/master/maintenance/safe-drain.test.ts",
+    title: "a drain that finished early",
+  },
+  {
     name: "the real host cannot reclaim its identity",
     file: "src/core/master/agents/succession.ts",
     find: " || facts.isReclaiming",

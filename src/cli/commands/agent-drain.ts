@@ -111,7 +111,7 @@ async function follow(client: Client, agentId: string): Promise<string> {
     if (connection === "gone") return `agent ${agentId} is ${drain?.drained === true ? "drained and " : ""}marked as gone`;
     if (drain === undefined) throw new MesarchError("conflict", `the drain of agent ${agentId} was cancelled, or the agent was activated again`);
     if (drain.drained && !drain.markGone) return `agent ${agentId} is drained`;
-    if (drain.killAt !== undefined && drain.deadlineMs !== lastDeadline) {
+    if (!drain.drained && drain.killAt !== undefined && drain.deadlineMs !== lastDeadline) {
       const killed = `tasks that remain at ${isoTime(new Date(drain.deadlineMs ?? 0))} are killed`;
       const remark = drain.safe === undefined ? "--deadline 0s kills them now" : "except those of services, and of frameworks that decline";
       client.note(`draining ${agentId}: ${killed} (${remark})`);

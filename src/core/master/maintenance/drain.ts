@@ -74,16 +74,18 @@ function drainRecord(state: MasterState, now: number, given: DrainOptions, befor
     endsWithPreemption,
   };
   const killAt = killTime(state, now, deadlineMs);
+  const drained = before?.drained ?? false;
+  // A drain of the other mode starts with its own deadline. That also matters on a drained agent, which may return with tasks.
   if (given.safe !== undefined) {
     const safe = { declinedBy: [], ...before?.safe, ...given.safe };
-    if (before !== undefined && (before.drained || !isEarlier(killAt, safe))) return { ...before, ...options, safe };
+    if (before?.safe !== undefined && !isEarlier(killAt, before.safe)) return { ...before, ...options, safe };
     const startedMs = before?.startedMs ?? nowMs;
-    return { ...options, drained: false, startedMs, killAt: NEVER, deadlineMs: nowMs + deadlineMs, safe: { ...safe, killAt } };
+    return { ...options, drained, startedMs, killAt: NEVER, deadlineMs: nowMs + deadlineMs, safe: { ...safe, killAt } };
   }
-  if (before !== undefined && !isEarlier(killAt, before)) return { ...before, ...options, safe: undefined };
+  if (before !== undefined && before.safe === undefined && !isEarlier(killAt, before)) return { ...before, ...options };
   return {
     ...options,
-    drained: false,
+    drained,
     startedMs: before?.startedMs ?? nowMs,
     killAt,
     deadlineMs: killAt === undefined ? undefined : nowMs + deadlineMs,

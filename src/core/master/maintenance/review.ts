@@ -146,13 +146,13 @@ function conclude(state: MasterState, tx: Tx, agentId: string, agent: AgentRecor
     return tx.put({ table: "agents", id: agentId, record: { ...agent, inverseOfferResponses: undefined } });
   }
   if (drain?.drained === true && isBusy(state, agentId)) {
-    // After a restore, the agent may bring tasks that the registry did not know.
-    return putAgent(state, tx, agentId, { ...agent, drain: { ...drain, drained: false, killAt: drain.safe && NEVER } });
+    // After a restore, the agent may bring tasks that the registry did not know. The deadline still applies to them.
+    return putAgent(state, tx, agentId, { ...agent, drain: { ...drain, drained: false, killAt: drain.safe === undefined ? drain.killAt : NEVER } });
   }
   if (!isDown && (drain === undefined || (drain.drained && !drain.markGone))) return;
   wantAgent(state, tx, agentId);
   if (!isVacated(state, agentId, agent)) return reviewAt(state, agentId, isRegistered ? tx.now + POLL_MS : Infinity);
-  if (drain?.drained === false) putAgent(state, tx, agentId, { ...agent, drain: { ...drain, drained: true, killAt: undefined } });
+  if (drain?.drained === false) putAgent(state, tx, agentId, { ...agent, drain: { ...drain, drained: true } });
   else if (drain?.markGone === true) agents.markGone(state, tx, agentId);
   else liveness.markUnreachable(state, tx, agentId, agent, "its machine is down for maintenance");
 }

@@ -94,3 +94,37 @@ test("17.8 a safe drain is refused while an older services framework has tasks o
   world.framework.subscribe();
   t.regex(drainSafely(world), /is draining$/);
 });
+
+/** The agent is drained according to a restored backup, which lacks the task that the agent runs. The agent has not reconnected yet. */
+function restoredAsDrained(options: object): World {
+  const world = running();
+  const { s, agent, framework } = world;
+  const { launch } = agent.byTask("t");
+  grpc(s, drainRequest(agent.id, options));
+  framework.kill("t");
+  agent.update("t", TaskState.TASK_KILLED);
+  framework.acknowledge();
+  s.failover({ generation: 2 });
+  agent.holdLaunch({ ...launch, launchId: "f".repeat(32), task: { ...launch.task, taskId: { value: "later" } } }, TaskState.TASK_RUNNING);
+  return world;
+}
+
+for (const [name, first, second] of [
+  ["a drain that finished early", { deadlineMs: 10_000 }, undefined],
+  ["a drain that replaces a finished safe drain", { safe: true, deadlineMs: 0 }, { deadlineMs: 10_000 }],
+  ["a safe drain that replaces a finished drain", { deadlineMs: 0 }, { safe: true, deadlineMs: 10_000 }],
+  ["a repeated safe drain", { safe: true, deadlineMs: 60_000 }, { safe: true, deadlineMs: 10_000 }],
+] as const) {
+  test(`17.4 if a drained agent returns with a task, ${name} kills it at the deadline`, (t) => {
+    const world = restoredAsDrained(first);
+    const { s, agent } = world;
+    if (second !== undefined) grpc(s, drainRequest(agent.id, second));
+    t.true(s.tables.agents.get(agent.id).drain.drained);
+    const before = killsAfter(world, 0);
+    agent.connect();
+    agent.report({ listed: true }, true);
+    t.is(killsAfter(world, 8_000), before);
+    t.false(s.tables.agents.get(agent.id).drain.drained);
+    t.is(killsAfter(world, 4_000), before + 1);
+  });
+}
