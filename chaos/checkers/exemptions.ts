@@ -12,6 +12,7 @@ export const EXEMPTIONS = [
   "I52: a new term does not serve discovery yet",
   "I65: an empty volume replaces one that the backup lacks, and that no host in contact has",
   "I65: an index returns to the volume that the backup has, and a notice names the later one",
+  "I66: a drain reports a task as gone whose earlier kill the backup lacks",
   "I68: a restore revives an unsealed writer whose successors were all destroyed",
   "I69: a restore revives an unsealed writer whose successors were all destroyed",
   "I70: the clock has jumped on the host that took the snapshot",

@@ -1,4 +1,5 @@
 /** I66: what a restore loses ends as docs/recover/cluster-state.md describes. I13 and I41 check running tasks and volumes. */
+import type { EventOf } from "../history/event.ts";
 import type { Branch, Evidence } from "./evidence.ts";
 import type { LostWrites } from "./lost-writes.ts";
 import { Tally, type Verdict } from "./verdict.ts";
@@ -47,7 +48,8 @@ function rowsCatchUpOnce(tally: Tally, { history, from }: Branch): void {
 }
 
 /** An agent repeats a lost update unchanged. The master reports a drained task as gone, so it is killed once its drain is lost. */
-function updatesAreRepeated(tally: Tally, evidence: Evidence, { history, from }: Branch, lost: LostWrites): void {
+function updatesAreRepeated(tally: Tally, evidence: Evidence, branch: Branch, lost: LostWrites): void {
+  const { history, from } = branch;
   const later = history.of("update").filter(({ t, value }) => t >= from && value.uuid !== "");
   const repetitions = new Map(later.map((update) => [update.value.uuid, update]));
   for (const first of evidence.of("update")) {
@@ -57,9 +59,21 @@ function updatesAreRepeated(tally: Tally, evidence: Evidence, { history, from }:
     const { uuid, task, agent, state, reason } = first.value;
     const wasDrained = state === "TASK_GONE_BY_OPERATOR" && reason === "REASON_AGENT_DRAINING";
     const hasSameState = repeated.value.state === state || (wasDrained && repeated.value.state === "TASK_KILLED");
-    if (hasSameState && repeated.value.task === task && repeated.value.agent === agent) continue;
-    tally.violated(`update ${uuid} of ${task} was ${state} before the restore, and ${repeated.value.state} after it`, first, repeated);
+    const hasSameTask = repeated.value.task === task && repeated.value.agent === agent;
+    if (hasSameState && hasSameTask) continue;
+    if (hasSameTask && state === "TASK_KILLED" && isDrainedAfterLostKill(branch, repeated.value)) {
+      tally.exempted("I66: a drain reports a task as gone whose earlier kill the backup lacks");
+    } else tally.violated(`update ${uuid} of ${task} was ${state} before the restore, and ${repeated.value.state} after it`, first, repeated);
   }
+}
+
+/** The backup lacks the kill, so a drain evicts the task again, and the master takes the agent's TASK_KILLED for the result (17.5). */
+function isDrainedAfterLostKill({ history, from }: Branch, { uuid, state, reason }: EventOf<"update">["value"]): boolean {
+  if (state !== "TASK_GONE_BY_OPERATOR" || reason !== "REASON_AGENT_DRAINING") return false;
+  return [...history.registry.launches.values()].some(({ versions }) => {
+    const saved = versions.findLast(({ commit }) => commit.t < from)?.row;
+    return saved?.killed !== true && versions.some(({ row }) => row?.uuid === uuid && row.evicted === true);
+  });
 }
 
 /** A framework loads the older state, so it has no key that was both sent and confirmed between the backup and the restore. */

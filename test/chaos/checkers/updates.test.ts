@@ -87,6 +87,27 @@ test("I18 and I66: a drained task's end is repeated as TASK_KILLED only after a 
   rejected(t, restore(drained("REASON_RECONCILIATION")).told("t1"), "I66", /TASK_GONE_BY_OPERATOR before the restore/);
 });
 
+/** The framework kills t1. After a restore to `backup`, a drain with `markGone` precedes the agent's repetition of the end. */
+function drainedAfterRestore(backup: Story, { evicted = true, state = "TASK_KILLED" as "TASK_KILLED" | "TASK_FAILED" } = {}): Story {
+  const story = calm().running("t1").kill("t1").row("t1", { killed: true }).ok();
+  story.exits("t1", 143).journals("t1", state).written("t1").told("t1");
+  story.restored(backup.revision).failsOver("m1", "2-5").subscribes().call("drain", "operator/admin", { agent: "s1", deadlineMs: 0, markGone: true });
+  story.commit({ table: "agent", id: "s1", standing: "in", term: 1, total: TOTAL, drain: "draining" }).row("t1", { killed: true, ...(evicted && { evicted }) });
+  story.row("t1", { state: "TASK_GONE_BY_OPERATOR", uuid: "u-t1-2", seq: 2 });
+  return story.told("t1", { state: "TASK_GONE_BY_OPERATOR", reason: "REASON_AGENT_DRAINING" });
+}
+
+test("I66: a drain may report a killed task as gone if the backup lacks the kill", (t) => {
+  accepted(t, drainedAfterRestore(calm().running("t1")), "I66");
+});
+
+test("I66: a drain changes no other lost end", (t) => {
+  const withKill = calm().running("t1").kill("t1").row("t1", { killed: true });
+  rejected(t, drainedAfterRestore(withKill), "I66", /TASK_KILLED before the restore/);
+  rejected(t, drainedAfterRestore(calm().running("t1"), { evicted: false }), "I66", /TASK_KILLED before the restore/);
+  rejected(t, drainedAfterRestore(calm().running("t1"), { state: "TASK_FAILED" }), "I66", /TASK_FAILED before the restore/);
+});
+
 test("I18: an update that is written twice is found", (t) => {
   const again = { state: "TASK_RUNNING", uuid: "u-t1-1" } as const;
   rejected(t, calm().running("t1").told("t1").row("t1", { ...again, seq: 2 }), "I18", /row of t1 changed with an update it had already/);
