@@ -83,6 +83,14 @@ export const machineBugs: readonly TestBug[] = [
     title: "with its memory is held",
   },
   {
+    name: "an unconfirmed copy is destroyed when its writer's agent is declared gone",
+    file: "src/frameworks/services/machine/volumes/copies/gone-agents.ts",
+    find: "writer.set.copies.length > 0",
+    replace: "writer.set.copies.some(({ isConfirmed }) => isConfirmed)",
+    testFile: "test/frameworks/services/machine/volumes/copies/recoveries.test.ts",
+    title: "has not reported yet survives",
+  },
+  {
     name: "accepting a restored writer deletes the copy's newer data",
     file: "src/core/copies/retention.ts",
     find: "generationOf(newest) <= rolledBackIn",

@@ -33,7 +33,10 @@ export function outlivesAgent(state: State, volume: VolumeRecord): boolean {
   return true;
 }
 
-/** The inventory may find sets that the record of a service lacks. */
+/**
+ * An unconfirmed copy counts, because a host that is cut off from the masters still fetches snapshots. The inventory may find sets that
+ * the record of a service lacks.
+ */
 function mayHaveCopies(state: State, writer: Writer): boolean {
-  return writer.set.copies.some(({ isConfirmed }) => isConfirmed) || (!isVerified(state, writer) && state.services.has(writer.serviceId));
+  return writer.set.copies.length > 0 || (!isVerified(state, writer) && state.services.has(writer.serviceId));
 }

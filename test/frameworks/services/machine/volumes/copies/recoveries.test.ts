@@ -149,6 +149,46 @@ test("after agent gone, an instance with a copy waits for a recovery or a wipe",
   }
 });
 
+/** The writer's agent is declared gone before any status of the first copy has arrived. Returns the copy's host, which is cut off. */
+function loseWriterOfUnconfirmedCopy(cluster: CopyCluster, hasFetched: boolean) {
+  const report = cluster.report.bind(cluster);
+  cluster.report = (task, changes) => {
+    if (instructionIn(task)?.action === "follow") {
+      cluster.report = report;
+      cluster.setReachable(task.agent, false);
+      // It has no connection to the masters, but may still reach the writer.
+      task.agent.isReachable = hasFetched;
+    }
+    report(task, changes);
+  };
+  cluster.define();
+  cluster.run(20 * SECOND);
+  const { copyHost } = cluster;
+  copyHost.isReachable = false;
+  cluster.markGone(cluster.writerHost);
+  cluster.run(MINUTE);
+  return copyHost;
+}
+
+test("a copy that has not reported yet survives the loss of its writer", (t) => {
+  const cluster = new CopyCluster(3);
+  const copyHost = loseWriterOfUnconfirmedCopy(cluster, true);
+  cluster.takeOver();
+  cluster.setReachable(copyHost, true);
+  cluster.run(MINUTE);
+  t.like(cluster.view(), { hostState: "gone", copies: [{ host: copyHost.id }] });
+  cluster.recover();
+  cluster.run(MINUTE);
+  t.deepEqual(readyOn(cluster), [copyHost.id]);
+});
+
+test("the data is lost when a copy that had not reported turns out to be empty", (t) => {
+  const cluster = new CopyCluster(3);
+  cluster.setReachable(loseWriterOfUnconfirmedCopy(cluster, false), true);
+  cluster.run(MINUTE);
+  t.like(cluster.instances(), [{ hold: "ready" }]);
+});
+
 test("the data is lost only when the copy's agent is gone too", (t) => {
   const cluster = CopyCluster.running();
   for (const agent of [cluster.writerHost, cluster.copyHost]) {
