@@ -17,7 +17,8 @@ export const taskBugs: readonly PlantedBug[] = [
     find: "else if (known !== undefined) return answerTaken(state, tx, subscription, info, known);",
     replace: "",
     breaks: ["I8", "I23"],
-    seeds: 40,
+    seeds: 150,
+    firstSeed: 51,
   },
   {
     name: "a failover forgets the deadlines of frameworks that are away",
