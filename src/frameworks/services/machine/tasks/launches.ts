@@ -35,7 +35,7 @@ import { isHeld, volumeStateOf } from "../volumes/losses.ts";
 import { portKey, readPeer, withReservedPorts } from "../volumes/peers.ts";
 import { needsGrowth } from "../volumes/reservation-plan.ts";
 import { awaitAgent } from "../volumes/volume-agents.ts";
-import { createOperations, headroomOf, releaseSpareHeadroom, reservedPorts, reservedScalar, volumeResources } from "../volumes/volume-resources.ts";
+import { createOperations, headroomOf, releaseSurplus, reservedPorts, reservedScalar, volumeResources } from "../volumes/volume-resources.ts";
 import { saveVolume } from "../volumes/volumes.ts";
 import { awaitsImageVolumes } from "./images.ts";
 import type { Instance } from "../instances/instance-state.ts";
@@ -222,7 +222,7 @@ function onVolume(state: State, instance: Instance, volume: VolumeRecord): Requi
     });
     // The offer has the volumes with the mode that they were created with.
     const others = context.resources.filter(({ disk }) => disk?.persistence === undefined);
-    const operations = releaseSpareHeadroom(instance.service.volumes.get(volume.index)!, app, context.offer);
+    const operations = releaseSurplus(instance.service.volumes.get(volume.index)!, app, context.offer, others);
     return { operations, task: { ...task, resources: [...others, ...volumeResources(volume, app)] } };
   };
   const reserved = new Set(Object.values(volume.ports ?? {}));

@@ -70,16 +70,23 @@ export function headroomOf(disks: readonly Disk[], app: App): number {
 }
 
 /**
- * Releases the headroom that a launch of `app` does not need: all of it if the set dissolves, and otherwise what was reserved twice.
- * That happens if the volume is offered while its headroom is in another offer.
+ * Releases what a launch of `app` does not need: the headroom of a set that dissolves, and whatever was reserved twice. That happens
+ * if the volume is offered while another offer has a part of its reservation. `taken` has the resources of the launch.
  */
-export function releaseSpareHeadroom(record: VolumeRecord, app: App, offer: Offer): Offer_Operation[] {
+export function releaseSurplus(record: VolumeRecord, app: App, offer: Offer, taken: readonly Resource[]): Offer_Operation[] {
   const isDissolving = record.set?.launch?.dissolves === true;
   const headroom = isDissolving ? 0 : headroomOf(record.disks, app);
-  if (headroom === 0 && !isDissolving) return [];
-  const reserved = offeredFor(record, offer).find(isRootSpace);
-  const value = Math.round(((reserved?.scalar?.value ?? 0) - (record.amounts["disk"] ?? 0) - headroom) * 1_000) / 1_000;
-  return value > 0 ? [unreserveOperation([{ ...reserved!, scalar: { value } }])] : [];
+  const used = offeredFor(record, { resources: taken });
+  const neededOf = (resource: Resource): number => {
+    if (isRootSpace(resource)) return headroom === 0 && !isDissolving ? Infinity : (record.amounts["disk"] ?? 0) + headroom;
+    if (resource.name === "disk") return Infinity;
+    return Math.max(record.amounts[resource.name ?? ""] ?? Infinity, used.find(({ name }) => name === resource.name)?.scalar?.value ?? 0);
+  };
+  const surplus = offeredFor(record, offer).flatMap((resource): Resource[] => {
+    const value = Math.round(((resource.scalar?.value ?? 0) - neededOf(resource)) * 1_000) / 1_000;
+    return value > 0 ? [{ ...resource, scalar: { value } }] : [];
+  });
+  return surplus.length > 0 ? [unreserveOperation(surplus)] : [];
 }
 
 function isRootSpace({ name, disk }: Resource): boolean {
@@ -87,7 +94,7 @@ function isRootSpace({ name, disk }: Resource): boolean {
 }
 
 /** The resources of the offer that are reserved for this record. */
-export function offeredFor({ token }: VolumeRecord, offer: Offer): Resource[] {
+export function offeredFor({ token }: VolumeRecord, offer: { readonly resources: readonly Resource[] }): Resource[] {
   return offer.resources.filter(({ reservations }) =>
     reservations.at(-1)?.labels?.labels.some(({ key, value }) => key === TOKEN_LABEL && value === token),
   );

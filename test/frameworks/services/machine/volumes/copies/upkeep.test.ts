@@ -102,27 +102,51 @@ test("a volume that grows takes its copy and its headroom along", (t) => {
   );
 });
 
-test("headroom is not reserved twice if another offer holds it when the instance restarts", (t) => {
-  let splitOffers = 0;
-  class SplitCluster extends CopyCluster {
-    protected override stepMachine(): boolean {
-      for (const offer of this.connection.inbox.flatMap((event) => (event.type === "offers" ? event.offers : []))) {
-        if (splitOffers === 0 || offer.hostname !== "agent0" || !offer.resources.some(({ disk }) => disk?.persistence)) continue;
-        splitOffers--;
-        offer.resources = offer.resources.filter(({ name, disk, reservations }) => name !== "disk" || disk?.persistence || reservations.length === 0);
-      }
-      return super.stepMachine();
+/** Withholds a part of the reservation from the next offer of the volume, as another outstanding offer does. */
+class SplitCluster extends CopyCluster {
+  withheld: readonly string[] = [];
+
+  protected override stepMachine(): boolean {
+    for (const offer of this.connection.inbox.flatMap((event) => (event.type === "offers" ? event.offers : []))) {
+      if (offer.hostname !== "agent0" || !offer.resources.some(({ disk }) => disk?.persistence)) continue;
+      offer.resources = offer.resources.filter(
+        ({ name, disk, reservations }) => !this.withheld.includes(name) || disk?.persistence || reservations.length === 0,
+      );
+      this.withheld = [];
     }
+    return super.stepMachine();
   }
+}
+
+test("headroom is not reserved twice if another offer holds it when the instance restarts", (t) => {
   const cluster = new SplitCluster(2);
   cluster.define();
   cluster.run(20 * SECOND);
-  splitOffers = 1;
+  cluster.withheld = ["disk"];
   cluster.report(cluster.liveTasks("/web")[0]!, { state: TaskState.TASK_FAILED });
   cluster.run(20 * SECOND);
   t.like(cluster.instances(), [{ isReady: true }]);
-  t.deepEqual([splitOffers, reservedOn(cluster.writerHost)["disk"]], [0, 356]);
+  t.deepEqual([cluster.withheld, reservedOn(cluster.writerHost)["disk"]], [[], 356]);
 });
+
+for (const cpus of [0.5, 0.7]) {
+  test(`processors and memory are not reserved twice when a service shrinks and grows to ${cpus} cpus`, (t) => {
+    const cluster = new SplitCluster(2);
+    const deploy = (fields: object): void => {
+      cluster.define({ durability: undefined, ...fields });
+      cluster.run(MINUTE);
+    };
+    deploy({ cpus: 0.5, mem: 256 });
+    const reserved = reservedOn(cluster.writerHost);
+    deploy({ cpus: 0.2, mem: 64 });
+    cluster.withheld = ["cpus", "mem"];
+    deploy({ cpus, mem: 256 });
+    t.like(cluster.instances(), [{ isReady: true }]);
+    // A launch may use the surplus. The next one then releases it.
+    deploy({ cpus: 0.5, mem: 256, cmd: "other" });
+    t.deepEqual([cluster.withheld, reservedOn(cluster.writerHost)], [[], reserved]);
+  });
+}
 
 test("an existing volume gets a copy, and gives it up with its headroom when durability is removed", (t) => {
   const cluster = CopyCluster.running({ durability: undefined });
