@@ -26,6 +26,7 @@ export const homeBugs: readonly TestBug[] = [
   bug("an update waits for its own port", "fixed port", "converge/home-waits.ts", "service.inPlaceVersion = runVersion;", ""),
   bug("nothing gives way to a database", "has grown", "room/lacks.ts", "noteLacksAtHome(state, offer);", ""),
   bug("another owner takes a database's room", "take the room", "placement/room-rule.ts", "isOwnRoom === true || ", ""),
+  bug("an update leaves its full host", "update has stopped waits", "tasks/full-homes.ts", "!isUpdating && ", ""),
   bug("a release step runs on another host", "release steps", "tasks/task-requests.ts", "homeOfCommands(state, service)", "undefined"),
   bug("a suspended service of 0.6.0 loses its host", "from 0.6.0", "load.ts", "adoptHomes(state, service);", ""),
   bug("a database is recovered without its directory", "its copy", "volumes/copies/leases.ts", "if (waitsForHome(service))", "if (false)"),

@@ -27,6 +27,8 @@ export class HostPathsWorkload implements BuiltInWorkload {
   readonly #plan: HostPathsPlan;
   #releases: number = 0;
   #crowdedHost: string | undefined;
+  /** The writer's task at its latest update. Its successor may wait for that task's host. */
+  #updatedTask: string | undefined;
 
   constructor(framework: Instances<Services>, cluster: SimCluster, plan: HostPathsPlan) {
     this.framework = framework;
@@ -55,14 +57,19 @@ export class HostPathsWorkload implements BuiltInWorkload {
   #give({ name, target }: HostPathCommand): void {
     const id = TARGETS[target % TARGETS.length]!;
     const { newest } = this.framework;
+    if (id === WRITER && name === "update") this.#updatedTask = this.#lastStartOf(id)?.task;
     if (name === "update") this.#apply(id);
     else if (name === "kill") newest.request((services) => services.kill(services.queries.instances(id).map(({ taskId }) => taskId)));
     else if (name !== "crowd") newest.request((services) => services.scale(id, name === "resume" ? 1 : 0, FORCE));
     else {
-      const start = this.#cluster.history.findLast((event) => event.op === "witnessStart" && isTaskOf(id, event.value.task));
-      this.#crowdedHost = start?.op === "witnessStart" ? start.value.agent : undefined;
+      this.#crowdedHost = this.#lastStartOf(id)?.agent;
       if (this.#crowdedHost !== undefined) this.#apply(CROWD);
     }
+  }
+
+  #lastStartOf(id: string): { readonly task: string; readonly agent: string } | undefined {
+    const start = this.#cluster.history.findLast((event) => event.op === "witnessStart" && isTaskOf(id, event.value.task));
+    return start?.op === "witnessStart" ? start.value : undefined;
   }
 
   #apply(id: string): void {
@@ -94,10 +101,12 @@ export class HostPathsWorkload implements BuiltInWorkload {
     const launches = history
       .flatMap((event) => (event.op === "commit" ? event.value.rows : []))
       .flatMap((row) => (row.table === "task" && row.task) || []);
+    const writer = this.#lastStartOf(WRITER);
+    const updatedOn = writer !== undefined && writer.task === this.#updatedTask ? [writer.agent] : [];
     const instances = [WRITER, FILES].map((service) => ({
       service,
       isRunning: running.keys().some((task) => isTaskOf(service, task)),
-      dataOn: service === FILES ? [...new Set(launches.filter(({ task }) => isTaskOf(service, task)).map(({ agent }) => agent))] : [],
+      dataOn: service === FILES ? [...new Set(launches.filter(({ task }) => isTaskOf(service, task)).map(({ agent }) => agent))] : updatedOn,
     }));
     return { hosts, instances };
   }

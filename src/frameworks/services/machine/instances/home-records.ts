@@ -42,6 +42,22 @@ function determinesHome(state: State, instance: Instance, home: HomeRecord): boo
   return instance.isReady && others.length === 0;
 }
 
+/** Call it before an update stops an instance. From then on, only the record shows that the successor belongs on that home. */
+export function keepHomeForUpdate(state: State, stopped: Instance): void {
+  const { service, record } = stopped;
+  const home = service.homes.get(record.index);
+  if (home === undefined || home.agentId !== record.launch?.agentId || home.awaitsUpdate === true) return;
+  const isSucceeded = instancesAt(state, home).some((other) => other !== stopped && isStaying(other) && other.record.startedAt !== undefined);
+  if (!isSucceeded) saveHome(state, service, { ...home, awaitsUpdate: true });
+}
+
+/** An index that returns after scaling or a removal does not continue its update. */
+export function endUpdatesOfDroppedIndexes(state: State, service: Service): void {
+  for (const home of service.homes.values()) {
+    if (home.awaitsUpdate === true && !service.record.indexes.includes(home.index)) saveHome(state, service, { ...home, awaitsUpdate: undefined });
+  }
+}
+
 /** The launched instances of the home's index on its agent. */
 export function instancesAt(state: State, { serviceId, index, agentId }: HomeRecord): Instance[] {
   return [...state.instances.byAgent.get(agentId)].filter(({ record }) => record.index === index && record.serviceId === serviceId);
@@ -85,7 +101,7 @@ function setHome(state: State, service: Service, { index, agentId, host, app, re
   const paths = reported ?? assumedPaths(app, old);
   const home: HomeRecord =
     old?.agentId === agentId
-      ? { ...old, host, paths, isReleased: undefined }
+      ? { ...old, host, paths, isReleased: undefined, awaitsUpdate: undefined }
       : { serviceId, owner: owner.principal, index, agentId, host, paths, since: state.now, left: old && leave(state, service, old, host) };
   if (!sameContent(home, old)) saveHome(state, service, home);
 }

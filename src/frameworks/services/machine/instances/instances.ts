@@ -16,6 +16,7 @@ import { DRAIN_CHECK_MS, isDraining, newDrain } from "./drains.ts";
 import { endOneOff } from "./one-off-ends.ts";
 import { keptUntil, noteDiskReport } from "./disk-stops.ts";
 import { failedDiskOf } from "./failed-disks.ts";
+import { keepHomeForUpdate } from "./home-records.ts";
 import { reviewPrimary } from "./primary.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance } from "../state.ts";
 import { recordInstanceEvent, recordPastInstance } from "../history/history.ts";
@@ -118,6 +119,7 @@ export function stopInstance(state: State, instance: Instance, stopReason: StopR
   const needsDrain = mayHaveClients || (!handsOver && mayBeBackend(state, instance));
   const delayMs = mayHaveClients ? state.settings.deregistrationMs : needsDrain ? DRAIN_CHECK_MS : 0;
   if (earlier === undefined) instance.killAt = state.now + delayMs;
+  if (stopReason === "updated") keepHomeForUpdate(state, instance);
   updateInstance(state, instance, { stopReason });
   state.dirty.add(instance.service);
   reviewInstance(state, instance);

@@ -11,6 +11,7 @@
  *   not set          any         unknown: an agent of 0.6.0       is replaced     stops first
  *
  * An instance that is replaced, and whose old instance need not stop first, also leaves a home that lacks room; see tasks/full-homes.ts.
+ * After its own update has stopped it, it does so only with `replace`.
  */
 import type { App } from "../../definitions/app.ts";
 import { hostPathsOf } from "../../definitions/host-paths.ts";
@@ -63,4 +64,9 @@ export function needsSoleUse(service: Service, app: App = currentVersion(service
   if (hostPathsOf(app).writable.length === 0) return false;
   if (app.hostPathPolicy !== undefined) return app.hostPathPolicy === "wait";
   return service.record.indexes.some((index) => service.homes.get(index)?.paths.some(({ isVolume }) => isVolume !== false));
+}
+
+/** Whether an index stays on a home that lacks room, because its own update has stopped it there. */
+export function staysForUpdate(service: Service, index: number): boolean {
+  return service.homes.get(index)?.awaitsUpdate === true && currentVersion(service).app.hostPathPolicy !== "replace";
 }

@@ -19,7 +19,7 @@ import { isHomeInUse } from "../instances/home-records.ts";
 import { amountsOf, isNothing, lackOf, offeredOf } from "../placement/amounts.ts";
 import { unclaimedIn } from "../placement/room-rule.ts";
 import type { HomeRecord } from "../records.ts";
-import { needsSoleUse, waitsForHome } from "../rules/homes.ts";
+import { needsSoleUse, staysForUpdate, waitsForHome } from "../rules/homes.ts";
 import type { Service, State } from "../state.ts";
 import { guestsOf } from "../volumes/guests/holders.ts";
 
@@ -56,7 +56,8 @@ export function followRoom(state: State, event: SchedulerEvent): void {
 /** An update stays beside or in the place of the old instance. New volumes also decide where their guests run. */
 export function mayLeave(state: State, service: Service, home: HomeRecord): boolean {
   const bound = [service, ...guestsOf(state, service.record.id, service.record.owner.principal)];
-  return !bound.some((each) => waitsForHome(each) || needsSoleUse(each)) && !isHomeInUse(state, home);
+  const isUpdating = staysForUpdate(state.services.get(home.serviceId) ?? service, home.index);
+  return !isUpdating && !bound.some((each) => waitsForHome(each) || needsSoleUse(each)) && !isHomeInUse(state, home);
 }
 
 /** Follows the lack of room for one waiting task. */

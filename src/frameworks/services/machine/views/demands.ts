@@ -19,7 +19,7 @@ import { addLocation, countSpreads, locationOf } from "../placement/placement.ts
 import { rulesOf, volumeRules } from "../placement/rules.ts";
 import { hasHome, homeOf, wouldWait } from "../rules/homes.ts";
 import { requiredHome } from "../tasks/required-homes.ts";
-import { describeHomeWait, releaseAdvice } from "./home-views.ts";
+import { describeHomeWait, fullHomeAdvice } from "./home-views.ts";
 import { tryingLastChoice } from "../../../common/placement/last-choice.ts";
 import { isBehindCut, isMissing } from "../instances/cut-off.ts";
 import { FULL_HOME_MS, mayLeave } from "../tasks/full-homes.ts";
@@ -71,7 +71,7 @@ function* tryHome(state: State, trial: Trial, app: App, home: HomeRecord, count:
   const rules = rulesOf(state, { app, principal: home.owner, isPinned: true, purpose: "trial" });
   const outcome = yield* trial.place({ ...needsOf(app, undefined), ...forTrial(rules), agentId: home.agentId, onlyFrom: onlyRoleOf(app) }, count);
   const service = state.services.get(home.serviceId);
-  const remedy = service !== undefined && mayLeave(state, service, home) ? LEAVES_SOON : releaseAdvice(home);
+  const remedy = service !== undefined && mayLeave(state, service, home) ? LEAVES_SOON : fullHomeAdvice(state, home);
   return { outcome, home: { message: describeHomeWait(state, home), remedy }, overlaps: false };
 }
 

@@ -5,7 +5,7 @@ import { hostPathsOf } from "../../definitions/host-paths.ts";
 import type { HostPathView, Notice, ServiceChange, Waiting } from "../../views.ts";
 import { describeLeft } from "../instances/home-records.ts";
 import type { HomeRecord } from "../records.ts";
-import { firstIndexOf, homeOf, isSingle, tyingPaths, waitsForHome, wouldWait } from "../rules/homes.ts";
+import { firstIndexOf, homeOf, isSingle, staysForUpdate, tyingPaths, waitsForHome, wouldWait } from "../rules/homes.ts";
 import { capacityOf } from "../rules/rollout.ts";
 import { stopsFirst } from "../volumes/guests/holders.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
@@ -110,7 +110,14 @@ export function describeHomeWait(state: State, home: HomeRecord): string {
   return `waiting for ${listOf(pathsOf(state, home))} on ${home.host}`;
 }
 
-export function releaseAdvice({ serviceId, index }: HomeRecord): string {
+/** For an instance that does not leave a home without room. */
+export function fullHomeAdvice(state: State, home: HomeRecord): string {
+  const service = state.services.get(home.serviceId);
+  const canUndo = service !== undefined && staysForUpdate(service, home.index) && service.record.deployment?.rollbackTo !== undefined;
+  return canUndo ? `To undo the update, run mesarch service rollback ${home.serviceId}. ${releaseAdvice(home)}` : releaseAdvice(home);
+}
+
+function releaseAdvice({ serviceId, index }: HomeRecord): string {
   return `To start elsewhere without those files, run mesarch data release ${serviceId} ${index}.`;
 }
 

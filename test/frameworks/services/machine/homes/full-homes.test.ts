@@ -3,12 +3,14 @@ import { agentSnapshot } from "../../../../../src/frameworks/common/waiting/snap
 import { scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { SeenRoom } from "../../../../../src/frameworks/services/machine/tasks/full-homes.ts";
 import { serviceProblems } from "../../../../../src/frameworks/services/problems.ts";
+import { TaskState } from "../../../../../src/sdk/index.ts";
 import { updateQuotaRequest } from "../../../../../src/sdk/operator/quota.ts";
 import { DATABASE, HomeCluster, LOGGER, MINUTE } from "./home-cluster.ts";
 
 const SMALL = Array(3).fill({ resources: "cpus:2;mem:1024;disk:1000;ports:[31000-31100]" });
 const PORT = { requirePorts: true, portDefinitions: [{ port: 31005 }] };
 const STOP_FIRST = { upgradeStrategy: { maxSurge: 0, maxUnavailable: 1 } };
+const LARGER = { ...LOGGER, ...STOP_FIRST, cpus: 1.5 };
 
 function scaleTo(cluster: HomeCluster, instances: number, id: string = "/web"): void {
   cluster.command((state) => scale(state, id, instances, {}));
@@ -127,11 +129,66 @@ test("I92: the masters preempt a batch task on another host for an instance whos
   t.deepEqual([cluster.places(), cluster.places("/batch"), cluster.tasks.size - before], [["away"], ["away"], 1]);
 });
 
-test("I92: a larger version that does not fit in the place of the stopped instance starts elsewhere", (t) => {
-  const cluster = HomeCluster.running({ ...LOGGER, ...STOP_FIRST }, SMALL);
-  cluster.deploy({ id: "filler", cpus: 1, constraints: [["hostname", "IS", cluster.home.hostname]] });
-  cluster.deploy({ ...LOGGER, ...STOP_FIRST, cpus: 1.5 });
-  t.deepEqual([cluster.places(), cluster.service().status], [["away"], "running"]);
+/** Updates /web to a version that does not fit beside a service that cannot give way. */
+function outgrown(fields: object = {}, change: object = { cpus: 1.5 }, filler: object = { cpus: 1 }): HomeCluster {
+  const cluster = HomeCluster.running({ ...LOGGER, ...STOP_FIRST, ...fields }, SMALL);
+  cluster.deploy({ id: "filler", constraints: [["hostname", "IS", cluster.home.hostname]], ...filler });
+  cluster.deploy({ ...LOGGER, ...STOP_FIRST, ...fields, ...change });
+  return cluster;
+}
+
+for (const [lack, change, filler] of [
+  ["room", { cpus: 1.5 }],
+  ["its port", PORT, PORT],
+]) {
+  test(`I90: an instance that its update has stopped waits for ${lack} on its host, also through failovers and another update`, (t) => {
+    const cluster = outgrown({}, change, filler);
+    for (const disturb of [
+      () => cluster.takeOver(),
+      () => cluster.failOver(),
+      () => cluster.deploy({ ...LOGGER, ...STOP_FIRST, ...change, cmd: "other" }),
+    ]) {
+      disturb();
+      runWithReports(cluster, MINUTE);
+      t.deepEqual([cluster.places(), cluster.hasStrayed()], [[], false]);
+    }
+    t.regex(cluster.service().waiting[0].message, /^waiting for \/srv\/logs on agent2/);
+    scaleTo(cluster, 0, "/filler");
+    cluster.run(MINUTE);
+    t.deepEqual([cluster.places(), cluster.service().status], [["home"], "running"]);
+  });
+}
+
+test("I92: an instance that its update has stopped leaves a full host with `replace`, on request, or for any other reason", (t) => {
+  t.deepEqual(outgrown({ hostPathPolicy: "replace" }).places(), ["away"]);
+  const reasons = {
+    policy: (cluster) => cluster.deploy({ ...LARGER, hostPathPolicy: "replace" }),
+    release: (cluster) => cluster.release(),
+    drain: (cluster) => cluster.setActive(cluster.home, false),
+    constraint: (cluster) => cluster.deploy({ ...LARGER, constraints: [["hostname", "IS", "agent0"]] }),
+    scaling: (cluster) => [0, 1].forEach((count) => cluster.deploy({ ...LARGER, instances: count })),
+  };
+  for (const [name, act] of Object.entries(reasons)) {
+    const cluster = outgrown();
+    act(cluster);
+    cluster.run(MINUTE);
+    t.deepEqual(cluster.places(), ["away"], name);
+  }
+});
+
+test("I92: a finished update does not keep an instance that later finds its host full", (t) => {
+  for (const strategy of [STOP_FIRST, {}]) {
+    const cluster = HomeCluster.running({ ...LOGGER, ...strategy }, SMALL);
+    cluster.deploy({ ...LOGGER, ...strategy, cpus: 0.5, cmd: "new" });
+    cluster.apply({ id: "filler", cpus: 1.8, constraints: [["hostname", "IS", cluster.home.hostname]] });
+    // The backoff outlasts the time for which its room is kept.
+    for (let i = 0; i < 20 && cluster.places("/filler").length === 0; i++) {
+      for (const task of cluster.liveTasks("/web")) cluster.report(task, { state: TaskState.TASK_FAILED });
+      cluster.run(8_000);
+    }
+    cluster.run(5 * MINUTE);
+    t.deepEqual(cluster.places(), ["away"]);
+  }
 });
 
 test("I92: a command and a release step leave a full host only if the instance is not there", (t) => {
