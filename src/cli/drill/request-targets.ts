@@ -34,10 +34,13 @@ export interface TargetSearch {
   readonly signal: AbortSignal;
 }
 
+/** `unreachable`: the request got no connection, or lost it before a response. `traced`: the response confirms its trace. */
+export type Progress = "unreachable" | "sent" | "answered" | "traced";
+
 export interface RequestTrace {
   readonly id: string;
-  /** Set when the headers of a response arrive. */
-  isConfirmed?: boolean;
+  /** `request` updates it. */
+  progress: Progress;
 }
 
 /** The rest of a longer body is not read. */
@@ -71,14 +74,16 @@ export async function request(
     ...(credentials && { authorization: `Basic ${credentials.toString("base64")}` }),
     ...(trace && { [TRACE_ID_HEADER]: trace.id }),
   };
+  const onConnected = (): void => void (trace && (trace.progress = "sent"));
   try {
-    const response = await sendRequest({ url, address, headers, tls: { skipsVerification } }, deadline.signal);
-    if (trace !== undefined) trace.isConfirmed = response.headers[TRACE_ID_HEADER] === trace.id;
+    const response = await sendRequest({ url, address, headers, tls: { skipsVerification }, onConnected }, deadline.signal);
+    if (trace !== undefined) trace.progress = response.headers[TRACE_ID_HEADER] === trace.id ? "traced" : "answered";
     let bytes = 0;
     for await (const chunk of response) if ((bytes += (chunk as Buffer).length) > MAX_BODY_BYTES) break;
     return response.statusCode!;
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
+    if (trace?.progress === "sent" && !deadline.signal.aborted) trace.progress = "unreachable";
     return deadline.signal.aborted ? `no response within ${formatDuration(timeoutMs)}` : (code ?? message.slice(0, 100));
   }
 }

@@ -7,7 +7,7 @@ import type { DrillReport, FrameworkReport, RoundReport, TaskCounts } from "../.
 const SHOWN_FRAMEWORKS = 20;
 const SHOWN_SERVICES = 10;
 const HOW_TO_TRACE =
-  "not all requests were traced; let the ingresses export spans, and add the drill's address to trace-clients in ingress.yaml, or raise trace-clients-rate";
+  "a failed request was not traced; let the ingresses export spans, and add the drill's address to trace-clients in ingress.yaml, or raise trace-clients-rate";
 
 export const drills: Kind<DrillReport> = {
   name: "Drill",
@@ -81,7 +81,7 @@ function urlLines({ urls = [], max_outage_ms }: DrillReport): [string, string][]
     const line: [string, string] = ["URL", describeUrl(url, max_outage_ms)];
     return traces === "" ? [line] : [line, ["", printable(`traces: ${traces}`)]];
   });
-  const lacksTraces = urls.some(({ trace_ids: ids, failed }) => ids && (ids.slowest === undefined || (failed > 0 && ids.first_failed === undefined)));
+  const lacksTraces = urls.some(({ trace_ids: ids, failed, was_unreachable }) => ids && failed > 0 && ids.first_failed === undefined && !was_unreachable);
   return lacksTraces ? [...lines, ["Traces", HOW_TO_TRACE]] : lines;
 }
 

@@ -61,7 +61,7 @@ export class Traffic implements Disposable {
   get reports(): UrlReport[] {
     return this.#measured.map((each) => {
       const { url, address } = each.target;
-      const measured = { recovered: !this.#unrecovered.has(each), ...each.log.summary(), trace_ids: each.traces.ids };
+      const measured = { recovered: !this.#unrecovered.has(each), ...each.log.summary(), ...each.traces.summary() };
       return { url: publicUrl(url), ...(address !== undefined && { address }), ...measured };
     });
   }
@@ -84,12 +84,12 @@ export class Traffic implements Disposable {
   /** The timeout bounds the number of open requests. */
   async #send({ target, log, traces }: Measured): Promise<void> {
     const logged = log.begin(this.#nowAfterStall());
-    const trace: RequestTrace = { id: randomBytes(16).toString("hex") };
+    const trace: RequestTrace = { id: randomBytes(16).toString("hex"), progress: "unreachable" };
     const failure = failureOf(await request(target, this.#timeoutMs, this.#stop.signal, trace), target);
     if (this.#stop.signal.aborted) return;
     const [{ sentAt }, now] = [logged, this.#nowAfterStall()];
     log.end(logged, now, failure);
-    traces.add({ traceId: trace.id, sentAt, durationMs: now - sentAt, hasFailed: failure !== undefined, isTraced: trace.isConfirmed });
+    traces.add({ traceId: trace.id, sentAt, durationMs: now - sentAt, hasFailed: failure !== undefined, progress: trace.progress });
   }
 
   /** Returns the time. After a stall, it first moves the schedule, so that the missed requests are neither sent nor blamed on the server. */

@@ -59,6 +59,8 @@ export interface UrlReport {
   readonly unmeasured_ms: number;
   /** Each id is absent if its request was not traced. `slowest` is the slowest request that succeeded. Earlier releases omit the field. */
   readonly trace_ids?: { readonly first_failed?: string; readonly slowest?: string };
+  /** Some request got no connection, or lost it before a response. Spans may be lost with an ingress, so `trace_ids` is then empty. */
+  readonly was_unreachable?: true;
 }
 
 /** A service that was healthy before a round, and lacked ready instances during it. */

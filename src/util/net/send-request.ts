@@ -27,6 +27,8 @@ export interface OutgoingRequest {
   readonly tls?: TlsSettings;
   /** Required if a tenant chose the URL (25.7). The operator chose the proxy, so the daemon connects to that as itself. */
   readonly connect?: Connect | undefined;
+  /** Called when a connection that this function has opened is ready for the request, which includes its TLS handshake. */
+  readonly onConnected?: () => void;
 }
 
 /** `serverAddress` is the IP address of the server or the proxy. A socket that has closed no longer knows it. */
@@ -61,6 +63,7 @@ export async function sendRequest(outgoing: OutgoingRequest, signal: AbortSignal
   const headers = { "user-agent": "mesarch", ...outgoing.headers, host: url.host, ...(isForwarded && proxyHeaders(proxy)) };
   let serverAddress = transport.remoteAddress ?? "";
   transport.once("connect", () => (serverAddress = transport.remoteAddress ?? ""));
+  socket.once(context === undefined ? "connect" : "secureConnect", () => outgoing.onConnected?.());
   const [response] = await once(start(socket, { method, path, headers, signal }).end(body), "response");
   return Object.assign(response as IncomingMessage, { serverAddress });
 }

@@ -2,9 +2,11 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
+import { createServer as createTcpServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { Application } from "../../../src/cli/drill/application.ts";
 import { FaultNotCaused } from "../../../src/cli/drill/custom-round.ts";
 import { PERIOD_MS, RequestLog } from "../../../src/cli/drill/request-log.ts";
@@ -12,7 +14,7 @@ import { findTargets, request } from "../../../src/cli/drill/request-targets.ts"
 import { RequestTraces } from "../../../src/cli/drill/request-traces.ts";
 import { drillScreen } from "../../../src/cli/drill/show.ts";
 import { runCli } from "../../../src/cli/program.ts";
-import { sampleReport } from "../../support/fakes/drill-report.ts";
+import { sampleReport, sampleTraffic } from "../../support/fakes/drill-report.ts";
 import { memoryIo } from "../../support/fakes/memory-io.ts";
 import { selfSigned } from "../../support/self-signed.ts";
 import { eventually } from "../../support/time/eventually.ts";
@@ -117,12 +119,44 @@ test("the report has the trace ids of the first failed and the slowest request i
 
 test("a request without a response counts as traced only if all successful ones were", (t) => {
   const traces = new RequestTraces();
-  traces.add({ traceId: "slow", sentAt: 0, durationMs: 9, hasFailed: false, isTraced: true });
-  traces.add({ traceId: "refused", sentAt: 2, durationMs: 1, hasFailed: true, isTraced: true });
-  traces.add({ traceId: "unanswered", sentAt: 1, durationMs: 99, hasFailed: true, isTraced: undefined });
-  t.deepEqual(traces.ids, { first_failed: "unanswered", slowest: "slow" });
-  traces.add({ traceId: "other", sentAt: 3, durationMs: 1, hasFailed: false, isTraced: false });
-  t.deepEqual(traces.ids, { slowest: "slow" });
+  traces.add({ traceId: "slow", sentAt: 0, durationMs: 9, hasFailed: false, progress: "traced" });
+  traces.add({ traceId: "refused", sentAt: 2, durationMs: 1, hasFailed: true, progress: "traced" });
+  traces.add({ traceId: "unanswered", sentAt: 1, durationMs: 99, hasFailed: true, progress: "sent" });
+  t.deepEqual(traces.summary(), { trace_ids: { first_failed: "unanswered", slowest: "slow" } });
+  traces.add({ traceId: "other", sentAt: 3, durationMs: 1, hasFailed: false, progress: "answered" });
+  t.deepEqual(traces.summary(), { trace_ids: { slowest: "slow" } });
+});
+
+test("an address that was unreachable has no trace ids, not even of the requests before", (t) => {
+  const traces = new RequestTraces();
+  traces.add({ traceId: "unexported", sentAt: 0, durationMs: 9, hasFailed: false, progress: "traced" });
+  traces.add({ traceId: "in flight", sentAt: 1, durationMs: 99, hasFailed: true, progress: "sent" });
+  traces.add({ traceId: "unconnected", sentAt: 2, durationMs: 99, hasFailed: true, progress: "unreachable" });
+  t.deepEqual(traces.summary(), { trace_ids: {}, was_unreachable: true });
+});
+
+test("a request has not reached the server if its connection is refused or dropped, or its handshake hangs", async (t) => {
+  async function progressOf(scheme, port, stop = signal) {
+    const trace = { id: "1", progress: "unreachable" };
+    await request({ url: new URL(`${scheme}://127.0.0.1:${port}/`), address: "127.0.0.1" }, WAIT_TIMEOUT_MS, stop, trace);
+    return trace.progress;
+  }
+  async function afterFirstBytes(scheme, act) {
+    const timeout = new AbortController();
+    const server = createTcpServer((socket) => socket.on("error", () => {}).once("data", () => act(socket, timeout)));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    return progressOf(scheme, server.address().port, timeout.signal).finally(() => server.close());
+  }
+  t.is(await afterFirstBytes("http", (_, timeout) => timeout.abort()), "sent");
+  t.is(await afterFirstBytes("https", (_, timeout) => timeout.abort()), "unreachable");
+  t.is(await afterFirstBytes("http", (socket) => socket.destroy()), "unreachable");
+  t.is(await progressOf("http", (await freePorts(1))[0]), "unreachable");
+});
+
+test("the terminal advises on tracing only for a failed request that could have had a trace", (t) => {
+  const advises = (url) =>
+    drillScreen(sampleReport("x", [{}], { urls: [{ ...sampleTraffic.urls[1], trace_ids: {}, ...url }] })).includes("trace-clients");
+  t.deepEqual([{}, { failed: 0 }, { was_unreachable: true }].map(advises), [true, false, false]);
 });
 
 test("a URL that still fails at the end, and a failed check, break the application", async (t) => {
