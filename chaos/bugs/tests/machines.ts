@@ -91,6 +91,14 @@ export const machineBugs: readonly TestBug[] = [
     title: "has not reported yet survives",
   },
   {
+    name: "a copy is taken for empty because its record has no snapshot",
+    file: "src/frameworks/services/machine/volumes/copies/listings.ts",
+    find: "isUnreported(copy) && listingOf(state, writer, copy)?.isEmpty === true",
+    replace: "isUnreported(copy) && (writer.set.isGone === true || listingOf(state, writer, copy)?.isEmpty === true)",
+    testFile: "test/frameworks/services/machine/volumes/copies/listings.test.ts",
+    title: "survives a wipe and a switch back",
+  },
+  {
     name: "accepting a restored writer deletes the copy's newer data",
     file: "src/core/copies/retention.ts",
     find: "generationOf(newest) <= rolledBackIn",

@@ -9,6 +9,7 @@ import { holdDrains } from "./volumes/copies/drains.ts";
 import { followInventory, repeatQuestion } from "./volumes/inventory/inventory.ts";
 import { requestSeal } from "./volumes/copies/kept-sets.ts";
 import { noteRenewal } from "./volumes/copies/leases.ts";
+import { followListings } from "./volumes/copies/listings.ts";
 import { followSetHosts } from "./volumes/copies/review.ts";
 import { wakeSet } from "./volumes/copies/sets.ts";
 import { lowerFormat } from "./volumes/copies/store-format.ts";
@@ -167,6 +168,7 @@ export class ServicesMachine {
     for (const feature of state.features) feature.handle?.(state, event);
     followSetHosts(state, event);
     followInventory(state, event);
+    followListings(state, event);
     if (event.type === "inverseOffers") for (const offer of event.offers) receiveInverseOffer(state, offer);
     else if (event.type === "inverseOfferRescinded") rescindInverseOffer(state, event.offerId);
     else if (event.type === "offers")

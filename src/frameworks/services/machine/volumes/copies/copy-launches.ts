@@ -15,6 +15,7 @@ import { isHeld } from "../losses.ts";
 import { RESOURCE_WAIT_MS } from "../reservation-plan.ts";
 import { reservedScalar, volumeResources } from "../volume-resources.ts";
 import { imageRequestFor, imagesKeyOf, needsOtherImages } from "./copy-images.ts";
+import { awaitsListing } from "./listings.ts";
 import { reachedBy } from "./rollbacks.ts";
 import { isPinned } from "./seeds.ts";
 import type { CopyRecord, CopyTask, SetRecord, Writer } from "./set-records.ts";
@@ -69,6 +70,8 @@ export function reviewCopyTask(state: State, service: Service, writer: Writer, c
     const { task, instruction, credentials, serials } = newTask(state, service, current, copy.token, purpose, { key, offer });
     updateCopy(state, current, copy.token, { task }, serials);
     watch.waiting = undefined;
+    watch.listing = undefined;
+    watch.hasNeverRun = undefined;
     watch.unsettledSince = undefined;
     watch.operateAt = 0;
     return { operations: [], task: taskOn(service.record.owner, app, volumeOf(current, copy), key, instruction, credentials) };
@@ -144,7 +147,7 @@ function taskResources(volume: VolumeRecord, app: App): Resource[] {
 function purposeOf(state: State, app: App, writer: Writer, copy: CopyRecord): Purpose | undefined {
   const { transfer, address, from, isGone } = writer.set;
   if (state.placement.vacatedAgents.has(copy.agentId) || address === undefined) return undefined;
-  if (copy.isUnlisted === true) return undefined;
+  if (copy.isUnlisted === true || awaitsListing(state, writer, copy)) return undefined;
   if (copy.isSurplus === true) return "offers";
   if (isTransferring(writer)) {
     const isTarget = copy.token === targetOf(writer)?.token;

@@ -9,8 +9,8 @@ import type { State } from "../../state.ts";
 import { applySealEnd } from "./kept-sets.ts";
 import { noteRollback } from "./rollbacks.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
-import { dropCopy, updateCopy } from "./set-updates.ts";
-import { abandoned, copyOf, isVerified, wakeSet } from "./sets.ts";
+import { updateCopy } from "./set-updates.ts";
+import { abandoned, copyOf, isVerified, wakeSet, withoutLastReport } from "./sets.ts";
 import { measureClock } from "./snapshot-times.ts";
 import { dropTask } from "./task-slots.ts";
 import { finishHandover } from "./transfers.ts";
@@ -106,18 +106,18 @@ function applyEnd(state: State, writer: Writer, token: string, { task: { key, ha
   const writerWatch = state.copies.watch(writer.token);
   if (copy.task.leaseSerial !== undefined) writerWatch.renewedAt = state.now;
   const cause = ((error instanceof Error ? error.message : status?.message) ?? "no reason was given").slice(0, MAX_MESSAGE_LENGTH).toWellFormed();
+  const isDropped = !hasStarted && (status?.state === TaskState.TASK_DROPPED || status?.state === TaskState.TASK_ERROR);
   // A backup of etcd may lack the confirmation of a copy that has data by now.
   if (!copy.isConfirmed && copy.isUnlisted !== true && isVerified(state, writer)) {
     writerWatch.creationFailure = `a copy could not be created on ${copy.host}: ${cause}`;
-    // The volumes may not exist, so no offer of them can be awaited.
     writerWatch.retryAt = state.now + backoffMs(writerWatch.failures++, FIRST_RETRY_MS, MAX_RETRY_MS);
-    return void dropCopy(state, writer, copy);
+    if (isDropped || (!hasStarted && status === undefined)) watch.hasNeverRun = true;
   }
   const failure = { code: "failed", message: `its task failed: ${cause}` } as const;
   const problem = hasFailed ? (reportIn(status)?.problem ?? failure) : copy.problem;
-  const isDropped = !hasStarted && (status?.state === TaskState.TASK_DROPPED || status?.state === TaskState.TASK_ERROR);
   const isOver = isDropped || STOPPED.has(status?.state) || (status?.state === TaskState.TASK_GONE && !showsNoRecord(status));
-  const updated = updateCopy(state, writer, token, { task: undefined, problem, wait: undefined }, isOver ? {} : abandoned(writer.set, [copy]));
+  const ended = isDropped || STOPPED.has(status?.state) ? { task: undefined } : withoutLastReport(copy);
+  const updated = updateCopy(state, writer, token, { ...ended, problem, wait: undefined }, isOver ? {} : abandoned(writer.set, [copy]));
   if (copy.task.action === "handover")
     finishHandover(state, updated, copy.task, status?.state === TaskState.TASK_FINISHED ? undefined : (problem ?? failure));
 }

@@ -7,6 +7,16 @@ import type { Service } from "../../state.ts";
 import { Inventory } from "../inventory/inventory-state.ts";
 import type { Writer } from "./set-records.ts";
 
+/** The latest request to the agent of a copy for its snapshots; see listings.ts. */
+export interface Listing {
+  readonly id: string;
+  readonly wasWriterGone: boolean;
+  readonly attempts: number;
+  readonly retryAt: number;
+  /** Undefined until the agent has answered. */
+  isEmpty?: boolean;
+}
+
 /** The observations of this term about one volume, which is a writer or a copy. */
 export interface Watch {
   /** The task that waits for an offer: of a copy, or for a writer that of a new copy or of its seal. */
@@ -20,6 +30,10 @@ export interface Watch {
   hasReported?: true;
   /** The copy's task has ended after its agent answered the inventory. So its volumes exist, even if the answer lacks their set. */
   wasUsedAfterListing?: true;
+  /** For a copy: it holds only until its next task is launched. */
+  listing?: Listing | undefined;
+  /** For a copy: its first task has ended before it started. */
+  hasNeverRun?: true | undefined;
   /** Since when a writer's host has been out of contact, or a copy out of service. */
   outSince?: number | undefined;
   /** For a writer: why the first task of its last new copy did not start. */

@@ -13,6 +13,7 @@ import { isWriter } from "./copy-state.ts";
 import { hostOf } from "../inventory/found-sets.ts";
 import { inventoryAdvice } from "../inventory/gate.ts";
 import { whyNotAutomatic } from "./leases.ts";
+import { isListedAsEmpty } from "./listings.ts";
 import { rollbackOf } from "./rollbacks.ts";
 import type { CopyRecord, Reported, Transfer, TransferStage, Writer } from "./set-records.ts";
 import {
@@ -22,6 +23,7 @@ import {
   isAgentAway,
   isTransferring,
   isVerified,
+  isVolumeAway,
   isWriterAway,
   launchedAt,
   newestOf,
@@ -183,9 +185,19 @@ function holdMessage(state: State, service: Service, writer: VolumeRecord): stri
   if (isTransferring(writer)) return `it is being ${isMove(set.transfer!) ? "moved" : "recovered"}: ${transferView(set.transfer!).message}`;
   if (set.isGone !== true) return rollbackAdvice(state, service, writer);
   const [best] = shownCopies(state, writer);
-  const advice = recoveryAdvice(state, service, writer) ?? "Its copy has not reported a snapshot";
+  const advice = recoveryAdvice(state, service, writer) ?? unreportedAdvice(state, writer);
   const namesWipe = best !== undefined && best.snapshots.length > 0 && !isCopyAvailable(state, best);
   return `${host} was declared gone. ${advice}${namesWipe ? "" : `. To start empty instead, run mesarch data wipe ${id} ${index}`}`;
+}
+
+/** For a gone writer whose copies have reported no snapshot. */
+function unreportedAdvice(state: State, writer: Writer): string {
+  const copy = writer.set.copies.find((each) => !isListedAsEmpty(state, writer, each));
+  if (copy === undefined) return "Its copy has no snapshot";
+  const step = isVolumeAway(state, copy)
+    ? `${absenceOf(state, copy)}. Waiting for it loses nothing`
+    : "its agent has not answered yet. If that lasts, upgrade that agent";
+  return `Its copy on ${copy.host} has not reported a snapshot. It may still have the data, but ${step}`;
 }
 
 /** The copies from which an instance can be recovered now come first, and among them the newest. */

@@ -12,7 +12,7 @@ import { beginRelease } from "../volumes.ts";
 import { isWriter } from "./copy-state.ts";
 import type { Writer } from "./set-records.ts";
 import { updateSet } from "./set-updates.ts";
-import { abandoned, COPY_AMOUNTS, copyVolumes, isTransferring, isVerified, isWriterAway, numberAfter } from "./sets.ts";
+import { abandoned, COPY_AMOUNTS, copyVolumes, isTransferring, isVerified, isWriterAway, numberAfter, withoutLastReport } from "./sets.ts";
 import { endWatch, requestCopyTask } from "./task-slots.ts";
 import { afterFailure } from "./transfer-log.ts";
 
@@ -23,7 +23,7 @@ export function suspendSet(state: State, volume: VolumeRecord): VolumeRecord {
   for (const each of [volume, ...set.copies]) endWatch(state, each);
   const isOpen = isTransferring(volume) || set.transfer?.stage === "starting";
   const ended = isOpen ? afterFailure(state, volume, "the instance was given other volumes, or removed") : {};
-  const copies = set.copies.map((copy) => ({ ...copy, task: undefined }));
+  const copies = set.copies.map(withoutLastReport);
   return { ...volume, set: { ...set, ...ended, ...abandoned(set, set.copies), copies } };
 }
 

@@ -6,6 +6,7 @@ import { loseVolume, probeAgent } from "../volume-agents.ts";
 import { reviewCopyTask } from "./copy-launches.ts";
 import { isWriter } from "./copy-state.ts";
 import { recoverIfLost } from "./leases.ts";
+import { isListedAsEmpty, requestListings } from "./listings.ts";
 import { applyInventory } from "../inventory/apply.ts";
 import { reviewRollback } from "./rollbacks.ts";
 import type { Writer } from "./set-records.ts";
@@ -15,7 +16,7 @@ import { noteOldCopies } from "./snapshot-times.ts";
 import { dropWaiting } from "./task-slots.ts";
 import { advanceTransfer, forgetFailedRecovery, forgetWaiting } from "./transfers.ts";
 import { stopRivals, stopSuperseded } from "../inventory/unrecorded-writers.ts";
-import { keepUpCopies } from "./upkeep.ts";
+import { dropUncreatedCopies, keepUpCopies } from "./upkeep.ts";
 
 const PROBE_INTERVAL_MS = 10_000;
 
@@ -38,6 +39,8 @@ export function reviewSets(state: State, service: Service): void {
     step((writer) => reviewRollback(state, service, writer));
     step((writer) => noteOldCopies(state, writer));
     step((writer) => forgetFailedRecovery(state, service, writer));
+    step((writer) => dropUncreatedCopies(state, service, writer));
+    step((writer) => requestListings(state, writer));
     step((writer) => isTransferring(writer) || recoverIfLost(state, service, writer));
     step((writer) => advanceTransfer(state, service, writer));
     step((writer) => isTransferring(writer) || keepUpCopies(state, service, writer));
@@ -65,7 +68,7 @@ function holdTasks(state: State, writer: Writer): void {
 function watchHosts(state: State, service: Service, writer: Writer): void {
   const { copies, isGone } = writer.set;
   if (isGone === true) forgetWaiting(state, service, writer);
-  const isEmpty = copies.every(({ snapshots, task, isUnlisted }) => snapshots.length === 0 && task === undefined && isUnlisted !== true);
+  const isEmpty = copies.every((copy) => isListedAsEmpty(state, writer, copy));
   if (isGone === true && isEmpty) return loseVolume(state, writer);
   const doubtful = copies
     .filter((copy) => isCopyAway(state, copy) || state.copies.watch(copy.token).waiting !== undefined)

@@ -196,6 +196,11 @@ export function abandoned({ abandonedSerial = 0 }: SetRecord, copies: readonly C
   return { abandonedSerial: Math.max(abandonedSerial, ...copies.map(({ task }) => task?.leaseSerial ?? 0)) };
 }
 
+/** Call it when the last report of a task may never arrive. A copy without known snapshots is then unconfirmed until its agent has listed it. */
+export function withoutLastReport(copy: CopyRecord): CopyRecord {
+  return { ...copy, task: undefined, isConfirmed: copy.isConfirmed && (copy.task === undefined || copy.snapshots.length > 0) };
+}
+
 /** Returns false if the index has a later writer of the same data. Of two writers, the earlier one is noted for `finishLoadingSets`. */
 export function isLatestWriter(state: State, holder: VolumeHolder, record: VolumeRecord): boolean {
   const other = holder.volumes.get(record.index);

@@ -17,7 +17,7 @@ export type KeptFor = "history" | "writes";
 
 /** Whether the writer is in contact and has all of the copy's data, and another copy in contact has its history and its writes. */
 export function isContained(state: State, service: Service, writer: Writer, copy: CopyRecord): boolean {
-  if (!isSound(state, service, writer) || copy.isUnlisted === true) return false;
+  if (!isSound(state, service, writer) || copy.isUnlisted === true || !copy.isConfirmed) return false;
   // The reports of an earlier generation's task may still be on their way.
   if (copy.task !== undefined && copy.task.generation !== writer.set.generation) return false;
   if (copy.snapshots.length === 0) return true;

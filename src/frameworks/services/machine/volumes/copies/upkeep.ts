@@ -3,6 +3,7 @@ import { TaskState } from "../../../../../sdk/index.ts";
 import { wantsCopy } from "../../../definitions/durability.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { requestCopy } from "./copy-placement.ts";
+import { isListedAsEmpty } from "./listings.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
 import { dropCopy, updateCopy } from "./set-updates.ts";
 import { isCopyAvailable, isDue, isGood, isInService, isSound } from "./sets.ts";
@@ -29,12 +30,22 @@ export function keepUpCopies(state: State, service: Service, given: Writer): voi
   for (const copy of copies) {
     if (copy.outdatesDefinition === true) writer = updateCopy(state, writer, copy.token, { outdatesDefinition: undefined });
     const isFirstRound = copy.snapshots.length === 0 && viable.includes(copy) && !copies.some((other) => isGood(state, writer, other));
-    const isSurplus = copy.isConfirmed && !isFirstRound && isCopyAvailable(state, copy) && isContained(state, service, writer, copy);
+    const isSurplus = !isFirstRound && isCopyAvailable(state, copy) && isContained(state, service, writer, copy);
     // copy-offers.ts destroys it when its task has ended.
     if (isSurplus) writer = updateCopy(state, writer, copy.token, { isSurplus });
   }
   if (viable.length === 0 && copies.length < MAX_RECORDED_COPIES) requestCopy(state, service, writer, undefined);
   else dropWaiting(state, writer.token);
+}
+
+/** Gives up the copies whose first task has not created them. Their volumes may not exist, so no offer of them can be awaited. */
+export function dropUncreatedCopies(state: State, service: Service, given: Writer): void {
+  let writer = given;
+  for (const copy of given.set.copies) {
+    if (copy.isConfirmed || copy.isUnlisted === true) continue;
+    const isEmpty = state.copies.watch(copy.token).hasNeverRun === true || isListedAsEmpty(state, writer, copy);
+    if (isEmpty && isSound(state, service, writer)) writer = dropCopy(state, writer, copy);
+  }
 }
 
 /** The writer's host may have been lost together with the leader, so the copies stay until the current leader has heard from it. */
