@@ -37,6 +37,8 @@ export class CopyCluster extends SimulatedCluster {
   wait: CopyReport["wait"];
   /** Tasks that have ended with their host, although its agent still reports them as running. */
   readonly halted = new Set<SimulatedTask>();
+  /** The agents that reach other agents, but no master. */
+  readonly peersOnly = new Set<ScriptedAgent>();
   /** The writes that the instances have made, and the time during which none ran. */
   writes = 0;
   downMs = 0;
@@ -104,6 +106,7 @@ export class CopyCluster extends SimulatedCluster {
 
   /** Its tasks are gone when it returns. */
   powerOff(agent: ScriptedAgent): void {
+    this.peersOnly.delete(agent);
     this.setReachable(agent, false);
     for (const task of this.liveTasks()) if (task.agent === agent) this.report(task, { state: TaskState.TASK_GONE });
     this.run(0);
@@ -192,7 +195,7 @@ export class CopyCluster extends SimulatedCluster {
     const instruction = instructionIn(task);
     if (instruction === undefined || instruction.action === "read" || this.defects.get(task.agent.id) === "old") return super.report(task, changes);
     // The launch has not arrived.
-    if (!task.agent.isReachable && !isTerminal(changes.state)) return;
+    if (!this.#reachesPeers(task.agent) && !isTerminal(changes.state)) return;
     const progress = this.#progress.get(task) ?? { nextAt: 0 };
     this.#progress.set(task, progress);
     const set = this.setOf(task);
@@ -215,6 +218,10 @@ export class CopyCluster extends SimulatedCluster {
     const isRefused = starts && problem?.code === "outdated";
     const hold = task.status.labels?.labels.filter(({ key }) => key === HELD_LABEL) ?? [];
     super.report(task, { ...changes, ...(isRefused && { state: TaskState.TASK_FAILED }), labels: { labels: [...hold, copyLabel(report)] } });
+  }
+
+  #reachesPeers(agent: ScriptedAgent): boolean {
+    return agent.isReachable || this.peersOnly.has(agent);
   }
 
   #runs(task: SimulatedTask): boolean {
@@ -246,7 +253,7 @@ export class CopyCluster extends SimulatedCluster {
 
   #fetch(task: SimulatedTask, { source, lineage, generation, action, leaseSerial, reached }): string | CopyProblem {
     const [set, writer] = [this.setOf(task), this.sets.get(source.volumeId)];
-    if (!task.agent.isReachable || !this.agentOn(source.agentId).isReachable) return UNREACHABLE;
+    if (!this.#reachesPeers(task.agent) || !this.#reachesPeers(this.agentOn(source.agentId))) return UNREACHABLE;
     if (
       writer === undefined ||
       !this.agentOn(source.agentId)

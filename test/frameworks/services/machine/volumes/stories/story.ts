@@ -6,13 +6,17 @@ import { type Setup, User } from "./user.ts";
 import { Violation, World } from "./world.ts";
 
 /** `choice` selects a host, a snapshot or an advice. The cluster then runs for `seconds`. */
-type Step = readonly [action: string, choice: number, seconds: number];
+export type Step = readonly [action: string, choice: number, seconds: number];
 
 export interface Story extends Setup {
   /** etcd is backed up before the service is applied. */
   readonly hasEarlyBackup?: boolean;
+  /** How long the cluster runs after the first `apply`. Default: until the first copy is current. */
+  readonly applySeconds?: number;
   readonly steps: readonly Step[];
 }
+
+type Log = (step: string, world: World, user: User) => void;
 
 interface Scene {
   readonly world: World;
@@ -30,7 +34,7 @@ const copyOf = (world: World, choice: number) => {
 const pick = <T>(items: readonly T[], choice: number): T | undefined => items[choice % items.length];
 const command = (act: (user: User, choice: number) => unknown) => (scene: Scene, choice: number) => scene.user.attempt(() => act(scene.user, choice));
 
-/** With their weights. Those with the weight 0 have fixed places in a story, or occur only in outlines. */
+/** With their weights. Those with the weight 0 have fixed places in a story, or occur only in outlines or short stories. */
 const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choice: number) => unknown]> = {
   "back up etcd": [0, (scene) => (scene.restore = scene.world.backUp())],
   "restore etcd": [0, restoreEtcd],
@@ -39,6 +43,13 @@ const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choi
   "save the machines": [0, (scene) => (scene.restoreMachines = new Map(scene.world.agents.map((agent) => [agent, scene.world.saveMachine(agent)])))],
   "restore the writer's machine": [0, (scene, choice) => restoreMachine(scene, writerOf(scene.world), choice)],
   "restore a copy's machine": [0, (scene, choice) => restoreMachine(scene, copyOf(scene.world, choice), choice)],
+  "wait half seconds": [0, ({ world }, count) => Array.from({ length: count }, () => world.pass(SECOND / 2))],
+  "cut off from the masters": [0, ({ world }, choice) => world.cutFromMasters(hostOf(world, choice))],
+  "lose and declare gone": [0, ({ world }, choice) => (world.loseDisk(hostOf(world, choice)), declareGone(world, hostOf(world, choice)))],
+  "lose while the masters are away": [0, ({ world }, choice) => world.loseWithoutMasters(hostOf(world, choice))],
+  "take over": [0, ({ world }) => world.takeOver()],
+  "switch copies off": [0, command((user) => user.define(0))],
+  "switch copies on": [0, command((user) => user.define(1))],
   "switch off": [2, ({ world }, choice) => world.switchOff(hostOf(world, choice))],
   "switch off the writer": [5, ({ world }) => world.switchOff(writerOf(world))],
   "switch off a copy": [4, ({ world }, choice) => world.switchOff(copyOf(world, choice))],
@@ -136,8 +147,8 @@ export function storyOf(seed: number): Story {
   return { ...setup, hasEarlyBackup, hasSecondIndex, steps };
 }
 
-/** Returns what has gone wrong, if anything. */
-export function play(story: Story, marks?: Map<string, number>, log?: (step: string, world: World, user: User) => void): string | undefined {
+/** Returns what has gone wrong, if anything. If `shouldFinish` returns false after the story's own steps, the faults are not ended. */
+export function play(story: Story, marks?: Map<string, number>, log?: Log, shouldFinish?: (world: World, user: User) => boolean): string | undefined {
   const world = new World(marks, story.hasSecondIndex === true ? 2 : 1);
   const user = new User(world, story);
   const scene: Scene = { world, user };
@@ -151,10 +162,10 @@ export function play(story: Story, marks?: Map<string, number>, log?: (step: str
   };
   try {
     if (story.hasEarlyBackup === true) scene.restore = world.backUp();
-    run("apply", () => user.define(), 3);
+    run("apply", () => user.define(), story.applySeconds ?? 3);
     for (const [action, choice, seconds] of story.steps)
       run(`${action} (${choice}), ${seconds} s`, () => ACTIONS[action]![1](scene, choice), seconds);
-    finish(scene, run);
+    if (shouldFinish?.(world, user) !== false) finish(scene, run);
   } catch (error) {
     if (error instanceof Violation) return error.message;
     return error.message === "there are two writers" || error.message.startsWith("there are two writers\n")
@@ -195,6 +206,7 @@ function finish({ world, user }: Scene, run: (name: string, act: () => unknown, 
   };
   const adviseToContinue = (round: number): void => {
     if (world.service() === undefined) return applyAgain(world, user);
+    if (!world.wantsCopy) return user.define();
     if (world.service().copies?.some(({ copies: [best] }) => best?.problem?.includes("mesarch service scale"))) return user.define();
     const advice = user.advice.filter((text) => !/data (purge|restore kept)/.test(text));
     const harmless = advice.filter((text) => !text.includes("data wipe"));

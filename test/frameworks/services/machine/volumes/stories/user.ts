@@ -28,13 +28,15 @@ export class User {
     this.#setup = setup;
   }
 
-  define(): void {
+  define(copies: 0 | 1 = 1): void {
     const { recoversAutomatically, hasBackups } = this.#setup;
-    const lease = recoversAutomatically && { onHostLoss: "recover", leaseSeconds: 20 };
+    const lease = recoversAutomatically && copies === 1 && { onHostLoss: "recover", leaseSeconds: 20 };
     if (hasBackups) this.#world.command((state) => putSecret(state, "", "key", Buffer.from("key")));
+    if (copies === 1 && this.#world.areCopiesOff) for (const id of idsOf(this.#world.recorded)) this.#world.requested.delete(id);
+    this.#world.areCopiesOff = copies === 0;
     this.#world.define({
       instances: this.#world.indexes.length,
-      durability: { copies: 1, everySeconds: 10, keep: { hourly: HOURLY, daily: 1 }, ...lease, ...(hasBackups && { backup: BACKUP }) },
+      durability: { copies, everySeconds: 10, keep: { hourly: HOURLY, daily: 1 }, ...lease, ...(hasBackups && { backup: BACKUP }) },
     });
   }
 
@@ -54,7 +56,7 @@ export class User {
   }
 
   get #volume() {
-    return this.#view && this.#world.machine.queries.volumes("/web").find(({ index }) => index === this.#world.index);
+    return this.#world.service() && this.#world.machine.queries.volumes("/web").find(({ index }) => index === this.#world.index);
   }
 
   move(to?: string): void {
@@ -108,7 +110,7 @@ export class User {
 
   /** The volumes expire after the retention. */
   remove(): void {
-    if (this.#view === undefined) return;
+    if (this.#world.service() === undefined) return;
     const ids = this.#world.machine.command(this.#world.now, (state) => [...state.services.get("/web")!.volumes.values()].flatMap(idsOf));
     this.#change((state) => commands.remove(state, "/web", { force: true }), ids, true);
   }

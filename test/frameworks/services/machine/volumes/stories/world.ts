@@ -1,7 +1,9 @@
 /** Four hosts with one service, and what is really on their disks. It throws a `Violation` as soon as a promise about data is broken. */
 import { takenAtOf } from "../../../../../../src/core/model/volumes/copy-tasks.ts";
+import { wantsCopy } from "../../../../../../src/frameworks/services/definitions/durability.ts";
 import { BACKUP_SCRIPTS } from "../../../../../../src/frameworks/services/features/backups/backup-script.ts";
 import { isBackupTaskId } from "../../../../../../src/frameworks/services/machine/instances/task-ids.ts";
+import { currentVersion } from "../../../../../../src/frameworks/services/machine/state.ts";
 import { TaskState } from "../../../../../../src/sdk/index.ts";
 import type { ScriptedAgent, SimulatedTask } from "../../../../kit/scripted-agent.ts";
 import { CopyCluster, instructionIn, MINUTE, SECOND } from "../copies/copy-cluster.ts";
@@ -10,6 +12,7 @@ import { Writes } from "./writes.ts";
 
 export const HOURLY = 3;
 const HOUR = 60 * MINUTE;
+const PLAIN = "plain ";
 const SETTINGS = { copyReplacementMs: 30 * SECOND, volumeRetentionMs: 50 * MINUTE };
 
 export class Violation extends Error {
@@ -26,6 +29,8 @@ interface Volume {
 
 interface IndexFacts {
   lineage?: string;
+  /** The volume on which its latest instance has started. */
+  volume?: ScriptedSet;
   /** The generation with which the index has turned to that lineage. */
   since?: number;
   /** Set by the commands that give the index other data. */
@@ -52,6 +57,8 @@ export class World extends CopyCluster {
   index = 0;
   /** The data of the latest backup of the volume. */
   backedUp: number | undefined;
+  /** The user's latest definition asks for no copy. */
+  areCopiesOff = false;
   /** How often each situation has occurred. */
   readonly marks: Map<string, number>;
   readonly #started = new Set<SimulatedTask>();
@@ -70,7 +77,12 @@ export class World extends CopyCluster {
     super(4, SETTINGS, { watchHosts: true });
     this.marks = marks;
     this.indexes = Array.from({ length: instances }, () => ({ mayChangeLineage: true, requestedLaunches: [], forgotten: [] }));
-    this.onStep = () => this.#records.forEach(({ set }) => this.#noteStatedLoss(set));
+    this.onStep = () => {
+      for (const record of this.#records.values()) {
+        this.#noteStatedLoss(record.set);
+        this.#noteUnwantedCopies(record);
+      }
+    };
   }
 
   mark(name: string): void {
@@ -161,6 +173,7 @@ export class World extends CopyCluster {
   switchOn(agent: ScriptedAgent): void {
     if (this.lost.has(agent)) return;
     this.off.delete(agent);
+    this.peersOnly.delete(agent);
     this.#cutSince.delete(agent);
     if (!agent.isReachable) this.#returnedAt.set(agent, this.now);
     this.setReachable(agent, true);
@@ -169,6 +182,19 @@ export class World extends CopyCluster {
   cut(agent: ScriptedAgent): void {
     if (agent.isReachable) this.#cutSince.set(agent, this.now);
     this.setReachable(agent, false);
+  }
+
+  /** It still exchanges snapshots with other hosts. */
+  cutFromMasters(agent: ScriptedAgent): void {
+    if (!this.off.has(agent)) this.peersOnly.add(agent);
+    this.cut(agent);
+  }
+
+  /** No leader sees the host go, so the next one takes it for registered until the ping timeout. */
+  loseWithoutMasters(agent: ScriptedAgent): void {
+    agent.isReachable = false;
+    this.failOver();
+    this.loseDisk(agent);
   }
 
   loseDisk(agent: ScriptedAgent): void {
@@ -213,11 +239,16 @@ export class World extends CopyCluster {
     return volumes.some(({ set }) => dataOf(set).some((data) => this.tree.contains(data, write)));
   }
 
+  /** The definition that is stored, which a restore of etcd may have set back. */
+  get wantsCopy(): boolean {
+    return this.machine.command(this.now, ({ services }) => services.has("/web") && wantsCopy(currentVersion(services.get("/web")!).app));
+  }
+
   override onLaunch(task: SimulatedTask): void {
     super.onLaunch(task);
     if (!this.isInstance(task) || task.env["MARATHON_APP_ID"] !== "/web") return;
     const facts = this.indexes[indexOf(task)]!;
-    if (facts.mayChangeLineage || instructionIn(task).lineage === facts.lineage) facts.requestedLaunches.push(task);
+    if (facts.mayChangeLineage || lineageOf(task) === facts.lineage) facts.requestedLaunches.push(task);
   }
 
   override settle(): void {
@@ -234,12 +265,13 @@ export class World extends CopyCluster {
   }
 
   protected override isInstance(task: SimulatedTask): boolean {
-    return instructionIn(task)?.action === "write";
+    const action = instructionIn(task)?.action;
+    return action === undefined ? super.isInstance(task) : action === "write";
   }
 
   protected override write(task: SimulatedTask): void {
     const set = this.setOf(task);
-    const { lineage, generation } = instructionIn(task);
+    const [lineage, generation] = [lineageOf(task), instructionIn(task)?.generation ?? 0];
     if (!this.#started.has(task)) this.#checkStart(task, set.writes, lineage, generation);
     this.#started.add(task);
     set.writes = this.tree.after(set.writes);
@@ -247,7 +279,10 @@ export class World extends CopyCluster {
   }
 
   #checkStart(task: SimulatedTask, data: number, lineage: string, generation: number): void {
-    const latest = this.latest.get(lineage) ?? 0;
+    const facts = this.indexes[indexOf(task)]!;
+    // A conversion to or from a plain volume gives the same data another lineage.
+    const isConverted = facts.volume === this.setOf(task) && isPlain(lineage) !== isPlain(facts.lineage!);
+    const latest = this.latest.get(isConverted ? facts.lineage! : lineage) ?? 0;
     const isStated = generation > (this.#statedAfter.get(lineage) ?? Infinity);
     if (isStated) this.#statedAfter.delete(lineage);
     if (!this.tree.contains(data, latest)) {
@@ -255,13 +290,19 @@ export class World extends CopyCluster {
       if (!isStated && !wasPurged) throw new Violation("I69", "an instance starts on old data, and no loss was stated");
       this.mark(isStated ? "a start after a stated loss" : "a start on older data, because the user had destroyed the newest");
     }
-    const facts = this.indexes[indexOf(task)]!;
-    if (task.env["MARATHON_APP_ID"] !== "/web" || lineage === facts.lineage) return;
+    if (task.env["MARATHON_APP_ID"] !== "/web") return;
+    facts.volume = this.setOf(task);
+    if (lineage === facts.lineage) return;
+    if (isConverted) {
+      Object.assign(facts, { lineage, since: generation });
+      return this.mark(isPlain(lineage) ? "a volume that becomes plain" : "a plain volume that gets snapshots");
+    }
     if (this.#wasOvertaken(task, facts)) return this.mark("exemption from I65: a launch from before a wipe starts late");
     if (!facts.mayChangeLineage && this.#isErased(facts)) this.mark("exemption from I65: etcd and every disk with the data were set back");
     else if (!facts.mayChangeLineage) throw new Violation("I65", "an instance starts on other data without a request");
     Object.assign(facts, { lineage, since: generation });
-    facts.mayChangeLineage = lineage !== this.#records.get(indexOf(task))?.set?.lineage;
+    const record = this.#records.get(indexOf(task));
+    facts.mayChangeLineage = lineage !== (isPlain(lineage) ? `${PLAIN}${record?.token}-0` : record?.set?.lineage);
   }
 
   /** An empty volume gets no traffic beside earlier data. If that data appears later, the status must show it (21.14). */
@@ -302,6 +343,13 @@ export class World extends CopyCluster {
     if (!this.#statedAfter.has(set.lineage)) this.#statedAfter.set(set.lineage, set.generation - 1);
   }
 
+  /** Switching copies off is a request to destroy them only while the writer is in contact (I72). */
+  #noteUnwantedCopies({ token, host, set }): void {
+    if (!this.areCopiesOff || set === undefined || !this.agentOn(host).isReachable || this.wantsCopy) return;
+    const copies = this.#volumes.filter(({ id, set: { state } }) => id !== `${token}-0` && state?.role === "copy" && state.lineage === set.lineage);
+    for (const { id } of copies) this.requested.add(id);
+  }
+
   /** A host that is cut off reaches neither its copy nor the framework. */
   #endLeases(): void {
     for (const [agent, since] of this.#cutSince) {
@@ -339,7 +387,7 @@ export class World extends CopyCluster {
     );
     const inContact = this.#volumes.filter(({ agent }) => agent.isReachable);
     for (const { id, set } of before.filter((old) => this.#volumes.every((each) => each.id !== old.id))) {
-      if (this.requested.has(id) || set.state === undefined) continue;
+      if (this.requested.has(id) || (set.state === undefined && set.writes === 0)) continue;
       if (!dataOf(set).every((data) => this.has(inContact, data)))
         throw new Violation("I72", "a volume is destroyed, and no host in contact has its data");
       this.mark("a copy destroyed with proof");
@@ -371,7 +419,18 @@ export class World extends CopyCluster {
 }
 
 function indexOf(task: SimulatedTask): number {
-  return Number.parseInt(instructionIn(task).name.split(" ")[1], 10);
+  return Number.parseInt(instructionIn(task)?.name.split(" ")[1] ?? task.env["MESARCH_INSTANCE_INDEX"], 10);
+}
+
+/** The data of a plain volume is named after that volume. */
+function lineageOf(task: SimulatedTask): string {
+  const instruction = instructionIn(task);
+  const hasSet = instruction !== undefined && instruction.dissolve !== true;
+  return hasSet ? instruction.lineage : `${PLAIN}${task.resources.volumes()[0]!.traits.volume!.id}`;
+}
+
+function isPlain(lineage: string): boolean {
+  return lineage.startsWith(PLAIN);
 }
 
 function dataOf(set: ScriptedSet | undefined): number[] {
