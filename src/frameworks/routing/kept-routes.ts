@@ -62,7 +62,7 @@ export function tableToServe(previous: ServedTable | undefined, received: Receiv
   const kept = {
     frameworkId: before.frameworkId,
     isTracked,
-    services: missingServices(before, received, names, isServing),
+    services: missingServices({ ...before, isTracked }, received, names, isServing),
     certificates: missingCertificates(before, received, names),
   };
   if (kept.services.size + kept.certificates.size === 0) return table;
@@ -146,7 +146,7 @@ function withoutOpenedRoutes(services: RoutingTable["services"], before: Kept): 
   return new Map(services.entries().map(([id, service]) => [id, withoutOpened(service)]));
 }
 
-/** A pool without routes stays while the new table's pool of the same name has no backends, and it has some. */
+/** A pool without routes stays while its successor in the new table may need its backends. */
 function missingServices(before: Kept, table: RoutingTable, names: Names, isServing: (backend: Backend) => boolean): Map<string, KeptService> {
   const services = new Map<string, KeptService>();
   for (const [id, service] of before.services) {
@@ -155,7 +155,7 @@ function missingServices(before: Kept, table: RoutingTable, names: Names, isServ
       const httpRoutes = pool.httpRoutes.filter((route) => !names.hasRoute(httpKey(route)) && names.isFreeFor(owner, route.host));
       const tcpPorts = pool.tcpPorts.filter((port) => !names.hasRoute(tcpKey(port)));
       const successor = ownService(table.services, id, owner)?.pools.find(({ name }) => name === pool.name);
-      const isNeeded = httpRoutes.length + tcpPorts.length > 0 || (successor?.backends.length === 0 && pool.backends.some(isServing));
+      const isNeeded = httpRoutes.length + tcpPorts.length > 0 || mayFallBack(successor, pool.backends.filter(isServing), before.isTracked);
       const { name, backends, allowByPort } = pool;
       return isNeeded
         ? [{ name, backends, httpRoutes, tcpPorts, ...(allowByPort && { allowByPort }), ...(successor && { hasSuccessor: true as const }) }]
@@ -164,6 +164,17 @@ function missingServices(before: Kept, table: RoutingTable, names: Names, isServ
     if (pools.length > 0) services.set(id, { owner, pools });
   }
   return services;
+}
+
+/**
+ * A successor without backends uses the kept ones. The framework may be unable to list a survivor, for example while its agent cannot
+ * report its address. That one is needed if the listed backends end, unless another instance has become the primary.
+ */
+function mayFallBack(successor: Pool | undefined, serving: readonly Backend[], isTracked: boolean): boolean {
+  if (successor === undefined) return false;
+  if (successor.backends.length > 0 && (!isTracked || successor.isPrimary === true)) return false;
+  const listed = new Set(successor.backends.map(({ id }) => id));
+  return serving.some(({ id }) => !listed.has(id));
 }
 
 function missingCertificates(before: Kept, table: RoutingTable, names: Names): Map<string, OwnedCertificate> {

@@ -59,6 +59,24 @@ test("a backend that has ended does not return when the next term knows no survi
   t.deepEqual(backendIds(serve(before("alice"), received("second", { survivors: { "/web": [] } }), received("second"))), []);
 });
 
+test("a survivor that the framework cannot list serves again when the listed backends have ended", (t) => {
+  const table = (lineage: string, ids: string[], survivors: string[], more: object = {}) => {
+    const { owner, pools } = service(
+      "alice",
+      "/",
+      ids.map((id) => backend(id)),
+    );
+    return received(lineage, { services: { "/web": { owner, pools: [{ ...pools[0], ...more }] } }, survivors: { "/web": survivors } });
+  };
+  const first = table("first", ["a", "b"], []);
+  const partial = serve(first, table("second", ["a"], ["a", "b"]));
+  t.deepEqual([backendIds(partial), summaryOf(partial.kept)], [["a"], undefined]);
+  t.deepEqual(backendIds(tableToServe(partial, table("second", [], ["b"]))), ["b"]);
+  t.deepEqual(backendIds(tableToServe(partial, table("second", [], []))), []);
+  t.is(tableToServe(partial, table("second", ["a", "b"], ["a", "b"])).kept, undefined);
+  t.deepEqual(backendIds(serve(first, table("second", ["a"], ["a", "b"], { isPrimary: true }), table("second", [], ["b"]))), []);
+});
+
 test("only the framework that launched the kept backends decides whether they have ended", (t) => {
   const first = { ...before("alice"), frameworkId: "one" };
   t.deepEqual(backendIds(serve(first, { ...received("second"), frameworkId: "one" })), []);
