@@ -46,7 +46,9 @@ export function measureClock(state: State, writer: Writer, copy: CopyRecord, sna
   const isSteady = isHealthy && previous !== undefined && now - (watch.fetchedAt ?? now) >= intervalMs / 2;
   const begunAt = isSteady ? watch.fetchedAt! : -Infinity;
   watch.fetchedAt = now;
-  const earliest = Math.max(launchedAt - TOLERANCE_MS, begunAt - intervalMs - QUIET_ROUND_MS);
+  // An offset is only an estimate, and may be too early. If it got the benefit of a slow round, the copy could stay old forever.
+  const isEstimated = (copy.clock?.offsetMs ?? 0) !== 0;
+  const earliest = Math.max(launchedAt - TOLERANCE_MS, begunAt - (isEstimated ? TOLERANCE_MS : intervalMs + QUIET_ROUND_MS));
   const afterPrevious = previous === undefined ? launchedAt : timeOf(previous, writer.set, copy) + intervalMs;
   const isCounted = previous !== undefined && Math.abs(takenAtOf(snapshot) - takenAtOf(previous)) <= COUNTED_IDS_MS;
   const candidates = isCounted ? [] : [timeOf(snapshot, writer.set, copy), takenAtOf(snapshot)];

@@ -42,6 +42,18 @@ test("a working copy stays current while a clock that was set back catches up wi
   t.deepEqual([...states], ["current"]);
 });
 
+for (const jumpMs of [HOUR, -HOUR, -MINUTE]) {
+  test(`a working copy becomes current again after a wrong clock has jumped by ${jumpMs} ms while its rounds failed`, (t) => {
+    const cluster = CopyCluster.running({}, 2, (each) => (each.skewMs = 3 * HOUR));
+    cluster.roundProblem = FULL;
+    cluster.run(90 * SECOND);
+    cluster.skewMs += jumpMs;
+    cluster.roundProblem = undefined;
+    cluster.run(40 * SECOND);
+    t.is(stateOf(cluster), "current");
+  });
+}
+
 for (const skewMs of [0, HOUR, -HOUR]) {
   test(`a late report does not make a copy look newer, with a clock that is wrong by ${skewMs} ms`, (t) => {
     const cluster = CopyCluster.running({}, 2, (each) => (each.skewMs = skewMs));
