@@ -85,10 +85,14 @@ function checkOrder(tally: Tally, log: AlertLog, deliveries: readonly Delivery[]
   }
 }
 
-/** A term stores each delivery before the next, so it repeats at most one notification that the channel has answered. */
+/**
+ * A term stores each delivery before the next, so it repeats at most one notification that the channel has answered. A frozen term's last
+ * delivery can arrive after its successor's. The repetition is then the successor's.
+ */
 function checkRepeats(tally: Tally, log: AlertLog, deliveries: readonly Delivery[]): void {
-  const isRepeat = ({ seq, value }: Delivery): boolean =>
-    deliveries.some((other) => other.seq < seq && other.value.id === value.id && other.value.isUnanswered !== true);
+  const byTerm = deliveries.toSorted((a, b) => a.value.term.localeCompare(b.value.term, "en", { numeric: true }));
+  const isRepeat = (delivery: Delivery): boolean =>
+    byTerm.slice(0, byTerm.indexOf(delivery)).some(({ value }) => value.id === delivery.value.id && value.isUnanswered !== true);
   const repeats = deliveries.filter((each) => isRepeat(each) && !log.wasFullBefore(each.t) && !log.mayBeForgotten(each, each.t));
   for (const [term, ofTerm] of Map.groupBy(repeats, ({ value }) => value.term)) {
     const { length } = firstDeliveries(ofTerm);

@@ -61,18 +61,19 @@ function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, use
   const known = uses.filter((use) => !isLost(use));
   const newest = firstUses(writers, known).at(-1);
   if (newest !== undefined) {
+    // A use is recorded once it is stored. During an outage of etcd, that can be after the requests to leave its volume.
+    const switchedTo = switchesFrom(newest.value.volume, acceptances);
     // After a restore or a switch back, the index may have returned to an even earlier volume.
-    const families = [newest, known.at(-1)!].map(familyOf);
+    const families = [newest.value.volume, known.at(-1)!.value.volume, ...switchedTo].map((each) => writers.familyOf(each));
     const isGivenUp = requests.some(({ value }) => value.volumes.some((released) => families.includes(writers.familyOf(released))));
     const isAccepted = acceptances.some(({ seq }) => seq > newest.seq);
-    // A use is recorded once it is stored. During an outage of etcd, that can be after the request to leave its volume.
-    const isSwitchedBack = acceptances.some(({ value: { from = [], to = [] } }) => from.includes(newest.value.volume) && to.includes(volume));
-    if (!isGivenUp && !isAccepted && !isSwitchedBack) return report(newest, "without a request");
+    if (!isGivenUp && !isAccepted && !switchedTo.includes(volume)) return report(newest, "without a request");
   }
 
   const last = uses.at(-1)!;
   const wipes = requests.filter(({ value }) => uses.some((use) => value.volumes.includes(use.value.volume)));
   if (!isLost(last) || [...acceptances, ...wipes].some(({ seq }) => seq > last.seq)) return;
+  if (isRequestedSeed(evidence, next, last)) return;
   const isUnrecorded = known.every((use) => familyOf(use) !== familyOf(last));
   // Only generations show which volume is the later one, and a plain volume has none (21.7).
   const isComparable = [last, next].every((use) => hasSnapshots(writers, use));
@@ -89,6 +90,23 @@ function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, use
   if (evidence.of("restoreAccepted").some((event) => isInEffect(event) && event.seq > last.seq)) return;
   if (wasReported(evidence, last.value.volume, gaps.at(-1)!.until, volume)) reportUnlessReturn("although an instance on that one was reported");
   else tally.exempted("I65: an empty volume replaces one that the backup lacks, and that no host in contact has");
+}
+
+/** The volumes to which a chain of switches has led from the given one. */
+function switchesFrom(volume: string, acceptances: readonly EventOf<"volumeAccepted">[]): string[] {
+  const reached: string[] = [];
+  for (const { from = [], to = [] } of acceptances.map(({ value }) => value)) {
+    if (from.some((each) => each === volume || reached.includes(each))) reached.push(...to);
+  }
+  return reached;
+}
+
+/** Whether the volume began with a snapshot from which a user, after the earlier use, asked to create this service. */
+function isRequestedSeed(evidence: Evidence, { value: { service, volume } }: Served, earlier: Served): boolean {
+  const task = evidence.of("writerStart").find(({ value }) => value.volume === volume)?.value.task;
+  const launch = evidence.of("copyTask").find(({ value }) => value.task === task);
+  if (launch?.value.instruction.action !== "write" || launch.value.instruction.seed === undefined) return false;
+  return evidence.of("recoveryRequested").some(({ seq, value }) => earlier.seq < seq && seq < launch.seq && value.as === service);
 }
 
 /** From the first write that a backup lacks, until the framework loads that backup. */

@@ -5,7 +5,7 @@ import type { EventOf } from "../../history/event.ts";
 import type { Evidence } from "../evidence.ts";
 import { Tally, type Verdict } from "../verdict.ts";
 import { coversVolume, includesVolume } from "./requests.ts";
-import { followsPurgedGeneration, leftBy, Writers } from "./writers.ts";
+import { followsPurgedGeneration, isAcceptedLoss, leftBy, Writers } from "./writers.ts";
 
 /** From the decision to delete a snapshot to its end, on a slow disk. */
 const DELETION_MS = 2_000;
@@ -30,7 +30,7 @@ function replacedData(evidence: Evidence, writers: Writers): Verdict {
         t <= start.t && (value.as === service || (value.service === service && value.index === index && value.snapshot !== undefined)),
     );
     const [foreign] = writers.gaps(found, previous === undefined ? {} : leftBy(previous, start.t));
-    if (foreign !== undefined && !isRequested && !writer.hasReturned) {
+    if (foreign !== undefined && !isRequested && !writer.hasReturned && !isAcceptedLoss(evidence, writer)) {
       if (followsPurgedGeneration(evidence, writer)) tally.exempted("I71: a restore revives an unsealed writer whose successors were all destroyed");
       else tally.violated(`${task} started on replaced or foreign writes of ${foreign.task}`, start);
     }

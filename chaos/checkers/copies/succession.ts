@@ -2,7 +2,7 @@
 import type { EventOf } from "../../history/event.ts";
 import type { Evidence } from "../evidence.ts";
 import { Tally, type Verdict } from "../verdict.ts";
-import { followsPurgedGeneration, leftBy, type Writer, Writers } from "./writers.ts";
+import { followsPurgedGeneration, isAcceptedLoss, leftBy, type Writer, Writers } from "./writers.ts";
 
 /** The product's times are whole milliseconds. */
 const ROUNDING_MS = 2;
@@ -68,7 +68,7 @@ function losses(evidence: Evidence, writers: Writers): Verdict[] {
     if (previous === undefined) continue;
     silent.tested();
     const gaps = writers.lostBy(writer);
-    if (gaps.length === 0 || writer.hasReturned) continue;
+    if (gaps.length === 0 || writer.hasReturned || isAcceptedLoss(evidence, writer)) continue;
     const [first, last] = [Math.min(...gaps.map((gap) => gap.first)), Math.max(...gaps.map((gap) => gap.last))];
     const what = `${start.value.task} did not find the writes from ${Math.round(first)} to ${Math.round(last)} ms`;
     const recoveries = recoveriesBefore(evidence, writer);

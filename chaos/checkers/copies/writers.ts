@@ -86,17 +86,42 @@ export function leftBy({ start, endedAt }: Writer, time: number): Data {
 }
 
 /** After a restore, only the disks show a later generation (21.7). I72 checks that the owner had asked to destroy its sets. */
-export function followsPurgedGeneration(evidence: Evidence, { start, previous }: Writer): boolean {
+export function followsPurgedGeneration(evidence: Evidence, writer: Writer): boolean {
+  const { start, previous } = writer;
   const purged = previous?.start.value.state;
   if (previous === undefined || purged === undefined) return false;
   const restore = evidence.of("restored").findLast(({ seq }) => previous.start.seq < seq && seq < start.seq);
   if (restore === undefined) return false;
-  let revived: Writer | undefined = previous;
-  while (revived !== undefined && revived.start.value.volume !== start.value.volume) revived = revived.previous;
-  if (revived === undefined || !isDeepStrictEqual(start.value.found, leftBy(revived, start.t))) return false;
+  if (!continuesOwnVolume(writer)) return false;
   const changes = evidence.of("setChanged").filter(({ seq, value }) => seq < restore.seq && value.state?.lineage === purged.lineage);
   const sets = new Map(changes.map(({ value }) => [value.volume, value]));
   if (sets.get(previous.start.value.volume)?.change !== "destroy") return false;
   const remaining = sets.values().filter(({ change }) => change !== "destroy");
   return remaining.every(({ state }) => state!.role !== "sealed" && state!.generation < purged.generation);
+}
+
+/**
+ * Whether the index has gone back to an earlier volume after a restore, and its owner had accepted that after a notice named the later one.
+ * The loss is then announced, although no recovery states it (21.7).
+ */
+export function isAcceptedLoss(evidence: Evidence, writer: Writer): boolean {
+  const { start, previous } = writer;
+  if (previous === undefined || !continuesOwnVolume(writer)) return false;
+  const { service, index } = start.value;
+  const restore = evidence.of("restored").findLast(({ seq }) => previous.start.seq < seq && seq < start.seq);
+  const notice = evidence.of("volumeNamed").find(({ seq, value }) => {
+    return seq > (restore?.seq ?? Infinity) && value.service === service && value.index === index && value.volume === previous.start.value.volume;
+  });
+  return evidence.of("volumeAccepted").some(({ seq, t, value }) => {
+    if (seq < (notice?.seq ?? Infinity) || seq > start.seq || value.service !== service || value.from !== undefined) return false;
+    const isRemoval = evidence.of("serviceChange").some((change) => change.t === t && change.value.service === service);
+    return !isRemoval && (value.index ?? index) === index;
+  });
+}
+
+/** Whether the writer finds exactly what the last one on the same volume has left. */
+function continuesOwnVolume({ start, previous }: Writer): boolean {
+  let last = previous;
+  while (last !== undefined && last.start.value.volume !== start.value.volume) last = last.previous;
+  return last !== undefined && isDeepStrictEqual(start.value.found, leftBy(last, start.t));
 }

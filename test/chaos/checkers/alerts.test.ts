@@ -82,6 +82,13 @@ test("I76: a term repeats at most one answered notification, unless the store wa
   rejected(t, again(receive(calm(), "p1 r1"), "p1 r1"), "I76", /term 0-2 repeated 2 notifications/);
 });
 
+test("I76: a late delivery of a replaced term counts as a repetition by its successor", (t) => {
+  const first = () => receive(receive(calm(), "p1", { term: "0-8" }), "p1", { term: "0-9" });
+  const late = (ids) => receive(receive(first(), ids, { term: "0-10" }), ids, { term: "0-9" });
+  accepted(t, late("r1"), "I76");
+  rejected(t, late("r1 p2"), "I76", /term 0-10 repeated 2 notifications/);
+});
+
 test("I76: an outage that outlasts the faults by two minutes must be reported", (t) => {
   const lasting = (ms, meanwhile = (history) => history) => {
     const history = outage(calm(), true).after(200_000).observe("phase", "nemesis", { name: "healed" });

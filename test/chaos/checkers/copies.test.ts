@@ -108,6 +108,27 @@ test("I68, I69, I71: a replaced writer continues after a restore only if no disk
   }
 });
 
+test("I69: after a restore, an acceptance that follows a notice of the later volume is an announced loss", (t) => {
+  const returned = (steps: string, isWhole: boolean = true): Story => {
+    const { history, all } = written();
+    starts(history.after(10), "b", "h-s2", 2, all).after(1_000).observe("writerEnd", "agent/h-s2", { task: "b" });
+    const actions = {
+      restore: () => history.restored(history.revision),
+      notice: () => history.observe("volumeNamed", FRAMEWORK, { ...INDEX, volume: "h-s2" }),
+      otherNotice: () => history.observe("volumeNamed", FRAMEWORK, { ...INDEX, volume: "h-s3" }),
+      accept: () => history.observe("volumeAccepted", FRAMEWORK, INDEX),
+      otherAccept: () => history.observe("volumeAccepted", FRAMEWORK, { ...INDEX, index: 1 }),
+    };
+    for (const step of steps.split(" ")) actions[step]();
+    return starts(history, "c", "h-s1", 3, isWhole ? all : { a: all["a"]! - 500 });
+  };
+  accepted(t, returned("restore notice accept"), "I69");
+  const unannounced = ["notice accept", "restore notice", "restore accept notice", "restore otherNotice accept", "restore notice otherAccept"];
+  for (const history of [...unannounced.map((steps) => returned(steps)), returned("restore notice accept", false)]) {
+    rejected(t, history, "I69", /no recovery was announced/);
+  }
+});
+
 test("I70: the lost writes lie within the stated interval, whose start depends on the clock of the snapshot's host", (t) => {
   const { all, copied } = written();
   const stating = (from: number, until: number, history = written().history): Story =>

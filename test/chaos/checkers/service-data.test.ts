@@ -24,6 +24,8 @@ test("I65: a switch back that precedes the first traffic allows only the change 
   rejected(t, served(served(requested(), "v"), "x"), "I65", /on volume x in place of v/);
   rejected(t, served(served(requested(), "x"), "w"), "I65", /on volume w in place of x/);
   rejected(t, served(served(requested(), "w"), "v"), "I65", /on volume v in place of w/);
+  accepted(t, served(served(released(requested(), 0, "w"), "v"), "x"), "I65");
+  rejected(t, served(served(released(requested(), 0, "y"), "v"), "x"), "I65", /on volume x in place of v/);
 });
 
 test("I65: a restore of a backup that lacks the volume allows only the next change of the volume", (t) => {
@@ -80,6 +82,21 @@ test("I65: after a restore, the replacement of a volume that the backup lacks is
   rejected(t, served(launched(restored().exits("a").journals("a", "TASK_FINISHED").told("a")), "w"), "I65", finding);
   accepted(t, served(acceptedByOwner(launched(reported())), "w"), "I65");
   accepted(t, served(launched(reported().observe("restoreAccepted", ACTOR, { framework: "services" })), "w"), "I65");
+});
+
+test("I65: after a restore, a user may create a lost service again from a snapshot", (t) => {
+  const created = (as: string, seed: object | undefined): Story => {
+    const history = acrossRestore(calm(), (lost) => served(lost.running("a").row("a", { volumes: ["v"] }), "v").exits("a"));
+    const contact = (): Story => history.observe("agentContact", "master/m1", { agent: "s1" }, { epoch: history.epoch });
+    contact().after(2_000).observe("recoveryRequested", ACTOR, { service: "source", index: 0, as });
+    history.observe("copyTask", "agent/h-s1", { task: "b", host: "h-s1", instruction: { action: "write", lineage: "L", generation: 1, seed } });
+    history.observe("writerStart", "agent/h-s1", { task: "b", service: "db", index: 0, host: "h-s1", volume: "w", found: {} });
+    served(history, "w");
+    return contact();
+  };
+  accepted(t, created("db", {}), "I65");
+  rejected(t, created("other", {}), "I65", /a host in contact has/);
+  rejected(t, created("db", undefined), "I65", /a host in contact has/);
 });
 
 test("I65: after a restore, an empty volume gets no traffic while a host in contact has the earlier one", (t) => {
