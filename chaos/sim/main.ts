@@ -116,7 +116,7 @@ function exemptionLine(name: string, times: number): string {
 }
 
 function summaryOf({ plan, flaws }: Judged): string {
-  return `seed ${plan.seed} is red: ${flaws[0]!.kind}: ${flaws[0]!.what}`;
+  return `seed ${plan.seed}${plan.title === undefined ? "" : ` (${plan.title})`} is red: ${flaws[0]!.kind}: ${flaws[0]!.what}`;
 }
 
 /** A red seed, made small and told. */
@@ -134,5 +134,5 @@ async function tell({ plan, flaws }: Judged): Promise<void> {
   for (const { kind, what } of judged.flaws) console.log(`RED  ${kind}: ${what}`);
   const file = `sim-${plan.seed}.json`;
   writeFileSync(file, `${JSON.stringify(small, undefined, 2)}\n`);
-  console.log(`replay: npm run sim -- --seed ${plan.seed}${isCrowd(plan) ? " --crowds" : hasClones(plan) ? " --clones" : plan.frameworks[0]?.priority ? " --priorities" : plan.builtIn === undefined ? "" : plan.builtIn.autoscale ? " --monitoring" : plan.builtIn.hasStableAddresses ? " --stable" : plan.builtIn.copies ? " --copies" : plan.builtIn.releases ? " --releases" : plan.zones === undefined ? " --frameworks" : " --hosts"}    small: npm run sim -- --plan ${file} --trace`);
+  console.log(`replay: npm run sim -- --seed ${plan.seed}${plan.title !== undefined ? " --restores" : isCrowd(plan) ? " --crowds" : hasClones(plan) ? " --clones" : plan.frameworks[0]?.priority ? " --priorities" : plan.builtIn === undefined ? "" : plan.builtIn.autoscale ? " --monitoring" : plan.builtIn.hasStableAddresses ? " --stable" : plan.builtIn.copies ? " --copies" : plan.builtIn.releases ? " --releases" : plan.zones === undefined ? " --frameworks" : " --hosts"}    small: npm run sim -- --plan ${file} --trace`);
 }

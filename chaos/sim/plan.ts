@@ -82,6 +82,10 @@ export interface Action {
 
 export interface Plan {
   readonly seed: number;
+  /** Describes a plan of the restore matrix. */
+  readonly title?: string;
+  /** The time of a command that must write to the registry. */
+  readonly storesAt?: number;
   readonly durationMs: number;
   readonly masters: number;
   /** Of so many masters agents are told, from the first on; of all if not said. */

@@ -11,6 +11,7 @@ import { strikes } from "./faults.ts";
 import { keepProbing, keepReading } from "./actors/operators.ts";
 import { keepSubscribing } from "./actors/subscribers.ts";
 import { type Action, CALM_AFTER_MS, endAt, HANDOVER_MS, healAt, type Plan } from "./plan.ts";
+import { unstoredCommand } from "./restores/matrix.ts";
 import type { HistoryEvent } from "../history/event.ts";
 
 export interface Run {
@@ -66,7 +67,7 @@ export async function run(plan: Plan): Promise<Run> {
   await cluster.builtIn?.finish();
   phase("final");
   for (const agent of cluster.agents) agent.recordReservations();
-  complaints.push(...overdue(cluster), ...unreached(cluster), ...strayed(cluster), ...slowCalls(cluster));
+  complaints.push(...overdue(cluster), ...unreached(cluster), ...strayed(cluster), ...slowCalls(cluster), ...unstoredCommand(plan, cluster.history));
   // What was broken comes back after all, so that in the end nothing may be left anywhere.
   if (plan.broken !== undefined) mend(cluster);
   for (const framework of cluster.frameworks) framework.teardown();

@@ -5,6 +5,7 @@ import { parseArgs } from "node:util";
 import { type PlanKind, planOfSeed } from "./built-in/plan.ts";
 import { allFlawKinds } from "./judge.ts";
 import { drawPlan, type Plan } from "./plan.ts";
+import { RESTORE_PLANS } from "./restores/matrix.ts";
 
 export const USAGE = `usage:
   npm run sim -- --seeds N [--seed-base N] [--jobs N] [--minutes N] [--json FILE] [--quick] [--keep-going] [--only KIND,...]
@@ -13,6 +14,8 @@ export const USAGE = `usage:
   npm run sim -- --seed N [--minutes N] [--trace]
   npm run sim -- --plan FILE [--trace]
       one run, with --trace event for event; with --seeds: this plan again and again, with the chances of each seed
+  npm run sim -- --restores [--seed N | --seed-base N]
+      restores etcd once under each command: ${RESTORE_PLANS} plans, one for each seed
   --tasks-only leaves reservations, volumes, quota and maintenance out of the plans that seeds draw
   --frameworks runs services and cron in every seed, instead of in every fourth from 256 on
   --hosts loses hosts and zones under running services in every seed, instead of in every eighth from 256 on
@@ -72,12 +75,14 @@ export function parseSimulation(args: readonly string[]): Simulation {
       monitoring: { type: "boolean", default: false },
       crowds: { type: "boolean", default: false },
       clones: { type: "boolean", default: false },
+      restores: { type: "boolean", default: false },
       stable: { type: "boolean", default: false },
       "tasks-only": { type: "boolean", default: false },
       help: { type: "boolean", short: "h", default: false },
     },
   });
   if (values.help) return { kind: "help" };
+  if (values.restores && values.seed === undefined) values.seeds ??= String(RESTORE_PLANS);
   const asked = [values.seeds ?? values.plan, values.seed].filter((value) => value !== undefined).length;
   if (asked !== 1) throw new Error("one of --seeds, --seed and --plan is needed");
   if (values.frameworks && (values["tasks-only"] || values.plan !== undefined)) throw new Error("--frameworks cannot be combined with --tasks-only or --plan");
@@ -101,7 +106,8 @@ export function parseSimulation(args: readonly string[]): Simulation {
   const otherKind = values.stable ? "stable" : values.monitoring ? "monitoring" : values.copies ? "copies" : values.priorities ? "priorities" : values.releases ? "releases" : values.hosts ? "hosts" : values.frameworks ? "builtIn" : values["tasks-only"] ? "tasksOnly" : "mixed";
   if (values.clones && (otherKind !== "mixed" || values.plan !== undefined)) throw new Error("--clones cannot be combined with --plan, or another kind of seed");
   if (values.crowds && (values.clones || otherKind !== "mixed" || values.plan !== undefined)) throw new Error("--crowds cannot be combined with --plan, or another kind of seed");
-  const planKind = values.crowds ? "crowds" : values.clones ? "clones" : otherKind;
+  if (values.restores && (values.crowds || values.clones || otherKind !== "mixed" || values.plan !== undefined)) throw new Error("--restores cannot be combined with --plan, or another kind of seed");
+  const planKind = values.restores ? "restores" : values.crowds ? "crowds" : values.clones ? "clones" : otherKind;
   if (values.seed !== undefined) return { kind: "one", plan: planOfSeed(whole("seed", values.seed, 0), planKind, durationMs), trace: values.trace };
   return {
     kind: "many",

@@ -10,6 +10,7 @@ import { withClones } from "../clones/plan.ts";
 import { withCrowd } from "../crowd-plans.ts";
 import { drawPlan, type Fault, healAt, type Plan, QUIET_MS, tasksOnly } from "../plan.ts";
 import { withBatchLoad, withClaimants } from "../priority-plans.ts";
+import { restorePlan } from "../restores/matrix.ts";
 import { withStableAddresses, type WorkCommand } from "../stable/plan.ts";
 import { BACKUP_EVERY_MS } from "../world/store.ts";
 import { byTime, drawTimes } from "../timing.ts";
@@ -94,7 +95,8 @@ export type PlanKind =
   | "monitoring"
   | "stable"
   | "clones"
-  | "crowds";
+  | "crowds"
+  | "restores";
 
 /** The tests pin lower seeds for what they do without these frameworks. */
 const FIRST_MIXED_SEED = 256;
@@ -102,6 +104,7 @@ const FIRST_MIXED_SEED = 256;
 const SIZE = { agents: 3, maxMasters: 2, heartbeatMs: 1_000, durationShare: 0.6 } as const;
 
 export function planOfSeed(seed: number, kind: PlanKind = "mixed", durationMs?: number): Plan {
+  if (kind === "restores") return restorePlan(seed);
   const plan = drawPlan(seed, durationMs);
   if (kind === "tasksOnly") return tasksOnly(plan);
   const isMixed = kind === "mixed" && seed >= FIRST_MIXED_SEED;
