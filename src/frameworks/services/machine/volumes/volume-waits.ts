@@ -1,9 +1,10 @@
 /** Compares offers with the volumes that instances wait for. The offers decide, because operators can resize and destroy volumes too. */
 import { type Offer, sameContent } from "../../../../sdk/index.ts";
 import { recoveryAdvice } from "./copies/index-views.ts";
-import { orphansOn } from "./copies/sets.ts";
+import { isReplacedWriter, orphansOn } from "./copies/sets.ts";
 import { diskConditionOf } from "../instances/failed-disks.ts";
 import type { Instance } from "../instances/instance-state.ts";
+import type { Location } from "../records.ts";
 import { requestOffer } from "../tasks/launches.ts";
 import type { State } from "../state.ts";
 import { planReservation, RESOURCE_WAIT_MS } from "./reservation-plan.ts";
@@ -42,7 +43,9 @@ export function prepareVolumes(state: State, offer: Offer): boolean {
 }
 
 /** Returns why the instance cannot use its volumes, if only a person may be able to change that. */
-export function volumeProblem(state: State, { service, record, phase, volumeWait }: Instance): string | undefined {
+export function volumeProblem(state: State, instance: Instance): string | undefined {
+  const { service, record, phase, volumeWait } = instance;
+  if (phase === "unreachable" && isReplacedWriter(state, instance)) return earlierInstanceProblem(record.launch!);
   const host = service.volumes.get(record.index)?.host;
   if (host === undefined || (phase !== "waiting" && phase !== "unreachable")) return undefined;
   const wipe = `mesarch data wipe ${record.serviceId} ${record.index}`;
@@ -58,4 +61,10 @@ export function volumeProblem(state: State, { service, record, phase, volumeWait
     return `an instance from before the restore of etcd still runs on its volume on ${host}. That instance is replaced, and its data is kept`;
   }
   return `its volume on ${host} was destroyed, or another task is using it; see mesarch volume list. Wait for that task, or start empty with ${wipe} --keep`;
+}
+
+/** The index has other volumes by now, so neither their host nor a wipe can end this wait. */
+function earlierInstanceProblem({ host, agentId }: Location): string {
+  const remedy = `It continues when that host returns. If ${host} is lost for good, switch it off, and run mesarch agent gone ${agentId}`;
+  return `its earlier instance on ${host} must end first, but that host is unreachable. ${remedy}`;
 }

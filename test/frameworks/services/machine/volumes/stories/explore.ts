@@ -67,7 +67,7 @@ function possibleSteps(world: World, user: User): Step[] {
   const candidates: Candidate[] = [
     ...faults,
     [agents.some((agent) => !agent.isReachable && !lost.has(agent)), "switch all on"],
-    [lost.values().some(({ id }) => world.scenario.tables.agents.get(id)?.standing?.$case !== "gone"), "declare gone"],
+    [lost.values().some((agent) => !world.isGone(agent)), "declare gone"],
     [true, "take over"],
     [hasService, "remove"],
     [world.recorded !== undefined, "wipe"],

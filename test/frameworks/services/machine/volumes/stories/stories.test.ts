@@ -369,3 +369,19 @@ test("21.15 a restored writer is held if its copy has fetched a later snapshot w
   t.is(play({ hasSecondIndex: true, steps }, marks), undefined);
   t.true(marks.has("a writer that is held as rolled back"));
 });
+
+test("I74: a switch back that waits for an instance on a lost host names that host, and the advice ends the wait", (t) => {
+  const steps = [
+    ["switch off the writer", 0, 1],
+    ["recover", 0, 12],
+    ["switch all on", 0, 12],
+    ["lose while the masters are away", 3, 1],
+    ["switch back", 0, 180],
+  ];
+  const messages = new Map();
+  t.is(
+    play({ steps }, undefined, (step, world) => messages.set(step, world.service().waiting[0]?.message)),
+    undefined,
+  );
+  t.regex(messages.get("switch back (0), 180 s"), /^its earlier instance on agent3 must end first.* mesarch agent gone agent3$/);
+});

@@ -45,7 +45,7 @@ const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choi
   "restore a copy's machine": [0, (scene, choice) => restoreMachine(scene, copyOf(scene.world, choice), choice)],
   "wait half seconds": [0, ({ world }, count) => Array.from({ length: count }, () => world.pass(SECOND / 2))],
   "cut off from the masters": [0, ({ world }, choice) => world.cutFromMasters(hostOf(world, choice))],
-  "lose and declare gone": [0, ({ world }, choice) => (world.loseDisk(hostOf(world, choice)), declareGone(world, hostOf(world, choice)))],
+  "lose and declare gone": [0, ({ world }, choice) => (world.loseDisk(hostOf(world, choice)), world.declareGone(hostOf(world, choice)))],
   "lose while the masters are away": [0, ({ world }, choice) => world.loseWithoutMasters(hostOf(world, choice))],
   "take over": [0, ({ world }) => world.takeOver()],
   "switch copies off": [0, command((user) => user.define(0))],
@@ -78,7 +78,7 @@ const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choi
   "drain a copy": [2, ({ world }, choice) => drain(world, copyOf(world, choice))],
   "drain the writer": [1, ({ world }) => drain(world, writerOf(world))],
   "end the drains": [2, ({ world }) => endDrains(world)],
-  "declare gone": [2, ({ world }, choice) => declareGone(world, pick([...world.lost], choice))],
+  "declare gone": [2, ({ world }, choice) => world.declareGone(pick([...world.lost], choice))],
   "crash the instance": [2, ({ world }) => world.tasksWith("write").forEach((task) => world.crash(task))],
   "crash the framework": [2, ({ world }, choice) => world.crashAfter(choice % 8)],
   "fail over": [1, ({ world }) => world.failOver()],
@@ -263,10 +263,4 @@ function endDrains(world: World): void {
     world.scenario.operator({ $case: "cancelDrain", value: { agentId: agent.id } }, { principal: "" });
     world.operator("setAgentActive", { agentId: agent.id, active: true });
   }
-}
-
-function declareGone(world: World, agent): void {
-  if (agent === undefined || world.scenario.tables.agents.get(agent.id)?.standing?.$case === "gone") return;
-  world.mayChangeLineage = true;
-  world.markGone(agent);
 }

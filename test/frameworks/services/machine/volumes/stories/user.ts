@@ -153,12 +153,14 @@ export class User {
     const problems = serviceProblems(view, this.#world.now).flatMap(({ cause, remedy, commands }) => [cause, `${remedy} ${commands[0] ?? ""}`]);
     const texts = [...view.waiting.map(({ message }) => message), ...(view.notices ?? []).map(({ message }) => message), ...problems];
     return [...new Set(texts.flatMap((text) => text.split(/\. (?=[A-Z])/)))].filter((text) =>
-      /mesarch data (accept|restore [^d]|wipe|purge)/.test(text),
+      /mesarch (data (accept|restore [^d]|wipe|purge)|agent gone agent\d)/.test(text),
     );
   }
 
   /** Does what the sentence says, and no more. */
   follow(sentence: string | undefined): void {
+    const gone = this.#world.agentOn(/mesarch agent gone (agent\d)/.exec(sentence ?? "")?.[1]);
+    if (this.#world.lost.has(gone)) return this.#world.declareGone(gone);
     const [, command, rest = ""] = /mesarch data (accept|restore \w+|wipe|purge) \/web(.*)/.exec(sentence ?? "") ?? [];
     if (command === undefined) return;
     const world = this.#world;

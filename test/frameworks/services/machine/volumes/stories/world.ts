@@ -203,6 +203,16 @@ export class World extends CopyCluster {
     this.#promised = this.#inventory((volume) => !this.requested.has(volume.id));
   }
 
+  isGone(agent: ScriptedAgent): boolean {
+    return this.scenario.tables.agents.get(agent.id)?.standing?.$case === "gone";
+  }
+
+  declareGone(agent: ScriptedAgent | undefined): void {
+    if (agent === undefined || this.isGone(agent)) return;
+    this.mayChangeLineage = true;
+    this.markGone(agent);
+  }
+
   /** The steps grow longer, because little happens late in a wait. */
   pass(ms: number): void {
     this.settle();
