@@ -203,8 +203,8 @@ export class HostSnapshots implements SnapshotStore {
 
   #describe({ record, volumes: [first], image }: VolumeSet): StoredSet<SetState> | undefined {
     if (record.phase === "plain" || first === undefined) return undefined;
-    // Every call on an image that cannot be mounted fails, so nothing acts on this guess.
-    const contents = image.contents ?? { snapshots: [], hasLiveFiles: record.state.role === "writer" };
+    // Every call on an image that cannot be mounted fails, so this agent does not act on this guess.
+    const contents = image.contents ?? { snapshots: [], hasLiveFiles: record.state.role === "writer", isUnreadable: true };
     return { key: { role: first.role, id: first.id }, state: record.state, ...contents };
   }
 

@@ -36,6 +36,7 @@ export function listedSet(set: VolumeSet, { role, owner }: Ownership, sizes: Lis
     state: stateOf(set.state),
     snapshots: historyOf(set),
     replaced: replacedOf(set),
+    isUnreadable: set.isUnreadable,
     peer: set.state.role === "writer" ? followers?.at(-1)?.id.split("/")[0] : source?.agentId,
     isHandedOver: set.state.role === "copy" && handedOver !== undefined,
     writer: writer && { taskId: writer.taskId, isRunning: writer.isRunning && !writer.isBeingKilled },

@@ -18,6 +18,8 @@ export interface StoredSet<State> {
   /** Only complete ones, in any order. */
   readonly snapshots: readonly SnapshotId[];
   readonly hasLiveFiles: boolean;
+  /** Its image could not be mounted, so it may have snapshots although none is known. */
+  readonly isUnreadable?: boolean;
 }
 
 export interface Space {

@@ -55,6 +55,8 @@ export interface ListedSet {
   readonly state: SetState;
   readonly snapshots: readonly SnapshotId[];
   readonly replaced: readonly SnapshotId[];
+  /** It may have snapshots although none is listed. Releases up to 0.8.0 do not report that. */
+  readonly isUnreadable?: boolean | undefined;
   /** The agent with which it last exchanged a snapshot. */
   readonly peer?: string | undefined;
   /** It was the writer of its generation, and its newest snapshot has all of that generation's writes. */

@@ -156,6 +156,7 @@ const listedSet = fields({
   state,
   snapshots,
   replaced: snapshots,
+  isUnreadable: optional(flag),
   peer: optional(shortText),
   isHandedOver: flag,
   writer: optional(fields({ taskId: shortText, isRunning: flag })),

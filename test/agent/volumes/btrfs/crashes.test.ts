@@ -1,4 +1,5 @@
 import test from "ava";
+import { listedSet } from "../../../../src/core/copies/listing.ts";
 import { existsSync } from "node:fs";
 import { imageOf } from "../../../../src/agent/volumes/images.ts";
 import { volumePaths } from "../../../../src/agent/volumes/layout.ts";
@@ -80,6 +81,16 @@ test.serial.skipIf(Btrfs.missing)("a snapshot that was being received at a crash
   t.deepEqual([copy.store.find(DATA)!.snapshots, await shell("ls work", copy.root)], [[], ""]);
   await transfer(writer.store, copy.store, "1-1");
   t.deepEqual(copy.store.find(DATA)!.snapshots, ["1-1"]);
+});
+
+test.serial.skipIf(Btrfs.missing)("21.12: a set whose image is not mounted is listed as unreadable, and not as empty", async (t) => {
+  const host = await SetHost.start(t, "writer");
+  await host.store.takeSnapshot(DATA, "1-1");
+  const volumes = await host.disks.open();
+  const listed = () => listedSet(volumes.snapshots.find(DATA), { role: "db", owner: "alice" }, [], undefined);
+  t.like(listed(), { isUnreadable: true });
+  await volumes.recover(SET);
+  t.like(listed(), { isUnreadable: undefined, snapshots: ["1-1"] });
 });
 
 test.serial.skipIf(Btrfs.missing)("a destroy that a crash interrupts can be repeated", async (t) => {

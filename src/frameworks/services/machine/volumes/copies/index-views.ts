@@ -196,7 +196,7 @@ function unreportedAdvice(state: State, writer: Writer): string {
   if (copy === undefined) return "Its copy has no snapshot";
   const step = isVolumeAway(state, copy)
     ? `${absenceOf(state, copy)}. Waiting for it loses nothing`
-    : "its agent has not answered yet. If that lasts, upgrade that agent";
+    : "its agent has not listed it yet. If that lasts, check the disk of that host, or upgrade that agent";
   return `Its copy on ${copy.host} has not reported a snapshot. It may still have the data, but ${step}`;
 }
 

@@ -6,6 +6,7 @@
  *   a set with snapshots       is confirmed with those, so a recovery can use it
  *   a set without snapshots    is confirmed, and is listed as empty
  *   no set                     is listed as empty
+ *   a set that it cannot read  is asked for again
  */
 import { encodeInventory, INVENTORY_EXECUTOR, type InventoryPage, parseInventoryPage } from "../../../../../core/model/set-inventory.ts";
 import type { SchedulerEvent } from "../../../../../sdk/index.ts";
@@ -60,7 +61,7 @@ export function awaitsListing(state: State, writer: Writer, copy: CopyRecord): b
   return !copy.isConfirmed && isUnreported(copy) && (listingOf(state, writer, copy)?.attempts ?? 0) <= ATTEMPTS_OF_OLD_AGENT;
 }
 
-export function needsListing(state: State, writer: Writer, copy: CopyRecord): boolean {
+function needsListing(state: State, writer: Writer, copy: CopyRecord): boolean {
   const isInDoubt = isUnreported(copy) && (!copy.isConfirmed || writer.set.isGone === true);
   return isInDoubt && isVerified(state, writer) && !isListedAsEmpty(state, writer, copy);
 }
@@ -79,7 +80,7 @@ function applyPage(state: State, writer: Writer, copy: CopyRecord, { id, address
   const found = sets.find(({ volumeId }) => tokenOf(volumeId) === copy.token);
   if (found === undefined && next !== undefined) return requestPage(state, copy, id, next);
   // An agent may be unable to see the sets on a failed disk.
-  if (isVolumeAway(state, copy)) return;
+  if (isVolumeAway(state, copy) || found?.isUnreadable === true) return;
   if (found !== undefined && (found.state.lineage !== writer.set.lineage || found.state.role !== "copy")) return;
   if (found !== undefined)
     updateCopy(state, writer, copy.token, { address, snapshots: found.snapshots, replaced: found.replaced, isConfirmed: true });

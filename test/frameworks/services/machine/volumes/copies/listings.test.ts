@@ -137,6 +137,19 @@ test("21.12: the copy of an agent that is too old to answer stays, and a wipe en
   t.true(hasCopy(cluster));
 });
 
+test("21.12: a copy that its agent cannot read stays, and can be recovered once its disk is mounted", (t) => {
+  const cluster = withUnreportedCopy();
+  loseWriter(cluster);
+  wipeAndSwitchBack(cluster);
+  const listSets = cluster.listSets.bind(cluster);
+  cluster.listSets = (agent) => listSets(agent).map((set) => ({ ...set, snapshots: [], isUnreadable: true }));
+  returnCopyHost(cluster);
+  t.regex(waitsFor(cluster), /check the disk of that host/);
+  cluster.listSets = listSets;
+  cluster.run(MINUTE);
+  checkRecovery(t, cluster);
+});
+
 test("21.12: neither a page that has a successor nor the answer to another request shows that a copy is empty", (t) => {
   const cluster = withUnreportedCopy();
   loseWriter(cluster);
