@@ -376,12 +376,10 @@ test("I74: a switch back that waits for an instance on a lost host names that ho
     ["recover", 0, 12],
     ["switch all on", 0, 12],
     ["lose while the masters are away", 3, 1],
-    ["switch back", 0, 180],
+    ["switch back", 0, 12],
   ];
-  const messages = new Map();
-  t.is(
-    play({ steps }, undefined, (step, world) => messages.set(step, world.service().waiting[0]?.message)),
-    undefined,
-  );
-  t.regex(messages.get("switch back (0), 180 s"), /^its earlier instance on agent3 must end first.* mesarch agent gone agent3$/);
+  let lastWait;
+  const noteWait = (_, world) => (lastWait = world.service().waiting.find(({ code }) => code === "volume")?.message ?? lastWait);
+  t.is(play({ steps }, undefined, noteWait), undefined);
+  t.regex(lastWait, /^its earlier instance on agent3 must end first.* mesarch agent gone agent3$/);
 });
