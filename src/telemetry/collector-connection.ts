@@ -20,7 +20,7 @@ export interface ConnectionOptions<Batch> {
   readonly retriesWhenBusy?: boolean;
   /** The time between the exports of data that the collector may refuse. A refusal then stays listed while it accepts other data. */
   readonly refusalIntervalMs?: number;
-  readonly failures: ExportFailures;
+  readonly failures: Pick<ExportFailures, "set" | "noteLoss">;
   /** The exporter reads its settings from the environment, and its certificates only once. */
   readonly create: () => Promise<BatchExporter<Batch>>;
 }

@@ -12,7 +12,7 @@ export const SIGNALS: readonly Signal[] = ["traces", "metrics", "logs"];
 const SUBJECTS: readonly Subject[] = [...SIGNALS, "tasks' output"];
 const MAX_DETAIL_LENGTH = 120;
 /** Longer than the delay of the alert for problems, plus one export interval. */
-const LOSS_LISTED_MS = 180_000;
+export const LOSS_LISTED_MS = 180_000;
 const ITEM_NAMES: Readonly<Record<Signal, string>> = { traces: "span", metrics: "data point", logs: "line" };
 /** Shorter words of a header, such as `Bearer`, are no secrets. */
 const MIN_SECRET_LENGTH = 7;

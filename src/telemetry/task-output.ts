@@ -11,15 +11,19 @@ export interface OutputLine {
   readonly sequence: number;
 }
 
-/** `done`: the collector has accepted all lines but the `refused` ones, which must not be sent again. */
-export type Delivery =
-  | { readonly kind: "done"; readonly refused: number }
-  | { readonly kind: "tooLarge" }
-  | { readonly kind: "later"; readonly waitMs: number };
+/**
+ * `accepted`: the collector has all lines but the `refused` ones, which must not be sent again. `invalid`: it refuses the data itself.
+ * `failed`: any other answer, or none. No request may follow for `pauseMs`. `cause` is empty if the collector has all lines.
+ */
+export type Delivery = { readonly cause: string } & (
+  | { readonly kind: "accepted"; readonly refused: number }
+  | { readonly kind: "invalid" | "tooLarge" }
+  | { readonly kind: "failed"; readonly isAnswered: boolean; readonly pauseMs: number }
+);
 
 export interface OutputSink extends AsyncDisposable {
-  /** Never rejects. */
+  /** Makes one request. Several may be in progress. Never rejects. */
   send(lines: readonly OutputLine[]): Promise<Delivery>;
-  /** Lists the cause as a problem for a while. */
-  noteLoss(cause: string): void;
+  /** Sets what the list of problems says about tasks' output. Undefined ends the problem. */
+  setProblem(cause: string | undefined): void;
 }

@@ -22,10 +22,12 @@ export async function openOutputExport(assembly: Assembly, telemetry: Telemetry,
     times,
     sandbox: paths.sandbox,
     hasEnded: (runId) => (agent.agent!.state.runs.get(runId)?.phase ?? "over") === "over",
+    hidesTaskIds: options.security !== undefined,
     instruments: telemetry.instruments,
     clock,
     log,
   });
+  scope.defer(() => output[Symbol.dispose]());
   times.onGrowth = (runId, stream) => output.grown(runId, stream);
   return output;
 }

@@ -86,7 +86,7 @@ export class SandboxLogs implements TaskLogs {
  * Undefined if there is none. The sandbox is the task's to change: a link must not make us read what only we may, and
  * opening a pipe must not wait for its other end, as that holds one of node's few threads. Throws `not_found` for both.
  */
-async function openLog(path: string): Promise<FileHandle | undefined> {
+export async function openLog(path: string): Promise<FileHandle | undefined> {
   const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = constants;
   const file = await open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK).catch((error: NodeJS.ErrnoException) => {
     if (error.code === "ENOENT") return undefined;

@@ -18,6 +18,11 @@ export interface LogPart {
   readonly size: number;
 }
 
+export interface EmptiedContent extends LogPart {
+  /** Its size without holes. Default: `size`. */
+  readonly writtenBytes?: number;
+}
+
 /** As many as `--task-log-files` may keep; a task may have made more. */
 const MOST_MOVED = 100;
 
@@ -71,10 +76,10 @@ export async function movedParts(path: string): Promise<{ parts: LogPart[]; end:
 const endRequests = new Set<{ readonly path: string; begin?: number }>();
 /** The content of the log that is being emptied. Meanwhile the size of its file is either the old one or 0. */
 let emptying: LogPart | undefined;
-const rotationListeners = new Set<(path: string) => void>();
+const rotationListeners = new Set<(path: string, content: EmptiedContent) => void>();
 
 /** Calls the listener before a log is emptied. Until then, the result of `movedParts` in a turn stays valid. Returns the function that ends this. */
-export function onRotation(listener: (path: string) => void): () => void {
+export function onRotation(listener: (path: string, content: EmptiedContent) => void): () => void {
   rotationListeners.add(listener);
   return () => void rotationListeners.delete(listener);
 }
@@ -96,11 +101,11 @@ export async function currentEnd(path: string): Promise<number> {
  * The new position is stored first, so that after a crash readers get the content twice instead of missing it. It is stored afterwards if
  * the disk is full, or if the writer is not paused, because all that it writes until the truncation is lost.
  */
-export async function emptyLog(log: Pick<FileHandle, "truncate">, content: LogPart, isWriterPaused: boolean = false): Promise<void> {
+export async function emptyLog(log: Pick<FileHandle, "truncate">, content: EmptiedContent, isWriterPaused: boolean = false): Promise<void> {
   for (const request of endRequests) {
     if (request.path === content.path) request.begin ??= content.begin;
   }
-  for (const listener of rotationListeners) listener(content.path);
+  for (const listener of rotationListeners) listener(content.path, content);
   emptying = content;
   try {
     const storeBegin = (): Promise<boolean> => writeBegin(content.path, content.begin + content.size).then(() => true);

@@ -7,7 +7,6 @@ import { ExportResultCode } from "@opentelemetry/core";
 import { type Resource, resourceFromAttributes } from "@opentelemetry/resources";
 import type { ReadableLogRecord } from "@opentelemetry/sdk-logs";
 import { trustHostAuthorities } from "../../util/net/host-trust.ts";
-import { RETRY_MS } from "../collector-connection.ts";
 import { isConnectionFailure, requestedPauseMs } from "../collector-responses.ts";
 import { connectionVariable, type Exporter, mayUseTls, readConfiguration } from "../configuration.ts";
 import { type ExportFailures, isDataRefused, isTooLarge, lacksTls } from "../export-failures.ts";
@@ -19,25 +18,21 @@ import type { Logger } from "./logger.ts";
 const SUBJECT = "tasks' output";
 const SCOPE = { name: "mesarch.task" };
 const STREAM_ATTRIBUTES = { stdout: { "log.iostream": "stdout" }, stderr: { "log.iostream": "stderr" } };
-/** The wait after a negative answer doubles up to this. */
-const MAX_WAIT_MS = 30_000;
 
 /** Returns undefined, and lists the cause as a problem, if the variables name no usable collector. */
 export async function openOutputSink(failures: ExportFailures, log: Logger): Promise<OutputSink | undefined> {
   const names = chooseExporters(failures);
   if (mayUseTls(process.env)) trustHostAuthorities();
-  const connection = { signal: "logs", subject: SUBJECT, retriesWhenBusy: false, refusalIntervalMs: 0, failures } as const;
+  // The connection describes each answer just before it returns it. Only the caller knows which tasks that concerns.
+  let cause: string | undefined;
+  const noteCause = (_subject: unknown, latest: string | undefined): void => void (cause = latest);
+  const connection = { signal: "logs", subject: SUBJECT, retriesWhenBusy: false, failures: { set: noteCause, noteLoss: noteCause } } as const;
   const { collector } = await createExporters(logExporters, { ...connection, names, options: {}, log });
+  if (cause !== undefined) failures.set(SUBJECT, cause);
   if (collector === undefined) return undefined;
-  let waitMs = RETRY_MS;
   return {
-    async send(lines) {
-      const result = await new Promise<DetailedResult>((resolve) => collector.export(recordsOf(lines), resolve));
-      const delivery = deliveryOf(result, lines.length, waitMs);
-      waitMs = delivery.kind === "later" ? Math.min(2 * waitMs, MAX_WAIT_MS) : RETRY_MS;
-      return delivery;
-    },
-    noteLoss: (cause) => failures.noteLoss(SUBJECT, cause),
+    send: (lines) => new Promise((resolve) => collector.export(recordsOf(lines), (result) => resolve(deliveryOf(result, lines.length, cause ?? "")))),
+    setProblem: (problem) => failures.set(SUBJECT, problem),
     // An export may hang, and the next agent repeats it.
     [Symbol.asyncDispose]: async () => void collector.shutdown().catch(() => {}),
   };
@@ -52,12 +47,11 @@ function chooseExporters(failures: ExportFailures): readonly Exporter[] {
 }
 
 /** Only a refusal of the data itself is final. Any other failure can be repaired, and the lines wait for that. */
-function deliveryOf({ code, error, rejection }: DetailedResult, count: number, waitMs: number): Delivery {
-  if (code === ExportResultCode.SUCCESS) return { kind: "done", refused: Math.min(rejection?.count ?? 0, count) };
-  if (isTooLarge(error)) return { kind: "tooLarge" };
-  if (isDataRefused(error) && !lacksTls(error)) return { kind: "done", refused: count };
-  if (isConnectionFailure(error)) return { kind: "later", waitMs: RETRY_MS };
-  return { kind: "later", waitMs: Math.max(requestedPauseMs(error), waitMs) };
+function deliveryOf({ code, error, rejection }: DetailedResult, count: number, cause: string): Delivery {
+  if (code === ExportResultCode.SUCCESS) return { kind: "accepted", refused: Math.min(rejection?.count ?? 0, count), cause };
+  if (isTooLarge(error)) return { kind: "tooLarge", cause };
+  if (isDataRefused(error) && !lacksTls(error)) return { kind: "invalid", cause };
+  return { kind: "failed", isAnswered: !isConnectionFailure(error), pauseMs: requestedPauseMs(error), cause };
 }
 
 function recordsOf(lines: readonly OutputLine[]): ReadableLogRecord[] {

@@ -21,7 +21,7 @@ async function open(t, variables) {
 test.serial("a line arrives with its task's resource, its stream and its time, although the agent's own log is not exported", async (t) => {
   await using collector = await JsonCollector.start();
   const { sink } = await open(t, { ...collector.env, OTEL_LOGS_EXPORTER: "none" });
-  t.deepEqual(await sink.send([LINE]), { kind: "done", refused: 0 });
+  t.deepEqual(await sink.send([LINE]), { kind: "accepted", refused: 0, cause: "" });
   t.deepEqual(collector.lines, [{ resource: LINE.resource, attributes: { "log.iostream": "stderr" }, body: "a", timeUnixNano: "1500000007" }]);
 });
 
@@ -29,14 +29,22 @@ test.serial("only a refusal of the lines themselves skips them", async (t) => {
   await using collector = await JsonCollector.start();
   const { sink, failures } = await open(t, collector.env);
   const answer = (status, more = {}) => (Object.assign(collector, { status, ...more }), sink.send([LINE, LINE]));
-  t.deepEqual(await answer(401), { kind: "later", waitMs: 5_000 });
-  t.deepEqual(await answer(503), { kind: "later", waitMs: 10_000 });
-  t.deepEqual(await answer(400, { body: "Client sent an HTTP request to an HTTPS server." }), { kind: "later", waitMs: 20_000 });
-  t.deepEqual(await answer(413, { body: {} }), { kind: "tooLarge" });
-  t.deepEqual(await answer(400), { kind: "done", refused: 2 });
-  t.deepEqual(await answer(200, { body: { partialSuccess: { rejectedLogRecords: 1, errorMessage: "too old" } } }), { kind: "done", refused: 1 });
-  t.regex(failures.describe(), /^tasks' output: .* has rejected 1 line of a batch \(too old\)$/);
-  t.deepEqual(await answer(429, { headers: { "retry-after": "90" } }), { kind: "later", waitMs: 90_000 });
+  const failed = { kind: "failed", isAnswered: true, pauseMs: 0 };
+  t.like(await answer(401), failed);
+  t.like(await answer(500), { ...failed, cause: `the collector at ${collector.url} refuses the data with HTTP status 500` });
+  t.like(await answer(503), failed);
+  t.like(await answer(400, { body: "Client sent an HTTP request to an HTTPS server." }), failed);
+  t.like(await answer(413, { body: {} }), { kind: "tooLarge" });
+  t.like(await answer(400), { kind: "invalid" });
+  const cause = `the collector at ${collector.url} has rejected 1 line of a batch (too old)`;
+  t.deepEqual(await answer(200, { body: { partialSuccess: { rejectedLogRecords: 1, errorMessage: "too old" } } }), {
+    kind: "accepted",
+    refused: 1,
+    cause,
+  });
+  t.like(await answer(429, { headers: { "retry-after": "90" } }), { ...failed, pauseMs: 90_000 });
+  sink.setProblem("lines wait");
+  t.is(failures.describe(), "tasks' output: lines wait");
 });
 
 test.serial("an agent without a collector lists that as a problem", async (t) => {

@@ -2,6 +2,7 @@ import { constants } from "node:fs";
 import { lstat, open, rename, rm, stat, unlink, type FileHandle } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { Clock } from "../../../util/async/clock.ts";
+import { findHoles, writtenBytes } from "../../util/file-holes.ts";
 import { emptyLog, inTurn, LogCursor, movedParts } from "../../util/log-parts.ts";
 import { isOwnLog } from "../../../core/interfaces/task-logs.ts";
 import { type LogStream, pauseCopier, repairCopier } from "./log-copier.ts";
@@ -19,6 +20,7 @@ export const defaultLogBounds: LogBounds = Object.freeze({ bytes: 10 * 1024 * 10
 
 /** A slow reader postpones the rotation of a log for at most this many checks in a row, because the log grows meanwhile. */
 const MAX_POSTPONED_CHECKS = 6;
+const HOLES_PER_SEARCH = 10_000;
 
 /** Stops the writes to a log until the result is disposed. Returns undefined if they cannot be stopped. */
 type PauseWriter = () => Promise<Disposable | undefined>;
@@ -44,6 +46,7 @@ async function rotate(directory: string, name: string, bounds: LogBounds, pauseW
   if (size <= bounds.bytes) return false;
   const { end: begin } = await movedParts(path);
   const place = await makePlace(path, bounds.kept);
+  const holeBytes = Math.max(size - (await writtenBytes(log)), 0);
   let moved = size;
   let isPaused = false;
   using paused = new DisposableStack();
@@ -60,7 +63,7 @@ async function rotate(directory: string, name: string, bounds: LogBounds, pauseW
       throw error;
     }
   }
-  await emptyLog(log, { path, begin, size: moved }, isPaused);
+  await emptyLog(log, { path, begin, size: moved, writtenBytes: Math.max(moved - holeBytes, 0) }, isPaused);
   return true;
 }
 
@@ -152,15 +155,29 @@ async function openLog(directory: string, name: string): Promise<FileHandle | un
   return file;
 }
 
-/** Returns the position at which the copy ended. */
+/** Holes stay holes, because copying one would fill the disk, and stop all readers of logs meanwhile. Returns where the copy ended. */
 async function copyRange(begin: number, end: number, from: FileHandle, to: FileHandle): Promise<number> {
+  let position = begin;
+  while (position < end) {
+    const holes = await findHoles(from, position, HOLES_PER_SEARCH).catch(() => []);
+    for (const hole of holes) {
+      await copyBytes(position, hole.begin, from, to);
+      position = hole.end;
+    }
+    if (holes.length > 0) await to.truncate(position);
+    if (holes.length < HOLES_PER_SEARCH) return copyBytes(position, end, from, to);
+  }
+  return position;
+}
+
+/** Returns the position at which the copy ended. */
+async function copyBytes(begin: number, end: number, from: FileHandle, to: FileHandle): Promise<number> {
   const chunk = Buffer.allocUnsafe(256 * 1024);
   let position = begin;
   while (position < end) {
-    const { bytesRead } = await from.read(chunk, 0, chunk.length, position);
+    const { bytesRead } = await from.read(chunk, 0, Math.min(chunk.length, end - position), position);
     if (bytesRead === 0) break;
-    await to.writeFile(chunk.subarray(0, bytesRead));
-    position += bytesRead;
+    position += (await to.write(chunk, 0, bytesRead, position)).bytesWritten;
   }
   return position;
 }

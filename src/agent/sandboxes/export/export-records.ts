@@ -11,12 +11,16 @@ import { isLaunchId } from "../../../core/model/ids.ts";
 import type { OutputSource } from "../../../core/interfaces/task-logs.ts";
 import { makeDirectory } from "../../../util/files/make-directory.ts";
 import { replaceFile } from "../../../util/files/replace-file.ts";
+import type { Rotations } from "./log-files.ts";
 
 export type Stream = "stdout" | "stderr";
 
 export interface ExportRecord extends OutputSource {
   /** The collector has the output before these offsets. An absent one stands for the oldest output that is still on disk. */
-  readonly positions: Partial<Record<Stream, number | undefined>>;
+  readonly positions: Partial<Record<Stream, number>>;
+  /** These two are absent from the records of 0.8.0. */
+  readonly rotations?: Partial<Record<Stream, Rotations>>;
+  readonly strikes?: Partial<Record<Stream, number>>;
 }
 
 export class ExportRecords {

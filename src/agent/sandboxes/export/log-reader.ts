@@ -1,15 +1,12 @@
-/** Reads one log of a task as lines with times, a part at a time, across rotations. */
+/** Reads one log of a task as lines with times, a portion at a time. It returns the same lines until they are confirmed. */
 import type { OutputLine } from "../../../telemetry/task-output.ts";
-import { MesarchError } from "../../../util/base/errors.ts";
 import type { LogSpan } from "../../../wire/gen/mesarch/v1/agent_operator.ts";
-import { inTurn } from "../../util/log-parts.ts";
-import { type Look, lookAt } from "../sandbox-logs.ts";
 import { MAX_LINE_BYTES, splitLines } from "./lines.ts";
+import type { Chunk, LogFiles } from "./log-files.ts";
 
 export interface LogReaderOptions extends Pick<OutputLine, "resource" | "stream"> {
-  readonly path: string;
-  /** Undefined stands for the oldest output that is still on disk. */
-  readonly position: number | undefined;
+  readonly files: LogFiles;
+  readonly position: number;
   /** Returns the times of the output between these offsets. */
   readonly spans: (begin: number, end: number) => Promise<readonly LogSpan[]>;
 }
@@ -18,89 +15,73 @@ export interface Portion {
   readonly lines: readonly OutputLine[];
   /** The number of bytes in the lines. */
   readonly bytes: number;
-  /** The number of bytes before the lines that a rotation has deleted. */
+  /** The number of bytes before the lines that have been deleted. Only one portion reports them. */
   readonly lostBytes: number;
   readonly hasMore: boolean;
+  /** A hole was skipped, and no lines were read. */
+  readonly followsHole: boolean;
 }
 
-interface Chunk {
-  readonly data: Buffer;
-  readonly offset: number;
-  /** The position at which the log ends. */
-  readonly end: number;
-  /** The bytes after `data` have been deleted. */
-  readonly isCut: boolean;
-}
-
-const LINES_PER_PORTION = 500;
-const NOTHING: Portion = { lines: [], bytes: 0, lostBytes: 0, hasMore: false };
+const NOTHING: Portion = { lines: [], bytes: 0, lostBytes: 0, hasMore: false, followsHole: false };
 
 export class LogReader {
-  /** The position after the last line that was read. */
-  position: number | undefined;
+  /** The position after the last confirmed line. */
+  position: number;
   readonly #options: LogReaderOptions;
-  #latestMs = 0;
-  #sequence = 0;
+  #last: Pick<OutputLine, "timeMs" | "sequence"> = { timeMs: 0, sequence: 0 };
 
   constructor(options: LogReaderOptions) {
     this.#options = options;
     this.position = options.position;
   }
 
-  /** `hasEnded`: the task writes no more, so its last line needs no line break. Rejects with a system error. */
-  async read(hasEnded: boolean): Promise<Portion> {
-    const chunk = await this.#readChunk();
+  /** `hasEnded`: the task writes no more, so its last line needs no line break. Rejects as `LogFiles.read` does. */
+  async read(hasEnded: boolean, maxLines: number): Promise<Portion> {
+    const chunk = await this.#readLine();
     if (chunk === undefined) return NOTHING;
-    const { data, offset, end, isCut } = chunk;
+    const { data, offset, end, lostBytes, isCut } = chunk;
     const isAtEnd = offset + data.length >= end;
-    const split = splitLines(data, isCut || (hasEnded && isAtEnd), LINES_PER_PORTION);
+    const split = splitLines(data, isCut || (hasEnded && isAtEnd), maxLines);
     const bytes = split.at(-1)?.end ?? 0;
     const spans = bytes === 0 ? [] : await this.#options.spans(offset, offset + bytes);
-    let span = 0;
-    const lines = split.map((line) => {
-      while (span < spans.length - 1 && spans[span]!.end < offset + line.end) span += 1;
-      return this.#lineAt(spans[span]!.latestMs, line.text);
+    const { resource, stream } = this.#options;
+    let [span, previous] = [0, this.#last];
+    const lines = split.map(({ text, end: lineEnd }) => {
+      while (span < spans.length - 1 && spans[span]!.end < offset + lineEnd) span += 1;
+      const timeMs = Math.floor(spans[span]!.latestMs);
+      const line = { resource, stream, text, timeMs, sequence: timeMs === previous.timeMs ? previous.sequence + 1 : 0 };
+      previous = line;
+      return line;
     });
-    const lostBytes = Math.max(offset - (this.position ?? offset), 0);
-    this.position = offset + bytes;
-    return { lines, bytes, lostBytes, hasMore: bytes > 0 && (!isAtEnd || lines.length === LINES_PER_PORTION) };
+    const hasAdvanced = offset + bytes !== this.position;
+    const hasMore = hasAdvanced && (!isAtEnd || lines.length === maxLines);
+    this.#moveTo(offset);
+    return { lines, bytes, lostBytes, hasMore, followsHole: hasMore && data.length === 0 };
   }
 
-  /** Returns the number of bytes after the position. Never rejects. */
-  async unreadBytes(): Promise<number> {
-    const look = await this.#look(this.position).catch(() => undefined);
-    return look === undefined ? 0 : Math.max(look.end - (this.position ?? look.offset), 0);
+  /** Call it with the latest portion, when its lines must not be sent again. */
+  confirm({ lines, bytes }: Portion): void {
+    const { timeMs, sequence } = lines.at(-1) ?? this.#last;
+    this.#last = { timeMs, sequence };
+    this.#moveTo(this.position + bytes);
   }
 
-  /** A line can begin in a rotated file and end in the next one, so this reads on until it has a whole line. */
-  async #readChunk(): Promise<Chunk | undefined> {
-    const first = await this.#look(this.position);
+  /** A line can begin in a rotated file and end in the next one, so this reads on until it has a whole line. `isCut`: a gap follows. */
+  async #readLine(): Promise<(Chunk & { readonly isCut: boolean }) | undefined> {
+    const { files } = this.#options;
+    const first = await files.read(this.position);
     if (first === undefined) return undefined;
-    const { offset, end } = first;
-    let data = Buffer.from(first.data.buffer, first.data.byteOffset, first.data.length);
-    while (offset + data.length < end && data.length <= MAX_LINE_BYTES) {
-      const next = await this.#look(offset + data.length);
-      if (next === undefined || next.rotated || next.data.length === 0) return { data, offset, end, isCut: true };
+    let { data } = first;
+    while (data.length > 0 && data.length <= MAX_LINE_BYTES && first.offset + data.length < first.end) {
+      const next = await files.read(first.offset + data.length);
+      if (next?.offset !== first.offset + data.length || next.data.length === 0) return { ...first, data, isCut: true };
       data = Buffer.concat([data, next.data]);
     }
-    return { data, offset, end, isCut: false };
+    return { ...first, data, isCut: false };
   }
 
-  /** A log that the task has replaced with a link or a pipe counts as missing. */
-  async #look(position: number | undefined): Promise<Look | undefined> {
-    try {
-      return await inTurn(() => lookAt(this.#options.path, position ?? 0, position === undefined));
-    } catch (error) {
-      if (error instanceof MesarchError && error.code === "not_found") return undefined;
-      throw error;
-    }
-  }
-
-  #lineAt(latestMs: number, text: string): OutputLine {
-    const { resource, stream } = this.#options;
-    const timeMs = Math.floor(latestMs);
-    this.#sequence = timeMs === this.#latestMs ? this.#sequence + 1 : 0;
-    this.#latestMs = timeMs;
-    return { resource, stream, text, timeMs, sequence: this.#sequence };
+  #moveTo(position: number): void {
+    this.position = position;
+    this.#options.files.forgetBefore(position);
   }
 }

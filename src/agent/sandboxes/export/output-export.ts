@@ -1,30 +1,33 @@
 /**
- * Sends the output of tasks to the collector. The logs are the queue: only one batch is in memory, and each log has a position.
+ * Sends the output of tasks to the collector. The logs are the queue: each has a position, and each lane has one request in memory.
  *
- *     a log has grown ──> queue, by owner ──> a portion of each in turn ──> batch ──> collector ──> positions ──> records on disk
+ *     a log has grown ──> its lane, by owner ──> a portion ──> request ──> collector ──> log-routing.ts ──> position ──> record on disk
  *
  * | when                                  | then                                                                      |
  * | ------------------------------------- | ------------------------------------------------------------------------- |
- * | the collector is down, or busy        | the batch is repeated, and the logs wait. Tasks and rotation never do     |
- * | it refuses the batch as too large     | its halves are sent                                                       |
- * | it refuses the lines themselves       | they are skipped and counted                                              |
+ * | a request fails                       | log-routing.ts decides which logs wait. Tasks and rotation never do       |
+ * | the collector asks for a pause        | all lanes wait                                                            |
  * | a rotation or removal deletes output  | its bytes are counted, and listed as a problem                            |
  * | a run has ended                       | its rest is sent, also without a line break, and its record is removed    |
  * | the agent has restarted               | it continues at the stored positions, so some lines can arrive twice      |
  */
-import { join } from "node:path";
+import { realpathSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import type { OutputSource } from "../../../core/interfaces/task-logs.ts";
 import type { Logger } from "../../../telemetry/logs/logger.ts";
 import type { Instruments } from "../../../telemetry/metrics/instruments.ts";
-import type { OutputLine, OutputSink } from "../../../telemetry/task-output.ts";
-import { abortable, delay } from "../../../util/async/abort.ts";
-import { type Clock, untilTick } from "../../../util/async/clock.ts";
-import { Wakeup } from "../../../util/async/wakeup.ts";
-import { FairQueue } from "../../../util/base/fair-queue.ts";
-import { takeTokens } from "../../../util/base/token-bucket.ts";
+import type { Delivery, OutputSink } from "../../../telemetry/task-output.ts";
+import { abortable, delay, repeat } from "../../../util/async/abort.ts";
+import type { Clock } from "../../../util/async/clock.ts";
+import { printable } from "../../../util/base/printable.ts";
+import { type EmptiedContent, onRotation } from "../../util/log-parts.ts";
 import type { LogTimes } from "../log-times.ts";
+import { ExportProblems, type LossCause } from "./export-problems.ts";
 import type { ExportRecord, ExportRecords, Stream } from "./export-records.ts";
-import { LogReader } from "./log-reader.ts";
+import { BATCH_COST, costOf, Lanes } from "./lanes.ts";
+import { LogFiles } from "./log-files.ts";
+import { LogReader, type Portion } from "./log-reader.ts";
+import { decide, type Decision, type LaneName, laneOf, LANES, NORMAL_ROUTE, type Route, waitAfter } from "./log-routing.ts";
 
 export interface OutputExportOptions {
   readonly sink: OutputSink;
@@ -32,17 +35,18 @@ export interface OutputExportOptions {
   readonly times: Pick<LogTimes, "spans">;
   readonly sandbox: (runId: string) => string;
   readonly hasEnded: (runId: string) => boolean;
+  /** Names tasks by their launch ids, because every user sees the problems of the cluster, but may not see all tasks. */
+  readonly hidesTaskIds: boolean;
   readonly instruments: Pick<Instruments, "agentOutputLines" | "agentOutputLost">;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-interface ExportedRun {
+interface ExportedRun extends OutputSource {
   readonly id: string;
-  readonly record: ExportRecord;
   readonly logs: ExportedLog[];
   hasEnded: boolean;
-  /** The record differs from its file. */
+  /** It differs from its record on disk. */
   isUnsaved: boolean;
   /** Only the first is logged. */
   failures: number;
@@ -51,72 +55,59 @@ interface ExportedRun {
 interface ExportedLog {
   readonly run: ExportedRun;
   readonly stream: Stream;
+  readonly files: LogFiles;
   readonly reader: LogReader;
-  /** `failed`: it is read again at the next check. `finished`: its run has ended, and all of it has been read. */
-  state: "open" | "failed" | "finished";
-}
-
-interface Batch {
-  readonly lines: OutputLine[];
-  readonly logs: Set<ExportedLog>;
-  /** The bytes of the lines, plus `LINE_COST` for each. */
-  cost: number;
+  route: Route;
+  /** `busy`: it is in a lane or a request. `finished`: its run has ended, and the collector has all of it. */
+  state: "idle" | "busy" | "waiting" | "finished";
+  /** It has grown, or its run has ended, since its last read began. */
+  hasChanged: boolean;
+  retryAt: number;
 }
 
 const STREAMS: readonly Stream[] = ["stdout", "stderr"];
 const CHECK_MS = 1_000;
 /** After a crash of the agent, the lines of about this time arrive twice. */
 const SAVE_MS = 5_000;
-/** A record takes about this many bytes besides its text. So empty lines are bounded too. */
-const LINE_COST = 64;
-/** The attributes of a task take about this many. So a batch has a bounded number of tasks. */
-const PORTION_COST = 1_024;
-/** A batch is serialized in one step of the event loop. */
-const BATCH_COST = 256 * 1024;
-/** Bounds the agent's processor time and traffic: 4 MiB a second. */
-const COST_PER_MS = (4 * 1024 * 1024) / 1_000;
+const SHORT_ID_LENGTH = 8;
+const MAX_NAME_LENGTH = 80;
 
-export class OutputExport {
+export class OutputExport implements Disposable {
   readonly #options: OutputExportOptions;
   readonly #runs = new Map<string, ExportedRun>();
-  /** The logs that may have unread lines. */
-  readonly #queue = new FairQueue<ExportedLog>();
-  readonly #wakeup: Wakeup;
-  #checkAt = 0;
+  readonly #lanes: Lanes<ExportedLog>;
+  readonly #problems = new ExportProblems();
+  readonly #stopListening = onRotation((_path, content) => this.#addRotation(content));
   #saveAt = 0;
-  /** The rate allows the next batch from this time on. */
-  #nextBatchAt = 0;
-  #lostBytes = 0;
+  #acceptedAt = -Infinity;
 
   private constructor(options: OutputExportOptions) {
     this.#options = options;
-    this.#wakeup = new Wakeup(options.clock);
+    this.#lanes = new Lanes(options.clock);
   }
 
   /** Continues the exports of an earlier agent. */
   static async open(options: OutputExportOptions): Promise<OutputExport> {
     const exporting = new OutputExport(options);
     for (const [runId, record] of await options.records.readAll()) {
-      exporting.#track(runId, record ?? { owner: "", attributes: { "service.instance.id": runId }, positions: {} });
+      exporting.#track(runId, record ?? { owner: "", attributes: { "service.instance.id": runId }, positions: {} }, false);
     }
     return exporting;
   }
 
   /** Call it before the run's process starts, so that a crash of the agent cannot lose even a short run. Never rejects. */
   async begin(runId: string, source: OutputSource): Promise<void> {
-    if (!this.#runs.has(runId)) await this.#save(this.#track(runId, { ...source, positions: { stdout: 0, stderr: 0 } }));
+    if (!this.#runs.has(runId)) await this.#save(this.#track(runId, { ...source, positions: {} }, true));
   }
 
   /** Adds a run that began while the export was off. Its earlier rotations are no loss. */
   adopt(runId: string, source: OutputSource): void {
-    if (!this.#runs.has(runId)) this.#track(runId, { ...source, positions: {} }).isUnsaved = true;
+    if (!this.#runs.has(runId)) this.#track(runId, { ...source, positions: {} }, false).isUnsaved = true;
   }
 
   grown(runId: string, stream: Stream): void {
     const log = this.#runs.get(runId)?.logs[STREAMS.indexOf(stream)];
-    if (log === undefined) return;
-    this.#enqueue(log);
-    this.#wakeup.notify();
+    if (log !== undefined) this.#noteChange(log);
   }
 
   /** Call it before the run's sandbox is removed. Never rejects. */
@@ -124,120 +115,167 @@ export class OutputExport {
     const run = this.#runs.get(runId);
     if (run === undefined) return;
     const removal = this.#forget(run);
-    for (const { reader } of run.logs) this.#countLoss(await reader.unreadBytes(), "removed");
+    for (const { files, reader } of run.logs) this.#countLoss(run, await files.bytesFrom(reader.position).catch(() => 0), "removed");
     await removal;
   }
 
   /** Exports until the signal fires, and then stores the positions. */
   async run(signal: AbortSignal): Promise<void> {
-    try {
-      while (!signal.aborted) await this.#step(signal);
-    } catch (error) {
-      if (!signal.aborted) throw error;
-    }
+    const checks = repeat(signal, this.#options.clock, () => this.#check().then(() => CHECK_MS));
+    await Promise.all([checks, ...LANES.map((lane) => this.#serve(lane, signal))]);
     await this.#saveAll();
   }
 
-  async #step(signal: AbortSignal): Promise<void> {
-    const { clock } = this.#options;
-    if (clock.now() >= this.#checkAt) this.#checkRuns();
-    if (clock.now() >= this.#saveAt) await this.#saveAll();
-    if (this.#queue.isEmpty) return this.#wakeup.wait(untilTick(clock, CHECK_MS), signal);
-
-    await delay(this.#nextBatchAt - clock.now(), signal, clock);
-    const startedAt = clock.now();
-    const batch = await this.#readBatch();
-    this.#nextBatchAt = takeTokens(this.#nextBatchAt, batch.cost / COST_PER_MS, startedAt);
-    if (batch.lines.length > 0) await this.#deliver(batch.lines, signal);
-    for (const log of batch.logs) await this.#confirm(log);
+  [Symbol.dispose](): void {
+    this.#stopListening();
   }
 
   /** The end of a run completes its last line, so its logs are read once more. */
-  #checkRuns(): void {
+  async #check(): Promise<void> {
     const { clock, hasEnded } = this.#options;
-    this.#checkAt = clock.now() + CHECK_MS / 2;
+    const now = clock.now();
     for (const run of this.#runs.values()) {
       const hasJustEnded = !run.hasEnded && hasEnded(run.id);
       run.hasEnded ||= hasJustEnded;
-      for (const log of run.logs) if (hasJustEnded || log.state === "failed") this.#enqueue(log);
+      for (const log of run.logs) {
+        if (hasJustEnded) this.#noteChange(log);
+        if (log.state === "waiting" && now >= log.retryAt) this.#enqueue(log);
+      }
+    }
+    this.#listProblems();
+    if (now >= this.#saveAt) await this.#saveAll();
+  }
+
+  async #serve(lane: LaneName, signal: AbortSignal): Promise<void> {
+    try {
+      while (!signal.aborted) {
+        await this.#lanes.untilReady(lane, signal);
+        const portions = await this.#readRequest(lane);
+        if (portions.size > 0) await this.#send(lane, portions, signal);
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error;
     }
   }
 
-  async #readBatch(): Promise<Batch> {
-    const batch: Batch = { lines: [], logs: new Set(), cost: 0 };
-    while (batch.cost < BATCH_COST && !this.#queue.isEmpty) {
-      const log = this.#queue.take()!;
-      batch.logs.add(log);
-      batch.cost += PORTION_COST;
-      await this.#readPortion(log, batch).catch((error: unknown) => {
-        log.state = "failed";
-        if (isFirstFailure(log.run)) this.#options.log.warn("cannot read a task's output for the collector", { run: log.run.id, error });
-      });
+  /** Returns the portions that have lines. */
+  async #readRequest(lane: LaneName): Promise<Map<ExportedLog, Portion>> {
+    const portions = new Map<ExportedLog, Portion>();
+    const startedAt = this.#options.clock.now();
+    let cost = 0;
+    while (cost < BATCH_COST && (lane === "shared" || portions.size === 0)) {
+      const log = this.#lanes.take(lane);
+      if (log === undefined) break;
+      const portion = this.#runs.get(log.run.id) === log.run ? await this.#read(log) : undefined;
+      cost += costOf(portion);
+      if (portion?.lines.length === 0) await this.#advance(log, portion);
+      else if (portion !== undefined) portions.set(log, portion);
     }
-    return batch;
+    this.#lanes.charge(cost, portions.size > 0, startedAt);
+    return portions;
   }
 
-  async #readPortion(log: ExportedLog, batch: Batch): Promise<void> {
-    const { hasEnded } = log.run;
-    const { lines, bytes, lostBytes, hasMore } = await log.reader.read(hasEnded);
-    batch.lines.push(...lines);
-    batch.cost += bytes + lines.length * LINE_COST;
-    this.#countLoss(lostBytes, "rotated");
-    log.state = hasEnded && !hasMore ? "finished" : "open";
-    if (hasMore) this.#enqueue(log);
+  /** Returns undefined if the log cannot be read. It then waits. */
+  async #read(log: ExportedLog): Promise<Portion | undefined> {
+    const { run, reader, route } = log;
+    const { position } = reader;
+    log.hasChanged = false;
+    try {
+      const portion = await reader.read(run.hasEnded, route.maxLines);
+      run.isUnsaved ||= reader.position !== position;
+      if (this.#runs.has(run.id)) this.#countLoss(run, portion.lostBytes, "rotated");
+      return portion;
+    } catch (error) {
+      if (isFirstFailure(run)) this.#options.log.warn("cannot read a task's output for the collector", { run: run.id, error });
+      const decision = waitAfter(route, { acceptedAt: this.#acceptedAt, now: this.#options.clock.now() }, false);
+      this.#hold(log, decision, "a log cannot be read (see the agent's log)");
+      return undefined;
+    }
   }
 
-  /** Resolves when the collector has accepted or refused each line. Rejects only when the signal fires. */
-  async #deliver(lines: readonly OutputLine[], signal: AbortSignal): Promise<void> {
-    const { sink, instruments, clock } = this.#options;
-    let delivery = await abortable(sink.send(lines), signal);
-    while (delivery.kind === "later") {
-      await this.#saveAll();
-      await delay(delivery.waitMs, signal, clock);
-      delivery = await abortable(sink.send(lines), signal);
+  /** Rejects only when the signal fires. */
+  async #send(lane: LaneName, portions: ReadonlyMap<ExportedLog, Portion>, signal: AbortSignal): Promise<void> {
+    const { sink, clock } = this.#options;
+    const lines = [...portions.values()].flatMap((portion) => portion.lines);
+    // Another lane may have been asked for a pause during the read.
+    while (this.#lanes.pauseMs > 0) await delay(this.#lanes.pauseMs, signal, clock);
+    const delivery = await abortable(sink.send(lines), signal);
+    const now = clock.now();
+    if (delivery.kind === "accepted") this.#acceptedAt = now;
+    if (delivery.kind === "failed") this.#lanes.noteFailure(lane, delivery.pauseMs);
+
+    const attempt = { delivery, lines: lines.length, isAlone: portions.size === 1, acceptedAt: this.#acceptedAt, now };
+    const decisions = Array.from(portions, ([log, portion]) => ({ log, portion, decision: decide(log.route, attempt) }));
+    if (decisions[0]!.decision.next === "advance") this.#countLines([...portions.keys()], lines.length, delivery);
+    for (const { log, portion, decision } of decisions) {
+      if (decision.next !== "advance") this.#hold(log, decision, delivery.cause);
+      else await this.#advance(log, portion, decision.route);
     }
-    if (delivery.kind === "tooLarge" && lines.length > 1) {
-      await this.#deliver(lines.slice(0, lines.length >> 1), signal);
-      return this.#deliver(lines.slice(lines.length >> 1), signal);
-    }
-    const refused = delivery.kind === "done" ? delivery.refused : lines.length;
-    instruments.agentOutputLines.add(lines.length - refused, { outcome: "exported" });
-    instruments.agentOutputLines.add(refused, { outcome: "refused" });
   }
 
-  /** The collector has all that has been read. */
-  async #confirm({ run, stream, reader }: ExportedLog): Promise<void> {
-    run.isUnsaved ||= run.record.positions[stream] !== reader.position;
-    run.record.positions[stream] = reader.position;
+  async #advance(log: ExportedLog, portion: Portion, route: Route = log.route): Promise<void> {
+    const { run } = log;
+    log.reader.confirm(portion);
+    log.route = route;
+    run.isUnsaved ||= portion.bytes > 0;
+    this.#problems.clearWaiting(log);
+    if (portion.hasMore || log.hasChanged) return this.#enqueue(log);
+    log.state = run.hasEnded ? "finished" : "idle";
     if (this.#runs.has(run.id) && run.logs.every(({ state }) => state === "finished")) await this.#forget(run);
   }
 
-  #track(id: string, record: ExportRecord): ExportedRun {
+  /** The log's lines are read and sent again. */
+  #hold(log: ExportedLog, decision: Decision, cause: string): void {
+    if (!this.#runs.has(log.run.id)) return;
+    log.run.isUnsaved ||= decision.route.strikes !== log.route.strikes;
+    log.route = decision.route;
+    if (decision.next !== "wait") return this.#enqueue(log);
+    log.state = "waiting";
+    log.retryAt = this.#options.clock.now() + decision.waitMs;
+    this.#problems.setWaiting(log, this.#nameOf(log.run), cause);
+  }
+
+  #track(id: string, record: ExportRecord, isNew: boolean): ExportedRun {
     const { sandbox, times } = this.#options;
-    const run: ExportedRun = { id, record, logs: [], hasEnded: false, isUnsaved: false, failures: 0 };
+    const { owner, attributes, positions, rotations, strikes } = record;
+    const run: ExportedRun = { id, owner, attributes, logs: [], hasEnded: false, isUnsaved: false, failures: 0 };
     this.#runs.set(id, run);
     for (const stream of STREAMS) {
       const spans = (begin: number, end: number): ReturnType<LogTimes["spans"]> => times.spans(id, stream, begin, end);
-      const reader = new LogReader({
-        path: join(sandbox(id), stream),
-        position: record.positions[stream],
-        resource: record.attributes,
-        stream,
-        spans,
-      });
-      run.logs.push({ run, stream, reader, state: "open" });
+      const files = new LogFiles(join(sandbox(id), stream), rotations?.[stream] ?? { begin: 0, parts: [] }, isNew);
+      const reader = new LogReader({ files, position: positions[stream] ?? 0, resource: attributes, stream, spans });
+      const route = { ...NORMAL_ROUTE, strikes: strikes?.[stream] ?? 0 };
+      run.logs.push({ run, stream, files, reader, route, state: "idle", hasChanged: false, retryAt: 0 });
     }
     for (const log of run.logs) this.#enqueue(log);
     return run;
   }
 
+  /** Rotation reaches a sandbox through a link in the directory of its run. */
+  #addRotation({ path, size, writtenBytes }: EmptiedContent): void {
+    const directory = realpathSync(dirname(path));
+    const run = this.#runs.get(basename(directory));
+    const log = run?.logs.find(({ stream }) => stream === basename(path));
+    if (log === undefined || realpathSync(dirname(this.#options.sandbox(log.run.id))) !== dirname(directory)) return;
+    log.files.addRotation(size, writtenBytes ?? size);
+    log.run.isUnsaved = true;
+    this.#noteChange(log);
+  }
+
+  #noteChange(log: ExportedLog): void {
+    log.hasChanged = true;
+    if (log.state === "idle" || log.state === "finished") this.#enqueue(log);
+  }
+
+  /** A log that was blamed by chance has fewer strikes than those that always fail, and so does not queue behind all of them. */
   #enqueue(log: ExportedLog): void {
-    if (this.#runs.has(log.run.id)) this.#queue.add(log.run.record.owner, log);
+    log.state = "busy";
+    this.#lanes.add(laneOf(log.route, this.#options.clock.now()), `${log.route.strikes} ${log.run.owner}`, log);
   }
 
   #forget(run: ExportedRun): Promise<void> {
     this.#runs.delete(run.id);
-    for (const log of run.logs) this.#queue.delete(run.record.owner, log);
+    for (const log of run.logs) this.#problems.clearWaiting(log);
     return this.#options.records.remove(run.id);
   }
 
@@ -248,21 +286,55 @@ export class OutputExport {
 
   /** The export continues on a full disk. */
   async #save(run: ExportedRun): Promise<void> {
+    const { records, log } = this.#options;
     run.isUnsaved = false;
-    await this.#options.records.write(run.id, run.record).catch((error: unknown) => {
+    await records.write(run.id, recordOf(run)).catch((error: unknown) => {
       run.isUnsaved = true;
-      if (isFirstFailure(run)) this.#options.log.warn("cannot store how much of a task's output has been exported", { run: run.id, error });
+      if (isFirstFailure(run)) log.warn("cannot store how much of a task's output has been exported", { run: run.id, error });
     });
+    // The run may have been forgotten during the write.
+    if (!this.#runs.has(run.id)) await records.remove(run.id);
   }
 
-  #countLoss(bytes: number, cause: "rotated" | "removed"): void {
-    if (bytes === 0) return;
-    const { instruments, sink } = this.#options;
-    this.#lostBytes += bytes;
-    instruments.agentOutputLost.add(bytes, { cause });
-    const remedy = cause === "rotated" ? "raise task-log-size, or make tasks write less" : "their sandboxes were removed";
-    sink.noteLoss(`${this.#lostBytes} bytes have been deleted before their export (${remedy})`);
+  #countLines(logs: readonly ExportedLog[], lines: number, delivery: Delivery): void {
+    const { instruments, clock } = this.#options;
+    const refused = delivery.kind === "accepted" ? delivery.refused : lines;
+    instruments.agentOutputLines.add(lines - refused, { outcome: "exported" });
+    instruments.agentOutputLines.add(refused, { outcome: "refused" });
+    if (refused === 0) return;
+    const tasks = logs.map(({ run }) => this.#nameOf(run));
+    this.#problems.addRefused(tasks, refused, delivery.cause, clock.now());
+    this.#listProblems();
   }
+
+  #countLoss(run: ExportedRun, bytes: number, cause: LossCause): void {
+    if (bytes === 0) return;
+    const { instruments, clock } = this.#options;
+    instruments.agentOutputLost.add(bytes, { cause });
+    this.#problems.addDeleted(this.#nameOf(run), bytes, cause, clock.now());
+    this.#listProblems();
+  }
+
+  #listProblems(): void {
+    this.#options.sink.setProblem(this.#problems.describe(this.#options.clock.now()));
+  }
+
+  #nameOf({ id, attributes }: ExportedRun): string {
+    const taskId = this.#options.hidesTaskIds ? undefined : attributes["mesos.task.id"];
+    return taskId === undefined || taskId.length > MAX_NAME_LENGTH ? id.slice(0, SHORT_ID_LENGTH) : printable(taskId);
+  }
+}
+
+function recordOf({ owner, attributes, logs }: ExportedRun): ExportRecord {
+  const byStream = <T>(valueOf: (log: ExportedLog) => T): Partial<Record<Stream, T>> =>
+    Object.fromEntries(logs.map((log) => [log.stream, valueOf(log)]));
+  return {
+    owner,
+    attributes,
+    positions: byStream(({ reader }) => reader.position),
+    rotations: byStream(({ files }) => files.rotations),
+    strikes: byStream(({ route }) => route.strikes),
+  };
 }
 
 function isFirstFailure(run: ExportedRun): boolean {
