@@ -33,8 +33,9 @@ function receivers(grpc: number, http: number): object {
   return { otlp: { protocols: { grpc: { endpoint: `127.0.0.1:${grpc}` }, http: { endpoint: `127.0.0.1:${http}` } } } };
 }
 
-/** `passOn`: an OTLP/HTTP endpoint to which spans are also forwarded. */
-export async function startCollector(t: ExecutionContext, { passOn }: { readonly passOn?: string } = {}) {
+/** `passOn`: an OTLP/HTTP endpoint to which spans are also forwarded. `logStore`: one that gets the logs, and whose refusals reach their sender. */
+export async function startCollector(t: ExecutionContext, { passOn, logStore }: { readonly passOn?: string; readonly logStore?: string } = {}) {
+  const direct = { encoding: "json", compression: "none", sending_queue: { enabled: false }, retry_on_failure: { enabled: false } };
   const [grpc, http, page] = (await freePorts(3)) as [number, number, number];
   const pipeline = (...exporters: string[]): object => ({ receivers: ["otlp"], exporters });
   const { directory, start, stop } = run(t, OtelCollector.program, (root) => ({
@@ -44,13 +45,14 @@ export async function startCollector(t: ExecutionContext, { passOn }: { readonly
       "file/traces": { path: join(root, "traces.json"), flush_interval: "100ms" },
       "file/logs": { path: join(root, "logs.json"), append: true, flush_interval: "100ms" },
       ...(passOn && { otlphttp: { endpoint: passOn } }),
+      ...(logStore && { "otlphttp/logs": { endpoint: logStore, ...direct } }),
     },
     service: {
       telemetry: quiet,
       pipelines: {
         traces: pipeline("file/traces", ...(passOn ? ["otlphttp"] : [])),
         metrics: pipeline("prometheus"),
-        logs: pipeline("file/logs"),
+        logs: pipeline(logStore ? "otlphttp/logs" : "file/logs"),
       },
     },
   }));

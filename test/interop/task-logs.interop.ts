@@ -1,6 +1,9 @@
 /** The output of tasks arrives at the OpenTelemetry collector, with their names. */
+import { once } from "node:events";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
 import { join } from "node:path";
+import { text as readText } from "node:stream/consumers";
 import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { commandTask } from "../../src/sdk/index.ts";
@@ -17,7 +20,6 @@ const Host = {
 
 const attributesOf = (list) => Object.fromEntries(list.map(({ key, value }) => [key, value.stringValue]));
 
-/** The collector's file has one message on each line. The last one may be incomplete. */
 function linesIn(messages) {
   return messages
     .flatMap((message) => JSON.parse(message).resourceLogs)
@@ -27,13 +29,33 @@ function linesIn(messages) {
     });
 }
 
+/** The store behind the collector. It answers a request with the status 400 if that has the line `answer-400`, and so on. */
+async function startStore(t) {
+  const messages = [];
+  const answer = (message, response) => {
+    const status = Number(/"answer-(\d+)"/.exec(message)?.[1] ?? 200);
+    if (status === 200) messages.push(message);
+    response.writeHead(status).end();
+  };
+  const server = createServer(
+    (request, response) =>
+      void readText(request).then(
+        (message) => answer(message, response),
+        () => {},
+      ),
+  );
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.teardown(() => server.close().closeAllConnections());
+  return { messages, url: `http://127.0.0.1:${server.address().port}` };
+}
+
 async function start(t, protocol, agentFlags) {
-  const collector = await startCollector(t);
+  const { messages, url } = await startStore(t);
+  const collector = await startCollector(t, { logStore: url });
   const env = { OTEL_EXPORTER_OTLP_ENDPOINT: collector.endpoints[protocol], OTEL_EXPORTER_OTLP_PROTOCOL: protocol };
   const off = { OTEL_METRICS_EXPORTER: "none", OTEL_TRACES_EXPORTER: "none" };
   const cluster = await ownCluster(t, { masters: 1, agents: 1, etcd: { members: 1 }, env: { ...env, ...off }, agentFlags });
   const linesOf = (name) => {
-    const messages = collector.read("logs").split("\n").slice(0, -1);
     return linesIn(messages.filter((message) => message.includes(`"${name}"`))).filter(({ names }) => names["service.name"] === name);
   };
   const problems = async () => JSON.parse((await cluster.command("status", "-o", "json")).out).problems.filter(({ kind }) => kind === "telemetry");
@@ -42,7 +64,7 @@ async function start(t, protocol, agentFlags) {
 
 for (const protocol of ["http/protobuf", "grpc"]) {
   test.serial.skipIf(Host.missing)(
-    `numbered lines all arrive through rotations, a killed agent and a stopped collector, over ${protocol}`,
+    `numbered lines all arrive through rotations, a killed agent and a stopped collector, beside refused lines, over ${protocol}`,
     async (t) => {
       const flags = ["--task-telemetry=logs", "--task-log-size=4KiB", "--task-log-files=100"];
       const { collector, cluster, agent, linesOf, problems } = await start(t, protocol, flags);
@@ -50,6 +72,11 @@ for (const protocol of ["http/protobuf", "grpc"]) {
       const stop = join(cluster.directory, "stop");
       const command = `n=0; until [ -e ${stop} ]; do seq $((n + 1)) $((n + 200)); n=$((n + 200)); sleep 0.2; done; printf "end $n"`;
       await scheduler.launch([commandTask({ id: "numbers", name: "numbers", command, cpus: 0.1, mem: 32 })]);
+      for (const id of ["answer-400", "answer-503"]) {
+        await scheduler.launch([commandTask({ id, command: `until [ -e ${stop} ]; do echo ${id}; sleep 0.2; done`, cpus: 0.1, mem: 32 })]);
+      }
+      const listed = (pattern) => eventually(`the problem ${pattern}`, async () => pattern.test(JSON.stringify(await problems())));
+      await listed(/lines of task answer-503 wait; .* skipped, of task answer-400"/);
       const rotations = () => globSync(join(agent.workDirectory, "sandboxes/*/stdout.[0-9]*")).length;
       await eventually("the first lines", () => linesOf("numbers").length > 0);
       await eventually("a rotation", () => rotations() > 0);
@@ -61,8 +88,7 @@ for (const protocol of ["http/protobuf", "grpc"]) {
 
       await collector.stop();
       const rotated = rotations();
-      const [problem] = await eventually("the problem", async () => (await problems()).length > 0 && problems());
-      t.regex(JSON.stringify(problem), /tasks' output: the collector at .* refuses connections/);
+      await listed(/tasks' output: the collector at .* refuses connections, so lines of tasks .*numbers/);
       await eventually("a rotation during the outage", () => rotations() > rotated);
       writeFileSync(stop, "");
       await scheduler.until("numbers", "TASK_FINISHED");
@@ -78,7 +104,7 @@ for (const protocol of ["http/protobuf", "grpc"]) {
       t.like(last, { "log.iostream": "stdout", names: { "mesos.task.id": "numbers" } });
       t.log(`${count} lines, ${rotations()} rotations, ${texts.length - count - 1} repeated`);
       await cluster.whole();
-      await eventually("the end of the problem", async () => (await problems()).length === 0);
+      await listed(/, so lines of task answer-503 wait/);
     },
   );
 }
