@@ -36,10 +36,14 @@ export function openAuditLog(
     };
 }
 
-/** Wraps `audit` to also log denials. A repeated denial is logged once a minute, with the number of repeats. */
-export function logDenials(log: Pick<Logger, "info">, audit: ServerSecurity["audit"]): NonNullable<ServerSecurity["audit"]> {
+/**
+ * Wraps `audit` to also log denials. A repeated denial is logged once a minute, with the number of repeats.
+ * With `unmapsIpv4`, both logs show `::ffff:192.0.2.1` as `192.0.2.1`.
+ */
+export function logDenials(log: Pick<Logger, "info">, audit: ServerSecurity["audit"], unmapsIpv4 = false): NonNullable<ServerSecurity["audit"]> {
   const repeats = new Repeats();
-  return (caller, from) => {
+  return (caller, peer) => {
+    const from = unmapsIpv4 ? peer.replace(/^::ffff:(?=\d+\.)/, "") : peer;
     const record = audit?.(caller, from);
     return (what, on, code, answer = "") => {
       record?.(what, on, code, answer);

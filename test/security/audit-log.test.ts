@@ -61,3 +61,15 @@ test("only denials go to the daemon's log, and a caller's repeated denials are l
   );
   t.is(audited.length, 7);
 });
+
+test("an IPv4 client of an IPv6 socket is audited as IPv4, unless the operator chose that socket", (t) => {
+  function audited(peer, unmapsIpv4) {
+    const seen = [];
+    const audit = logDenials({ info: (_, { from }) => seen.push(from) }, (_, from) => () => seen.push(from), unmapsIpv4);
+    audit(STRANGER, peer)("GET /state", undefined, 401);
+    return seen;
+  }
+  t.deepEqual(audited("::ffff:192.0.2.1:80", true), ["192.0.2.1:80", "192.0.2.1:80"]);
+  t.deepEqual(audited("::ffff:192.0.2.1:80"), ["::ffff:192.0.2.1:80", "::ffff:192.0.2.1:80"]);
+  t.deepEqual(audited("::ffff:1:80", true), ["::ffff:1:80", "::ffff:1:80"]);
+});

@@ -8,15 +8,20 @@ interface Config {
   readonly identity?: string | undefined;
 }
 
+export interface ImpliedIpv6 {
+  /** The daemon listens on `::` although `--ip` does not say so. Its socket then reports IPv4 clients as `::ffff:192.0.2.1`. */
+  readonly isIpv6Implied?: true;
+}
+
 export async function withListenAddress<C extends Config>(
   { values, origins }: { readonly values: C; readonly origins: { readonly ip: string } },
   resolve: typeof ownAddressesOf = ownAddressesOf,
-): Promise<C> {
+): Promise<C & ImpliedIpv6> {
   if (origins.ip !== "default" || values.advertiseHost === undefined) return values;
   const addresses = await resolve(values.advertiseHost);
   const isSecured = values.requireSecurity ?? values.identity !== undefined;
   const ipv6 = addresses.filter((address) => address.includes(":"));
   // Clients fall back to IPv4, and an open daemon may rely on a firewall that covers only that.
   const needsIpv6 = ipv6.length > 0 && (isSecured || ipv6.length === addresses.length);
-  return needsIpv6 ? { ...values, ip: "::" } : values;
+  return needsIpv6 ? { ...values, ip: "::", isIpv6Implied: true } : values;
 }

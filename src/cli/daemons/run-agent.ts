@@ -29,10 +29,11 @@ import { hostPaths, isInstalled, isManaged, writtenDirectories } from "../host/l
 import { enableMtuProbing } from "../host/mtu-probing.ts";
 import { buildInfo, version } from "../version.ts";
 import { tuneHeap } from "../../util/heap/tune-heap.ts";
+import type { ImpliedIpv6 } from "./listen-address.ts";
 
 /** Resolves after a clean stop, or when the agent was marked gone. Otherwise rejects with an error for the operator. */
 export async function runAgent(
-  given: AgentConfig,
+  given: AgentConfig & ImpliedIpv6,
   { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>,
   configFile?: string,
 ): Promise<void> {
@@ -60,7 +61,7 @@ export async function runAgent(
   const options: AgentOptions = {
     security,
     acceptsAnyIssuer: jwtWarning(config) !== undefined,
-    audit: logDenials(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup)),
+    audit: logDenials(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup), given.isIpv6Implied),
     policy: await loadPolicy(config, reloadContext),
     masters: config.masters,
     workDirectory: config.workDir,

@@ -18,10 +18,11 @@ import { version } from "../version.ts";
 import { frameworkReporting } from "./framework-reporting.ts";
 import { readinessNotifier } from "./systemd-notify.ts";
 import { tuneHeap } from "../../util/heap/tune-heap.ts";
+import type { ImpliedIpv6 } from "./listen-address.ts";
 
 export async function runFramework(
   role: "services" | "cron",
-  config: FrameworkConfig,
+  config: FrameworkConfig & ImpliedIpv6,
   { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>,
   host: (options: HostOptions) => Promise<void>,
 ): Promise<void> {
@@ -45,7 +46,7 @@ export async function runFramework(
   if (isOpen) log.warn(`anyone who can reach this API can run tasks: it listens on ${ip} without --identity`);
   await enrol(config, log, signal, "framework");
   if (signal.aborted) return;
-  const audit = logDenials(log, auditLog === undefined ? undefined : openAuditLog(auditLog, log, onHangup));
+  const audit = logDenials(log, auditLog === undefined ? undefined : openAuditLog(auditLog, log, onHangup), config.isIpv6Implied);
   const own = identity === undefined ? undefined : loadIdentity(identity);
   const principal = own?.grant?.principal ?? "";
   if (own !== undefined) warnIfHostUnnamed(new X509Certificate(own.chain), advertiseHost, log);

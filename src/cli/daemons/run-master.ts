@@ -40,12 +40,13 @@ import { isInstalled, writtenDirectories } from "../host/layout.ts";
 import { readinessNotifier } from "./systemd-notify.ts";
 import { zooKeeperAccess } from "./zookeeper-access.ts";
 import { ETCD_PORTS } from "../host/layout.ts";
+import type { ImpliedIpv6 } from "./listen-address.ts";
 
 const ETCD_CHECK_INTERVAL_MS = 1_000;
 
 /** Resolves after a clean stop. Otherwise rejects with an error for the operator. */
 export async function runMaster(
-  given: MasterConfig,
+  given: MasterConfig & ImpliedIpv6,
   { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>,
   configFile?: string,
 ): Promise<void> {
@@ -62,7 +63,7 @@ export async function runMaster(
   const open = reportExposure("master", config, log, telemetry);
   if (config.requireSecurity && config.etcdCert === undefined)
     log.warn("this master connects to etcd without a client certificate: any process that reaches etcd, such as a task, can take over the cluster");
-  const audit = logDenials(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup));
+  const audit = logDenials(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup), given.isIpv6Implied);
   const reloadContext = { log, onHangup };
   const chores = new ChoreFailures(config.name);
   await keepEtcdCertificate(config, log, chores);

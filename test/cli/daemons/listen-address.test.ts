@@ -14,6 +14,6 @@ for (const [name, addresses, more, origin, expected] of [
 ] as const) {
   test(`a daemon listens on ${expected} if its name leads to ${name}`, async (t) => {
     const compiled = { values: { ip: "0.0.0.0", advertiseHost: "h1.example", ...more }, origins: { ip: origin } };
-    t.is((await withListenAddress(compiled, async () => addresses)).ip, expected);
+    t.like(await withListenAddress(compiled, async () => addresses), { ip: expected, isIpv6Implied: expected === "::" || undefined });
   });
 }
