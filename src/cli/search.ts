@@ -14,7 +14,7 @@ const PREFIX_PAGES = 5;
 const MAX_FRAMEWORKS = 1_000;
 
 /** The master searches for at most 8 words, in the first 256 characters of a name. */
-function queryFor(text: string, { isPrefix = false }: SearchOptions): Partial<ListQuery> {
+export function queryFor(text: string, { isPrefix = false }: SearchOptions): Partial<ListQuery> {
   if (!isPrefix && parseIssuedId(text) !== undefined) return { id: text };
   return { search: (text.slice(0, 200).match(/[\w.-]+/g) ?? []).slice(0, 8).join(" ") };
 }

@@ -11,6 +11,7 @@ import { Exit } from "../exit-codes.ts";
 import { filterOptions, taskFilter } from "../find.ts";
 import { stopSignal } from "../io.ts";
 import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../task/exec-command.ts";
+import { readByPrefix } from "../task/numbered-prefix.ts";
 import { attachTo, locateTask } from "../task/task-session.ts";
 import { type LogFlags, printChosenLog, selectionOf, selectionOptions, withStreamOptions, withTimestampsOption } from "../task/print-logs.ts";
 import { isLiveOutput, showStats, TaskStats } from "../task/task-stats.ts";
@@ -31,7 +32,7 @@ export const define: Define = (command, io) => {
   const list = command.command("list").alias("ls").description("list tasks, newest first");
   clientCommand(list, undefined, listOptions)
     .option("-a, --all", "include finished tasks")
-    .option("--canaries", "with --all, include the ended canaries of drills in the table; JSON and YAML always have them")
+    .option("--canaries", "with --all, include the ended test tasks of drills in the table; JSON and YAML always have them")
     .action((flags: { all?: boolean; canaries?: boolean }) =>
       withClient(
         list,
@@ -43,7 +44,7 @@ export const define: Define = (command, io) => {
             ? await tasksWithoutEndedCanaries(client.operator, filter)
             : { ...(await client.operator.tasks(filter)), omitted: 0 };
           await client.list(tasks, found.map(taskRow));
-          if (omitted > 0) client.note(`omitted ${omitted} ended ${omitted === 1 ? "canary" : "canaries"} of drills: add --canaries to list them`);
+          if (omitted > 0) client.note(`omitted ${omitted} ended test ${omitted === 1 ? "task" : "tasks"} of drills: add --canaries to list them`);
           if (truncated) client.note(`more tasks match than the ${found.length} shown: raise --limit, or filter with --framework or --agent`);
         },
         listOptions,
@@ -53,7 +54,7 @@ export const define: Define = (command, io) => {
   const inspect = command.command("inspect <id>").description("show all details of a task, by task id, launch id, or a prefix of either");
   clientCommand(inspect).action((id: string) =>
     withClient(inspect, io, async (client) => {
-      const task = await client.operator.task(id);
+      const task = await readByPrefix(client, id, (whole) => client.operator.task(whole));
       await client.document({ kind: "Task", ...taskRow(task), record: task.record });
     }),
   );
@@ -120,7 +121,8 @@ including the page cache. Tasks of the same custom executor share a container, a
         io,
         async (client, given) => {
           using stop = stopSignal(io);
-          await printChosenLog(client, id, flags, selectionOf(client, given, flags, stop.signal));
+          const selection = selectionOf(client, given, flags, stop.signal);
+          await readByPrefix(client, id, (whole) => printChosenLog(client, whole, flags, selection));
         },
         selectionOptions,
       ),
