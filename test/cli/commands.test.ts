@@ -159,7 +159,7 @@ test("task list --all omits ended canaries only from tables, and counts them", a
   };
   for (const flag of ["--output=json", "--output=yaml", "--canaries"]) t.deepEqual(await list(flag), [["canary-1", "canary-2", "web-1"], ""]);
   for (const flag of ["--output=table", "--output=wide"]) {
-    t.deepEqual(await list(flag), [["web-1"], "omitted 2 ended canaries of drills: add --canaries to list them\n"]);
+    t.deepEqual(await list(flag), [["web-1"], "omitted 2 ended test tasks of drills: add --canaries to list them\n"]);
   }
 });
 

@@ -266,20 +266,42 @@ guide("cluster/drills.md", async (page, t) => {
   const [{ url }] = (await json("route list")).items;
   const patient = { crash: "crash --canaries 2 --objective 1min --request-timeout 10s" };
   const served = /^Services +none lost[^]*^URL +http:..web.localhost\S+ at \S+ 0 of \d+ requests failed/m;
-  await page.run("mesarch drill run --kind crash --routes-of web --max-outage 1s", served, { values: { ...patient, " 1s": " 1min" } });
+  await page.run("mesarch drill run --kind crash --routes-of web --max-outage 1s --max-failed 1%", served, {
+    values: { ...patient, " 1s": " 1min" },
+  });
   const values = {
     ...patient,
     "https://shop.example/cart": url.replace("web.localhost", "localhost"),
     "./check-orders": "'mesarch task list; exit 3'",
   };
   const checked = /web[^]*^Finding +round 1: the --check command exited with code 3\nVerdict +failed/m;
-  await page.run("mesarch drill run --kind crash --url https://shop.example/cart --check ./check-orders", checked, { values, code: 1 });
+  await page.run("mesarch drill run --kind crash --url https://shop.example/cart --max-failed 1% --check ./check-orders", checked, {
+    values,
+    code: 1,
+  });
+
+  saveService(
+    `{ id: staff, cmd: '${SERVER}', cpus: 0.1, healthChecks: [{ path: /, intervalSeconds: 2, timeoutSeconds: 60 }], routes: [{ host: localhost, basicAuth: { secret: staff } }] }`,
+  );
+  await sh("echo 'ann:p@ss' | mesarch secret set staff; mesarch service apply web.yaml; echo PASSWORD=p%40ss >> exports");
+  const login = { ...patient, https: "http", "shop.example/admin": `localhost:${new URL(url).port}/` };
+  const loggedIn = await page.run(
+    'mesarch drill run --kind crash --url "https://ann:$PASSWORD@shop.example/admin" --max-failed 1%',
+    /Verdict +held/,
+    { values: login },
+  );
+  t.notRegex(loggedIn, /its status is|may not have been reached|p%40ss/);
 
   const drill = (flags) => host.run(`. ./exports; mesarch drill run --canaries 2 --hold 0 --objective 1min ${flags}`);
   const [{ id: agent }] = (await json("agent list")).items;
   const missed = await drill(`--fault true --hosts ${agent}`);
   t.is(missed.code, 7, missed.err);
   t.regex(missed.err, /nothing was tested/);
+  const [{ id: task }] = (await json("task list --framework services")).items;
+  const elsewhere = await drill(
+    `--fault 'mesarch task kill ${task}; until mesarch task inspect ${task} | grep -q TASK_KILLED; do sleep 0.2; done' --hosts ${agent} --routes-of staff --request-timeout 10s`,
+  );
+  t.regex(elsewhere.out, /none of the hosts that --hosts names[^]*answered only with 401[^]*^Verdict +held/m, elsewhere.err);
   t.regex((await drill("--fault true")).out, /^Verdict +held \(no effect seen\)$/m);
   saveService("{ id: db, cmd: 'test -e /root/mounted || exit 1; while test -e /root/mounted; do sleep 0.2; done; exit 1', cpus: 0.1 }");
   await sh("touch mounted; mesarch service apply web.yaml");
@@ -291,7 +313,7 @@ guide("cluster/drills.md", async (page, t) => {
     timeline: { faults: [{ round: 1 }, undefined] },
   });
   // hosts/drills.test.ts cuts a host's power.
-  return ["mesarch drill run --name 'power of h2' --fault './power h2 off' --repair './power h2 on'"];
+  return ["mesarch drill run --name 'power of h2' --fault './power h2 off' --repair './power h2 on' --hosts h2 --routes-of web --max-failed 5%"];
 });
 
 guide("monitor/traces.md", async (page) => {

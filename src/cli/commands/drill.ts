@@ -36,9 +36,9 @@ const runOptions = {
   ...answerOptions,
   kind: choice(drillKinds, { doc: "Fault to inject; see below", group }),
   rounds: integer({ doc: "Number of times the fault is injected", default: 1, min: 1, max: 1_000, group }),
-  canaries: integer({ doc: "Number of canaries: small tasks (0.01 cpus, 16 MiB) that the drill launches and watches", default: 10, min: 1, max: 1_000, group }),
-  role: text({ doc: "Role whose offers are used for the canaries", default: "*", group }),
-  agent: text({ doc: "Agent to restart, by id or host; default: the one with the most canaries", placeholder: "id", group }),
+  canaries: integer({ doc: "Number of test tasks (0.01 cpus, 16 MiB each) that the drill launches and watches", default: 10, min: 1, max: 1_000, group }),
+  role: text({ doc: "Role whose offers are used for the test tasks", default: "*", group }),
+  agent: text({ doc: "Agent to restart, by id or host; default: the one with the most test tasks", placeholder: "id", group }),
   objective: decimal({
     doc: "Maximum recovery time per round, in milliseconds or with a unit, for example 1.5s; default: see below",
     parse: (given) => parseNumber(given) ?? parseDuration(given),
@@ -78,16 +78,16 @@ crash, hang and agent-restart require that their target runs with --allow-drills
 mesarch dev does both. Between rounds, the drill waits until the cluster has recovered.
 
 After each round, every task that was running before is checked. Tasks that ended by themselves, or were killed by their
-framework or an operator, are not counted as harmed. Canaries are also checked by their own output. Ctrl-C kills them; if
+framework or an operator, are not counted as harmed. Test tasks are also checked by their own output. Ctrl-C kills them; if
 the drill itself is killed, the cluster kills them a minute later.
 
 Every service that was steadily ready before must get its instances back, and every URL must work again. By default they
 have a minute for that, and so has the cluster. After a custom fault, the cluster and a service that is still starting
 have 10 minutes. A request fails without a response in time, or with another class of status than before the fault.
 
-The exit code is 0 when everything works again and met its objective, and 6 when a round or an outage took longer. It is 1
+The exit code is 0 when everything works again and met its objective, and 6 when an objective was missed. It is 1
 when a task was harmed, --check failed, or the cluster, a framework, a service or a URL did not recover. It is 7 when nothing
-was tested, for example if the fault reached none of --hosts. It stays the same when the report cannot be saved.`;
+was tested, for example if a fault with --hosts had no effect. It stays the same when the report cannot be saved.`;
 
 async function runOnce(command: Command, io: Io): Promise<void> {
   const { values: config } = await compileOptions(command, runOptions, io, checkClient, runSources);

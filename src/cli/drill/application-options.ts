@@ -2,7 +2,7 @@
 import { type Command, Option } from "commander";
 import type { DrillKind } from "../../core/model/drill-report.ts";
 import type { connectionOptions } from "../config/client-options.ts";
-import { duration, kebab, list, type Values } from "../config/declare.ts";
+import { decimal, duration, kebab, list, type Values } from "../config/declare.ts";
 import { UsageError } from "../config/usage-error.ts";
 import type { Io } from "../io.ts";
 import { repeatable } from "../options.ts";
@@ -16,6 +16,13 @@ const CHECK_MS = 120_000;
 export const applicationOptions = {
   routesOf: list({ doc: "Services whose routes are requested through each ingress", placeholder: "services", group }),
   maxOutage: duration({ doc: "Objective for the longest outage of each URL; default: none", group }),
+  maxFailed: decimal({
+    doc: "Objective for each URL's share of failed requests, for example 1%; default: none",
+    min: 0,
+    max: 1,
+    placeholder: "share",
+    group,
+  }),
   requestTimeout: duration({ doc: "Time after which a request counts as failed, at most 10s", default: "2s", min: 1, max: 10_000, group }),
   recoveryTimeout: duration({
     doc: "Maximum time for the cluster to recover, then for the application, and for --fault and --repair; default: see below",
@@ -25,12 +32,15 @@ export const applicationOptions = {
 };
 
 type Config = Values<typeof applicationOptions> & Values<typeof connectionOptions>;
-type PlainFlags = { readonly url?: readonly string[]; readonly check?: string };
+type PlainFlags = { readonly url?: readonly string[]; readonly check?: readonly string[] };
 
 /** These are plain flags, so that they stay unchanged, and no variable or file can set them. */
 export function addApplicationFlags(command: Command): Command {
   const url = new Option("--url <url>", "URL that gets 20 GET requests a second during the drill; can be repeated").argParser(repeatable);
-  const check = new Option("--check <command>", "Shell command that checks your data after each round, and must exit with 0 within two minutes");
+  const check = new Option(
+    "--check <command>",
+    "Shell command that checks your data after each round, and must exit with 0 within two minutes; can be repeated",
+  ).argParser(repeatable);
   return command.addOption(url.helpGroup(`${group}:`)).addOption(check.helpGroup(`${group}:`));
 }
 
@@ -38,18 +48,21 @@ export function addApplicationFlags(command: Command): Command {
 export function applicationOf(command: Command, kind: DrillKind, config: Config, io: Io): Omit<ApplicationOptions, "api"> {
   const flags = command.opts<PlainFlags & Record<string, unknown>>();
   for (const key of ["check", "routesOf"]) {
-    if (/^[\s,]*$/.test(String(flags[key]))) throw new UsageError(`--${kebab(key)} is empty (was a variable not set?)`);
+    const values = key === "check" ? (flags.check ?? []) : [String(flags[key])];
+    if (values.some((value) => /^[\s,]*$/.test(value))) throw new UsageError(`--${kebab(key)} is empty (was a variable not set?)`);
   }
-  const { routesOf: serviceIds = [], requestTimeout: timeoutMs, maxOutage: maxOutageMs, recoveryTimeout } = config;
-  const { check, url = [] } = flags;
+  const { routesOf: serviceIds = [], requestTimeout: timeoutMs, maxOutage: maxOutageMs, maxFailed: maxFailedShare, recoveryTimeout } = config;
+  const { check = [], url = [] } = flags;
+  if (maxFailedShare === 1 && !String(flags["maxFailed"]).includes("%"))
+    throw new UsageError("--max-failed 1 would let every request fail: write 1% or 100%");
   const hasRequests = url.length + serviceIds.length > 0;
-  for (const key of ["maxOutage", "requestTimeout"]) {
+  for (const key of ["maxOutage", "maxFailed", "requestTimeout"]) {
     if (flags[key] !== undefined && !hasRequests) throw new UsageError(`--${kebab(key)} requires --url or --routes-of`);
   }
   return {
     recovery: { ms: recoveryTimeout ?? RECOVERY_MS, longestMs: recoveryTimeout ?? (kind === "custom" ? CUSTOM_RECOVERY_MS : RECOVERY_MS) },
-    requests: hasRequests ? { urls: url.map(parseUrl), serviceIds, timeoutMs, maxOutageMs } : undefined,
-    check: check === undefined ? undefined : (signal) => runCheck(check, config, io, signal),
+    requests: hasRequests ? { urls: url.map(parseUrl), serviceIds, timeoutMs, maxOutageMs, maxFailedShare } : undefined,
+    checks: check.map((each) => (signal) => runCheck(each, config, io, signal)),
   };
 }
 

@@ -17,8 +17,8 @@ export interface ApplicationOptions {
   readonly recovery: { readonly ms: number; readonly longestMs: number };
   /** This and the next come only from the command line. A master must not request or run what a browser names. */
   readonly requests?: RequestOptions | undefined;
-  /** Returns how the user's command failed, or undefined if it succeeded. */
-  readonly check?: ((signal: AbortSignal) => Promise<string | undefined>) | undefined;
+  /** Each returns how the user's command failed, or undefined if it succeeded. */
+  readonly checks?: readonly ((signal: AbortSignal) => Promise<string | undefined>)[];
 }
 
 export interface RequestOptions {
@@ -27,6 +27,7 @@ export interface RequestOptions {
   readonly serviceIds: readonly string[];
   readonly timeoutMs: number;
   readonly maxOutageMs: number | undefined;
+  readonly maxFailedShare: number | undefined;
 }
 
 export interface ApplicationOutcome extends Pick<RoundReport, "services" | "check" | "findings"> {
@@ -99,6 +100,7 @@ export class Application implements AsyncDisposable {
   async beginRound(): Promise<void> {
     const { signal, now } = this.#context;
     this.#harmBefore = this.#traffic.harm;
+    this.#traffic.beginRound();
     if (this.#skipped !== undefined) return;
     const views = await readServices(this.#options.api, signal);
     const comparison = (this.#comparison = new ServiceComparison(views, now(), this.#comparison));
@@ -106,22 +108,26 @@ export class Application implements AsyncDisposable {
     this.#polling.run((stopped) => this.#poll(comparison, Math.max(POLL_MS, POLL_MS_PER_SERVICE * views.length), stopped));
   }
 
+  /** Call it as soon as the cluster has recovered, with the names and addresses of those of `--hosts` that were down. */
+  excuseIngresses(downHosts: ReadonlySet<string | undefined>): void {
+    this.#traffic.excuse(downHosts);
+  }
+
   /** Call it when the cluster has recovered. */
   async endRound(note: (line: string) => void): Promise<ApplicationOutcome> {
     this.#isUnread = await this.#waitForRecovery(note);
     const hasRecovered = !this.#isUnread && [...(this.#comparison?.findings ?? []), ...this.#traffic.findings].length === 0;
-    const { check } = this.#options;
-    if (check !== undefined) note("running the --check command");
-    const failure = await check?.(this.#context.signal);
-    // The application may have failed during the check.
-    if (check !== undefined && hasRecovered) this.#isUnread = await this.#waitForRecovery(note);
+    const hasChecks = (this.#options.checks ?? []).length > 0;
+    const ofChecks = await this.#runChecks(note);
+    // The application may have failed during the checks.
+    if (hasChecks && hasRecovered) this.#isUnread = await this.#waitForRecovery(note);
     await this.#polling?.stop();
     const { reports: services, findings: ofServices = [], unsteady = [] } = this.#comparison ?? {};
-    const failures = [...ofServices, ...this.#traffic.findings, ...(failure === undefined ? [] : [`the --check command ${failure}`])];
+    const failures = [...ofServices, ...this.#traffic.findings, ...ofChecks];
     this.#isBroken = this.#isUnread || failures.length > 0;
     return {
       ...(services && { services }),
-      ...(check && { check: failure === undefined ? "passed" : "failed" }),
+      ...(hasChecks && { check: ofChecks.length === 0 ? "passed" : "failed" }),
       findings: unsteady.length === 0 ? failures : [...failures, `not compared, as not steadily ready before the fault: ${someOf(unsteady)}`],
       wasAffected: this.#isBroken || (services ?? []).length > 0 || this.#traffic.harm > this.#harmBefore,
     };
@@ -132,18 +138,32 @@ export class Application implements AsyncDisposable {
     this.#traffic.judge(0);
   }
 
-  get facts(): Pick<DrillFacts, "services_skipped" | "urls" | "max_outage_ms"> {
+  get facts(): Pick<DrillFacts, "services_skipped" | "urls" | "max_outage_ms" | "max_failed_share" | "caveats"> {
     const { requests } = this.#options;
     return {
       ...(this.#skipped !== undefined && { services_skipped: this.#skipped }),
-      ...(requests && { urls: this.#traffic.reports }),
+      ...(requests && { urls: this.#traffic.reports, caveats: this.#traffic.caveats(requests.maxOutageMs) }),
       ...(requests?.maxOutageMs !== undefined && { max_outage_ms: requests.maxOutageMs }),
+      ...(requests?.maxFailedShare !== undefined && { max_failed_share: requests.maxFailedShare }),
     };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#traffic[Symbol.dispose]();
     await this.#polling?.stop();
+  }
+
+  /** Runs all of them in turn, and returns a finding for each that failed. A command may contain a password, so it is named by its number. */
+  async #runChecks(note: (line: string) => void): Promise<string[]> {
+    const { checks = [] } = this.#options;
+    const findings: string[] = [];
+    for (const [index, check] of checks.entries()) {
+      const name = checks.length === 1 ? "the --check command" : `the --check command ${index + 1} of ${checks.length}`;
+      note(`running ${name}`);
+      const failure = await check(this.#context.signal);
+      if (failure !== undefined) findings.push(`${name} ${failure}`);
+    }
+    return findings;
   }
 
   async #poll(comparison: ServiceComparison, pauseMs: number, signal: AbortSignal): Promise<void> {

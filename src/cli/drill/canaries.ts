@@ -126,7 +126,7 @@ export class Canaries implements AsyncDisposable {
     } catch (error) {
       if (signal.aborted || !deadline.signal.aborted) throw error;
       const running = [...this.#perAgent.values()].reduce((sum, n) => sum + n, 0);
-      throw new MesarchError("timed_out", `only ${running} of ${count} canaries were running within ${PLACING_MS / 1_000} s`, {
+      throw new MesarchError("timed_out", `only ${running} of ${count} test tasks were running within ${PLACING_MS / 1_000} s`, {
         remedy: "Look for free resources with mesarch agent list, lower --canaries, or use another --role.",
       });
     } finally {
@@ -153,7 +153,9 @@ export class Canaries implements AsyncDisposable {
   /** Tears the framework down: no canary outlives it. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#session.teardown({ timeoutMs: TEARDOWN_MS }).catch(async (error: unknown) => {
-      this.#options.note(`the canaries could not be killed, and will be removed automatically in ${FAILOVER_SECONDS} s: ${(error as Error).message}`);
+      this.#options.note(
+        `the test tasks could not be killed, and will be removed automatically in ${FAILOVER_SECONDS} s: ${(error as Error).message}`,
+      );
       await this.#session.close({ timeoutMs: 0 });
     });
     await this.#over;
@@ -223,7 +225,7 @@ export class Canaries implements AsyncDisposable {
 }
 
 function notStarted({ agentId, status }: TrackedTask): MesarchError {
-  return new MesarchError("internal", `a canary on agent ${agentId} did not start: ${taskStateName(status?.state)}, ${status?.message ?? ""}`);
+  return new MesarchError("internal", `a test task on agent ${agentId} did not start: ${taskStateName(status?.state)}, ${status?.message ?? ""}`);
 }
 
 function newCanary(): TaskInfo {

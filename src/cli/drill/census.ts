@@ -54,10 +54,14 @@ export class Census implements AsyncDisposable {
     return this.#before.size;
   }
 
-  /** Call it when the cluster has recovered. The fault itself has ended the tasks on `downAgents`, so they do not count as harmed. */
-  async outcome(downAgents?: ReadonlySet<string>): Promise<Outcome> {
+  /**
+   * Call it when the cluster has recovered. The fault itself has ended the tasks on the down agents, so they do not count as harmed.
+   * Those are read after a loss has been seen, because a rebooted host can pass for healthy until its new agent is admitted (5.8).
+   */
+  async outcome(readDownAgents?: () => Promise<ReadonlySet<string>>): Promise<Outcome> {
     const now = await liveTasks(this.#options);
     const live = new Map(now.map((task) => [task.record?.launchId ?? "", task]));
+    let downAgents = await readDownAgents?.();
     const findings: string[] = [];
     let frameworksLeft: ReadonlySet<string> | undefined;
     const counts = { running_before: this.#before.size, lost: 0, killed: 0, restarted: 0, duplicated: 0 };
@@ -86,12 +90,13 @@ export class Census implements AsyncDisposable {
       if (!live.has(launchId) || ended.has(launchId)) continue;
       const verdict = await this.#listen(launchId, before);
       if (verdict === undefined) continue;
+      downAgents = await readDownAgents?.();
       if (verdict === "lost" && wasDown(launchId)) {
         endedWithHost += 1;
         continue;
       }
       counts[verdict] += 1;
-      findings.push(`canary ${taskName(live.get(launchId)?.record)} was ${verdict}, according to its output`);
+      findings.push(`test task ${taskName(live.get(launchId)?.record)} was ${verdict}, according to its output`);
     }
     return { counts: { ...counts, ...(downAgents && { ended_with_host: endedWithHost }) }, findings };
   }

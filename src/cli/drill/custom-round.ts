@@ -73,14 +73,17 @@ export async function measureCustomFault(fault: CustomFault, stage: CustomStage,
   );
 
   const [successor] = await leadershipsAfter(operator, epoch, signal);
-  const agents = restartedAgents(agentsBefore, await operator.agents({ signal }), fault.agentIds);
+  const readRestarted = async (): Promise<ReturnType<typeof restartedAgents>> =>
+    restartedAgents(agentsBefore, await operator.agents({ signal: stage.signal }), fault.agentIds);
+  const agents = await readRestarted();
   hosts?.observe(await readClusterState(operator, signal));
   return {
     times: { failover_ms: waitedMs, from: leader, to: successor?.master ?? leader, cause: successor?.cause ?? "", phases_ms: {} },
     endedEpoch: successor && epoch,
-    downAgents: new Set(agents.filter(({ wasDown }) => wasDown).map(({ id }) => id)),
+    downAgents: async () => new Set((await readRestarted()).filter(({ wasDown }) => wasDown).map(({ id }) => id)),
     wasNoticed: wasNoticed || successor !== undefined || agents.length > 0 || hosts?.wasAffected === true,
     missedHosts: hosts?.wasAffected === false,
+    downHosts: hosts?.downHosts,
   };
 }
 

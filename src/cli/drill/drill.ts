@@ -58,11 +58,6 @@ interface Setting {
   readonly recorder: TimelineRecorder;
 }
 
-interface Round {
-  readonly report: RoundReport;
-  readonly missedHosts: boolean;
-}
-
 type RoundOptions = DrillOptions & Pick<Stage, "mark">;
 
 const NO_EFFECT = "the drill noticed no effect of the fault on masters, agents, etcd or the application";
@@ -71,7 +66,7 @@ const MISSED_HOSTS = "none of the hosts that --hosts names restarted, fell silen
 /** A round is given up when it takes so much longer than its objective. */
 const ROUND_MARGIN_MS = 30_000;
 
-/** Rejects when nothing was struck: refused, no room for canaries, given up, or the named hosts were not reached. What fails later is a report of that. */
+/** Rejects when nothing was struck: refused, no room for canaries, given up, or a fault with named hosts had no effect. What fails later is a report of that. */
 export async function runDrill(options: DrillOptions): Promise<DrillReport> {
   const { kind, operator, note, signal } = options;
   const strength = await readiness(options);
@@ -88,20 +83,20 @@ export async function runDrill(options: DrillOptions): Promise<DrillReport> {
     objective_ms: options.objectiveMs,
   };
   await using canaries = await Canaries.connect(options);
-  note(`launching ${options.canaries === 1 ? "1 canary" : `${options.canaries} canaries`} on ${counted(strength.agents, "agent")}`);
+  note(`launching ${counted(options.canaries, "test task")} on ${counted(strength.agents, "agent")}`);
   const placed = await canaries.launch(options.canaries, strength.agents, signal);
   // Also when a drill before this one, or an upgrade, has just ended.
   await whenWhole(operator, strength, signal);
   await using application = await Application.watch(options.application, { operator, note, signal, now: recorder.now });
   const { rounds, failure } = await runRounds(options, { canaries, placed, strength, application, recorder });
-  const results = rounds.map(({ report }) => report);
-  const report = drillReport({ ...facts, ...application.facts, timeline: recorder.timeline }, results, failure);
-  if (report.verdict !== "held" || !rounds.every(({ missedHosts }) => missedHosts)) return report;
-  throw new FaultNotCaused(`nothing was tested: ${MISSED_HOSTS}. Check the fault and the names, or leave out --hosts if the fault spares the hosts`);
+  const report = drillReport({ ...facts, ...application.facts, timeline: recorder.timeline }, rounds, failure);
+  const hasHosts = (options.custom?.agentIds ?? []).length > 0;
+  if (!hasHosts || report.verdict !== "held" || rounds.some(({ effect_seen }) => effect_seen)) return report;
+  throw new FaultNotCaused(`nothing was tested: ${MISSED_HOSTS}, and the drill noticed no other effect. Check the fault and the names`);
 }
 
 /** A round begins only if everything has recovered from the previous one. */
-async function runRounds(options: DrillOptions, setting: Setting): Promise<{ rounds: Round[]; failure: string | undefined }> {
+async function runRounds(options: DrillOptions, setting: Setting): Promise<{ rounds: RoundReport[]; failure: string | undefined }> {
   const { kind, operator, signal } = options;
   const { application, recorder } = setting;
   const recordLeaders = (): Promise<void> =>
@@ -109,7 +104,7 @@ async function runRounds(options: DrillOptions, setting: Setting): Promise<{ rou
       (history) => recorder.addLeaderships(history),
       () => signal.throwIfAborted(),
     );
-  const rounds: Round[] = [];
+  const rounds: RoundReport[] = [];
   try {
     while (rounds.length < options.rounds && !application.isBroken) {
       rounds.push(await oneRound(options, setting, rounds.length + 1));
@@ -129,14 +124,14 @@ async function runRounds(options: DrillOptions, setting: Setting): Promise<{ rou
 /** What there is to lose. Rejects with "conflict" when this cluster cannot stand the fault. */
 async function readiness({ kind, operator, signal }: DrillOptions): Promise<Strength> {
   const strength = await strengthOf(operator, kind === "custom", signal);
-  if (strength.agents === 0) throw new MesarchError("conflict", "no agent is available to run canaries", { remedy: "See: mesarch agent list" });
+  if (strength.agents === 0) throw new MesarchError("conflict", "no agent is available to run test tasks", { remedy: "See: mesarch agent list" });
   if (kind !== "agent-restart" && kind !== "custom" && strength.masters < 2) {
     throw new MesarchError("conflict", "there is no standby that can take over from the leader", { remedy: "See: mesarch master list" });
   }
   return strength;
 }
 
-async function oneRound(options: DrillOptions, setting: Setting, round: number): Promise<Round> {
+async function oneRound(options: DrillOptions, setting: Setting, round: number): Promise<RoundReport> {
   const { operator, signal } = options;
   const { canaries, strength, application, recorder } = setting;
   const mark: Stage["mark"] = (moment) => recorder.mark(round, moment);
@@ -150,6 +145,7 @@ async function oneRound(options: DrillOptions, setting: Setting, round: number):
   const following = new Scope("frameworks");
   following.run((stopped) => resubscriptions.follow(stopped));
   const struck = await faultAndRecovery({ ...options, note, mark }, setting).finally(() => following.stop());
+  if (struck.downHosts !== undefined) application.excuseIngresses(struck.downHosts);
 
   const onWait = (count: number): void => note(`waiting up to a minute for ${counted(count, "framework")} to subscribe again`);
   // A returning framework may harm tasks or crash, so the frameworks are checked both before and after the tasks.
@@ -162,9 +158,8 @@ async function oneRound(options: DrillOptions, setting: Setting, round: number):
   const absent = frameworks.filter(({ outcome }) => outcome === "absent");
   const hasResubscribed = frameworks.some(({ after_ms }) => after_ms !== null);
   const wasNoticed = struck.wasNoticed !== false || wasAffected || hasResubscribed || tasks.findings.length + absent.length > 0;
-  const missedHosts = struck.missedHosts === true;
   const findings = [
-    ...(missedHosts ? [MISSED_HOSTS] : wasNoticed ? [] : [NO_EFFECT]),
+    ...(struck.missedHosts === true ? [MISSED_HOSTS] : wasNoticed ? [] : [NO_EFFECT]),
     ...tasks.findings,
     ...absent.map((framework) => `the framework ${describeFramework(framework)}`),
     ...ofApplication,
@@ -172,7 +167,7 @@ async function oneRound(options: DrillOptions, setting: Setting, round: number):
   ];
   for (const finding of findings) note(finding);
   const seen = { unplanned_failovers: unplanned, effect_seen: wasNoticed };
-  return { report: { round, ...struck.times, tasks: tasks.counts, frameworks, ...seen, ...judged, findings }, missedHosts };
+  return { round, ...struck.times, tasks: tasks.counts, frameworks, ...seen, ...judged, findings };
 }
 
 async function faultAndRecovery(options: RoundOptions, { canaries, placed, strength }: Setting): Promise<Struck> {

@@ -19,6 +19,8 @@ const ANSWER_MS = 5_000;
 
 export class HostEffects {
   wasAffected = false;
+  /** The named agents that have restarted, fallen silent or lost their connection. */
+  readonly #down = new Set<AgentView>();
   readonly #agentIds: ReadonlySet<string>;
   readonly #hosts: ReadonlySet<string | undefined>;
   readonly #daemonsBefore: ReadonlySet<string>;
@@ -27,10 +29,15 @@ export class HostEffects {
 
   constructor(agentIds: readonly string[], before: ClusterState) {
     this.#agentIds = new Set(agentIds);
-    this.#hosts = new Set(this.#named(before).flatMap(({ record }) => [hostOf(record?.address ?? ""), record?.info?.hostname]));
+    this.#hosts = new Set(this.#named(before).flatMap(namesOf));
     this.#daemonsBefore = this.#daemons(before);
     this.#before = before;
     this.#epoch = before.epoch;
+  }
+
+  /** The names and addresses of the named hosts that were down. */
+  get downHosts(): Set<string | undefined> {
+    return new Set([...this.#down].flatMap(namesOf));
   }
 
   /** `state` is undefined if no leader has responded. That is an effect only if a named host takes part in the leadership. */
@@ -40,18 +47,19 @@ export class HostEffects {
     const isSameLeader = compareEpochs(state.epoch, this.#epoch) === 0;
     this.#epoch = state.epoch;
     const agents = new Map(this.#named(state).map((agent) => [agent.id, agent]));
-    const hasAgentSuffered = this.#named(this.#before).some((before) => {
+    const down = this.#named(this.#before).filter((before) => {
       const now = agents.get(before.id);
       if (now === undefined || now.record?.incarnation?.starts !== before.record?.incarnation?.starts) return true;
       return (now.silence !== undefined && before.silence === undefined) || (isSameLeader && before.connected && !now.connected);
     });
+    for (const agent of down) this.#down.add(agent);
     const hasLinkFailed = this.#failedLinks(state) > this.#failedLinks(this.#before);
-    this.wasAffected ||= hasAgentSuffered || hasLinkFailed || !this.#daemonsBefore.isSubsetOf(this.#daemons(state));
+    this.wasAffected ||= down.length > 0 || hasLinkFailed || !this.#daemonsBefore.isSubsetOf(this.#daemons(state));
   }
 
-  /** Polls until it has seen an effect, or the signal fires. */
+  /** Polls until it has seen each host down, or the signal fires. */
   async follow(operator: OperatorClient, signal: AbortSignal): Promise<void> {
-    while (!this.wasAffected) {
+    while (this.#down.size < this.#agentIds.size) {
       await delay(POLL_MS, signal);
       const state = await readClusterState(operator, signal, ANSWER_MS).catch(() => undefined);
       signal.throwIfAborted();
@@ -75,6 +83,10 @@ export class HostEffects {
     const leaders = working.filter(({ role }) => role === "leader").map(({ address }) => `leader ${address}`);
     return new Set([...working.map(({ address }) => address), ...leaders, ...members.map(({ endpoint }) => endpoint)]);
   }
+}
+
+function namesOf({ record }: AgentView): (string | undefined)[] {
+  return [hostOf(record?.address ?? ""), record?.info?.hostname];
 }
 
 export async function readClusterState(operator: OperatorClient, signal: AbortSignal, timeoutMs?: number): Promise<ClusterState> {

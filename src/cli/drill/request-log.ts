@@ -13,7 +13,7 @@ export const PERIOD_MS = 50;
 /** A URL works if all requests of two seconds have succeeded. One success is not enough, because one of its backends may be dead. */
 export const STEADY_REQUESTS: number = 2_000 / PERIOD_MS;
 /** Without a failed request, a shorter time between two responses is ordinary jitter. */
-const MIN_OUTAGE_MS = 250;
+export const MIN_OUTAGE_MS = 250;
 /** Intervals that are closer are joined. */
 const JOIN_MS = 500;
 
@@ -34,6 +34,14 @@ export class RequestLog {
   #lastSuccessAt: number | undefined;
   #longestGapMs = 0;
   #unmeasuredMs = 0;
+  /** The requests since the failures have begun to outnumber the successes, their present lead, and their largest. */
+  #stretch = { requests: 0, lead: 0, peak: 0 };
+  #longestStretch = 0;
+
+  /** `workingAt` is a time at which the address is known to have worked. */
+  constructor(workingAt?: number) {
+    this.#lastSuccessAt = workingAt;
+  }
 
   begin(sentAt: number): LoggedRequest {
     const request = { sentAt };
@@ -47,7 +55,18 @@ export class RequestLog {
       this.#longestGapMs = Math.max(this.#longestGapMs, at - (this.#lastSuccessAt ?? at));
       this.#lastSuccessAt = at;
     }
-    while (this.#queue[0]?.result !== undefined) this.#count(this.#queue.shift() as Required<LoggedRequest>);
+    this.#countEnded();
+  }
+
+  /** The request counts as not sent. */
+  discard(request: LoggedRequest): void {
+    this.#queue.splice(this.#queue.indexOf(request), 1);
+    this.#countEnded();
+  }
+
+  /** Takes that much off the time since the last success. */
+  excuse(ms: number): void {
+    if (this.#lastSuccessAt !== undefined) this.#lastSuccessAt += ms;
   }
 
   /** The drill's own process has stalled. That is no outage, unless one was under way. */
@@ -58,6 +77,11 @@ export class RequestLog {
 
   get lastFailure(): string | undefined {
     return this.#lastFailure;
+  }
+
+  /** The longest time in which most requests failed. It ends where the failures had their largest lead. */
+  get mostlyFailingMs(): number {
+    return this.#longestStretch * PERIOD_MS;
   }
 
   /** It grows with each failed request, and with each outage that is the longest so far. */
@@ -88,10 +112,22 @@ export class RequestLog {
     return this.#failed > 0 || longestMs >= MIN_OUTAGE_MS ? longestMs : 0;
   }
 
+  #countEnded(): void {
+    while (this.#queue[0]?.result !== undefined) this.#count(this.#queue.shift() as Required<LoggedRequest>);
+  }
+
+  #extendStretch(hasFailed: boolean): void {
+    const { requests, lead, peak } = this.#stretch;
+    const next = lead + (hasFailed ? 1 : -1);
+    this.#stretch = next > 0 ? { requests: requests + 1, lead: next, peak: Math.max(peak, next) } : { requests: 0, lead: 0, peak: 0 };
+    if (next > peak) this.#longestStretch = Math.max(this.#longestStretch, requests + 1);
+  }
+
   #count({ sentAt, result: { at, failure } }: Required<LoggedRequest>): void {
     const [last, wasFailing] = [this.#intervals.at(-1), this.#successesInARow === 0];
     this.#sent += 1;
     this.#countedUntil = sentAt;
+    this.#extendStretch(failure !== undefined);
     this.#successesInARow = failure === undefined ? this.#successesInARow + 1 : 0;
     if (failure === undefined) {
       if (last !== undefined && wasFailing) this.#intervals[this.#intervals.length - 1] = { ...last, to_ms: Math.round(at) };

@@ -20,6 +20,8 @@ export interface Destination {
   /** Each address is measured by itself, because a working one would hide a dead one. Undefined if a proxy connects. */
   readonly address: string | undefined;
   readonly skipsVerification?: boolean;
+  /** Set if the address is an ingress of `--routes-of`. All ingresses of one route have the same value. */
+  readonly route?: string;
 }
 
 export interface Target extends Destination {
@@ -143,7 +145,8 @@ async function routeDestinations(id: string, { api, signal }: TargetSearch): Pro
     throw new MesarchError("conflict", "the services framework is of an earlier release, which does not list its ingresses", {
       remedy: "Upgrade it, or use --url.",
     });
-  const served = routes.flatMap(({ viaIngresses = [] }) => viaIngresses);
-  if (served.length > 0) return served.map(({ host, url }) => ({ url: new URL(url.replace("//*.", "//mesarch-drill.")), address: host }));
+  const served = routes.flatMap(({ viaIngresses = [] }, index) => viaIngresses.map((via) => ({ ...via, route: `${id} ${index}` })));
+  if (served.length > 0)
+    return served.map(({ host, url, route }) => ({ url: new URL(url.replace("//*.", "//mesarch-drill.")), address: host, route }));
   throw new MesarchError("conflict", `no ingress forwards HTTP requests to the service ${id}`, { remedy: "See mesarch route list, or use --url." });
 }

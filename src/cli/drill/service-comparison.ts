@@ -1,9 +1,9 @@
 /**
  * Compares the services with their state before a fault. A service takes part if it had ready instances, and was neither in a rollout
- * nor in a crash loop.
+ * nor in a crash loop. A canary that has started can wait for days, so it does not count as a rollout.
  *
  *   at the end, the service                                          outcome
- *   was removed, or has another definition                           changed
+ *   was removed, or has another definition from its owner            changed
  *   has had as many ready instances as before for `STEADY_MS`        recovered
  *   has not                                                          degraded
  *   never lacked an instance                                         (not listed)
@@ -16,7 +16,8 @@ import type { ServiceView } from "../../frameworks/services/views.ts";
 export const STEADY_MS = 5_000;
 
 interface Compared {
-  readonly before: ServiceView;
+  /** The automatic rollback of a canary updates its versions. */
+  before: ServiceView;
   /** Undefined once it has been removed. */
   view: ServiceView | undefined;
   /** The last time at which it lacked an instance, or had just lost one. */
@@ -35,7 +36,7 @@ export class ServiceComparison {
   constructor(views: readonly ServiceView[], now: number, previous?: ServiceComparison) {
     const wasCompared = (id: string): boolean => previous !== undefined && previous.#compared.has(id);
     const isSteady = (view: ServiceView): boolean =>
-      readyOf(view) > 0 && view.status !== "deploying" && (view.unstable.crashing.length === 0 || wasCompared(view.id));
+      readyOf(view) > 0 && !isRollingOut(view) && (view.unstable.crashing.length === 0 || wasCompared(view.id));
     const expected = views.filter(({ desired, status }) => desired > 0 && status !== "removing");
     const { steady = [], unsteady = [] } = Object.groupBy(expected, (view) => (isSteady(view) ? "steady" : "unsteady"));
     this.unsteady = unsteady.map(({ id }) => id);
@@ -50,6 +51,7 @@ export class ServiceComparison {
       const [earlier, view] = [service.view, byId.get(id)];
       if (earlier !== undefined && !isChanged(service) && readyOf(earlier) === 0 && wantedOf(service.before, earlier) > 0)
         service.downMs += now - this.#observedAt;
+      if (view !== undefined && !isChanged(service)) service.before = followRollback(service.before, view);
       service.view = view;
       if (view === undefined || isChanged(service)) continue;
       const lacksInstances = [earlier ?? view, view].some((each) => readyOf(each) < wantedOf(service.before, view));
@@ -73,11 +75,7 @@ export class ServiceComparison {
   }
 
   get findings(): string[] {
-    return this.#unrecovered().map(({ before, view }) => {
-      const [ready, wanted] = [readyOf(view!), wantedOf(before, view!)];
-      const state = ready < wanted ? `has ${ready} of ${wanted} instances ready` : "does not keep its instances ready";
-      return `the service ${before.id} ${state}: ${view!.health.reason}`;
-    });
+    return this.#unrecovered().map(findingOf);
   }
 
   get reports(): ServiceReport[] {
@@ -105,6 +103,31 @@ export class ServiceComparison {
   }
 }
 
+function findingOf(service: Compared): string {
+  const { before, view } = service;
+  const [ready, wanted] = [readyOf(view!), wantedOf(before, view!)];
+  const wasStarting = isStarting(service) && !keepsFailing(service);
+  const ifReady = wasStarting ? "has only just got its instances back" : "does not keep its instances ready";
+  const finding = `the service ${before.id} ${ready < wanted ? `has ${ready} of ${wanted} instances ready` : ifReady}: ${view!.health.reason}`;
+  return wasStarting ? `${finding}; it was still starting, and a longer --recovery-timeout gives it more time` : finding;
+}
+
+/** The fault itself may end each instance once, and the framework may notice that only after the repair. */
+function keepsFailing({ before, view, restartsAtRepair }: Compared): boolean {
+  return view!.restarts - restartsAtRepair > readyOf(before);
+}
+
+function isRollingOut({ status, canary }: ServiceView): boolean {
+  return status === "deploying" && (canary === undefined || canary.state === "starting");
+}
+
+/** The fault itself can make a canary fail. The service must then return with its earlier version. */
+function followRollback(before: ServiceView, { rollout, version, runVersion, desired }: ServiceView): ServiceView {
+  const isRolledBack = rollout?.state === "rolling_back" || rollout?.state === "rolled_back";
+  if (before.canary === undefined || !isRolledBack || rollout.failure?.runVersion !== before.runVersion) return before;
+  return { ...before, version, runVersion, desired: Math.min(before.desired, desired) };
+}
+
 /** A database without a primary has ready instances, but serves no client. */
 function readyOf({ counts, notices }: ServiceView): number {
   return notices?.some(({ code }) => code === "no_primary") ? 0 : counts.ready;
@@ -123,8 +146,11 @@ function isChanged({ before, view }: Compared): boolean {
   return view.app.autoscale === undefined ? view.version !== before.version : view.runVersion !== before.runVersion;
 }
 
-function isStarting({ before, view, restartsAtRepair }: Compared): boolean {
-  const { counts, unstable, restarts, waiting } = view!;
+function isStarting(service: Compared): boolean {
+  const { before, view, restartsAtRepair } = service;
+  const { counts, unstable, restarts, waiting, canary } = view!;
+  // While both versions fail, the framework lists no crash loop.
+  if (canary !== undefined && keepsFailing(service)) return false;
   if (unstable.crashing.length > 0) return restarts <= restartsAtRepair;
   const isLaunched = counts.staged + counts.running > counts.ready || counts.ready >= wantedOf(before, view!);
   return isLaunched || waiting.some(({ code }) => code === "backoff" || code === "volume");

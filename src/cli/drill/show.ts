@@ -1,8 +1,8 @@
 /** Drills for people. */
 import { measured, table, type Column, type Kind } from "../output/render.ts";
 import { printable } from "../../util/base/printable.ts";
-import type { ServiceReport, UrlReport } from "../../core/model/drill-application.ts";
-import type { DrillReport, FrameworkReport, RoundReport, TaskCounts } from "../../core/model/drill-report.ts";
+import { failedShare, formatShare, type RequestFigures, type ServiceReport, type UrlObjectives, type UrlReport } from "../../core/model/drill-application.ts";
+import { describeFailedShare, type DrillReport, type FrameworkReport, type RoundReport, type TaskCounts } from "../../core/model/drill-report.ts";
 
 const SHOWN_FRAMEWORKS = 20;
 const SHOWN_SERVICES = 10;
@@ -56,8 +56,9 @@ export function describeFramework({ id, name, outcome, after_ms }: FrameworkRepo
   return printable(`${name} ${outcome === "subscribed" ? "" : `(${id}) `}${outcomes[outcome]}`);
 }
 
-function verdictOf({ verdict, effect_seen }: DrillReport): string {
-  return effect_seen === false ? `${verdict} (no effect seen)` : verdict;
+function verdictOf(report: DrillReport): string {
+  const remarks = [report.effect_seen === false && "no effect seen", report.verdict === "held" && describeFailedShare(report)].filter(Boolean);
+  return remarks.length === 0 ? report.verdict : `${report.verdict} (${remarks.join("; ")})`;
 }
 
 function serviceLines({ services, services_skipped }: DrillReport): [string, string][] {
@@ -74,27 +75,40 @@ function describeService({ id, outcome, ready_before, ready_after, down_ms }: Se
   return printable(`${id} ${outcomes[outcome] ?? outcome}: ${ready_after} of ${ready_before} ready; ${down}`);
 }
 
-function urlLines({ urls = [], max_outage_ms }: DrillReport): [string, string][] {
+function urlLines(report: DrillReport): [string, string][] {
+  const { urls = [] } = report;
   const lines = urls.flatMap((url): [string, string][] => {
     const { first_failed, slowest } = url.trace_ids ?? {};
     const traces = [first_failed && `first failed ${first_failed}`, slowest && `slowest ${slowest}`].filter(Boolean).join("; ");
-    const line: [string, string] = ["URL", describeUrl(url, max_outage_ms)];
-    return traces === "" ? [line] : [line, ["", printable(`traces: ${traces}`)]];
+    const judged = url.judged && `judged without the time in which its host was down: ${describeFigures(url.judged, report).join("; ")}`;
+    const details = [judged, traces && printable(`traces: ${traces}`)].flatMap((line): [string, string][] => (line ? [["", line]] : []));
+    return [["URL", describeUrl(url, report)], ...details];
   });
   const lacksTraces = urls.some(({ trace_ids: ids, failed, was_unreachable }) => ids && failed > 0 && ids.first_failed === undefined && !was_unreachable);
   return lacksTraces ? [...lines, ["Traces", HOW_TO_TRACE]] : lines;
 }
 
-function describeUrl({ url, address, sent, failed, longest_outage_ms, recovered, unmeasured_ms }: UrlReport, maxOutageMs: number | undefined): string {
+function describeUrl(report: UrlReport, objectives: UrlObjectives): string {
+  const { url, address, judged, recovered, unmeasured_ms } = report;
   const facts = [
-    `${failed} of ${sent} requests failed`,
-    longest_outage_ms === 0 ? "no outage" : `longest outage ${time(longest_outage_ms)}`,
-    ...(longest_outage_ms > (maxOutageMs ?? Infinity) ? [`objective ${time(maxOutageMs!)}`] : []),
+    ...describeFigures(report, judged === undefined ? objectives : {}),
     ...(recovered ? [] : ["it still fails"]),
     ...(unmeasured_ms === 0 ? [] : [`${time(unmeasured_ms)} not measured`]),
   ];
   const isInUrl = address === undefined || URL.parse(url)?.hostname === address;
   return printable(`${url}${isInUrl ? "" : ` at ${address}`}: ${facts.join("; ")}`);
+}
+
+/** An objective is shown only if it was missed. */
+function describeFigures(figures: RequestFigures, { max_outage_ms = Infinity, max_failed_share = Infinity }: UrlObjectives): string[] {
+  const { sent, failed, longest_outage_ms } = figures;
+  const share = failedShare(figures);
+  return [
+    `${failed} of ${sent} requests failed${failed === 0 ? "" : ` (${formatShare(share)})`}`,
+    ...(share > max_failed_share ? [`objective ${formatShare(max_failed_share)}`] : []),
+    longest_outage_ms === 0 ? "no outage" : `longest outage ${time(longest_outage_ms)}`,
+    ...(longest_outage_ms > max_outage_ms ? [`objective ${time(max_outage_ms)}`] : []),
+  ];
 }
 
 function kindOf({ kind, name }: DrillReport): string {

@@ -25,12 +25,14 @@ export interface Struck {
   readonly canary?: Placed;
   /** The leadership that the fault ended. */
   readonly endedEpoch?: Epoch | undefined;
-  /** The agents whose hosts the fault took down, together with their tasks. */
-  readonly downAgents?: ReadonlySet<string>;
+  /** Reads the agents whose hosts the fault took down, together with their tasks. */
+  readonly downAgents?: () => Promise<ReadonlySet<string>>;
   /** False if a custom fault had no visible effect on masters, agents or etcd. */
   readonly wasNoticed?: boolean;
   /** True if it had none on the hosts that the operator has named. */
   readonly missedHosts?: boolean;
+  /** The names and addresses of the named hosts that were down. */
+  readonly downHosts?: ReadonlySet<string | undefined> | undefined;
 }
 
 const LOOK_MS = 25;

@@ -43,14 +43,26 @@ export interface Outage extends Interval {
   readonly reason: string;
 }
 
-export interface UrlReport {
+export interface RequestFigures {
+  readonly sent: number;
+  readonly failed: number;
+  readonly longest_outage_ms: number;
+}
+
+export interface UrlObjectives {
+  /** The objective for each URL's longest outage. */
+  readonly max_outage_ms?: number;
+  /** The objective for each URL's share of failed requests, from 0 to 1. */
+  readonly max_failed_share?: number;
+}
+
+export interface UrlReport extends RequestFigures {
   /** It has no user, password or query. */
   readonly url: string;
   /** The address of the server or ingress. A URL has one entry for each. Absent if the requests went through a proxy. */
   readonly address?: string;
-  readonly sent: number;
-  readonly failed: number;
-  readonly longest_outage_ms: number;
+  /** For an ingress whose host the drill took down: its figures without that time. The objectives then apply to these. */
+  readonly judged?: RequestFigures;
   /** False if its requests still failed at the end, which fails the drill. */
   readonly recovered: boolean;
   /** The longest ones, the earliest first. */
@@ -72,6 +84,25 @@ export interface ServiceReport {
   readonly ready_after: number;
   /** The time without any ready instance. */
   readonly down_ms: number;
+}
+
+export function failedShare({ sent, failed }: RequestFigures): number {
+  return sent === 0 ? 0 : failed / sent;
+}
+
+/** Returns the highest share among the judged requests, or undefined without URLs. */
+export function worstFailedShare(urls: readonly UrlReport[] = []): number | undefined {
+  return urls.length === 0 ? undefined : Math.max(...urls.map((url) => failedShare(url.judged ?? url)));
+}
+
+export function missesObjective(url: UrlReport, { max_outage_ms = Infinity, max_failed_share = Infinity }: UrlObjectives): boolean {
+  const figures = url.judged ?? url;
+  return figures.longest_outage_ms > max_outage_ms || failedShare(figures) > max_failed_share;
+}
+
+/** Three significant digits keep a single failure among many requests from showing as 0%. */
+export function formatShare(share: number): string {
+  return `${Number((100 * share).toPrecision(3))}%`;
 }
 
 /** Returns the `count` longest intervals, the earliest first. */

@@ -1,5 +1,5 @@
 /** What a drill found, as it is kept and shown: the names here are those of `-o json`, and stay. */
-import type { ServiceReport, Timeline, UrlReport } from "./drill-application.ts";
+import { formatShare, missesObjective, type ServiceReport, type Timeline, type UrlObjectives, type UrlReport, worstFailedShare } from "./drill-application.ts";
 
 export const drillKinds = ["handover", "crash", "hang", "agent-restart", "custom"] as const;
 export type DrillKind = (typeof drillKinds)[number];
@@ -62,11 +62,11 @@ export interface RoundReport {
   readonly findings: readonly string[];
 }
 
-/** held: everything works again, within the objectives. missed: it took longer. failed: something was harmed, or did not recover. */
+/** held: everything works again, within the objectives. missed: it took longer, or too many requests failed. failed: something was harmed, or did not recover. */
 export const verdicts = ["held", "missed", "failed"] as const;
 export type Verdict = (typeof verdicts)[number];
 
-export interface DrillReport {
+export interface DrillReport extends UrlObjectives {
   readonly kind: DrillKind;
   readonly id: string;
   /** The operator's name for a custom fault. */
@@ -78,9 +78,9 @@ export interface DrillReport {
   /** As asked for. */
   readonly rounds: number;
   readonly objective_ms: number;
-  /** The objective for each URL's longest outage. */
-  readonly max_outage_ms?: number;
   readonly verdict: Verdict;
+  /** The highest share of failed requests among the URLs, as judged. Absent without URLs, and up to 0.8.0. */
+  readonly failed_share?: number;
   /** False if the fault had no visible effect in some round. Show that beside the verdict. Absent up to 0.7.0, and if no round ended. */
   readonly effect_seen?: boolean;
   readonly failover_ms: { readonly p50: number | null; readonly p99: number | null; readonly max: number | null };
@@ -108,23 +108,28 @@ export interface DrillReport {
 }
 
 export type DrillFacts = Pick<DrillReport, "kind" | "id" | "name" | "started_at" | "cluster" | "version" | "canaries" | "rounds" | "objective_ms"> &
-  Pick<DrillReport, "max_outage_ms" | "services_skipped" | "urls" | "timeline">;
+  Pick<DrillReport, "max_outage_ms" | "max_failed_share" | "services_skipped" | "urls" | "timeline"> & {
+    /** Findings that belong to no round. */
+    readonly caveats?: readonly string[];
+  };
 
 /** `failure`: why not every round came to its end. */
 export function drillReport(facts: DrillFacts, results: readonly RoundReport[], failure?: string): DrillReport {
   const times = results.map(({ failover_ms }) => failover_ms);
   const harm = sum(results.map(({ tasks }) => tasks.lost + tasks.killed + tasks.restarted + tasks.duplicated));
   const isFrameworkAbsent = results.some(({ frameworks = [] }) => frameworks.some(({ outcome }) => outcome === "absent"));
-  const { kind, id, urls, timeline, ...rest } = facts;
+  const { kind, id, urls, timeline, caveats = [], ...rest } = facts;
+  const share = worstFailedShare(urls);
   const services = worstOfEach(results.flatMap((round) => round.services ?? []), serviceRank);
   const check = results.some((round) => round.check === "failed") ? "failed" : results[0]?.check;
   const isApplicationBroken = services.some(({ outcome }) => outcome === "degraded") || urls?.some(({ recovered }) => !recovered) || check === "failed";
-  const late = times.some((ms) => ms > facts.objective_ms) || urls?.some((url) => url.longest_outage_ms > (facts.max_outage_ms ?? Infinity));
+  const late = times.some((ms) => ms > facts.objective_ms) || urls?.some((url) => missesObjective(url, facts));
   return {
     kind,
     id,
     ...rest,
     verdict: harm > 0 || isFrameworkAbsent || isApplicationBroken || failure !== undefined ? "failed" : late ? "missed" : "held",
+    ...(share !== undefined && { failed_share: share }),
     ...(results.some(({ effect_seen }) => effect_seen !== undefined) && { effect_seen: results.every(({ effect_seen }) => effect_seen) }),
     failover_ms: { p50: percentile(times, 0.5), p99: percentile(times, 0.99), max: percentile(times, 1) },
     tasks: {
@@ -145,10 +150,19 @@ export function drillReport(facts: DrillFacts, results: readonly RoundReport[], 
     phases_ms: medians(results.map(({ phases_ms }) => phases_ms)),
     findings: [
       ...results.flatMap(({ round, findings }) => findings.map((finding) => `round ${round}: ${finding}`)),
+      ...caveats,
       ...(failure === undefined ? [] : [failure]),
     ],
     results,
   };
+}
+
+/** Returns what is shown beside a verdict, or undefined if the drill sent no requests. */
+export function describeFailedShare({ failed_share, urls = [] }: DrillReport): string | undefined {
+  const share = failed_share ?? worstFailedShare(urls);
+  if (share === undefined) return undefined;
+  const requests = urls.some(({ judged }) => judged !== undefined) ? "the judged requests" : "the requests";
+  return `${formatShare(share)} of ${requests} failed${share > 0 && urls.length !== 1 ? " at the worst URL" : ""}`;
 }
 
 /** The nearest that was measured, so that a few rounds promise nothing that none of them showed. */

@@ -1,5 +1,5 @@
 /** The form in which the cluster stores the report of a drill: JSON of a bounded size. */
-import { longestIntervals, type UrlReport } from "./drill-application.ts";
+import { longestIntervals, missesObjective, type UrlObjectives, type UrlReport } from "./drill-application.ts";
 import { type DrillReport, verdicts } from "./drill-report.ts";
 import { utf8Length } from "./ids.ts";
 
@@ -22,7 +22,7 @@ function abridge(report: DrillReport, length: number): DrillReport {
     abridged: true,
     ...(frameworks && { frameworks: frameworks.slice(0, length) }),
     ...(services && { services: services.slice(0, length) }),
-    ...(urls && { urls: abridgeUrls(urls, length) }),
+    ...(urls && { urls: abridgeUrls(urls, report, length) }),
     ...(timeline && { timeline: { ...timeline, faults: timeline.faults.slice(0, length), leaders: timeline.leaders.slice(0, 2 * length) } }),
     // If a drill has ended early, its last finding is the reason.
     findings: findings.slice(Math.max(0, findings.length - length)).map((finding) => finding.slice(0, MAX_FINDING_LENGTH)),
@@ -31,8 +31,9 @@ function abridge(report: DrillReport, length: number): DrillReport {
 }
 
 /** Keeps the worst URLs, and the longest outages of each. */
-function abridgeUrls(urls: readonly UrlReport[], length: number): UrlReport[] {
-  const worstFirst = urls.toSorted((a, b) => Number(a.recovered) - Number(b.recovered) || b.longest_outage_ms - a.longest_outage_ms);
+function abridgeUrls(urls: readonly UrlReport[], objectives: UrlObjectives, length: number): UrlReport[] {
+  const rank = (url: UrlReport): number => (url.recovered ? Number(missesObjective(url, objectives)) : 2);
+  const worstFirst = urls.toSorted((a, b) => rank(b) - rank(a) || b.longest_outage_ms - a.longest_outage_ms);
   return worstFirst.slice(0, length).map((url) => ({ ...url, outages: longestIntervals(url.outages, length) }));
 }
 
@@ -84,12 +85,13 @@ const isTimeline = objectWith({
   leaders: listOf(objectWith({ ...interval, master: isString })),
 });
 
+const figures = { sent: isNumber, failed: isNumber, longest_outage_ms: isNumber };
+
 const isUrl = objectWith({
   url: isString,
   address: optional(isString),
-  sent: isNumber,
-  failed: isNumber,
-  longest_outage_ms: isNumber,
+  ...figures,
+  judged: optional(objectWith(figures)),
   recovered: isBoolean,
   outages: listOf(objectWith({ ...interval, failed: isNumber, reason: isString })),
   unmeasured_ms: isNumber,
@@ -115,6 +117,8 @@ const isReport = objectWith({
   services_skipped: optional(isString),
   urls: optional(listOf(isUrl)),
   max_outage_ms: optional(isNumber),
+  max_failed_share: optional(isNumber),
+  failed_share: optional(isNumber),
   check: optional(isString),
   timeline: optional(isTimeline),
   phases_ms: isPhases,

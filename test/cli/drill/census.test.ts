@@ -86,6 +86,14 @@ test("an end that was only seen in passing counts as that: history forgets", asy
 test("a task that went down with its host is not harmed, but one on another host is", async (t) => {
   const { world, census } = await cluster(t, [running("a")]);
   world.live = [{ task: "a", state: TaskState.TASK_GONE }];
-  t.like(await census.outcome(new Set(["a1"])), { counts: { lost: 0, ended_with_host: 1 } });
-  t.like(await census.outcome(new Set(["a2"])), { counts: { lost: 1, ended_with_host: 0 } });
+  t.like(await census.outcome(async () => new Set(["a1"])), { counts: { lost: 0, ended_with_host: 1 } });
+  t.like(await census.outcome(async () => new Set(["a2"])), { counts: { lost: 1, ended_with_host: 0 } });
+});
+
+test("a host whose new agent is admitted only while the tasks are read counts as down", async (t) => {
+  const { world, census, master } = await cluster(t, [running("a")]);
+  world.live = [{ task: "a", state: TaskState.TASK_GONE }];
+  const reads = () => master.operatorRequests.filter(({ call }) => call?.$case === "listTasks").length;
+  const before = reads();
+  t.like(await census.outcome(async () => new Set(reads() > before ? ["a1"] : [])), { counts: { lost: 0, ended_with_host: 1 } });
 });

@@ -2,6 +2,7 @@ import test from "ava";
 import { HostEffects } from "../../../src/cli/drill/host-effects.ts";
 import { drillScreen } from "../../../src/cli/drill/show.ts";
 import { servingTimes } from "../../../src/cli/drill/timeline.ts";
+import { decodeReport, encodeReport } from "../../../src/core/model/stored-drill-report.ts";
 import { NO_EPOCH } from "../../../src/util/base/epoch.ts";
 import { sampleReport, sampleTraffic } from "../../support/fakes/drill-report.ts";
 
@@ -32,6 +33,18 @@ test("a fault of one host's daemons or links affects that host, and no other", (
   for (const fault of faults) t.deepEqual([affected("h2", fault), affected("h1", fault)], [true, false], String(fault));
 });
 
+test("a named host is down if its agent is, and not for a fault of another daemon", (t) => {
+  const [effects, state] = [new HostEffects(["h1", "h2"], cluster()), cluster()];
+  state.etcd[0].healthy = false;
+  state.agents[1].silence = "silent";
+  state.agents[2].silence = "silent";
+  for (const each of [state, cluster()]) effects.observe(each);
+  t.deepEqual(
+    ["h1", "h2", "h3"].map((host) => effects.downHosts.has(host)),
+    [false, true, false],
+  );
+});
+
 test("a cluster without a leader counts only for a host that has a master", (t) => {
   t.deepEqual([affected("h2"), affected("h3")], [true, false]);
 });
@@ -51,9 +64,44 @@ test("the terminal shows services, URLs, and a missing effect beside the verdict
   const services = [{ id: "/db", outcome: "recovered", ready_before: 1, ready_after: 1, down_ms: 31_000 }];
   const screen = drillScreen(sampleReport("x", [{ services }], sampleTraffic));
   t.regex(screen, /^Service +\/db recovered: 1 of 1 ready; 31\.\d+s without a ready instance$/m);
-  t.regex(screen, /^URL +https:\/\/shop.example\/ at 10.0.0.2: 8 of 860 requests failed; longest outage 400ms$/m);
+  t.regex(screen, /^URL +https:\/\/shop.example\/ at 10.0.0.2: 8 of 860 requests failed \(0.93%\); longest outage 400ms$/m);
   t.regex(
     drillScreen(sampleReport("x", [{ effect_seen: false }], { services_skipped: "why" })),
     /not compared: why\nVerdict +held \(no effect seen\)$/m,
   );
+});
+
+const [lost, survivor] = sampleTraffic.urls;
+const drillOf = (urls, objectives) => sampleReport("x", [{}], { ...sampleTraffic, urls, ...objectives });
+
+test("each URL must meet the objective for its share of failed requests", (t) => {
+  t.like(drillOf([survivor], { max_failed_share: 8 / 860 }), { verdict: "held", failed_share: 8 / 860 });
+  const missed = drillOf([{ ...survivor, failed: 0 }, survivor], { max_failed_share: 0.005, max_outage_ms: 1_000 });
+  t.is(missed.verdict, "missed");
+  t.regex(drillScreen(missed), /8 of 860 requests failed \(0.93%\); objective 0.5%; longest outage 400ms$/m);
+});
+
+test("the failed share is shown beside a verdict that held, also for a report of release 0.8.0", (t) => {
+  t.regex(
+    drillScreen({ ...drillOf([lost, survivor]), failed_share: undefined }),
+    /^Verdict +held \(81.4% of the requests failed at the worst URL\)$/m,
+  );
+  t.regex(drillScreen(drillOf([{ ...survivor, failed: 0 }])), /^Verdict +held \(0% of the requests failed\)$/m);
+});
+
+test("the objectives apply to the judged figures of an ingress whose host was down, but it must return", (t) => {
+  const [excused, objectives] = [
+    { ...lost, judged: { sent: 160, failed: 0, longest_outage_ms: 0 } },
+    { max_outage_ms: 1_000, max_failed_share: 0.01 },
+  ];
+  const screen = drillScreen(drillOf([excused, survivor], objectives));
+  t.regex(screen, /700 of 860 requests failed \(81.4%\); longest outage 35.\d+s\n +judged without .*: 0 of 160 requests failed; no outage$/m);
+  t.regex(screen, /^Verdict +held \(0.93% of the judged requests failed at the worst URL\)$/m);
+  t.is(drillOf([{ ...excused, recovered: false }, survivor], objectives).verdict, "failed");
+});
+
+test("an abridged report keeps the URL that missed its objective", (t) => {
+  const others = Array.from({ length: 49 }, () => ({ ...survivor, url: "x".repeat(200) }));
+  const stored = decodeReport(encodeReport(drillOf([...others, { ...lost, longest_outage_ms: 100 }], { max_failed_share: 0.01 })));
+  t.like(stored, { abridged: true, failed_share: 700 / 860, urls: [{ failed: 700 }] });
 });

@@ -7,6 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
+import { Command } from "commander";
+import { addApplicationFlags, applicationOf } from "../../../src/cli/drill/application-options.ts";
 import { Application } from "../../../src/cli/drill/application.ts";
 import { FaultNotCaused } from "../../../src/cli/drill/custom-round.ts";
 import { PERIOD_MS, RequestLog } from "../../../src/cli/drill/request-log.ts";
@@ -59,6 +61,12 @@ test("a URL of which some requests fail does not work, and neither does one with
   log.begin(3_000);
   log.end(log.begin(3_050), 3_060);
   t.false(log.isWorking(3_000));
+});
+
+test("the time in which most requests failed ends with the failures, and scattered ones do not add up", (t) => {
+  t.is(logOf(`ooo${"xxo".repeat(20)}${"o".repeat(10)}x`).mostlyFailingMs, 59 * PERIOD_MS);
+  t.is(logOf("xoo".repeat(20)).mostlyFailingMs, PERIOD_MS);
+  t.is(logOf(`xxx${"o".repeat(3)}xx`).mostlyFailingMs, 3 * PERIOD_MS);
 });
 
 test("the intervals are bounded, and the longest is kept", (t) => {
@@ -162,7 +170,10 @@ test("the terminal advises on tracing only for a failed request that could have 
 test("a URL that still fails at the end, and a failed check, break the application", async (t) => {
   const server = createServer((_, response) => response.end());
   const port = await listen(t, server);
-  await using application = await watch(`http://127.0.0.1:${port}/`, { recovery: { ms: 1, longestMs: 1 }, check: async () => "exited with code 3" });
+  await using application = await watch(`http://127.0.0.1:${port}/`, {
+    recovery: { ms: 1, longestMs: 1 },
+    checks: [async () => "exited with code 3"],
+  });
   await application.beginRound();
   server.removeAllListeners("request").on("request", (_, response) => response.writeHead(500).end());
   await eventually("a failed request", () => application.facts.urls[0].failed > 0);
@@ -175,7 +186,7 @@ test("a URL that begins to fail during the check breaks the application", async 
   const server = createServer((_, response) => response.end());
   const port = await listen(t, server);
   const check = async () => void server.removeAllListeners("request").on("request", (_, response) => response.writeHead(500).end());
-  await using application = await watch(`http://127.0.0.1:${port}/`, { recovery: { ms: 1, longestMs: 1 }, check });
+  await using application = await watch(`http://127.0.0.1:${port}/`, { recovery: { ms: 1, longestMs: 1 }, checks: [check] });
   await application.beginRound();
   t.like(await application.endRound(() => {}), { check: "passed", findings: [`requests to http://127.0.0.1:${port}/ still fail: status 500`] });
   t.true(application.isBroken);
@@ -217,6 +228,31 @@ test("a route is requested at its ingress, also with a private certificate, whic
 });
 
 test("flags that would measure nothing are rejected", async (t) => {
-  for (const flag of ["--url=shop", "--url=ftp://shop", "--url=", "--check=", "--routes-of=", "--max-outage=1s", "--request-timeout=1s"])
+  for (const flag of [
+    "--url=shop",
+    "--url=ftp://shop",
+    "--url=",
+    "--check=",
+    "--routes-of=",
+    "--max-outage=1s",
+    "--max-failed=1%",
+    "--request-timeout=1s",
+  ])
     t.is(await runCli(["drill", "run", "--kind=crash", flag], memoryIo({})), 64, flag);
+});
+
+test("a share that is ambiguous or out of range is rejected, and so is any empty check", async (t) => {
+  for (const flag of ["--max-failed=1", "--max-failed=5", "--max-failed=101%", "--max-failed=few", "--check="])
+    t.is(await runCli(["drill", "run", "--kind=crash", "--url=http://127.0.0.1/", flag, "--check=true"], memoryIo({})), 64, flag);
+});
+
+test("each --check runs, also after one has failed", async (t) => {
+  const io = memoryIo({});
+  const flags = ["--check=echo first; exit 3", "--check=echo second", "--check=exit 4"];
+  const { checks } = applicationOf(addApplicationFlags(new Command()).parse(flags, { from: "user" }), "crash", { masters: [] }, io);
+  await using application = await watch("http://127.0.0.1/", { requests: undefined, checks });
+  await application.beginRound();
+  const findings = ["the --check command 1 of 3 exited with code 3", "the --check command 3 of 3 exited with code 4"];
+  t.like(await application.endRound(() => {}), { check: "failed", findings });
+  t.is(io.err(), "first\nsecond\n");
 });

@@ -64,6 +64,27 @@ test("a service that was broken before the fault does not fail the drill", (t) =
   t.deepEqual([outcome(web(1), web(0), web(1)), outcome(web(1), web(0))], ["recovered", "degraded"]);
 });
 
+test("a service whose canary has started is compared, also through its automatic rollback", (t) => {
+  const withCanary = (ready, state = "waiting") => web(ready, { status: "deploying", canary: { state } });
+  for (const state of ["waiting", "observing", "undecided"]) t.is(outcome(withCanary(2, state), withCanary(0, "starting")), "degraded");
+  t.is(outcome(withCanary(3), withCanary(0, "starting"), withCanary(2)), "recovered");
+  t.deepEqual(compare(withCanary(2, "starting"), web(0)).unsteady, ["/web"]);
+  const rolledBack = (ready, more) =>
+    web(ready, { version: "2", runVersion: "0", rollout: { state: "rolling_back", failure: { runVersion: "1" } }, ...more });
+  t.is(outcome(withCanary(2), rolledBack(0), rolledBack(0, { rollout: { state: "failed" } })), "degraded");
+  t.is(outcome(withCanary(2), rolledBack(0, { desired: 1 }), rolledBack(1, { desired: 1 })), "recovered");
+  t.is(outcome(withCanary(2), rolledBack(0), web(0, { version: "3" })), "changed");
+});
+
+test("the finding of a service that was still starting names --recovery-timeout", (t) => {
+  const advice = "why; it was still starting, and a longer --recovery-timeout gives it more time";
+  t.deepEqual(compare(web(2), web(0, { counts: { running: 2 } })).findings, [`the service /web has 0 of 2 instances ready: ${advice}`]);
+  t.notRegex(compare(web(2), web(0, { restarts: 9, waiting: [{ code: "backoff" }] })).findings[0], /starting/);
+  const late = new ServiceComparison([web(2)], 0);
+  [web(0), web(2, { restarts: 2 })].forEach((view, index) => late.observe([view], index));
+  t.deepEqual(late.findings, [`the service /web has only just got its instances back: ${advice}`]);
+});
+
 test("the faults of earlier rounds do not exempt a service", (t) => {
   t.deepEqual(new ServiceComparison([web(2, crashing)], 0, compare(web(2), web(2))).unsteady, []);
 });
@@ -71,6 +92,7 @@ test("the faults of earlier rounds do not exempt a service", (t) => {
 test("a service is starting until it crashes again after the repair, or has no room", (t) => {
   t.true(compare(web(2), web(0, { counts: { running: 2 } })).isStarting);
   t.false(compare(web(2), web(0, { waiting: [{ code: "offers" }] })).isStarting);
+  t.false(compare(web(2), web(0, { canary: {}, restarts: 9, waiting: [{ code: "backoff" }] })).isStarting);
   const comparison = compare(web(2), web(0, { ...crashing, restarts: 5 }));
   comparison.markRepair();
   t.true(comparison.isStarting);

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
 import { ThreeHosts } from "../../support/clusters/three-hosts/cluster.ts";
+import { missingProgram } from "../../support/hosts/host-programs.ts";
 import { Isolation } from "../../support/hosts/isolated-hosts.ts";
 import { JournaledDisk } from "../../support/hosts/journaled-disk.ts";
 import { runDrill } from "../../support/hosts/run-drill.ts";
@@ -14,7 +15,7 @@ const CONFIGS = {
   etcd: "heartbeat-interval: 200\nelection-timeout: 2000\n",
 };
 const UNHARMED = { lost: 0, killed: 0, restarted: 0, duplicated: 0 };
-const Hosts = { missing: Isolation.missing ?? JournaledDisk.missing };
+const Hosts = { missing: Isolation.missing ?? JournaledDisk.missing ?? missingProgram("haproxy") };
 
 let cluster: ThreeHosts;
 const reports = [];
@@ -22,7 +23,7 @@ const reports = [];
 test.before(async () => {
   if (Hosts.missing) return;
   // A host with its own disk loses unsynced writes in a power cut, and gets a new boot id.
-  cluster = await ThreeHosts.start(CONFIGS, { hostOptions: { diskMebibytes: 2_048 } });
+  cluster = await ThreeHosts.start(CONFIGS, { hasIngresses: true, hostOptions: { diskMebibytes: 2_048 } });
   cluster.outside.write("/root/admin.pem", readFileSync(join(cluster.hosts[0].disk, "root/.config/mesarch/identity.pem")));
   await cluster.outside.sh("chmod 600 admin.pem");
 });
@@ -45,7 +46,7 @@ const hostAt = (address) => cluster.hosts.find((host) => host.address === addres
 
 test.serial.skipIf(Hosts.missing)("a drill of a power cut holds, first of the leader's host and then of a standby's", async (t) => {
   const victim = cluster.hosts[1];
-  await cluster.deploy("web", { constraints: [["hostname", "UNIQUE"]] });
+  await cluster.deploy("web", { constraints: [["hostname", "UNIQUE"]], routes: [{ host: "shop.test" }] });
   await cluster.moveLeader(victim);
   const actions = {
     async fault() {
@@ -61,6 +62,15 @@ test.serial.skipIf(Hosts.missing)("a drill of a power cut holds, first of the le
   t.not(report.results[0].to, report.results[0].from);
   t.true(report.failover_ms.max > 2_000, "no standby takes over before peer-silence has passed");
   t.deepEqual(report.frameworks.map(({ name, outcome }) => `${name} ${outcome}`).sort(), ["cron subscribed", "services subscribed"]);
+});
+
+test.serial.skipIf(Hosts.missing)("the ingress of a named host is not judged while its power is cut", async (t) => {
+  const victim = cluster.hosts[2];
+  const flags = `--hosts ${victim.name} --hold 12s --routes-of web --request-timeout 10s --max-failed 30%`;
+  const { urls, verdict } = await drill(t, flags, { fault: () => victim.cutPower(), repair: () => cluster.powerOn(victim) });
+  const [excused, ...others] = urls.filter(({ judged }) => judged !== undefined);
+  t.deepEqual([verdict, urls.length, excused.address, others], ["held", 3, victim.address, []]);
+  t.true(excused.longest_outage_ms > 12_000 && excused.judged.longest_outage_ms < excused.longest_outage_ms - 11_000);
 });
 
 test.serial.skipIf(Hosts.missing)("a drill that suspends etcd's leader holds, and measures the election", async (t) => {
@@ -90,7 +100,7 @@ test.serial.skipIf(Hosts.missing)("a drill that takes etcd's quorum warns first,
 
 test.serial.skipIf(Hosts.missing)("an admin on another host reads the same reports, which contain no command", async (t) => {
   const { items } = await cluster.hosts[0].json("drill report --timeout 1min");
-  t.is(items.length, 3);
+  t.is(items.length, 4);
   t.deepEqual(items, reports);
   t.notRegex(JSON.stringify(items), /touch/);
 });

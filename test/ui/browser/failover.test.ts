@@ -127,7 +127,7 @@ test.serial.skipIf(Chromium.missing)("a crash drill that is started on the leade
   const { leader } = await roles();
   const tab = await ui.open(t, "/drills", { master: leader });
   await tab.confirm("Run crash drill");
-  await tab.shows("Launching 10 canaries");
+  await tab.shows("Launching 10 test tasks");
   // The test is the leader's supervisor.
   await leader.exited;
   leader.start();

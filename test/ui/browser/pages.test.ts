@@ -136,7 +136,8 @@ test.serial.skipIf(Chromium.missing)("a drill without an effect says so beside i
   const report = sampleReport("idle", [{ effect_seen: false }], { ...sampleTraffic, name: "no-op", urls, services_skipped: MARKUP });
   const tab = await openReport(t, report, { viewport: { width: 390, height: 800 } });
   await tab.shows("Held: no effect was seen");
-  await rowsOf(tab, "no-op", "Held", "No effect was seen").waitFor();
+  await rowsOf(tab, "no-op", "Held", "No effect was seen", "0.93% of the requests failed").waitFor();
+  await tab.shows("within the objectives. 0.93% of the requests failed.");
   await tab.shows(`The services were not compared: ${MARKUP}.`);
   await tab.shows(`${urls[0].url} at 10.0.0.2`);
   t.deepEqual(await tab.clippedParts(), []);

@@ -1,6 +1,7 @@
 /** A drill while it runs, and its report. */
 import type { JSX } from "preact";
-import type { DrillReport } from "../../../core/model/drill-report.ts";
+import { formatShare, worstFailedShare } from "../../../core/model/drill-application.ts";
+import { describeFailedShare, type DrillReport } from "../../../core/model/drill-report.ts";
 import { Badge, Notice } from "../../components/badge.tsx";
 import { Card, Stat } from "../../components/page.tsx";
 import { now } from "../../components/time.tsx";
@@ -22,7 +23,8 @@ export const VERDICTS = {
   missed: {
     tone: "warn",
     title: "Missed",
-    meaning: "Nothing was harmed, but the recovery or an outage took longer than its objective.",
+    meaning:
+      "Nothing was harmed, but the recovery, an outage or the share of failed requests exceeded its objective.",
   },
   failed: {
     tone: "bad",
@@ -88,11 +90,9 @@ export function DrillProgress({
   );
 }
 
-export function Verdict({
-  report: { verdict, effect_seen: effectSeen, findings },
-}: {
-  readonly report: DrillReport;
-}): JSX.Element {
+export function Verdict({ report }: { readonly report: DrillReport }): JSX.Element {
+  const { verdict, effect_seen: effectSeen, findings } = report;
+  const failed = describeFailedShare(report);
   const { tone, title, meaning } = VERDICTS[verdict];
   const hasNoEffect = effectSeen === false;
   return (
@@ -101,6 +101,7 @@ export function Verdict({
       title={hasNoEffect ? `${title}: ${NO_EFFECT.toLowerCase()}` : title}
     >
       {meaning}
+      {failed !== undefined && ` ${failed}.`}
       {hasNoEffect && (
         <p>The fault changed nothing that the drill observes, so check that it really happened.</p>
       )}
@@ -113,7 +114,17 @@ export function Verdict({
 
 export function Report({ report }: { readonly report: DrillReport }): JSX.Element {
   const { failover_ms: times, objective_ms: objectiveMs, tasks, phases_ms: at } = report;
-  const { timeline, urls = [], max_outage_ms: maxOutageMs, check } = report;
+  const {
+    timeline,
+    urls = [],
+    max_outage_ms: maxOutageMs,
+    max_failed_share: maxShare,
+    check,
+  } = report;
+  const share = report.failed_share ?? worstFailedShare(urls);
+  const excused =
+    urls.some(({ judged }) => judged !== undefined) &&
+    "; without ingresses while their hosts were down";
   const { running_before: checked, lost, killed, restarted, duplicated } = tasks;
   const harmed = { lost, killed, restarted, duplicated };
   const phases = phasesOf({
@@ -147,11 +158,20 @@ export function Report({ report }: { readonly report: DrillReport }): JSX.Elemen
         {urls.length > 0 && (
           <Stat
             label="Longest outage"
-            value={formatMeasured(Math.max(...urls.map((url) => url.longest_outage_ms)))}
+            value={formatMeasured(
+              Math.max(...urls.map((url) => (url.judged ?? url).longest_outage_ms)),
+            )}
           >
             {maxOutageMs === undefined
               ? "no objective"
               : `objective ${formatMeasured(maxOutageMs)}`}
+            {excused}
+          </Stat>
+        )}
+        {share !== undefined && (
+          <Stat label="Failed requests" value={formatShare(share)}>
+            {urls.length > 1 && "at the worst URL; "}
+            {maxShare === undefined ? "no objective" : `objective ${formatShare(maxShare)}`}
           </Stat>
         )}
         {check !== undefined && <Stat label="Your check" value={sentence(check)} />}

@@ -53,5 +53,5 @@ async function watch(response: Response, abort: AbortSignal): Promise<void> {
     // A stream that breaks has no outcome, which is reported below.
   }
   const cause = abort.aborted ? "You stopped the drill" : "The connection to the master that ran the drill was lost";
-  update({ outcome: outcome ?? { error: `${cause}. Its canaries are removed within a minute.` } });
+  update({ outcome: outcome ?? { error: `${cause}. Its test tasks are removed within a minute.` } });
 }

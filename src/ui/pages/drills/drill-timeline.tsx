@@ -111,10 +111,16 @@ function describeRequests({
   longest_outage_ms,
   recovered,
   unmeasured_ms,
+  judged,
 }: UrlReport): string {
   return [
     `${formatNumber(failed)} of ${formatNumber(sent)} requests failed`,
     ...(failed > 0 ? [`longest outage ${formatMeasured(longest_outage_ms)}`] : []),
+    ...(judged
+      ? [
+          `${formatNumber(judged.failed)} of ${formatNumber(judged.sent)} without the time in which its host was down`,
+        ]
+      : []),
     ...(recovered ? [] : ["still failing at the end"]),
     ...(unmeasured_ms > 0 ? [`${formatMeasured(unmeasured_ms)} not measured`] : []),
   ].join(", ");

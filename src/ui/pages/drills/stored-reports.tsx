@@ -1,7 +1,7 @@
 /** The reports that the cluster keeps, wherever their drills were started. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import type { DrillReport } from "../../../core/model/drill-report.ts";
+import { describeFailedShare, type DrillReport } from "../../../core/model/drill-report.ts";
 import { decodeReport } from "../../../core/model/stored-drill-report.ts";
 import { Badge } from "../../components/badge.tsx";
 import { Card } from "../../components/page.tsx";
@@ -21,10 +21,11 @@ const COLUMNS: readonly Column<DrillReport>[] = [
   { header: "Fault", cell: ({ kind, name }) => <span class="truncate">{name ?? kind}</span> },
   {
     header: "Verdict",
-    cell: ({ verdict, effect_seen: effectSeen }) => (
+    cell: (report) => (
       <span class="row">
-        <Badge tone={VERDICTS[verdict].tone}>{VERDICTS[verdict].title}</Badge>
-        {effectSeen === false && <Badge tone="warn">{NO_EFFECT}</Badge>}
+        <Badge tone={VERDICTS[report.verdict].tone}>{VERDICTS[report.verdict].title}</Badge>
+        {report.effect_seen === false && <Badge tone="warn">{NO_EFFECT}</Badge>}
+        {report.urls && <small>{describeFailedShare(report)}</small>}
       </span>
     ),
   },
