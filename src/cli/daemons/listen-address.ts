@@ -9,7 +9,7 @@ interface Config {
 }
 
 export interface ImpliedIpv6 {
-  /** The daemon listens on `::` although `--ip` does not say so. Its socket then reports IPv4 clients as `::ffff:192.0.2.1`. */
+  /** The daemon listens on `::` although `--ip` is not set. Its socket then reports IPv4 clients as `::ffff:192.0.2.1`. */
   readonly isIpv6Implied?: true;
 }
 
