@@ -18,7 +18,7 @@ export const storyBugs: readonly SourceBug[] = [
     find: "!isFirstRound && isCopyAvailable(state, copy) &&",
     replace: "!isFirstRound && copy.isSurplus !== true &&",
     also: [
-      { file: `${COPIES}/copy-offers.ts`, find: "isContained(state, service, writer, copy);", replace: "true;" },
+      { file: `${COPIES}/copy-offers.ts`, find: "isContained(state, service, writer, copy)", replace: "true" },
       { file: `${COPIES}/surplus.ts`, find: "byHistory(keeper, copy) > 0", replace: "isGood(state, writer, copy) && byHistory(keeper, copy) > 0" },
     ],
     breaks: ["I72"],

@@ -264,6 +264,18 @@ export const upwardImports: Readonly<Record<string, readonly string[]>> = {
   "volumes/volume-waits.ts": ["tasks/launches.ts"],
 };
 
+export interface Monopoly {
+  readonly code: RegExp;
+  /** The only file of the services framework that may contain it. */
+  readonly file: string;
+}
+
+/** Every DESTROY of the services framework passes one table: only that retires a record, and only a retired record gets the operation. */
+export const destructionMonopolies: readonly Monopoly[] = [
+  { code: /\bisRetired:|\.isRetired = /, file: "machine/volumes/destruction.ts" },
+  { code: /[dD]estroyVolume|\.DESTROY\b|\bdestroy: \{/, file: "machine/volumes/volume-resources.ts" },
+];
+
 /** The agent's loop reaches its features only through the interface in agent/feature.ts. agent/parts.ts connects the two sides. */
 export const agentShell = {
   loop: ["agent/agent", "agent/durability", "agent/feature", "agent/links", "agent/outputs"],

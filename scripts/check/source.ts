@@ -8,6 +8,7 @@ import { orderFindings } from "./core-order.ts";
 import { runtimeCycles } from "./cycles.ts";
 import { lintConfiguration } from "./layer-rules.ts";
 import { layerOf, layers, pureLayers, servicesCoreOrder, upwardImports } from "./layers.ts";
+import { uncheckedDestructions } from "./monopolies.ts";
 import { commandsWithoutHost } from "./remedies.ts";
 import { codecImports, disabledTests, enumsIn, impurities, unseededProperties } from "./tidy.ts";
 import { root } from "../install/tools.ts";
@@ -49,6 +50,7 @@ export async function sourceFindings(): Promise<string[]> {
     ...blockingFindings(texts),
     ...findings(pure, impurities),
     ...findings(sources, commandsWithoutHost),
+    ...findings(sources, uncheckedDestructions),
     ...findings(pure, (file, text) => codecImports(file, text, enumsOf)),
     ...findings(filesIn("test"), disabledTests),
     ...findings(filesIn("test"), unseededProperties),

@@ -29,7 +29,7 @@ const bugs: readonly SourceBug[] = [
     name: "built-in: a switch back destroys the newer volume",
     file: "src/frameworks/services/machine/volumes/set-aside.ts",
     find: "  return newer;",
-    replace: "  if (newer !== undefined) purgeRemoval(state, newer);\n  return undefined;",
+    replace: "  if (newer !== undefined) purgeRemoval(state, newer, REQUESTED);\n  return undefined;",
     breaks: ["I65"],
   },
   {

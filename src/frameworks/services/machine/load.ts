@@ -41,7 +41,7 @@ import { isDeploying, type Service, type State } from "./state.ts";
 import { loadHistory } from "./history/history.ts";
 import { loadPage, type PastPage } from "./history/past-instances.ts";
 import { loadLoss } from "./volumes/losses.ts";
-import { addRemoval, purgeRemoval, resumeRetention, transferVolumes } from "./volumes/removals.ts";
+import { addRemoval, deleteRemoval, resumeRetention, transferVolumes } from "./volumes/removals.ts";
 import { resumeSwitch } from "./volumes/set-aside.ts";
 import { loadVolume } from "./volumes/volumes.ts";
 import { parseTimedRecord } from "./past-times.ts";
@@ -175,7 +175,7 @@ export function finishLoading(state: State): void {
     transferVolumes(state, service);
   }
   for (const removal of state.volumes.removals.values()) resumeSwitch(state, removal);
-  for (const removal of state.volumes.removals.values()) if (removal.volumes.size + removal.lostVolumes.size === 0) purgeRemoval(state, removal);
+  for (const removal of state.volumes.removals.values()) if (removal.volumes.size + removal.lostVolumes.size === 0) deleteRemoval(state, removal);
 }
 
 /** Release 0.2.0 did not record which instances ran when a rollout began. */

@@ -15,7 +15,8 @@ import { divergedOf, recoveryStep, transferView } from "../volumes/copies/index-
 import { lostSince } from "../volumes/copies/promotion.ts";
 import { pinSeed } from "../volumes/copies/seeds.ts";
 import type { CopyRecord, Transfer, Writer } from "../volumes/copies/set-records.ts";
-import { dropCopy } from "../volumes/copies/set-updates.ts";
+import { REQUESTED } from "../volumes/destruction.ts";
+import { destroyCopy } from "../volumes/copies/set-updates.ts";
 import {
   addressOf,
   byNewest,
@@ -100,7 +101,7 @@ export function purgeCopy(state: State, id: string, index: number, host: string)
   if (!(hasOther || blocksStandIn) || !isSound(state, service, writer)) {
     throw conflict(`the copy on ${copy.host} is still needed, because the instance or its other copy is out of service`, remedy);
   }
-  recordTransferEvent(state, dropCopy(state, writer, copy), `the copy on ${copy.host} was purged`);
+  recordTransferEvent(state, destroyCopy(state, writer, copy, REQUESTED), `the copy on ${copy.host} was purged`);
 }
 
 function moveCourse(state: State, writer: Writer, to: string | undefined): Course {

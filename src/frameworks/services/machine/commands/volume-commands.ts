@@ -17,6 +17,7 @@ import { keys } from "../records.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
 import { isCreated } from "../rules/lifecycle.ts";
+import { REQUESTED } from "../volumes/destruction.ts";
 import { forgetLoss, isImporting } from "../volumes/losses.ts";
 import { purgeRemoval, removalKeyOf, removalView } from "../volumes/removals.ts";
 import { giveUpVolume, stopIndex, switchBack } from "../volumes/set-aside.ts";
@@ -53,7 +54,7 @@ export function restore(state: State, id: string, version: string, options: Chan
 export function purge(state: State, id: string, version: string): void {
   const removal = findRemoval(state, id, version);
   requireUnused(state, removal);
-  purgeRemoval(state, removal);
+  purgeRemoval(state, removal, REQUESTED);
 }
 
 /**

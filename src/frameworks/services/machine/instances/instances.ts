@@ -21,9 +21,8 @@ import { reviewPrimary } from "./primary.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance } from "../state.ts";
 import { recordInstanceEvent, recordPastInstance } from "../history/history.ts";
 import { healthOf, instanceView } from "../views/instance-view.ts";
-import { isCreated } from "../rules/lifecycle.ts";
 import { finishRefill, isHeld } from "../volumes/losses.ts";
-import { confirmVolume, retireVolume } from "../volumes/volumes.ts";
+import { confirmVolume, retireIfUncreated } from "../volumes/volumes.ts";
 import type { Instance } from "./instance-state.ts";
 import { appearsUnreachable, awaitsPort, hasRetriesLeft, isListed, isUnverified, survivesDisk } from "./listing.ts";
 import { readStamp } from "../../../common/clock-stamps.ts";
@@ -98,8 +97,7 @@ export function forgetInstance(state: State, instance: Instance): void {
     endOneOff(state, oneOff, { taskId: record.taskId, hasRun: record.startedAt !== undefined, message: "its host was given up" });
   emitInstance(state, instance, "status");
   recordPastInstance(state, instance);
-  // The operations of this launch may not have been applied, so its volume cannot be waited for.
-  if (!isCreated(service.volumes.get(record.index))) retireVolume(state, service, record.index);
+  retireIfUncreated(state, service, record.index);
   state.instances.byAgent.delete(record.launch.agentId, instance);
   state.delete(keys.instance(record.taskId));
   uncountLocations(state, service);

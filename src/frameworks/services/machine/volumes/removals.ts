@@ -7,6 +7,7 @@ import { keys, type RemovalRecord, type VolumeRecord } from "../records.ts";
 import { withStoredRoutes } from "../versions/stored-routes.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { stageOf } from "../rules/lifecycle.ts";
+import type { Destruction } from "./destruction.ts";
 import { forgetLoss, moveLosses } from "./losses.ts";
 import { volumesOf } from "./storage-changes.ts";
 import type { Removal } from "./volume-state.ts";
@@ -28,7 +29,7 @@ export function transferVolumes(state: State, service: Service): void {
   }
   moveLosses(state, removal, service, service.record.id);
   uncountLocations(state, service);
-  purgeRemoval(state, removal);
+  deleteRemoval(state, removal);
 }
 
 /** A volume that is not confirmed stays with its instance, whose end shows whether it exists. */
@@ -102,12 +103,16 @@ export function expiryOf(state: State, { deploymentId, keptUntil }: RemovalRecor
 }
 
 /** Destroys the volumes that the removal still has, and deletes it. */
-export function purgeRemoval(state: State, removal: Removal): void {
-  const { id } = removal.record.app;
-  for (const volume of removal.volumes.values()) retire(state, removal, { ...volume, serviceId: id });
+export function purgeRemoval(state: State, removal: Removal, destruction: Destruction): void {
+  for (const volume of removal.volumes.values()) retire(state, removal, { ...volume, serviceId: removal.record.app.id }, destruction);
+  deleteRemoval(state, removal);
+}
+
+/** For a removal that has no volumes left. */
+export function deleteRemoval(state: State, removal: Removal): void {
   for (const index of removal.lostVolumes.keys()) forgetLoss(state, removal, index);
   state.volumes.removals.delete(removal.key);
-  state.volumes.removalsById.delete(id, removal);
+  state.volumes.removalsById.delete(removal.record.app.id, removal);
   state.deadlines.clear(`removal:${removal.key}`);
   state.delete(removal.key);
 }

@@ -12,8 +12,9 @@ import { uncountLocations } from "../placement/placement.ts";
 import type { RemovalRecord, SetAside, VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
+import { REQUESTED } from "./destruction.ts";
 import { forgetLoss } from "./losses.ts";
-import { keepVolume, purgeRemoval, saveRemoval } from "./removals.ts";
+import { deleteRemoval, keepVolume, purgeRemoval, saveRemoval } from "./removals.ts";
 import { awaitHostAgain, CONFIRMATION_MS } from "./retention.ts";
 import { probeAgent } from "./volume-agents.ts";
 import { offeredVolumes } from "./volume-resources.ts";
@@ -34,7 +35,7 @@ export function giveUpVolume(state: State, service: Service, index: number, keep
   if (index === 0) forgetSeed(state, service);
   stopIndex(state, service, index);
   const removal = isKept ? setAside(state, service, { index, awaitsHost: true, untilPurged }) : undefined;
-  retireVolume(state, service, index);
+  retireVolume(state, service, index, REQUESTED);
   // An unreachable instance is given up once its index has no volume on its agent.
   stopIndex(state, service, index);
   if (removal !== undefined) probeAgent(state, volume.agentId);
@@ -83,7 +84,7 @@ export function beginRetentions(state: State, offer: Offer): void {
 /** The host may have left again, and a takeover forgets that. So the masters are asked before volumes that were set aside are destroyed. */
 export function expireRemoval(state: State, key: string): void {
   const removal = state.volumes.removals.get(key)!;
-  if (removal.record.setAside === undefined) return purgeRemoval(state, removal);
+  if (removal.record.setAside === undefined) return purgeRemoval(state, removal, { reason: "removalExpired" });
   const answerBy = removal.record.keptUntil! + CONFIRMATION_MS;
   if (state.now >= answerBy) return awaitHostAgain(state, removal);
   for (const { agentId } of removal.volumes.values()) probeAgent(state, agentId);
@@ -123,7 +124,7 @@ function reattach(state: State, service: Service, earlier: Removal, newer: Remov
     stopIndex(state, service, volume.index);
   }
   uncountLocations(state, service);
-  purgeRemoval(state, earlier);
+  deleteRemoval(state, earlier);
 }
 
 function isOutOfContact(state: State, service: Service, { agentId, disks, index }: VolumeRecord): boolean {

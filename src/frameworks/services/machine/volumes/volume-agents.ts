@@ -4,18 +4,22 @@
  * gone sends it early, and can still be cancelled.
  */
 import { TaskState, type TaskStatus } from "../../../../sdk/index.ts";
+import { isWriter } from "./copies/copy-state.ts";
 import { forgetCopiesOn, outlivesAgent } from "./copies/gone-agents.ts";
+import { isListedAsEmpty } from "./copies/listings.ts";
+import type { Writer } from "./copies/set-records.ts";
 import { wakeSetsOn } from "./copies/sets.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { forgetInstance } from "../instances/instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { keys, type VolumeRecord } from "../records.ts";
-import type { State } from "../state.ts";
+import type { Service, State } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
 import { askAboutAgent, probedAgentOf } from "./agent-probes.ts";
+import { type Destruction, mayDestroy } from "./destruction.ts";
 import { hasData } from "../rules/lifecycle.ts";
 import { recordLoss } from "./losses.ts";
-import { purgeRemoval } from "./removals.ts";
+import { deleteRemoval } from "./removals.ts";
 import { endRetentions } from "./retention.ts";
 import { persistenceId } from "./volume-resources.ts";
 import { detachVolume, endRelease, retireCopies } from "./volumes.ts";
@@ -71,16 +75,26 @@ function forgetVolumesOn(state: State, agentId: string): void {
   for (const { record } of state.volumes.releasesByAgent.get(agentId)) endRelease(state, record.token);
 }
 
-/** For a volume on a gone agent. Its copies, if it has any, have no snapshot. */
-export function loseVolume(state: State, volume: VolumeRecord): void {
+/** A gone writer's index waits for as long as one of its copies may have the data. Afterwards its volume counts as lost. */
+export function destroyEmptyCopiesOfGoneWriter(state: State, _service: Service, writer: Writer): void {
+  if (writer.set.isGone === true && mayDestroy(lossOf(state, writer))) loseVolume(state, writer);
+}
+
+function lossOf(state: State, volume: VolumeRecord): Destruction {
+  const areAllListedAsEmpty = !isWriter(volume) || volume.set.copies.every((copy) => isListedAsEmpty(state, volume, copy));
+  return { reason: "writerGone", areAllListedAsEmpty };
+}
+
+/** For a volume on a gone agent. It destroys the copies. */
+function loseVolume(state: State, volume: VolumeRecord): void {
   const { serviceId, index, token, host } = volume;
   const service = state.services.get(serviceId);
   const removal = state.volumes.removals.get(serviceId);
   if (hasData(volume)) recordLoss(state, service ?? removal!, { ...volume, set: undefined });
   detachVolume(state, service ?? removal!, index);
-  retireCopies(state, { ...volume, serviceId: removal?.record.app.id ?? serviceId });
+  retireCopies(state, { ...volume, serviceId: removal?.record.app.id ?? serviceId }, lossOf(state, volume));
   state.delete(keys.volume(token));
-  if (removal?.volumes.size === 0) purgeRemoval(state, removal);
+  if (removal?.volumes.size === 0) deleteRemoval(state, removal);
   if (service === undefined) return;
   const message = `the volume ${persistenceId(volume, 0)} was lost, because ${host} was declared gone`;
   if (hasData(volume)) recordEvent(state, service, { kind: "move", message, indexes: [index] });

@@ -2,7 +2,7 @@
  * The life of the volumes of an index: stored, then created with the first launch, confirmed when a task starts, kept for a time after
  * its service is removed, and finally retired and destroyed.
  *
- * Only a retired record, or the proof that a copy is surplus, leads to a DESTROY. An unknown volume is left alone, because a restored backup may lack its record.
+ * destruction.ts decides what may be retired.
  */
 import type { Offer } from "../../../../sdk/index.ts";
 import { isWriter } from "./copies/copy-state.ts";
@@ -16,7 +16,8 @@ import { uncountLocations } from "../placement/placement.ts";
 import { needRole } from "../placement/roles.ts";
 import { keys, type VolumeRecord } from "../records.ts";
 import type { Service, State } from "../state.ts";
-import { stageOf } from "../rules/lifecycle.ts";
+import { isCreated, stageOf } from "../rules/lifecycle.ts";
+import { asRetired, type Destruction, mayDestroy } from "./destruction.ts";
 import { offeredVolumes, releaseOperations } from "./volume-resources.ts";
 import type { VolumeHolder } from "./volume-state.ts";
 
@@ -36,10 +37,17 @@ export function confirmVolume(state: State, { service, record }: Instance): void
   if (volume !== undefined && stageOf(volume) === "creating") saveVolume(state, service, { ...volume, isConfirmed: true });
 }
 
+/**
+ * Whether the end of its first task can show that a volume or a copy was never created. An unconfirmed record alone does not show that,
+ * and one from a backup of etcd may lack the confirmation of a volume that has data by now.
+ */
+export function awaitsFirstReport(state: State, { isConfirmed, token }: Pick<VolumeRecord, "isConfirmed" | "token">): boolean {
+  return !isConfirmed && !predatesRestore(state, token);
+}
+
 /** Returns false if the record is a leftover. Load the services, their instances and the removals first. */
 export function loadVolume(state: State, stored: VolumeRecord): boolean {
-  // A backup may lack the confirmation of a volume that has data by now.
-  const record = { ...stored, isConfirmed: stored.isConfirmed || predatesRestore(state, stored.token) };
+  const record = { ...stored, isConfirmed: !awaitsFirstReport(state, stored) };
   const holder = state.services.get(record.serviceId) ?? state.volumes.removals.get(record.serviceId);
   switch (stageOf(record)) {
     case "retired":
@@ -91,23 +99,29 @@ export function detachVolume(state: State, holder: VolumeHolder, index: number):
   }
 }
 
-export function retireVolume(state: State, service: Service, index: number): void {
+/** Call it when an instance has ended. The operations of its launch may not have been applied, so an unconfirmed volume cannot be waited for. */
+export function retireIfUncreated(state: State, service: Service, index: number): void {
+  const destruction = { reason: "firstLaunchEnded", isConfirmed: isCreated(service.volumes.get(index)) } as const;
+  if (mayDestroy(destruction)) retireVolume(state, service, index, destruction);
+}
+
+export function retireVolume(state: State, service: Service, index: number, destruction: Destruction): void {
   const record = service.volumes.get(index);
   if (record === undefined) return;
-  retire(state, service, record);
+  retire(state, service, record, destruction);
   uncountLocations(state, service);
 }
 
-export function retire(state: State, holder: VolumeHolder, volume: VolumeRecord): void {
+export function retire(state: State, holder: VolumeHolder, volume: VolumeRecord, destruction: Destruction): void {
   detachVolume(state, holder, volume.index);
-  retireCopies(state, volume);
+  retireCopies(state, volume, destruction);
   if (volume.set?.isGone === true) state.delete(keys.volume(volume.token));
-  else retireRecord(state, volume);
+  else retireRecord(state, volume, destruction);
 }
 
 /** For a volume that no holder has. */
-export function retireRecord(state: State, volume: VolumeRecord): void {
-  const record = { ...volume, set: undefined, isRetired: true };
+export function retireRecord(state: State, volume: VolumeRecord, destruction: Destruction): void {
+  const record = asRetired(volume, destruction);
   state.put(record.owner, keys.volume(record.token), record);
   beginRelease(state, record);
 }
@@ -163,11 +177,11 @@ export function endRelease(state: State, token: string): void {
 }
 
 /** Call it before the writer itself is retired. */
-export function retireCopies(state: State, volume: VolumeRecord): void {
+export function retireCopies(state: State, volume: VolumeRecord, destruction: Destruction): void {
   if (!isWriter(volume)) return;
   for (const each of [volume, ...volume.set.copies]) {
     endWatch(state, each);
     state.copies.inventory.forget(volume.set.lineage, each.token);
   }
-  for (const copy of copyVolumes(volume)) retireRecord(state, copy);
+  for (const copy of copyVolumes(volume)) retireRecord(state, copy, destruction);
 }

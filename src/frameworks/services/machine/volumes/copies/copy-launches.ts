@@ -51,7 +51,11 @@ const SYNC_SECONDS = 5;
 /** For a handover that is still running when the definition drops its copy. */
 const FALLBACK_SETTINGS = { everySeconds: 60, keep: { hourly: 168, daily: 366 } } as const;
 
-export function reviewCopyTask(state: State, service: Service, writer: Writer, copy: CopyRecord): void {
+export function replaceCopyTasks(state: State, service: Service, writer: Writer): void {
+  for (const copy of writer.set.copies) replaceCopyTask(state, service, writer, copy);
+}
+
+function replaceCopyTask(state: State, service: Service, writer: Writer, copy: CopyRecord): void {
   const { app } = currentVersion(service);
   const purpose = purposeOf(state, app, writer, copy);
   const signature = purpose && signatureOf(state, app, writer, copy.token, purpose);

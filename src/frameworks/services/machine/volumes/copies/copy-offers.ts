@@ -4,12 +4,13 @@ import { scalarsOf } from "../../../../common/task-parts.ts";
 import type { App } from "../../../definitions/app.ts";
 import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
+import { asRetired, mayDestroy } from "../destruction.ts";
 import { portKey } from "../peers.ts";
 import { needsGrowth, planReservation } from "../reservation-plan.ts";
 import { offeredFor, offeredVolumes, releaseOperations, reservedPorts, reservedScalar } from "../volume-resources.ts";
 import { constraintProblem, guestProblem } from "./copy-placement.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
-import { dropCopy, updateCopy } from "./set-updates.ts";
+import { destroyCopy, updateCopy } from "./set-updates.ts";
 import { COPY_AMOUNTS, copyOf, isTransferring, isVerified, sizedFor, targetOf, volumeOf, wakeSet } from "./sets.ts";
 import { isContained } from "./surplus.ts";
 import { dropWaiting } from "./task-slots.ts";
@@ -37,11 +38,12 @@ export function prepareCopies(state: State, offer: Offer): boolean {
 
 /** The proof is repeated for each attempt, so an earlier decision destroys nothing (21.12). */
 function destroy(state: State, service: Service, writer: Writer, copy: CopyRecord, offer: Offer): Offer_Operation[] {
-  const volume = { ...volumeOf(writer, copy), isRetired: true };
-  const isProven = isContained(state, service, writer, copy);
+  const volume = volumeOf(writer, copy);
+  const destruction = { reason: "surplus", isContained: isContained(state, service, writer, copy) } as const;
+  const isProven = mayDestroy(destruction);
   const exists = offeredVolumes(volume, offer) !== undefined;
-  if (isProven && exists) return releaseOperations(volume, offer, true);
-  if (isProven) dropCopy(state, writer, copy);
+  if (isProven && exists) return releaseOperations(asRetired(volume, destruction), offer, true);
+  if (isProven) destroyCopy(state, writer, copy, destruction);
   else if (exists) updateCopy(state, writer, copy.token, { isSurplus: undefined });
   return [];
 }

@@ -6,11 +6,12 @@ import { sameContent, type TaskChange, TaskState, type TaskStatus } from "../../
 import { backoffMs } from "../../../../../util/base/backoff.ts";
 import { parseCopyTaskId, predatesRestore } from "../../instances/task-ids.ts";
 import type { State } from "../../state.ts";
+import { awaitsFirstReport } from "../volumes.ts";
 import { applySealEnd } from "./kept-sets.ts";
 import { noteRollback } from "./rollbacks.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
 import { updateCopy } from "./set-updates.ts";
-import { abandoned, copyOf, isVerified, wakeSet, withoutLastReport } from "./sets.ts";
+import { abandoned, copyOf, wakeSet, withoutLastReport } from "./sets.ts";
 import { measureClock } from "./snapshot-times.ts";
 import { dropTask } from "./task-slots.ts";
 import { finishHandover } from "./transfers.ts";
@@ -107,8 +108,7 @@ function applyEnd(state: State, writer: Writer, token: string, { task: { key, ha
   if (copy.task.leaseSerial !== undefined) writerWatch.renewedAt = state.now;
   const cause = ((error instanceof Error ? error.message : status?.message) ?? "no reason was given").slice(0, MAX_MESSAGE_LENGTH).toWellFormed();
   const isDropped = !hasStarted && (status?.state === TaskState.TASK_DROPPED || status?.state === TaskState.TASK_ERROR);
-  // A backup of etcd may lack the confirmation of a copy that has data by now.
-  if (!copy.isConfirmed && copy.isUnlisted !== true && isVerified(state, writer)) {
+  if (awaitsFirstReport(state, copy)) {
     writerWatch.creationFailure = `a copy could not be created on ${copy.host}: ${cause}`;
     writerWatch.retryAt = state.now + backoffMs(writerWatch.failures++, FIRST_RETRY_MS, MAX_RETRY_MS);
     if (isDropped || (!hasStarted && status === undefined)) watch.hasNeverRun = true;

@@ -33,10 +33,7 @@ export function outlivesAgent(state: State, volume: VolumeRecord): boolean {
   return true;
 }
 
-/**
- * An unconfirmed copy counts, because a host that is cut off from the masters still fetches snapshots. The inventory may find sets that
- * the record of a service lacks.
- */
+/** The inventory may find sets that the record of a service lacks. */
 function mayHaveCopies(state: State, writer: Writer): boolean {
   return writer.set.copies.length > 0 || (!isVerified(state, writer) && state.services.has(writer.serviceId));
 }

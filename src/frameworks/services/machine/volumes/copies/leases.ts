@@ -6,7 +6,7 @@ import { staysEnded } from "../../instances/ended.ts";
 import { parseTaskId, predatesRestore } from "../../instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import type { Writer } from "./set-records.ts";
-import { byNewest, isCopyAvailable, isDue, isWriterAway, launchedAt } from "./sets.ts";
+import { byNewest, isCopyAvailable, isDue, isTransferring, isWriterAway, launchedAt } from "./sets.ts";
 import { wasLeftBehind } from "./snapshot-times.ts";
 import { beginTransfer } from "./transfer-log.ts";
 import { waitsForHome } from "../../rules/homes.ts";
@@ -17,8 +17,8 @@ const MARGIN_SHARE = 1 / 6;
 const MIN_MARGIN_MS = 2_000;
 const RETRY_MS = 60_000;
 
-/** Call it while no transfer is in progress. */
 export function recoverIfLost(state: State, service: Service, writer: Writer): void {
+  if (isTransferring(writer)) return;
   const watch = state.copies.watch(writer.token);
   watch.outSince = isWriterAway(state, writer) ? (watch.outSince ?? state.now) : undefined;
   if (watch.outSince === undefined || whyNotAutomatic(service, writer) !== undefined) return;

@@ -11,7 +11,7 @@
 import { encodeInventory, INVENTORY_EXECUTOR, type InventoryPage, parseInventoryPage } from "../../../../../core/model/set-inventory.ts";
 import type { SchedulerEvent } from "../../../../../sdk/index.ts";
 import { backoffMs } from "../../../../../util/base/backoff.ts";
-import type { State } from "../../state.ts";
+import type { Service, State } from "../../state.ts";
 import { tokenOf } from "../volume-resources.ts";
 import type { Listing } from "./copy-state.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
@@ -23,7 +23,7 @@ const MAX_RETRY_MS = 30_000;
 /** An agent of release 0.5.0 never answers. */
 const ATTEMPTS_OF_OLD_AGENT = 4;
 
-export function requestListings(state: State, writer: Writer): void {
+export function requestListings(state: State, _service: Service, writer: Writer): void {
   for (const copy of writer.set.copies) {
     if (!needsListing(state, writer, copy) || isVolumeAway(state, copy) || state.subscribedAt === undefined) continue;
     const { attempts = 0, retryAt = 0 } = listingOf(state, writer, copy) ?? {};

@@ -1,53 +1,72 @@
-/** Brings the copies of one service one step closer to its definition. docs/internals/lifecycles.md has the diagrams. */
+/**
+ * Brings the writers and copies of one service one step closer to its definition.
+ *
+ *   new --> sound <---- a move or a recovery has begun a generation ----+
+ *             |                                                         |
+ *             +-- a move is requested ----------------------------------+
+ *             +-- its disk is set back --> rolled back -----------------+   or its owner accepts that state
+ *             +-- its host is lost -----> away -------------------------+   or that host returns
+ *                                          +-- declared gone --> gone --+
+ *                                                                 +-- every copy is listed as empty --> lost
+ *
+ * A restore of etcd makes a set in any of these states *undecided*, until the inventory has verified its record. `STEPS` are for the
+ * others. Only the steps named `destroy…` give up data, and destruction.ts decides whether they may. A copy that is marked as surplus
+ * is judged again at its offer (copy-offers.ts).
+ */
 import type { SchedulerEvent } from "../../../../../sdk/index.ts";
 import type { Service, State } from "../../state.ts";
+import { applyInventory } from "../inventory/apply.ts";
 import { reviewEmptyVolume } from "../inventory/empty-volumes.ts";
-import { loseVolume, probeAgent } from "../volume-agents.ts";
-import { reviewCopyTask } from "./copy-launches.ts";
+import { isUndecided } from "../inventory/stage.ts";
+import { stopRivals, stopSuperseded } from "../inventory/unrecorded-writers.ts";
+import { destroyEmptyCopiesOfGoneWriter, probeAgent } from "../volume-agents.ts";
+import { replaceCopyTasks } from "./copy-launches.ts";
 import { isWriter } from "./copy-state.ts";
 import { recoverIfLost } from "./leases.ts";
-import { isListedAsEmpty, requestListings } from "./listings.ts";
-import { applyInventory } from "../inventory/apply.ts";
-import { reviewRollback } from "./rollbacks.ts";
+import { requestListings } from "./listings.ts";
+import { stopIfRolledBack } from "./rollbacks.ts";
 import type { Writer } from "./set-records.ts";
-import { isCopyAway, isDue, isTransferring, isWriterAway, wakeSet, wakeSetsOn } from "./sets.ts";
-import { isUndecided } from "../inventory/stage.ts";
-import { noteOldCopies } from "./snapshot-times.ts";
+import { isCopyAway, isDue, isWriterAway, wakeSet, wakeSetsOn } from "./sets.ts";
+import { markOldCopies } from "./snapshot-times.ts";
 import { dropWaiting } from "./task-slots.ts";
 import { advanceTransfer, forgetFailedRecovery, forgetWaiting } from "./transfers.ts";
-import { stopRivals, stopSuperseded } from "../inventory/unrecorded-writers.ts";
-import { dropUncreatedCopies, keepUpCopies } from "./upkeep.ts";
+import { adjustCopyCount, destroyUncreatedCopies, destroyUnwantedCopies } from "./upkeep.ts";
 
 const PROBE_INTERVAL_MS = 10_000;
 
-/** Call it before the service launches instances. Each step may replace the record, so the next one reads it again. */
+type Step = (state: State, service: Service, writer: Writer) => void;
+
+const STEPS: readonly Step[] = [
+  // Instances that must not write.
+  stopRivals,
+  stopIfRolledBack,
+  // What is known of the copies.
+  markOldCopies,
+  forgetFailedRecovery,
+  destroyUncreatedCopies,
+  requestListings,
+  // Where the instance runs.
+  recoverIfLost,
+  advanceTransfer,
+  // Which copies there are, and what they do.
+  destroyUnwantedCopies,
+  adjustCopyCount,
+  replaceCopyTasks,
+  // Hosts that are lost.
+  cancelLaunchOnGoneHost,
+  destroyEmptyCopiesOfGoneWriter,
+  probeDoubtfulHosts,
+];
+
+/** Call it before the service launches instances. */
 export function reviewSets(state: State, service: Service): void {
   if (state.copies.writers.size === 0 && state.copies.inventory.id === undefined) return;
   for (const index of [...service.volumes.keys()]) {
-    const step = (run: (writer: Writer) => void): void => {
-      const writer = service.volumes.get(index);
-      if (isWriter(writer) && writer.isConfirmed) run(writer);
-    };
     reviewEmptyVolume(state, service, service.volumes.get(index)!);
     applyInventory(state, service, service.volumes.get(index)!);
-    step((writer) => stopSuperseded(state, service, writer));
-    if (isUndecided(state, service, index)) {
-      holdTasks(state, service.volumes.get(index) as Writer);
-      continue;
-    }
-    step((writer) => stopRivals(state, service, writer));
-    step((writer) => reviewRollback(state, service, writer));
-    step((writer) => noteOldCopies(state, writer));
-    step((writer) => forgetFailedRecovery(state, service, writer));
-    step((writer) => dropUncreatedCopies(state, service, writer));
-    step((writer) => requestListings(state, writer));
-    step((writer) => isTransferring(writer) || recoverIfLost(state, service, writer));
-    step((writer) => advanceTransfer(state, service, writer));
-    step((writer) => isTransferring(writer) || keepUpCopies(state, service, writer));
-    step((writer) => {
-      for (const copy of writer.set.copies) reviewCopyTask(state, service, writer, copy);
-      watchHosts(state, service, writer);
-    });
+    run(stopSuperseded, state, service, index);
+    if (isUndecided(state, service, index)) holdTasks(state, service.volumes.get(index) as Writer);
+    else for (const step of STEPS) run(step, state, service, index);
   }
 }
 
@@ -58,6 +77,12 @@ export function followSetHosts(state: State, event: SchedulerEvent): void {
     for (const writer of state.copies.writers.values()) wakeSet(state, writer);
 }
 
+/** A step may replace or remove the record, so each one reads it again. */
+function run(step: Step, state: State, service: Service, index: number): void {
+  const writer = service.volumes.get(index);
+  if (isWriter(writer) && writer.isConfirmed) step(state, service, writer);
+}
+
 /** Nothing is launched for a writer that is not verified. The running tasks go on, and renew its lease, unless their host is drained. */
 function holdTasks(state: State, writer: Writer): void {
   for (const { token } of [writer, ...writer.set.copies]) dropWaiting(state, token);
@@ -65,11 +90,13 @@ function holdTasks(state: State, writer: Writer): void {
     if (task !== undefined && state.placement.vacatedAgents.has(agentId)) state.tracker.kill(task.taskId);
 }
 
-function watchHosts(state: State, service: Service, writer: Writer): void {
+function cancelLaunchOnGoneHost(state: State, service: Service, writer: Writer): void {
+  if (writer.set.isGone === true) forgetWaiting(state, service, writer);
+}
+
+/** Only the masters know whether a host that is away has been declared gone. */
+function probeDoubtfulHosts(state: State, _service: Service, writer: Writer): void {
   const { copies, isGone } = writer.set;
-  if (isGone === true) forgetWaiting(state, service, writer);
-  const isEmpty = copies.every((copy) => isListedAsEmpty(state, writer, copy));
-  if (isGone === true && isEmpty) return loseVolume(state, writer);
   const doubtful = copies
     .filter((copy) => isCopyAway(state, copy) || state.copies.watch(copy.token).waiting !== undefined)
     .map(({ agentId }) => agentId);

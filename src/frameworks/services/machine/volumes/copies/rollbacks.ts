@@ -45,7 +45,7 @@ export function noteRead(state: State, volume: VolumeRecord, { lastRead, problem
 }
 
 /** An instance still runs if the machine's memory was restored too. A service that refills its volumes needs no choice. */
-export function reviewRollback(state: State, service: Service, writer: Writer): void {
+export function stopIfRolledBack(state: State, service: Service, writer: Writer): void {
   if (!awaitsChoice(state, writer)) return;
   const isActive = service.instances.values().some(({ record }) => record.index === writer.index && record.stopReason === undefined);
   if (isActive) stopIndex(state, service, writer.index);

@@ -1,5 +1,6 @@
 /** Changes the record of a writer and its copies. Each change returns the new record, because the old one is then out of date. */
 import type { State } from "../../state.ts";
+import type { Destruction } from "../destruction.ts";
 import { beginRelease, retireRecord, saveVolume } from "../volumes.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
 import { abandoned, copyVolumes, volumeOf } from "./sets.ts";
@@ -19,8 +20,8 @@ export function updateCopy(state: State, writer: Writer, token: string, changes:
 }
 
 /** The retired record is stored first. loading.ts finishes the change. */
-export function dropCopy(state: State, writer: Writer, copy: CopyRecord): Writer {
-  retireRecord(state, volumeOf(writer, copy));
+export function destroyCopy(state: State, writer: Writer, copy: CopyRecord, destruction: Destruction): Writer {
+  retireRecord(state, volumeOf(writer, copy), destruction);
   return forgetCopy(state, writer, copy);
 }
 

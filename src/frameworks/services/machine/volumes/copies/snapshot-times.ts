@@ -1,6 +1,6 @@
 /** Dates snapshots by the framework's clock. The id of a snapshot has the time of the writer's host, which may be wrong. */
 import { generationOf, type SnapshotId, takenAtOf } from "../../../../../core/model/volumes/copy-tasks.ts";
-import { currentVersion, type State } from "../../state.ts";
+import { currentVersion, type Service, type State } from "../../state.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
 import { updateCopy } from "./set-updates.ts";
 import { isDue, isWriterUp, newestOf } from "./sets.ts";
@@ -58,12 +58,12 @@ export function measureClock(state: State, writer: Writer, copy: CopyRecord, sna
 }
 
 /** Stores that a copy is old although its writer is up. It also has the service reviewed when a copy becomes old, which queries rely on. */
-export function noteOldCopies(state: State, given: Writer): void {
+export function markOldCopies(state: State, service: Service, given: Writer): void {
   let writer = given;
   for (const copy of given.set.copies) {
     const watch = state.copies.watch(copy.token);
     const at = oldAt(state, writer, copy);
-    const isBehind = at !== undefined && isDue(state, writer, at) && isWriterUp(state, state.services.get(writer.serviceId)!, writer);
+    const isBehind = at !== undefined && isDue(state, writer, at) && isWriterUp(state, service, writer);
     watch.behindSince = isBehind ? (watch.behindSince ?? state.now) : undefined;
     if (watch.behindSince === undefined || state.subscribedAt === undefined || wasLeftBehind(copy)) continue;
     if (isDue(state, writer, Math.max(watch.behindSince, state.subscribedAt) + DETECTION_MS)) {

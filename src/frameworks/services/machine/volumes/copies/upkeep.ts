@@ -2,11 +2,12 @@
 import { TaskState } from "../../../../../sdk/index.ts";
 import { wantsCopy } from "../../../definitions/durability.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
+import { type Destruction, mayDestroy } from "../destruction.ts";
 import { requestCopy } from "./copy-placement.ts";
 import { isListedAsEmpty } from "./listings.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
-import { dropCopy, updateCopy } from "./set-updates.ts";
-import { isCopyAvailable, isDue, isGood, isInService, isSound } from "./sets.ts";
+import { destroyCopy, updateCopy } from "./set-updates.ts";
+import { isCopyAvailable, isDue, isGood, isInService, isSound, isTransferring } from "./sets.ts";
 import { isContained } from "./surplus.ts";
 import { dropWaiting } from "./task-slots.ts";
 
@@ -18,14 +19,14 @@ const CONTACT_POLL_MS = 250;
 /** Bounds the record. Each copy beyond the first is a stand-in, or has history that no other has. */
 export const MAX_RECORDED_COPIES = 8;
 
-/** Call it while no transfer is in progress. It gives up no copy unless the writer is up and has begun its generation. */
-export function keepUpCopies(state: State, service: Service, given: Writer): void {
+/** Marks the copies that are surplus, and requests one if none is viable. It does neither unless the writer is sound. */
+export function adjustCopyCount(state: State, service: Service, given: Writer): void {
+  if (isTransferring(given)) return;
   let writer = given;
   const { copies, address } = writer.set;
   const isWorking = isSound(state, service, writer);
   if (!isWorking) for (const { token } of copies) state.copies.watch(token).outSince = undefined;
-  if (!isWorking || address === undefined) return dropWaiting(state, writer.token);
-  if (!wantsCopy(currentVersion(service).app)) return dropUnwanted(state, writer);
+  if (!isWorking || address === undefined || !wantsCopy(currentVersion(service).app)) return dropWaiting(state, writer.token);
   const viable = copies.filter((copy) => copy.isSurplus !== true && isViable(state, writer, copy));
   for (const copy of copies) {
     if (copy.outdatesDefinition === true) writer = updateCopy(state, writer, copy.token, { outdatesDefinition: undefined });
@@ -38,23 +39,30 @@ export function keepUpCopies(state: State, service: Service, given: Writer): voi
   else dropWaiting(state, writer.token);
 }
 
-/** Gives up the copies whose first task has not created them. Their volumes may not exist, so no offer of them can be awaited. */
-export function dropUncreatedCopies(state: State, service: Service, given: Writer): void {
+/** The volumes of a copy whose first task has failed may not exist, so no offer of them can be awaited. */
+export function destroyUncreatedCopies(state: State, service: Service, given: Writer): void {
   let writer = given;
-  for (const copy of given.set.copies) {
-    if (copy.isConfirmed || copy.isUnlisted === true) continue;
-    const isEmpty = state.copies.watch(copy.token).hasNeverRun === true || isListedAsEmpty(state, writer, copy);
-    if (isEmpty && isSound(state, service, writer)) writer = dropCopy(state, writer, copy);
+  for (const copy of given.set.copies.filter(({ isConfirmed, isUnlisted }) => !isConfirmed && isUnlisted !== true)) {
+    const destruction: Destruction = {
+      reason: "copyNotCreated",
+      isWriterSound: isSound(state, service, writer),
+      hasNeverRun: state.copies.watch(copy.token).hasNeverRun === true,
+      isListedAsEmpty: isListedAsEmpty(state, writer, copy),
+    };
+    if (mayDestroy(destruction)) writer = destroyCopy(state, writer, copy, destruction);
   }
 }
 
 /** The writer's host may have been lost together with the leader, so the copies stay until the current leader has heard from it. */
-function dropUnwanted(state: State, given: Writer): void {
+export function destroyUnwantedCopies(state: State, service: Service, given: Writer): void {
+  if (isTransferring(given) || wantsCopy(currentVersion(service).app)) return;
   let writer = given;
   const unwanted = writer.set.copies.filter(({ isUnlisted, outdatesDefinition }) => isUnlisted !== true && outdatesDefinition !== true);
-  if (state.instances.silentHosts.isResponding(writer.agentId)) for (const copy of unwanted) writer = dropCopy(state, writer, copy);
-  else if (unwanted.length > 0) isDue(state, writer, state.now + CONTACT_POLL_MS);
-  dropWaiting(state, writer.token);
+  const isWriterSound = isSound(state, service, writer) && writer.set.address !== undefined;
+  const isWriterResponding = state.instances.silentHosts.isResponding(writer.agentId);
+  const destruction: Destruction = { reason: "switchedOff", isWriterSound, isWriterResponding };
+  if (mayDestroy(destruction)) for (const copy of unwanted) writer = destroyCopy(state, writer, copy, destruction);
+  else if (isWriterSound && unwanted.length > 0) isDue(state, writer, state.now + CONTACT_POLL_MS);
 }
 
 /** Returns why the host cannot have copies, if it has shown that. The host is then avoided. */

@@ -8,6 +8,7 @@ import type { Instance } from "../../instances/instance-state.ts";
 import { currentLineage } from "../../instances/task-ids.ts";
 import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
+import { type Destruction, mayDestroy } from "../destruction.ts";
 import { isHeld } from "../losses.ts";
 import { retireCopies, saveVolume } from "../volumes.ts";
 import { isWriter } from "./copy-state.ts";
@@ -74,7 +75,8 @@ export function applyWriterStatus(state: State, { service, record }: Instance, s
   const report = reportIn(status);
   const isRunning = status.state === TaskState.TASK_RUNNING;
   const isPlain = isRunning && (report === undefined ? writer.set.address === undefined : report.state === undefined);
-  if (isPlain && writer.set.launch.dissolves === true) return forgetSet(state, service, writer);
+  const destruction = { reason: "dissolved", isWriterPlain: isPlain } as const;
+  if (writer.set.launch.dissolves === true && mayDestroy(destruction)) return forgetSet(state, service, writer, destruction);
   if (isPlain && writer.set.transfer?.reason === "seed" && writer.set.transfer.stage === "starting") {
     forgetSeed(state, service);
     return void endTransfer(state, writer, "failed", `the agent on ${writer.host} cannot fetch snapshots, so the instance has started empty`);
@@ -97,12 +99,12 @@ export function applyWriterStatus(state: State, { service, record }: Instance, s
 }
 
 /** Copies that were added since the dissolving launch have no set to follow. One that an inventory has found stays for the next inventory. */
-function forgetSet(state: State, service: Service, dissolved: Writer): void {
+function forgetSet(state: State, service: Service, dissolved: Writer, destruction: Destruction): void {
   let writer = dissolved;
   for (const copy of dissolved.set.copies) {
     if (copy.outdatesDefinition === true) writer = forgetCopy(state, writer, copy);
   }
-  retireCopies(state, writer);
+  retireCopies(state, writer, destruction);
   saveVolume(state, service, { ...writer, set: undefined });
 }
 

@@ -2,7 +2,7 @@
 import { zoneOf } from "../../../../../sdk/index.ts";
 import { keys, type VolumeRecord } from "../../records.ts";
 import type { State } from "../../state.ts";
-import { purgeRemoval } from "../removals.ts";
+import { deleteRemoval } from "../removals.ts";
 import { detachVolume } from "../volumes.ts";
 import type { FoundSet } from "./inventory-state.ts";
 import type { CopyRecord, SetRecord, Writer } from "../copies/set-records.ts";
@@ -19,7 +19,7 @@ export function forgetKept(state: State, { serviceId, index, token }: Writer): v
   const removal = state.volumes.removals.get(serviceId)!;
   detachVolume(state, removal, index);
   state.delete(keys.volume(token));
-  if (removal.volumes.size + removal.lostVolumes.size === 0) purgeRemoval(state, removal);
+  if (removal.volumes.size + removal.lostVolumes.size === 0) deleteRemoval(state, removal);
 }
 
 export function copyFor(state: State, volume: VolumeRecord, found: FoundSet): CopyRecord {
