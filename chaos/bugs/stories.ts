@@ -81,7 +81,7 @@ export const storyBugs: readonly SourceBug[] = [
   },
   {
     name: "21.14: no inventory is taken if the backup has no volume",
-    file: `${COPIES}/loading.ts`,
+    file: "src/frameworks/services/machine/volumes/load-sets.ts",
     find: "state.settings.isRestored === true ||",
     replace: "(state.settings.isRestored === true && !state.volumes.byAgent.isEmpty) ||",
     breaks: ["I65"],

@@ -264,6 +264,20 @@ export const upwardImports: Readonly<Record<string, readonly string[]>> = {
   "volumes/volume-waits.ts": ["tasks/launches.ts"],
 };
 
+/** The same for the folders of `volumes`. */
+export const volumesOrder: readonly string[] = ["copies", "inventory", "guests"];
+
+export const upwardImportsOfVolumes: Readonly<Record<string, readonly string[]>> = {
+  // The state of the copies contains that of the inventory.
+  "copies/copy-state.ts": ["inventory/inventory-state.ts"],
+  // A refused launch can show that a record is outdated, which begins an inventory.
+  "copies/writers.ts": ["inventory/inventory.ts"],
+  // Guests move with their holder, so its copy needs room and images for them.
+  "copies/copy-images.ts": ["guests/holders.ts"],
+  "copies/copy-placement.ts": ["guests/guest-rules.ts"],
+  "copies/drains.ts": ["guests/holders.ts"],
+};
+
 export interface Monopoly {
   readonly code: RegExp;
   /** The only file of the services framework that may contain it. */

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { cruise, type ICruiseResult } from "dependency-cruiser";
 import { blockingFindings } from "./blocking-calls.ts";
 import { connectionFindings } from "./connections.ts";
-import { orderFindings } from "./core-order.ts";
+import { orderFindings, VOLUMES } from "./core-order.ts";
 import { runtimeCycles } from "./cycles.ts";
 import { lintConfiguration } from "./layer-rules.ts";
-import { layerOf, layers, pureLayers, servicesCoreOrder, upwardImports } from "./layers.ts";
+import { layerOf, layers, pureLayers, servicesCoreOrder, upwardImports, upwardImportsOfVolumes, volumesOrder } from "./layers.ts";
 import { uncheckedDestructions } from "./monopolies.ts";
 import { commandsWithoutHost } from "./remedies.ts";
 import { codecImports, disabledTests, enumsIn, impurities, unseededProperties } from "./tidy.ts";
@@ -44,6 +44,7 @@ export async function sourceFindings(): Promise<string[]> {
     ...summary.violations.map(({ rule, from, to }) => `${from}: imports ${to} (${rule.name}, see scripts/check/layers.ts)`),
     ...runtimeCycles(modules).map((cycle) => `${cycle[0]}: is in a cycle at run time (no-cycles): ${cycle.join(" -> ")}`),
     ...orderFindings(modules, servicesCoreOrder, upwardImports),
+    ...orderFindings(modules, volumesOrder, upwardImportsOfVolumes, VOLUMES),
     ...sources.filter((file) => !reached.has(file)).map((file) => `${file}: imported by nothing in src`),
     ...[...ENTRY_POINTS, ...FOR_TESTS].filter((file) => !sources.includes(file)).map((file) => `scripts/check/source.ts: there is no ${file}`),
     ...connectionFindings(texts),

@@ -6,7 +6,7 @@ import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./c
 import { loadSecretHistory, type SecretHistory } from "./secrets/secret-history.ts";
 import { rememberSecret } from "./secrets/secrets.ts";
 import { readVersion, type StoredVersion } from "./versions/stored-versions.ts";
-import { finishLoadingSets } from "./volumes/copies/loading.ts";
+import { finishLoadingSets } from "./volumes/load-sets.ts";
 import { rememberSlot } from "./every-host/slots.ts";
 import type { Feature, Loader } from "./feature.ts";
 import { newDrain } from "./instances/drains.ts";

@@ -10,7 +10,7 @@ import { followInventory, repeatQuestion } from "./volumes/inventory/inventory.t
 import { requestSeal } from "./volumes/copies/kept-sets.ts";
 import { noteRenewal } from "./volumes/copies/leases.ts";
 import { followListings } from "./volumes/copies/listings.ts";
-import { followSetHosts } from "./volumes/copies/review.ts";
+import { followSetHosts } from "./volumes/review-sets.ts";
 import { wakeSet } from "./volumes/copies/sets.ts";
 import { lowerFormat } from "./volumes/copies/store-format.ts";
 import { fillOfferedHost } from "./every-host/launches.ts";

@@ -9,7 +9,7 @@ import { acceptInventory } from "../volumes/inventory/apply.ts";
 import type { Writer } from "../volumes/copies/set-records.ts";
 import { updateSet } from "../volumes/copies/set-updates.ts";
 import { isAgentAway, isVerified, rivalsOf } from "../volumes/copies/sets.ts";
-import { giveUpOrphans } from "../volumes/inventory/unrecorded-writers.ts";
+import { giveUpOrphans } from "../volumes/copies/orphan-writers.ts";
 import { acceptedDataOf, chooseWriter, mayRunOnSilentHost, waitReasonOf } from "../volumes/inventory/decision.ts";
 
 export interface AcceptOptions extends Pick<ChangeOptions, "author"> {

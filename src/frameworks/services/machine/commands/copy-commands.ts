@@ -11,7 +11,7 @@ import { liveService } from "./commands.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { isWriter } from "../volumes/copies/copy-state.ts";
 import { requireInventory } from "../volumes/inventory/gate.ts";
-import { divergedOf, recoveryStep, transferView } from "../volumes/copies/index-views.ts";
+import { divergedOf, recoveryStep, transferView } from "../volumes/index-views.ts";
 import { lostSince } from "../volumes/copies/promotion.ts";
 import { pinSeed } from "../volumes/copies/seeds.ts";
 import type { CopyRecord, Transfer, Writer } from "../volumes/copies/set-records.ts";

@@ -11,7 +11,7 @@ import { awaySuccessorOf } from "../volumes/copies/kept-sets.ts";
 import { type AcceptOptions, acceptWriter } from "./accept-writer.ts";
 import { isTransferring, isWriterAway, orphansOn, rivalsOf } from "../volumes/copies/sets.ts";
 import { isLaunchHeld } from "../volumes/inventory/stage.ts";
-import { declareOff } from "../volumes/inventory/unrecorded-writers.ts";
+import { declareOff } from "../volumes/copies/orphan-writers.ts";
 import { reviewInstance } from "../instances/instances.ts";
 import { keys } from "../records.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";

@@ -2,7 +2,7 @@
 import { isStateful } from "../../definitions/app.ts";
 import { deleteService } from "../changes/catalog.ts";
 import { wakeHolderForImages } from "../volumes/copies/copy-images.ts";
-import { reviewSets } from "../volumes/copies/review.ts";
+import { reviewSets } from "../volumes/review-sets.ts";
 import { awaitsLists } from "../volumes/inventory/empty-volumes.ts";
 import { isLaunchHeld, isUndecided } from "../volumes/inventory/stage.ts";
 import { convergeHosts } from "../every-host/converge.ts";

@@ -8,7 +8,7 @@ import { unclaimedIn } from "../placement/room-rule.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { constraintProblem } from "../volumes/copies/copy-placement.ts";
 import { isWriter } from "../volumes/copies/copy-state.ts";
-import { shownCopies } from "../volumes/copies/index-views.ts";
+import { shownCopies } from "../volumes/index-views.ts";
 import { whyNotAutomatic } from "../volumes/copies/leases.ts";
 import type { CopyRecord, Transfer, Writer } from "../volumes/copies/set-records.ts";
 import { COPY_AMOUNTS, isAgentAway, isCopyAvailable, isTransferring, isWriterAway, targetOf, volumeOf } from "../volumes/copies/sets.ts";

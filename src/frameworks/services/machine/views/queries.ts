@@ -25,7 +25,7 @@ import type {
   Waiting,
 } from "../../views.ts";
 import type { VolumeUsageView } from "../../volume-views.ts";
-import { copyWaits, indexViews } from "../volumes/copies/index-views.ts";
+import { copyWaits, indexViews } from "../volumes/index-views.ts";
 import { describeHostWait, hostNotices } from "../every-host/notices.ts";
 import { holderWait, sharingView } from "../volumes/guests/guest-views.ts";
 import { endedViews, staysEnded } from "../instances/ended.ts";

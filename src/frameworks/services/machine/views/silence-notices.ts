@@ -1,6 +1,6 @@
 /** Explains what happens to a service's instances on silent hosts, and why. */
 import type { Notice } from "../../views.ts";
-import { recoveryAdvice } from "../volumes/copies/index-views.ts";
+import { recoveryAdvice } from "../volumes/index-views.ts";
 import { outlookOfHolder } from "../volumes/guests/guest-views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { lifecycleOf } from "../instances/lifecycle.ts";

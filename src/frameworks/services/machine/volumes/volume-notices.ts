@@ -4,7 +4,7 @@ import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { isWriter } from "./copies/copy-state.ts";
 import { extraCopyNotices } from "./copies/extra-copies.ts";
-import { isDiverged, rollbackAdvice } from "./copies/index-views.ts";
+import { isDiverged, rollbackAdvice } from "./index-views.ts";
 import { awaitsChoice } from "./copies/rollbacks.ts";
 import { isVerified } from "./copies/sets.ts";
 import { describeEarlierData, keptFinds, lateDataNotices, unrecordedVolumeNotices } from "./inventory/empty-volumes.ts";

@@ -1,6 +1,6 @@
 /**
  * Begins a new generation, on a copy or on the writer's own host. The record of the new writer is stored first, and that of the old one
- * is then deleted or set aside. If a takeover finds both, the higher generation wins; see loading.ts.
+ * is then deleted or set aside. If a takeover finds both, the higher generation wins; see load-sets.ts.
  */
 import type { SnapshotId } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { diskConditionOf } from "../../instances/failed-disks.ts";
@@ -16,7 +16,7 @@ import { COPY_AMOUNTS, launchedAt, newestOf, numberAfter, targetOf, volumeOf } f
 import { timeOf } from "./snapshot-times.ts";
 import { dropWaiting, endWatch } from "./task-slots.ts";
 import { isMove, recordTransferEvent } from "./transfer-log.ts";
-import { giveUpOrphans } from "../inventory/unrecorded-writers.ts";
+import { giveUpOrphans } from "./orphan-writers.ts";
 
 /** The target has the last snapshot, and the old writer is a copy. */
 export function handOver(state: State, service: Service, old: Writer, last: SnapshotId | undefined): void {

@@ -8,7 +8,7 @@
 import { type CopyReport, generationOf, latestOf, type SnapshotId } from "../../../../../core/model/volumes/copy-tasks.ts";
 import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
-import { stopOrphansOn } from "../inventory/unrecorded-writers.ts";
+import { stopOrphansOn } from "./orphan-writers.ts";
 import { stopIndex } from "../set-aside.ts";
 import { isWriter } from "./copy-state.ts";
 import type { SetRecord, Writer } from "./set-records.ts";

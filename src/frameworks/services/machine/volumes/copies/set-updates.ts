@@ -19,7 +19,7 @@ export function updateCopy(state: State, writer: Writer, token: string, changes:
   return updateSet(state, writer, { ...more, copies: writer.set.copies.map((copy) => (copy.token === token ? { ...copy, ...changes } : copy)) });
 }
 
-/** The retired record is stored first. loading.ts finishes the change. */
+/** The retired record is stored first. load-sets.ts finishes the change. */
 export function destroyCopy(state: State, writer: Writer, copy: CopyRecord, destruction: Destruction): Writer {
   retireRecord(state, volumeOf(writer, copy), destruction);
   return forgetCopy(state, writer, copy);

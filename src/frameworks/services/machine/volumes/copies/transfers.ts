@@ -22,7 +22,7 @@ import { isCopyAvailable, isCopyAway, isDue, isTransferring, isVerified, isWrite
 import { slotWaitOf } from "./slot-waits.ts";
 import { dropWaiting } from "./task-slots.ts";
 import { endTransfer, isMove, setStage } from "./transfer-log.ts";
-import { stopOrphansOn } from "../inventory/unrecorded-writers.ts";
+import { stopOrphansOn } from "./orphan-writers.ts";
 import { noteUnsupported } from "./upkeep.ts";
 
 /** How long a stage waits for an offer of the target. */

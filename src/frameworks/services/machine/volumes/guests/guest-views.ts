@@ -1,7 +1,7 @@
 /** Describes who shares which volumes, and why the tasks of a guest wait. */
 import type { App } from "../../../definitions/app.ts";
 import type { SharingView } from "../../../views.ts";
-import { copyWaits, recoveryAdvice } from "../copies/index-views.ts";
+import { copyWaits, recoveryAdvice } from "../index-views.ts";
 import { isWriterAway } from "../copies/sets.ts";
 import { isUndecided } from "../inventory/stage.ts";
 import { isRestoring } from "../../feature.ts";

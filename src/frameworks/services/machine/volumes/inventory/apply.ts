@@ -19,7 +19,8 @@ import type { SetRecord, Writer } from "../copies/set-records.ts";
 import { forgetCopy, updateCopy, updateSet } from "../copies/set-updates.ts";
 import { copyOf, isAgentAway, isTransferring, isVerified, launchedAt, numberAfter, rivalsOf, volumeOf } from "../copies/sets.ts";
 import { endTransfer, recordTransferEvent } from "../copies/transfer-log.ts";
-import { declareOff, holdIfDataIsUnlisted, stopOrphansOn } from "./unrecorded-writers.ts";
+import { declareOff, stopOrphansOn } from "../copies/orphan-writers.ts";
+import { holdIfDataIsUnlisted } from "./unrecorded-writers.ts";
 import {
   acceptedDataOf,
   chooseWriter,
@@ -131,7 +132,7 @@ function raised(state: State, { record, sets }: Facts): Partial<SetRecord> {
 }
 
 /**
- * Makes `found` the writer, or confirms the recorded one. One write decides. A takeover finishes the rest: loading.ts sets the old
+ * Makes `found` the writer, or confirms the recorded one. One write decides. A takeover finishes the rest: load-sets.ts sets the old
  * writer aside, and the next inventory finds the other sets again.
  */
 function verify(state: State, service: Service, recorded: Writer, found: FoundSet | undefined, changes: Partial<SetRecord>): Writer {

@@ -1,15 +1,12 @@
 /** After a restore of etcd, an instance may write without having a record. No other instance starts on its data until it has ended (21.7). */
-import { forgetInstance } from "../../instances/instances.ts";
 import { orphansOf, ownedOrphans } from "../../instances/orphan-traffic.ts";
-import { hasUnrecordedVolume, saveOrphan, stopOrphan } from "../../instances/orphans.ts";
+import { hasUnrecordedVolume, stopOrphan } from "../../instances/orphans.ts";
 import { predatesRestore } from "../../instances/task-ids.ts";
 import type { Service, State } from "../../state.ts";
 import { isHeld } from "../losses.ts";
 import { holdIndexesOf } from "../orphan-volumes.ts";
 import type { Writer } from "../copies/set-records.ts";
-import { highestGenerationOf, launchedAt, orphansOn, rivalsOf } from "../copies/sets.ts";
-
-type HostTest = (place: { readonly agentId: string }) => boolean;
+import { highestGenerationOf, rivalsOf } from "../copies/sets.ts";
 
 /** Call it for a verified writer. The instance for whose data the index is held keeps serving. */
 export function stopRivals(state: State, service: Service, writer: Writer): void {
@@ -60,22 +57,4 @@ export function isHeldForOrphan(state: State, service: Service, { serviceId, own
 /** No list shows an instance on a plain volume, so only its lookup does. */
 export function isLookingUp(state: State, serviceId: string): boolean {
   return orphansOf(state, serviceId).some(({ record }) => record.launch === undefined && record.isStopping !== true);
-}
-
-export function stopOrphansOn(state: State, writer: Writer): void {
-  for (const orphan of orphansOn(state, writer)) if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
-}
-
-/** Gives up the instances of this data on the hosts that an operator has declared off. */
-export function declareOff(state: State, service: Service, writer: Writer, isOff: HostTest): void {
-  for (const instance of launchedAt(service, writer.index)) if (isOff(instance.record.launch!)) forgetInstance(state, instance);
-  giveUpOrphans(state, writer, isOff);
-}
-
-export function giveUpOrphans(state: State, writer: Writer, isOff: HostTest): void {
-  for (const orphan of [...orphansOn(state, writer), ...rivalsOf(state, writer)]) {
-    if (!isOff(orphan.record.launch)) continue;
-    saveOrphan(state, orphan, { isOff: true });
-    if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
-  }
 }

@@ -1,14 +1,14 @@
 /** Finishes the changes of writers and copies that were stored in part, and follows their stored tasks again. */
-import { keys } from "../../records.ts";
-import type { State } from "../../state.ts";
-import { isWriter } from "./copy-state.ts";
-import { beginInventory } from "../inventory/inventory.ts";
-import { watchKeptSet } from "./kept-sets.ts";
-import { keepReplaced } from "./promotion.ts";
-import { pinSeed } from "./seeds.ts";
-import { updateSet } from "./set-updates.ts";
-import { copyOf, isVerified } from "./sets.ts";
-import { raiseFormat } from "./store-format.ts";
+import { keys } from "../records.ts";
+import type { State } from "../state.ts";
+import { isWriter } from "./copies/copy-state.ts";
+import { beginInventory } from "./inventory/inventory.ts";
+import { watchKeptSet } from "./copies/kept-sets.ts";
+import { keepReplaced } from "./copies/promotion.ts";
+import { pinSeed } from "./copies/seeds.ts";
+import { updateSet } from "./copies/set-updates.ts";
+import { copyOf, isVerified } from "./copies/sets.ts";
+import { raiseFormat } from "./copies/store-format.ts";
 
 /** Call it before anything else changes the loaded volumes. */
 export function finishLoadingSets(state: State): void {

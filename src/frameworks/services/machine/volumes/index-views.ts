@@ -1,21 +1,21 @@
 /** Shows the copies, snapshots and transfers of a service, and explains what its indexes wait for. */
-import { compareSnapshots } from "../../../../../core/model/volumes/copy-tasks.ts";
-import { briefReason } from "../../../../common/waiting/brief-reason.ts";
-import type { CopyView, IndexCopiesView, SnapshotView, TransferView } from "../../../copy-views.ts";
-import { leaseSecondsOf, wantsCopy } from "../../../definitions/durability.ts";
-import type { Waiting } from "../../../views.ts";
-import { absenceOf, diskConditionOf } from "../../instances/failed-disks.ts";
-import type { VolumeRecord } from "../../records.ts";
-import { currentVersion, type Service, type State } from "../../state.ts";
-import { imageViewOf } from "./copy-images.ts";
-import { SEARCH_MS } from "./copy-placement.ts";
-import { isWriter } from "./copy-state.ts";
-import { hostOf } from "../inventory/found-sets.ts";
-import { inventoryAdvice } from "../inventory/gate.ts";
-import { whyNotAutomatic } from "./leases.ts";
-import { isListedAsEmpty } from "./listings.ts";
-import { rollbackOf } from "./rollbacks.ts";
-import type { CopyRecord, Reported, Transfer, TransferStage, Writer } from "./set-records.ts";
+import { compareSnapshots } from "../../../../core/model/volumes/copy-tasks.ts";
+import { briefReason } from "../../../common/waiting/brief-reason.ts";
+import type { CopyView, IndexCopiesView, SnapshotView, TransferView } from "../../copy-views.ts";
+import { leaseSecondsOf, wantsCopy } from "../../definitions/durability.ts";
+import type { Waiting } from "../../views.ts";
+import { absenceOf, diskConditionOf } from "../instances/failed-disks.ts";
+import type { VolumeRecord } from "../records.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+import { imageViewOf } from "./copies/copy-images.ts";
+import { SEARCH_MS } from "./copies/copy-placement.ts";
+import { isWriter } from "./copies/copy-state.ts";
+import { hostOf } from "./inventory/found-sets.ts";
+import { inventoryAdvice } from "./inventory/gate.ts";
+import { whyNotAutomatic } from "./copies/leases.ts";
+import { isListedAsEmpty } from "./copies/listings.ts";
+import { rollbackOf } from "./copies/rollbacks.ts";
+import type { CopyRecord, Reported, Transfer, TransferStage, Writer } from "./copies/set-records.ts";
 import {
   isCopyAvailable,
   isCopyAway,
@@ -29,12 +29,12 @@ import {
   newestOf,
   rivalsOf,
   targetOf,
-} from "./sets.ts";
-import { awaitsInventory, isLaunchHeld } from "../inventory/stage.ts";
-import { slotWaitOf } from "./slot-waits.ts";
-import { oldAt, timeOf } from "./snapshot-times.ts";
-import { isMove } from "./transfer-log.ts";
-import { MAX_RECORDED_COPIES } from "./upkeep.ts";
+} from "./copies/sets.ts";
+import { awaitsInventory, isLaunchHeld } from "./inventory/stage.ts";
+import { slotWaitOf } from "./copies/slot-waits.ts";
+import { oldAt, timeOf } from "./copies/snapshot-times.ts";
+import { isMove } from "./copies/transfer-log.ts";
+import { MAX_RECORDED_COPIES } from "./copies/upkeep.ts";
 
 const MAX_NAMED_HOSTS = 3;
 

@@ -13,24 +13,24 @@
  * others. Only the steps named `destroy…` give up data, and destruction.ts decides whether they may. A copy that is marked as surplus
  * is judged again at its offer (copy-offers.ts).
  */
-import type { SchedulerEvent } from "../../../../../sdk/index.ts";
-import type { Service, State } from "../../state.ts";
-import { applyInventory } from "../inventory/apply.ts";
-import { reviewEmptyVolume } from "../inventory/empty-volumes.ts";
-import { isUndecided } from "../inventory/stage.ts";
-import { stopRivals, stopSuperseded } from "../inventory/unrecorded-writers.ts";
-import { destroyEmptyCopiesOfGoneWriter, probeAgent } from "../volume-agents.ts";
-import { replaceCopyTasks } from "./copy-launches.ts";
-import { isWriter } from "./copy-state.ts";
-import { recoverIfLost } from "./leases.ts";
-import { requestListings } from "./listings.ts";
-import { stopIfRolledBack } from "./rollbacks.ts";
-import type { Writer } from "./set-records.ts";
-import { isCopyAway, isDue, isWriterAway, wakeSet, wakeSetsOn } from "./sets.ts";
-import { markOldCopies } from "./snapshot-times.ts";
-import { dropWaiting } from "./task-slots.ts";
-import { advanceTransfer, forgetFailedRecovery, forgetWaiting } from "./transfers.ts";
-import { adjustCopyCount, destroyUncreatedCopies, destroyUnwantedCopies } from "./upkeep.ts";
+import type { SchedulerEvent } from "../../../../sdk/index.ts";
+import type { Service, State } from "../state.ts";
+import { applyInventory } from "./inventory/apply.ts";
+import { reviewEmptyVolume } from "./inventory/empty-volumes.ts";
+import { isUndecided } from "./inventory/stage.ts";
+import { stopRivals, stopSuperseded } from "./inventory/unrecorded-writers.ts";
+import { destroyEmptyCopiesOfGoneWriter, probeAgent } from "./volume-agents.ts";
+import { replaceCopyTasks } from "./copies/copy-launches.ts";
+import { isWriter } from "./copies/copy-state.ts";
+import { recoverIfLost } from "./copies/leases.ts";
+import { requestListings } from "./copies/listings.ts";
+import { stopIfRolledBack } from "./copies/rollbacks.ts";
+import type { Writer } from "./copies/set-records.ts";
+import { isCopyAway, isDue, isWriterAway, wakeSet, wakeSetsOn } from "./copies/sets.ts";
+import { markOldCopies } from "./copies/snapshot-times.ts";
+import { dropWaiting } from "./copies/task-slots.ts";
+import { advanceTransfer, forgetFailedRecovery, forgetWaiting } from "./copies/transfers.ts";
+import { adjustCopyCount, destroyUncreatedCopies, destroyUnwantedCopies } from "./copies/upkeep.ts";
 
 const PROBE_INTERVAL_MS = 10_000;
 
