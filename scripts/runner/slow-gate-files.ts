@@ -61,6 +61,7 @@ export const SLOW_GATE_FILES: readonly string[] = [
   "frameworks/services/machine/room/random-scenes",
   "frameworks/services/machine/volumes/copies/guests",
   "frameworks/services/machine/volumes/copies/inventory",
+  "frameworks/services/machine/volumes/copies/listings",
   "frameworks/services/machine/volumes/copies/moves",
   "frameworks/services/machine/volumes/copies/properties",
   "frameworks/services/machine/volumes/copies/recoveries",

@@ -4,7 +4,7 @@ import { encodeInventory, INVENTORY_EXECUTOR, parseInventoryRequest } from "../.
 import * as commands from "../../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { restore, switchVolumes, wipe } from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
 import { TaskState } from "../../../../../../src/sdk/index.ts";
-import { CopyCluster, instructionIn, MINUTE, SECOND, withEachCrash } from "./copy-cluster.ts";
+import { CopyCluster, instructionIn, MINUTE, SECOND, VOLUME, withEachCrash } from "./copy-cluster.ts";
 
 const readyOn = (cluster: CopyCluster) => cluster.instances().flatMap(({ host, isReady }) => (isReady ? [host] : []));
 const waitsFor = (cluster: CopyCluster) => cluster.service().waiting[0].message;
@@ -193,3 +193,41 @@ for (const hasFetched of [true, false]) {
     t.is(cluster.volumeHosts.length, 2);
   });
 }
+
+function besideOtherService(): CopyCluster {
+  const cluster = new CopyCluster(3);
+  cluster.apply({ ...VOLUME, id: "/other", durability: { everySeconds: 10 } }, { isAdmin: true });
+  cluster.run(20 * SECOND);
+  return cluster;
+}
+
+const volumeIds = ({ agents }: CopyCluster) => new Set(agents.flatMap(({ total }) => total.volumes().map(({ traits }) => traits.volume.id)));
+
+test("21.12: a gone writer's empty copy is destroyed, and no volume of another service", (t) => {
+  const cluster = besideOtherService();
+  cluster.wait = { side: "source", cause: "host" };
+  cluster.define();
+  cluster.run(20 * SECOND);
+  const before = volumeIds(cluster);
+  const copyId = cluster.tasksWith("follow").at(-1).resources.volumes()[0].traits.volume.id;
+  cluster.markGone(cluster.writerHost);
+  cluster.run(2 * MINUTE);
+  t.deepEqual([...before.difference(volumeIds(cluster))], [copyId]);
+  t.like(cluster.instances(), [{ hold: "ready" }]);
+});
+
+test("21.12: a launch that never starts destroys only its own new volume", (t) => {
+  const cluster = besideOtherService();
+  const report = cluster.report.bind(cluster);
+  let before, createdId;
+  cluster.report = (task, status) => {
+    if (instructionIn(task)?.action !== "write") return report(task, status);
+    cluster.report = report;
+    [before, createdId] = [volumeIds(cluster), task.resources.volumes()[0].traits.volume.id];
+    report(task, { state: TaskState.TASK_DROPPED });
+  };
+  cluster.define();
+  cluster.run(2 * MINUTE);
+  t.deepEqual([...before.difference(volumeIds(cluster))], [createdId]);
+  t.is(readyOn(cluster).length, 1);
+});
