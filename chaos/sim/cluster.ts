@@ -59,12 +59,12 @@ export class SimCluster {
   };
 
   constructor(plan: Plan) {
-    const { seed, latencyMs, storeMs, heartbeatMs } = plan;
+    const { seed, latencyMs, distanceMs, storeMs, heartbeatMs } = plan;
     const { write } = this;
     this.plan = plan;
     this.time = new VirtualTime(new Chance(seed, "ties").random);
     this.meddling = new Meddling(this.time);
-    this.network = new Network(this.time, new Chance(seed, "network"), { latencyMs, keepaliveMs: KEEPALIVE_MS });
+    this.network = new Network(this.time, new Chance(seed, "network"), { latencyMs, distanceMs, keepaliveMs: KEEPALIVE_MS });
     this.server = new SimStoreServer(this.time, new Chance(seed, "store"), storeMs / 2, write);
     const { time, network, server } = this;
     const machine = {
@@ -75,7 +75,7 @@ export class SimCluster {
       historyPerFramework: plan.historySlots ?? defaultMasterSettings.historyPerFramework,
     };
     const initialFormat = plan.oldFormat === true ? FIRST_FORMAT : defaultMasterOptions.initialFormat;
-    const mastersWorld = { seed, time, network, server, write, options: { ...(plan.smallBatches && SMALL_BATCHES), machine, initialFormat, heartbeatMs, compactAfterMs: COMPACT_AFTER_MS, canaryMs: Math.max(defaultMasterOptions.canaryMs, 4 * heartbeatMs), suspicion: { ...defaultSuspicionSettings, silenceMs: 4 * heartbeatMs } }, storeMs: storeMs / 2, abandonedLands: plan.abandonedLands, hostChecks: plan.hostChecks };
+    const mastersWorld = { seed, time, network, server, write, options: { ...(plan.smallBatches && SMALL_BATCHES), machine, initialFormat, heartbeatMs, compactAfterMs: COMPACT_AFTER_MS, canaryMs: Math.max(defaultMasterOptions.canaryMs, 4 * heartbeatMs), suspicion: { ...defaultSuspicionSettings, silenceMs: 4 * heartbeatMs } }, storeMs: storeMs / 2, distanceMs, abandonedLands: plan.abandonedLands, hostChecks: plan.hostChecks };
     this.masters = Array.from({ length: plan.masters }, (_, i) => new MasterNode(mastersWorld, `m${i + 1}`));
     const addresses = this.masters.map(({ address }) => address);
     const hasLastingFullDisk = plan.broken?.agents.some(({ how }) => how === "diskFull") === true;

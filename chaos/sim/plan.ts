@@ -93,6 +93,8 @@ export interface Plan {
   readonly agents: number;
   readonly frameworks: readonly FrameworkPlan[];
   readonly latencyMs: number;
+  /** The round trip between any two hosts, besides `latencyMs`. No master is beside etcd's leader, and none may stall (3.23). */
+  readonly distanceMs?: number;
   readonly storeMs: number;
   readonly syncMs: number;
   readonly abandonedLands: number;

@@ -68,6 +68,7 @@ export async function run(plan: Plan): Promise<Run> {
   phase("final");
   for (const agent of cluster.agents) agent.recordReservations();
   complaints.push(...overdue(cluster), ...unreached(cluster), ...strayed(cluster), ...slowCalls(cluster), ...unstoredCommand(plan, cluster.history));
+  complaints.push(...distantStalls(cluster));
   // What was broken comes back after all, so that in the end nothing may be left anywhere.
   if (plan.broken !== undefined) mend(cluster);
   for (const framework of cluster.frameworks) framework.teardown();
@@ -191,6 +192,14 @@ function slowCalls({ plan: { maxCallMs }, history }: SimCluster): string[] {
     const ms = Math.round(t - (invokedAt.get(`${actor}/${call}`) ?? t));
     return ms > maxCallMs ? [`${op} of ${actor} took ${ms} ms`] : [];
   });
+}
+
+/** Distance alone is no stall (3.23). Such a plan has no fault that stalls a leader. */
+function distantStalls({ plan, history }: SimCluster): string[] {
+  if (plan.distanceMs === undefined) return [];
+  const rows = history.flatMap((event) => (event.op === "commit" ? event.value.rows : []));
+  const stalled = rows.flatMap((row) => (row.table === "leader" && row.leadership?.gaps.some(({ toMs }) => toMs > 0) ? row.leadership.epoch : []));
+  return [...new Set(stalled)].map((epoch) => `epoch ${epoch} has stalled, although its round trips took only ${plan.distanceMs} ms`);
 }
 
 /** Frameworks that were away for so long that they should have been removed by now (10.5). */

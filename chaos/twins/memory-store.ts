@@ -36,6 +36,7 @@ export class MemoryStore implements Store {
   abandonedLands: () => boolean = () => false;
   /** The first copy of the next large batch meets this fault, and the store rejects large batches from then on. */
   lowerLimitAfter: CommitFault | undefined;
+  roundTripMs: () => number = () => 0;
   #link: Link = "up";
   #commitFaults: CommitFault[] = [];
   #held: (() => void)[] = [];

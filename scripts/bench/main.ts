@@ -7,7 +7,7 @@
  * `--rounds` sets the minutes of `host-at-rest`.
  * `--quick` shortens `host-loss` to one round, and half a minute with busy cores. It shortens `copies` to one pair of 2 s,
  * and `traffic` to the comparison of proxies. `scale` and `growth` begin with running tasks, and `--against` runs each checkout once.
- * `--parts` selects parts of `host-loss`: new-task, ordinary, leader, framework, both, busy. Those of `scale` are steady, reads, crash,
+ * `--parts` selects round trips of `distance`, and parts of `host-loss`: new-task, ordinary, leader, framework, both, busy. Those of `scale` are steady, reads, crash,
  * restart, hang and private-ports. Those of `traffic` are power-cuts, paths, proxies and tracing.
  * `--chart` draws the failovers of `scale-secured` or `scale` by cluster size, as an SVG image.
  * `--against` measures the masters and agents of another, built checkout in turn with these, and prints ratios.
@@ -116,6 +116,7 @@ const benchmarks: Readonly<Record<string, Entry>> = {
     optional: true,
     order: "together",
   },
+  distance: { run: onIsolatedHosts(async () => (await import("./distance/distance.ts")).distance), profile: "cpu", optional: true },
   "host-loss": { run: onIsolatedHosts(async () => (await import("./host-loss/host-loss.ts")).hostLoss), profile: "cpu", optional: true },
 };
 
@@ -138,6 +139,7 @@ const COMPARABLE = [
   "instances",
   "host-at-rest",
   "host-loss",
+  "distance",
 ];
 
 /** Enough to see where the time goes. */

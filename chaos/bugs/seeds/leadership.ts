@@ -3,6 +3,15 @@ import type { PlantedBug } from "./planted-bug.ts";
 
 export const leadershipBugs: readonly PlantedBug[] = [
   {
+    name: "a distant leader gets no more time than one on a LAN",
+    file: "src/core/election/distance.ts",
+    find: "if (roundTripMs < LAN_ROUND_TRIP_MS) return lanMs;",
+    replace: "if (roundTripMs < Infinity) return lanMs;",
+    breaks: ["end"],
+    plan: "distance-150",
+    seeds: 2,
+  },
+  {
     name: "a deposed leader speaks on",
     file: "src/master/leading/leader-loop.ts",
     find: 'case "deposed":\n        return this.end({ kind: "deposed" });',

@@ -31,6 +31,7 @@ export interface MastersWorld {
   readonly write: (event: Unrecorded) => void;
   readonly options: Partial<MasterOptions>;
   readonly storeMs: number;
+  readonly distanceMs?: number | undefined;
   readonly abandonedLands: number;
   readonly hostChecks?: true | undefined;
 }
@@ -94,11 +95,11 @@ export class MasterNode {
     if (this.#retired) return;
     this.#wanted = true;
     if (this.process !== undefined) return;
-    const { seed, time, network, server, write, options, storeMs, abandonedLands, hostChecks } = this.#world;
+    const { seed, time, network, server, write, options, storeMs, distanceMs, abandonedLands, hostChecks } = this.#world;
     this.#starts += 1;
     const life = `master/${this.name}/${this.#starts}`;
     const process = new SimProcess(time, `master/${this.name}`, this.name);
-    const store = new SimStore({ server, process, time, chance: new Chance(seed, `store/${life}`), latencyMs: storeMs, abandonedLands });
+    const store = new SimStore({ server, process, time, chance: new Chance(seed, `store/${life}`), latencyMs: storeMs, distanceMs, abandonedLands });
     if (this.#storeLink !== "up") store.link = this.#storeLink;
     const random = new Chance(seed, life).random;
     const peers = new SimPeerLinks(network, process, this.address, (peer) => doorOf(peer, "peers"), new Chance(seed, `peers/${life}`).random);

@@ -9,6 +9,8 @@ import type { Schedule, SimProcess } from "./virtual-time.ts";
 export interface NetworkOptions {
   /** Typical way of a message, in milliseconds. */
   readonly latencyMs: number;
+  /** The further round trip between two hosts, which does not vary. */
+  readonly distanceMs?: number | undefined;
   /** A connection whose other end gives no sign of life for this long is reset, as keep-alives have it. */
   readonly keepaliveMs: number;
 }
@@ -265,7 +267,8 @@ export class Network {
   }
 
   #latency(from: string, to: string): number {
-    return this.#chance.tailed(this.#options.latencyMs) + (this.#slow.get(from) ?? 0) + (this.#slow.get(to) ?? 0);
+    const distanceMs = from === to ? 0 : (this.#options.distanceMs ?? 0) / 2;
+    return this.#chance.tailed(this.#options.latencyMs) + distanceMs + (this.#slow.get(from) ?? 0) + (this.#slow.get(to) ?? 0);
   }
 }
 

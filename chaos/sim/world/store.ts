@@ -170,6 +170,8 @@ export interface SimStoreOptions {
   readonly time: VirtualTime;
   readonly chance: Chance;
   readonly latencyMs: number;
+  /** The round trip to etcd's leader. An answer takes two, because that leader needs a follower. */
+  readonly distanceMs?: number | undefined;
   /** How often a request that was given up reaches the store all the same. */
   readonly abandonedLands: number;
 }
@@ -185,10 +187,11 @@ export class SimStore extends MemoryStore {
   #cancelExpiry: () => void = () => {};
 
   constructor(options: SimStoreOptions) {
-    const { server, process, time, chance, latencyMs } = options;
-    super(server, (task) => void time.after(chance.tailed(latencyMs) + this.slowMs, () => process.deliver(task)));
+    const { server, process, time, chance, latencyMs, distanceMs = 0 } = options;
+    super(server, (task) => void time.after(chance.tailed(latencyMs) + 2 * distanceMs + this.slowMs, () => process.deliver(task)));
     this.#options = options;
     this.abandonedLands = () => chance.happens(options.abandonedLands);
+    this.roundTripMs = () => distanceMs;
     server.admit(this, process);
   }
 

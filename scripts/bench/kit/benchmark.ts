@@ -13,7 +13,7 @@ export interface BenchmarkContext {
   readonly rounds: number | undefined;
   /** Set by `--quick`, for the benchmarks that have a shorter form. */
   readonly isQuick?: boolean | undefined;
-  /** The parts of `host-loss`, `scale` or `traffic` that `--parts` selects. Undefined: all. */
+  /** The parts of `distance`, `host-loss`, `scale` or `traffic` that `--parts` selects. Undefined: all. */
   readonly parts?: readonly string[] | undefined;
   /** Cluster sizes from `--agents`, for the benchmarks that take them. */
   readonly agents?: readonly number[] | undefined;

@@ -17,6 +17,7 @@ import { type ClusterReading, readCluster } from "./cluster-access.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { checkCorruption } from "./corruption-checks.ts";
 import { readDaemonFlags } from "./daemon-flags.ts";
+import { checkDistance, readElectionTimeout } from "./distance-checks.ts";
 import { checkEtcdMembers } from "./etcd-checks.ts";
 import { failure, type Finding, skipped } from "./finding.ts";
 import { checkConnectionTracking, checkFirewall } from "./firewall-checks.ts";
@@ -80,6 +81,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
         ...access,
         ...checkTenantIsolation(flags),
         ...checkMasterSettings(flags, facts?.masters.map(({ name }) => name) ?? []),
+        ...checkDistance(facts?.masters ?? [], flags, await readElectionTimeout(hostPaths("/").config("etcd"))),
         ...checkTelemetryNamespace(facts?.status, flags),
         ...workloadFindings("services", workloadProblems("service", workloads.services)),
         ...workloadFindings("jobs", workloadProblems("job", workloads.jobs)),

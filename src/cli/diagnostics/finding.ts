@@ -31,6 +31,8 @@ export type Check =
   | "clients"
   | "masters"
   | "master-settings"
+  | "distance"
+  | "stalls"
   | "telemetry-namespace"
   | "agents"
   | "containers"
@@ -78,6 +80,8 @@ const OPTIONAL_CHECKS: readonly Check[] = [
   "etcd-history",
   "etcd-upgrade",
   "master-settings",
+  "distance",
+  "stalls",
 ];
 /** Scripts use the exit code to judge a host, so neither one tenant's failing workload nor an unauthenticated client may change it. */
 const WORKLOAD_CHECKS: readonly Check[] = ["services", "jobs", "clients", "upgrade"];

@@ -19,6 +19,8 @@ export interface HeardHeartbeat {
   readonly leading: boolean;
   /** How long the sender's transaction has been unanswered. */
   readonly stuckMs: number;
+  /** How long it may be unanswered at the sender's distance from etcd (3.23). */
+  readonly distanceAllowanceMs?: number;
   readonly handingOver: boolean;
   /** The sender's verdicts on the other candidates, by key. */
   readonly verdicts: ReadonlyMap<string, VerdictKind>;

@@ -19,6 +19,7 @@
  */
 import type { ServingState } from "../../wire/gen/mesarch/v1/peers.ts";
 import type { UnstoredGap } from "../../wire/gen/mesarch/v1/registry.ts";
+import { RecentStalls, type StallCause } from "./recurring-stalls.ts";
 
 /** All times count in milliseconds from the beginning of the leadership. */
 export interface Gap extends UnstoredGap {
@@ -29,6 +30,8 @@ export interface StallTrackerOptions {
   /** The beginning of the leadership, on the clock of each `now`. */
   readonly beganAt: number;
   readonly stallAfterMs: number;
+  /** How long a call may wait for its transaction, if the distance to etcd allows more than `stallAfterMs` (3.23). */
+  readonly waitLimitMs?: () => number;
   /** The gap before this leadership, if a successor must continue it unless this leadership's row is stored. */
   readonly failover: UnstoredGap | undefined;
   /** The stall must be stored. One that grows is passed again, with the same `fromMs`. */
@@ -43,6 +46,7 @@ export const TICK_MS = 100;
 const STORE_INTERVAL_MS = 5_000;
 
 export class StallTracker {
+  readonly recent = new RecentStalls();
   readonly #options: StallTrackerOptions;
   #ranMs = 0;
   #servedMs = 0;
@@ -50,6 +54,8 @@ export class StallTracker {
   #waitingSinceMs: number | undefined;
   /** When the last call for the next transaction arrived. */
   #lastCallMs: number | undefined;
+  /** When the transaction in flight was sent, unless the process has paused since. */
+  #sentMs: number | undefined;
   #isStoreFull = false;
   #isStopped = false;
   /** The latest stall, until a quick answer follows it. */
@@ -77,8 +83,9 @@ export class StallTracker {
     const ledMs = this.ledMs(now);
     // A pause during a transaction is part of the wait for it.
     const pause = this.#waitingSinceMs === undefined ? this.#pause(ledMs) : undefined;
+    if (this.#pause(ledMs) !== undefined) this.#sentMs = undefined;
     this.#ranMs = ledMs;
-    if (pause !== undefined && !this.#isStopped) this.#add({ ...pause, toMs: ledMs });
+    if (pause !== undefined && !this.#isStopped) this.#add({ ...pause, toMs: ledMs }, "processor");
   }
 
   /** A call that arrived at that time now waits for the next transaction. Pass calls in the order of their arrival. */
@@ -90,6 +97,7 @@ export class StallTracker {
     this.tick(now);
     this.#waitingSinceMs ??= this.#lastCallMs ?? this.ledMs(now);
     this.#lastCallMs = undefined;
+    this.#sentMs = this.ledMs(now);
   }
 
   answered(result: "committed" | "passed" | "noSpace", now: number): void {
@@ -98,11 +106,12 @@ export class StallTracker {
     if (this.#isStoreFull || this.#isStopped) return;
     const ledMs = this.ledMs(now);
     const wait = this.#longWait(ledMs);
+    const isSlowCommit = this.#pause(ledMs) === undefined && ledMs - (this.#sentMs ?? ledMs) >= this.#waitLimitMs() / 2;
     this.#waitingSinceMs = undefined;
     this.#ranMs = ledMs;
     this.#servedMs = ledMs;
     if (wait === undefined) this.#recover();
-    else this.#add({ ...wait, toMs: ledMs });
+    else this.#add({ ...wait, toMs: ledMs }, isSlowCommit ? "etcd" : "processor");
   }
 
   /** This leadership's row has been committed with the gaps up to that time. */
@@ -119,8 +128,9 @@ export class StallTracker {
     this.#isStopped = true;
   }
 
-  #add(part: Gap): void {
+  #add(part: Gap, cause: StallCause): void {
     const { toMs } = part;
+    this.recent.add(this.#options.beganAt + toMs, cause);
     const isNew = this.#growing === undefined;
     this.#growing = { ...(this.#growing ?? part), toMs };
     this.#unstored = { ...(this.#unstored ?? part), toMs };
@@ -150,7 +160,11 @@ export class StallTracker {
   }
 
   #longWait(ledMs: number): UnstoredGap | undefined {
-    return ledMs - (this.#waitingSinceMs ?? ledMs) >= this.#options.stallAfterMs ? this.#wait() : undefined;
+    return ledMs - (this.#waitingSinceMs ?? ledMs) >= this.#waitLimitMs() ? this.#wait() : undefined;
+  }
+
+  #waitLimitMs(): number {
+    return this.#options.waitLimitMs?.() ?? this.#options.stallAfterMs;
   }
 
   #pause(ledMs: number): UnstoredGap | undefined {

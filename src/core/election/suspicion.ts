@@ -71,7 +71,7 @@ export class Suspicion implements OwnFacts {
 
   heard(now: number, beat: HeardHeartbeat): void {
     // A leader that pauses does not read the response to its transaction either.
-    const stuckAfterMs = Math.max(this.#settings.stuckMs, this.#pauseAllowanceMs);
+    const stuckAfterMs = Math.max(this.#settings.stuckMs, this.#pauseAllowanceMs, beat.distanceAllowanceMs ?? 0);
     const peer = this.#heartbeats.record(now, beat, stuckAfterMs, this.#candidates);
     if (this.#ownKey !== undefined && peer?.verdicts.get(this.#ownKey) === "stuck") this.#calledStuckAt = now;
   }

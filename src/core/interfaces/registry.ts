@@ -105,6 +105,9 @@ export interface StoreSize {
 }
 
 export interface RegistryPort {
+  /** The network's round trip to the members that a commit needs, without the time of disks (3.23). 0 until it is known. */
+  roundTripMs(): number;
+
   /** Writes `meta` and an empty head if the registry does not exist (2.14). Returns both rows as they then are. Throws a MesarchError for a store that will not do. */
   bootstrap(meta: Uint8Array, head: Uint8Array, signal: AbortSignal): Promise<{ meta: Uint8Array; revision: number }>;
 

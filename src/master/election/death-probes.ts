@@ -8,6 +8,7 @@
  *
  * If no attempt is refused, the master's silence decides.
  */
+import { waitOverDistance } from "../../core/election/distance.ts";
 import type { PeerLinks } from "../../core/interfaces/peers.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { delay } from "../../util/async/abort.ts";
@@ -29,6 +30,8 @@ const PAUSES_MS = [0, 2, 5, 10, 20, 40, 80];
 const REPEAT_FROM = 4;
 
 export class DeathProbes {
+  /** The leader's distance, which lengthens each attempt (3.23). */
+  roundTripMs = 0;
   readonly #deps: DeathProbesDeps;
   /** The probes in progress, by incarnation. */
   readonly #probes = new Map<string, { hasClosedAgain: boolean }>();
@@ -59,7 +62,7 @@ export class DeathProbes {
     for (let attempt = 0; attempt < PAUSES_MS.length; attempt += 1) {
       if (attempt > 0) await delay(PAUSES_MS[attempt]!, undefined, clock);
       if (this.#isStopped) return;
-      const outcome = await links.probe(address, TIMEOUT_MS).catch(() => "silent" as const);
+      const outcome = await links.probe(address, waitOverDistance("probe", TIMEOUT_MS, this.roundTripMs)).catch(() => "silent" as const);
       log.debug(`the link to ${master} closed; a new connection is ${outcome}`);
       if (this.#isStopped) return;
       if (outcome === "refused") return onDead(master, incarnation);

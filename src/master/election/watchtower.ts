@@ -4,6 +4,7 @@
  */
 import { type Clock, untilTick } from "../../util/async/clock.ts";
 import { Timer } from "../../util/async/timer.ts";
+import { waitOverDistance } from "../../core/election/distance.ts";
 import { type HeardHeartbeat, type Suspect, Suspicion, type SuspicionSettings, type VerdictKind } from "../../core/election/suspicion.ts";
 import type { Candidate } from "../../core/interfaces/registry.ts";
 import type { PeerLinks } from "../../core/interfaces/peers.ts";
@@ -30,6 +31,8 @@ export interface WatchtowerOptions {
   readonly clock: Clock;
   readonly heartbeatMs: number;
   readonly suspicion: SuspicionSettings;
+  /** Bounds the waits that grow with the leader's distance (3.23). */
+  readonly leaseMs?: number;
   readonly clusterSize: () => ClusterSize;
   readonly log: Logger;
   readonly ownState: () => OwnState;
@@ -238,9 +241,11 @@ export class Watchtower implements AsyncDisposable {
       candidateKey: beat.candidateKey,
       leading: beat.leading !== undefined,
       stuckMs: beat.stuckMs,
+      distanceAllowanceMs: waitOverDistance("stall", 0, beat.roundTripMs ?? 0, this.#options.leaseMs),
       handingOver: beat.handingOver,
       verdicts: new Map(beat.verdicts.map(({ candidateKey, kind }) => [candidateKey, fromWire.get(kind) ?? "neverHeard"])),
     };
+    if (beat.leading !== undefined) this.#probes.roundTripMs = beat.roundTripMs ?? 0;
     this.#suspicion.heard(this.#present(), heartbeat);
     const queued = this.#queued(beat.master, beat.incarnation, beat.candidateKey);
     if (queued !== undefined) this.#options.onPeer(asQueued(beat, queued), queued.record);

@@ -2,6 +2,7 @@ import type { CallOptions } from "@grpc/grpc-js";
 import type { Etcd3 } from "etcd3";
 import { setTimeout as delay } from "node:timers/promises";
 import { abortable, anySignal } from "../../util/async/abort.ts";
+import { roundTripToQuorum, waitOverDistance } from "../../core/election/distance.ts";
 import { StoreError, StoreUnavailable } from "../../core/interfaces/store-errors.ts";
 import type { EtcdMember } from "../../wire/gen/mesarch/v1/overview.ts";
 import { ANSWER_MAX_MS, Endpoint, type EndpointOwner } from "./endpoint.ts";
@@ -154,7 +155,7 @@ export class EtcdClient {
     const late = Promise.withResolvers<T>();
     for (let copy = 0; ; copy += 1) {
       const startedAt = performance.now();
-      const timeoutMs = timeouts[Math.min(unanswered, timeouts.length - 1)]!;
+      const timeoutMs = waitOverDistance("resend", timeouts[Math.min(unanswered, timeouts.length - 1)]!, this.roundTripMs);
       try {
         const failed = (error: StoreError): unknown => mayLand(error) || inDoubt.delete(copy);
         return await abortable(Promise.race([this.#copy(operation, timeoutMs, call, { answered: late.resolve, failed }), late.promise]), signal);
@@ -192,6 +193,11 @@ export class EtcdClient {
   /** Of all members that are there, since each refuses by its own, and one that does makes all refuse. */
   get sizes(): readonly MemberSize[] {
     return this.#endpoints.flatMap(({ healthy, status }) => (healthy && status !== undefined ? [status] : []));
+  }
+
+  /** To the members that a commit needs (3.23). */
+  get roundTripMs(): number {
+    return roundTripToQuorum(this.#endpoints.map((each) => ({ roundTripMs: each.trouble === undefined ? each.roundTrips.ms : undefined, isLeader: each === this.#leader })));
   }
 
   /** The state of each member, as of its last pulse. */

@@ -6,6 +6,7 @@ import { Etcd3, type IOptions, type IResponseHeader } from "etcd3";
 import { systemClock, untilTick } from "../../util/async/clock.ts";
 import { channelOptions } from "../../wire/channel.ts";
 import { acceptingIps } from "../../wire/grpc-internals.ts";
+import { RoundTrips } from "../../core/election/distance.ts";
 import { type StoreError, StoreUnavailable } from "../../core/interfaces/store-errors.ts";
 import { wrapCredentials } from "./etcd3-internals.ts";
 import { storeError } from "./faults.ts";
@@ -79,6 +80,7 @@ export class Endpoint {
   servedAt: number = performance.now();
   /** How its last pulse failed, if it did. */
   trouble: StoreError | undefined;
+  readonly roundTrips = new RoundTrips();
   readonly #pulseMs: number;
   readonly #onTrouble: EtcdConfig["onTrouble"];
   readonly #owner: EndpointOwner;
@@ -181,6 +183,7 @@ export class Endpoint {
     try {
       const status = await askStatus(this.etcd, callTimeout(ANSWER_MAX_MS));
       if (this.#closed) return;
+      this.roundTrips.add(performance.now() - startedAt);
       this.#missed = 0;
       this.#failingSince = undefined;
       this.#checkProgress(status);

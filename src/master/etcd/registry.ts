@@ -21,6 +21,8 @@ export function etcdRegistry(client: EtcdClient, keys: KeySpace): RegistryPort {
   const reading = (signal: AbortSignal) => ({ signal, patienceMs: client.config.readPatienceMs });
 
   return {
+    roundTripMs: () => client.roundTripMs,
+
     async bootstrap(meta, head, signal) {
       const put = putting(keys, bootstrapTxn(keys, meta, head), (response) => {
         const found = response.succeeded ? meta : rangeOf(response, 0).kvs[0]?.value;

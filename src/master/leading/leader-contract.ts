@@ -37,7 +37,7 @@ export interface LeaderLoopOptions {
   readonly compatibility?: () => Compatibility;
   readonly fence: Fence;
   readonly follower: Pick<Follower, "tables" | "headModRevision" | "resume">;
-  readonly registry: Pick<RegistryPort, "commit" | "barrier">;
+  readonly registry: Pick<RegistryPort, "commit" | "barrier" | "roundTripMs">;
   readonly sender: Sender;
   readonly clock: Clock;
   readonly telemetry: Telemetry;
@@ -45,7 +45,7 @@ export interface LeaderLoopOptions {
   readonly updates?: UpdateTraces | undefined;
   /** Undefined where no gaps are recorded. */
   readonly stalls?: StallTracker | undefined;
-  /** No answer for this long: stalled (3.6). */
+  /** No answer for this long: stalled (3.6). A distant store gets more time (3.23). */
   readonly stallAfterMs: number;
   /** No answer for this long: over (2.8). The lease's TTL. */
   readonly expireAfterMs: number;

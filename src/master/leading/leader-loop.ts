@@ -5,6 +5,7 @@
  * When the leadership ends, for any reason, the loop undoes the uncommitted writes and sends nothing more. The tables
  * then hold exactly the last state that is known to be in the registry.
  */
+import { waitOverDistance } from "../../core/election/distance.ts";
 import { TICK_MS } from "../../core/election/stall-tracker.ts";
 import { MAKE_ROOM } from "../../core/interfaces/store-errors.ts";
 import { failureReplies } from "../../core/master/failure-replies.ts";
@@ -18,6 +19,7 @@ import { onAbort } from "../../util/async/abort.ts";
 import { inTurns } from "../../util/async/in-turns.ts";
 import { Timer } from "../../util/async/timer.ts";
 import { type Epoch, epochText } from "../../util/base/epoch.ts";
+import type { RecurringStalls } from "../../wire/gen/mesarch/v1/overview.ts";
 import { AllocationTimes } from "../reporting/allocation-times.ts";
 import { packTask } from "../packed-task.ts";
 import { tracedStep } from "../reporting/traced-step.ts";
@@ -49,6 +51,8 @@ export class LeaderLoop {
   readonly #fullStore: FullStore;
   readonly #abort = new AbortController();
   readonly #resolveEnded: (end: LeadershipEnd) => void;
+  /** Over a distance, a first transaction for this host's agent alone would make all others wait for it (3.23). */
+  readonly #firstTransactionAt: number;
   #machine: MasterMachine;
   /** True while the messages of the last transaction are being sent. Inputs and the next transaction wait for that. */
   #isSending = false;
@@ -87,6 +91,7 @@ export class LeaderLoop {
     this.#machine = this.#newMachine();
     this.#deadlineTimer = new Timer(options.clock, () => this.#inbox.deliver({ kind: "deadline" }));
     this.#pacer = new Pacer(options.pacing);
+    this.#firstTransactionAt = options.clock.now() + waitOverDistance("firstTransaction", 0, options.registry.roundTripMs(), options.expireAfterMs);
     this.#pauseTimer = new Timer(options.clock, () => this.#flush());
   }
 
@@ -100,6 +105,19 @@ export class LeaderLoop {
 
   get queuedHandshakes(): number {
     return this.#inbox.handshakes;
+  }
+
+  /** How long etcd may take to answer, at its present distance (3.6). */
+  get stallAfterMs(): number {
+    const { stallAfterMs, registry, expireAfterMs } = this.#options;
+    return waitOverDistance("stall", stallAfterMs, registry.roundTripMs(), expireAfterMs);
+  }
+
+  /** Undefined unless this leader keeps stalling (5.10). */
+  get recurringStalls(): RecurringStalls | undefined {
+    const { stalls, clock, registry } = this.#options;
+    const summary = stalls?.recent.summary(clock.now());
+    return summary && { ...summary, roundTripMs: Math.round(registry.roundTripMs()) };
   }
 
   get readOnly(): boolean {
@@ -287,7 +305,7 @@ export class LeaderLoop {
   #nextBatch(now: number): LeaderBatch | undefined {
     if (this.#uncommitted.isEmpty) return undefined;
     const maxRows = this.committer.maxRows(now);
-    const { dueAt } = this.#pacer;
+    const dueAt = Math.max(this.#pacer.dueAt, this.#firstTransactionAt);
     const isPaused = now < dueAt && !this.#isHandingOver && !this.#uncommitted.fillsBatch(maxRows);
     this.#pauseTimer.armAt(isPaused ? dueAt : undefined);
     return isPaused ? undefined : this.#uncommitted.next(maxRows);
@@ -337,11 +355,11 @@ export class LeaderLoop {
   #tick(now: number): void {
     if (this.#isEnded) return;
     const { committer } = this;
-    const { stallAfterMs, expireAfterMs, canaryMs } = this.#options;
+    const { expireAfterMs, canaryMs } = this.#options;
     this.#stalls.poll(now);
     this.#options.stalls?.tick(now);
     if (committer.proofAgeMs(now) >= expireAfterMs) return this.end({ kind: "expired" });
-    if (!this.#stalls.isStalled && committer.stuckMs(now) >= stallAfterMs) this.#setStalled(true);
+    if (!this.#stalls.isStalled && committer.stuckMs(now) >= this.stallAfterMs) this.#setStalled(true);
     if (this.#fullStore.isDue(now)) this.#flush();
     // If etcd takes seconds to answer, sequential transactions would renew the proof too late (3.6).
     if (committer.stuckMs(now) >= canaryMs) void committer.checkFence();

@@ -12,6 +12,7 @@ import type { SchedulerSessions } from "../../api/master/scheduler-sessions.ts";
 import { epochText } from "../../util/base/epoch.ts";
 import { memoized } from "../../util/base/memoized.ts";
 import type { Random } from "../../util/base/random.ts";
+import { waitOverDistance } from "../../core/election/distance.ts";
 import { type Gap, StallTracker } from "../../core/election/stall-tracker.ts";
 import { ITSELF } from "../../core/model/access/caller.ts";
 import { clusterStoreLimits } from "../../core/model/bounds/store-limits.ts";
@@ -85,6 +86,8 @@ export class Leadership {
   readonly stalls: StallTracker;
   readonly #stallRecord = new StallRecord();
   readonly #followsLongGap: boolean;
+  /** Over a distance, the first launch would wait for the transactions that record its failover (3.23). */
+  readonly #recordNotBefore: number;
   readonly #previous: KnownCandidate | undefined;
   readonly #deps: LeadershipDeps;
   readonly #marks: BatchMarks;
@@ -110,9 +113,11 @@ export class Leadership {
     const beganAt = clock.now();
     const { earliestAt, latestAt } = victory.gapStart;
     this.#followsLongGap = beganAt - earliestAt >= LONG_GAP_MS;
+    this.#recordNotBefore = beganAt + waitOverDistance("record", 0, store.roundTripMs());
     this.stalls = new StallTracker({
       beganAt,
       stallAfterMs: options.stallAfterMs,
+      waitLimitMs: () => this.loop.stallAfterMs,
       failover: this.#followsLongGap ? { fromMs: earliestAt - beganAt, uncertainMs: latestAt - earliestAt } : undefined,
       onStall: (stall) => this.#writeStall(stall),
       onRecovered: () => this.#exportStalls(),
@@ -182,7 +187,7 @@ export class Leadership {
     telemetry.log.info("leading", { cause: record.cause, tasks: follower.tables.taskCount });
     const housekeeping = new Housekeeping({ options, store, clock, log: telemetry.log, loop, report, tables: follower.tables });
     const cancels = [
-      clock.after(RECORD_AFTER_MS, () => this.#writeFailover()),
+      clock.after(Math.max(RECORD_AFTER_MS, this.#recordNotBefore - clock.now()), () => this.#writeFailover()),
       clock.after(TOLD_AFTER_MS, () => this.#endOfFailover()),
       new TraceRelay({ telemetry, clock, tables: follower.tables, loop }).start(),
       this.#watchReach(),
@@ -288,7 +293,7 @@ export class Leadership {
         return this.loop.end({ kind: "setBack" });
       case "milestone":
         if (output.name === "writable") return this.#roomAgain();
-        if (this.#failover.reached(output.name)) this.#writeFailover();
+        if (this.#failover.reached(output.name) && this.#deps.clock.now() >= this.#recordNotBefore) this.#writeFailover();
     }
   }
 

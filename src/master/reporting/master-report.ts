@@ -65,6 +65,7 @@ export interface MasterReportOptions {
   readonly leadership: () => LeaderLoop | undefined;
   /** Who keeps a stream to this master. */
   readonly reach: () => Reach;
+  readonly roundTripMs?: (() => number) | undefined;
   readonly storeTrouble?: (() => string) | undefined;
   readonly etcdMembers?: (() => EtcdMember[]) | undefined;
   readonly failedLinks?: (() => Faults["links"]) | undefined;
@@ -281,6 +282,11 @@ export class MasterReport {
     return state === undefined ? [] : clusterProblems(this.#completeStatus(statusOf(state.tables, state, false)));
   }
 
+  /** Undefined until it has been measured. */
+  ownRoundTripMs(): number | undefined {
+    return Math.ceil(this.#options.roundTripMs?.() ?? 0) || undefined;
+  }
+
   /** Undefined while none is almost full. */
   ownDisks(): FillingDisks | undefined {
     const disks = fillingDisks(this.#options.options.disks?.() ?? []);
@@ -354,6 +360,7 @@ export class MasterReport {
     const shrinkage =
       options.expectsSpareMaster === true ? this.#roll.shrinkage(options.memberCounts?.(), missing, this.#options.clock.now()) : undefined;
     const lostHosts = withExpiredCertificates(this.#options.follower.tables, faults.lostHosts, this.#options.expiredAgents?.() ?? []);
+    const stalls = this.#options.leadership()?.recurringStalls;
     return withDisks(
       {
         ...faults,
@@ -361,6 +368,7 @@ export class MasterReport {
         warnings,
         stoppedMembers,
         ...(shrinkage && { shrinkage }),
+        ...(stalls && { stalls }),
         ...(chores.length > 0 && { chores: { chores } }),
         ...(failed.length > 0 && { masterDisks: { disks: failed } }),
       },
@@ -407,8 +415,9 @@ export class MasterReport {
     const loop = leadership();
     if (loop?.readOnly === true) warnings.push(warning("storeFull", `read-only: etcd is out of space: ${MAKE_ROOM}`));
     const stuck = loop?.committer.stuckMs(now) ?? 0;
-    if (stuck > 1_000) warnings.push(warning("stalled", `stalled: etcd has not answered for ${Math.round(stuck)} ms`));
-    if (stuck > 1_000) warnings.push(...warningsOf("stalled", [this.#options.storeTrouble?.() || undefined]));
+    const isStalled = stuck > 1_000 && stuck >= loop!.stallAfterMs;
+    if (isStalled) warnings.push(warning("stalled", `stalled: etcd has not answered for ${Math.round(stuck)} ms`));
+    if (isStalled) warnings.push(...warningsOf("stalled", [this.#options.storeTrouble?.() || undefined]));
     const setBack = whySetBack(follower.tables);
     if (setBack !== "") warnings.push(warning("setBack", setBack));
     if (follower.foreignKeys.size > 0)
@@ -451,6 +460,7 @@ export class MasterReport {
       lastHeardMs: 0,
       agentsConnected: this.reach().agents,
       httpAddress: textOf(options.http),
+      roundTripMs: this.ownRoundTripMs(),
     };
     const rows = new Map(watchtower.candidates.map(({ record }) => [record.master, record]));
     const peers = this.#livePeers().map((beat) => ({
@@ -463,6 +473,7 @@ export class MasterReport {
       lastHeardMs: Math.round(watchtower.lastHeardMs(beat.master) ?? 0),
       agentsConnected: beat.agentsConnected,
       httpAddress: textOf(rows.get(beat.master)?.http),
+      roundTripMs: beat.roundTripMs,
       ...(loop && {
         lagRevisions: Math.max(0, loop.committer.revision - beat.foldedRevision),
         lagMs: this.#lag.lagMs(beat.foldedRevision, this.#options.clock.now()),

@@ -157,6 +157,7 @@ class WarmUpCluster {
       fence: { candidateKey: NAME, createRevision: revision },
       follower: { tables: this.#tables, headModRevision: revision - 1, resume: () => {} },
       registry: {
+        roundTripMs: () => 0,
         commit: async ({ writes }) => {
           for (const write of writes) decodeRow(write);
           return { kind: "committed", revision: (this.#revision += 1) };

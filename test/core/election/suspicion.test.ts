@@ -278,6 +278,14 @@ test("2.10 a crashed leader of a large cluster is deposed without delay", (t) =>
   t.true(deposes(s, 100, m1));
 });
 
+test("2.11 a leader that is far from etcd is stuck only after a longer wait", (t) => {
+  const s = trio();
+  s.heard(800, beat(m1, {}, { stuckMs: 800, distanceAllowanceMs: 900 }));
+  t.false(s.leaderStuck());
+  s.heard(900, beat(m1, {}, { stuckMs: 900, distanceAllowanceMs: 900 }));
+  t.true(s.leaderStuck());
+});
+
 test("2.11 the leader of a large cluster is stuck only after a longer wait for etcd", (t) => {
   const s = trio();
   s.setClusterSize(LARGE);

@@ -27,6 +27,20 @@ test.serial("3.19 a local etcd accepts the largest batch, and a watch delivers i
   await eventually("an inspection to confirm it", async () => (await inspectMember(endpoints[0], { endpoints })).acceptsLargeBatches);
 });
 
+test.serial("3.23 a client measures its distance to etcd, and then sends a transaction only once", async (t) => {
+  await using world = await EtcdWorld.open(cluster);
+  const master = await Master.join(world, "a");
+  world.slow(400);
+  await eventually("the longer round trip", () => master.store.roundTripMs() >= 395);
+  // A busy machine may delay any one of them.
+  await eventually("a batch without a second copy", async () => {
+    let copies = 1;
+    await master.store.commit(master.batch(rows(1, "far")), never(), () => (copies += 1)).then((result) => (master.head = result.revision));
+    return copies === 1;
+  });
+  t.is((await loadAll(master.store)).headModRevision, master.head);
+});
+
 for (const latencyMs of [300, 800]) {
   test.serial(`3.4 answers ${latencyMs} ms late: each batch takes one of those, is one batch, and the lease is kept`, async (t) => {
     await using world = await EtcdWorld.open(cluster);

@@ -84,8 +84,9 @@ export class IsolatedHost {
   readonly disk: string;
   /** Undefined if that directory is on this machine's file system. */
   readonly ownDisk: JournaledDisk | undefined;
+  /** The network namespace of the switch that connects the hosts. */
+  readonly switchNamespace: string;
   readonly #enter: readonly string[];
-  readonly #switch: string;
   readonly #options: IsolatedHostsOptions;
   readonly #modules: RemoteModule[] = [];
   #init: ChildProcess | undefined;
@@ -98,7 +99,7 @@ export class IsolatedHost {
     this.address = network.host(name);
     this.disk = join(directory, name);
     this.#enter = network.enter(name);
-    this.#switch = `${plan.prefix}-switch`;
+    this.switchNamespace = `${plan.prefix}-switch`;
     mkdirSync(this.disk, { recursive: true });
     this.ownDisk = diskMebibytes === undefined ? undefined : new JournaledDisk(this.disk, diskMebibytes);
     // Otherwise each agent would allocate gigabytes of this machine's disk.
@@ -127,7 +128,7 @@ export class IsolatedHost {
 
   /** While the link is down, packets vanish without an error, as behind a dead switch. */
   async setLink(state: "up" | "down"): Promise<void> {
-    await run("ip", ["-netns", this.#switch, "link", "set", `port-${this.name}`, ...(state === "up" ? ["master", "br0"] : ["nomaster"])]);
+    await run("ip", ["-netns", this.switchNamespace, "link", "set", `port-${this.name}`, ...(state === "up" ? ["master", "br0"] : ["nomaster"])]);
   }
 
   /** Like `powerOff`, but the host's peers see neither closed nor refused connections. A disk of its own loses unsynced writes. */

@@ -19,6 +19,7 @@ import {
 import { leftoverProblem } from "./leftovers.ts";
 import { explainsAbsence, linkProblems } from "./links.ts";
 import { byImportance, command, type Known, type Problem } from "./problem.ts";
+import { stallProblem } from "./stalls.ts";
 import { telemetryProblem } from "./telemetry.ts";
 
 type Field = "leader" | "warnings" | "faults" | "overview" | "missingMasters" | "backups";
@@ -68,6 +69,7 @@ export function clusterProblems(status: StatusFacts): Problem[] {
   all.push(...(status.faults?.nameClashes?.clashes ?? []).map(nameClashProblem));
   all.push(...(status.faults?.chores?.chores ?? []).filter(isRefusedCompaction).map(choreProblem));
   all.push(...(status.faults?.failingRuntimes?.hosts ?? []).map(failingRuntimeProblem));
+  if (status.faults?.stalls !== undefined) all.push(stallProblem(status.faults.stalls, status.leader));
   return all.sort(byImportance);
 }
 

@@ -79,8 +79,8 @@ export interface Problem {
   /** If this changes, it is a new problem of the same kind and subject. */
   readonly occurrence?: string | undefined;
   /**
-   * It follows from a command of the owner, such as a move or a rollout, or any unauthenticated peer can cause it. It is listed, but raises
-   * neither a notification nor an alert.
+   * It follows from a command of the owner, such as a move or a rollout, any unauthenticated peer can cause it, or it only slows the
+   * cluster. It is listed, but raises neither a notification nor an alert.
    */
   readonly isExpected?: true | undefined;
 }

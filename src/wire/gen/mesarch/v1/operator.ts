@@ -570,7 +570,11 @@ export interface MasterView {
     | undefined;
   /** How far a standby is behind the leader. Absent unless the leader answers. */
   lagRevisions?: number | undefined;
-  lagMs?: number | undefined;
+  lagMs?:
+    | number
+    | undefined;
+  /** From this master to the majority and the leader of etcd. Absent for 0.8.0 and earlier. */
+  roundTripMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -4759,6 +4763,7 @@ function createBaseMasterView(): MasterView {
     httpAddress: undefined,
     lagRevisions: undefined,
     lagMs: undefined,
+    roundTripMs: undefined,
   };
 }
 
@@ -4796,6 +4801,9 @@ export const MasterView: MessageFns<MasterView> = {
     }
     if (message.lagMs !== undefined) {
       writer.uint32(888).uint32(message.lagMs);
+    }
+    if (message.roundTripMs !== undefined) {
+      writer.uint32(896).uint32(message.roundTripMs);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -4864,6 +4872,11 @@ export const MasterView: MessageFns<MasterView> = {
             message.lagMs = reader.uint32();
             continue;
           }
+          case 112: {
+            if (tag !== 896) break;
+            message.roundTripMs = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -4892,6 +4905,7 @@ export const MasterView: MessageFns<MasterView> = {
     message.httpAddress = object.httpAddress ?? undefined;
     message.lagRevisions = object.lagRevisions ?? undefined;
     message.lagMs = object.lagMs ?? undefined;
+    message.roundTripMs = object.roundTripMs ?? undefined;
     return message;
   },
 };

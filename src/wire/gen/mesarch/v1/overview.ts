@@ -121,7 +121,20 @@ export interface Faults {
     | FailingChores
     | undefined;
   /** The first few hosts on which even an empty container fails. Absent while there are none. */
-  failingRuntimes?: FailingRuntimes | undefined;
+  failingRuntimes?:
+    | FailingRuntimes
+    | undefined;
+  /** Absent unless the leader keeps stalling (5.10). */
+  stalls?: RecurringStalls | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RecurringStalls {
+  /** Within the last five minutes. */
+  count: number;
+  /** The most frequent one: etcd or processor. */
+  cause: string;
+  roundTripMs: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -701,6 +714,7 @@ function createBaseFaults(): Faults {
     links: undefined,
     chores: undefined,
     failingRuntimes: undefined,
+    stalls: undefined,
   };
 }
 
@@ -753,6 +767,9 @@ export const Faults: MessageFns<Faults> = {
     }
     if (message.failingRuntimes !== undefined) {
       FailingRuntimes.encode(message.failingRuntimes, writer.uint32(722).fork()).join();
+    }
+    if (message.stalls !== undefined) {
+      RecurringStalls.encode(message.stalls, writer.uint32(762).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -846,6 +863,11 @@ export const Faults: MessageFns<Faults> = {
             message.failingRuntimes = FailingRuntimes.decode(reader, reader.uint32());
             continue;
           }
+          case 95: {
+            if (tag !== 762) break;
+            message.stalls = RecurringStalls.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -893,6 +915,73 @@ export const Faults: MessageFns<Faults> = {
     message.failingRuntimes = (object.failingRuntimes !== undefined && object.failingRuntimes !== null)
       ? FailingRuntimes.fromPartial(object.failingRuntimes)
       : undefined;
+    message.stalls = (object.stalls !== undefined && object.stalls !== null)
+      ? RecurringStalls.fromPartial(object.stalls)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseRecurringStalls(): RecurringStalls {
+  return { count: 0, cause: "", roundTripMs: 0 };
+}
+
+export const RecurringStalls: MessageFns<RecurringStalls> = {
+  encode(message: RecurringStalls, writer: Writer = new Writer()): Writer {
+    if (message.count !== 0) {
+      writer.uint32(8).uint32(message.count);
+    }
+    if (message.cause !== "") {
+      writer.uint32(18).string(message.cause);
+    }
+    if (message.roundTripMs !== 0) {
+      writer.uint32(24).uint32(message.roundTripMs);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): RecurringStalls {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseRecurringStalls();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.count = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.cause = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.roundTripMs = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<RecurringStalls>): RecurringStalls {
+    return RecurringStalls.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RecurringStalls>): RecurringStalls {
+    const message = createBaseRecurringStalls();
+    message.count = object.count ?? 0;
+    message.cause = object.cause ?? "";
+    message.roundTripMs = object.roundTripMs ?? 0;
     return message;
   },
 };

@@ -85,6 +85,10 @@ export interface PeerHeartbeat {
   etcdCompactedMsAgo?:
     | number
     | undefined;
+  /** To the majority and the leader of etcd (3.23). Absent from 0.8.0 and earlier. */
+  roundTripMs?:
+    | number
+    | undefined;
   /** Each is sent once. Absent while all tests of links pass. */
   links?: LinkObservations | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -173,6 +177,7 @@ function createBasePeerHeartbeat(): PeerHeartbeat {
     serving: undefined,
     failingChores: undefined,
     etcdCompactedMsAgo: undefined,
+    roundTripMs: undefined,
     links: undefined,
   };
 }
@@ -250,6 +255,9 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     }
     if (message.etcdCompactedMsAgo !== undefined) {
       writer.uint32(192).uint64(message.etcdCompactedMsAgo);
+    }
+    if (message.roundTripMs !== undefined) {
+      writer.uint32(200).uint32(message.roundTripMs);
     }
     if (message.links !== undefined) {
       LinkObservations.encode(message.links, writer.uint32(402).fork()).join();
@@ -386,6 +394,11 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
             message.etcdCompactedMsAgo = reader.uint64Number();
             continue;
           }
+          case 25: {
+            if (tag !== 200) break;
+            message.roundTripMs = reader.uint32();
+            continue;
+          }
           case 50: {
             if (tag !== 402) break;
             message.links = LinkObservations.decode(reader, reader.uint32());
@@ -446,6 +459,7 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
       ? FailingChores.fromPartial(object.failingChores)
       : undefined;
     message.etcdCompactedMsAgo = object.etcdCompactedMsAgo ?? undefined;
+    message.roundTripMs = object.roundTripMs ?? undefined;
     message.links = (object.links !== undefined && object.links !== null)
       ? LinkObservations.fromPartial(object.links)
       : undefined;
