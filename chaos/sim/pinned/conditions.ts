@@ -95,6 +95,33 @@ export function orphanHasFullDisk(evidence: Evidence): boolean {
   return orphans.some((life) => hasFault(evidence, "fullDisk", life, restoredAt, restoredAt + REPORTS_MS));
 }
 
+/** The orphan's agent cannot report anything when the user kills another instance of its service. */
+export function unreportedOrphanRemains(evidence: Evidence): boolean {
+  const { restoredAt } = restoreOf(evidence);
+  const lives = survivors(evidence, /^web\./);
+  const orphans = lives.filter((life) => savedRow(evidence, life) === undefined);
+  return evidence.of("instanceStopping").some(({ t, value: { task, reason } }) => {
+    const isKilled = t > restoredAt && reason === "requested" && lives.some((life) => life.task === task);
+    return isKilled && orphans.some((life) => runsAt(life, t) && hasFault(evidence, "fullDisk", life, restoredAt, t));
+  });
+}
+
+export function wipeFollowsUnstoredSwitch(evidence: Evidence): boolean {
+  return evidence.of("volumeAccepted").some(({ seq, value: { from = [], to = [] } }) => {
+    const wipe = evidence.of("volumesReleased").find((event) => event.seq > seq && event.value.volumes.some((volume) => to.includes(volume)));
+    const firstUse = evidence.of("volumeServed").find(({ value }) => from.includes(value.volume));
+    return wipe !== undefined && firstUse !== undefined && wipe.seq < firstUse.seq;
+  });
+}
+
+export function deliveryIsOvertaken(evidence: Evidence): boolean {
+  const deliveries = evidence.of("alertReceived");
+  return deliveries.some(({ seq, value: late }) => {
+    const earlier = deliveries.filter((each) => each.seq < seq && each.value.id === late.id && each.value.channel === late.channel);
+    return earlier.some(({ value }) => value.term.localeCompare(late.term, "en", { numeric: true }) > 0);
+  });
+}
+
 export function stepIsOverdue(evidence: Evidence): boolean {
   return evidence.witnesses.lives.some((life) => {
     const overdueAt = evidence.overdueAt(life.task);

@@ -1,5 +1,5 @@
 /** Recognizes the situations of volumes with copies in a history. situations.ts describes each. */
-import { type Writer, Writers } from "../../checkers/copies/writers.ts";
+import { isAcceptedLoss, type Writer, Writers } from "../../checkers/copies/writers.ts";
 import type { Evidence } from "../../checkers/evidence.ts";
 import { isUndone, restoreOf } from "./backups.ts";
 
@@ -67,6 +67,26 @@ export function endedWriterAppears(evidence: Evidence): boolean {
   const { restoredAt } = restoreOf(evidence);
   const replaced = lostMoves(evidence, new Writers(evidence)).map(({ previous }) => previous!.start.value.task);
   return replaced.some((task) => evidence.updates(task).some(({ t, value }) => t > restoredAt && value.state === "TASK_RUNNING"));
+}
+
+export function lostServiceIsSeededAgain(evidence: Evidence): boolean {
+  const restore = restoreOf(evidence);
+  const times = evidence.of("volumeServed").flatMap(({ t, value }) => (value.service === "/staging" ? t : []));
+  const isRequested = evidence.of("recoveryRequested").some(({ t, value }) => t > restore.restoredAt && value.as !== undefined);
+  return isRequested && times.some((time) => isUndone(restore, time)) && times.some((time) => time > restore.restoredAt);
+}
+
+export function writerRebootsWithWrongClock(evidence: Evidence): boolean {
+  const jumps = evidence.faults.all.filter(({ name }) => name === "jumpWallClock");
+  return evidence.of("writerEnd").some(({ t, actor }) => {
+    const isWrong = jumps.some(({ target, from, to }) => target === actor && from < t && t < to);
+    return isWrong && evidence.of("setChanged").some((later) => later.t > t && later.actor === actor && later.value.change === "takeSnapshot");
+  });
+}
+
+export function lossIsAccepted(evidence: Evidence): boolean {
+  const writers = new Writers(evidence);
+  return writers.all.some((writer) => writers.lostBy(writer).length > 0 && isAcceptedLoss(evidence, writer));
 }
 
 /** The writers that began on another volume between the backup and its restore. */

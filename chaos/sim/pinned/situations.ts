@@ -62,6 +62,21 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     kind: "builtIn",
     occurs: conditions.orphanHasFullDisk,
   },
+  "unreported-orphan": {
+    title: "an instance is killed while the only other one is an orphan that its agent cannot report",
+    kind: "builtIn",
+    occurs: conditions.unreportedOrphanRemains,
+  },
+  "wipe-after-switch": {
+    title: "a switch back and a wipe both wait for etcd, behind the first use of a volume",
+    kind: "builtIn",
+    occurs: conditions.wipeFollowsUnstoredSwitch,
+  },
+  "overtaken-delivery": {
+    title: "a frozen term's notification arrives after its successor's",
+    kind: "monitoring",
+    occurs: conditions.deliveryIsOvertaken,
+  },
   "overdue-step": { title: "a release step exceeds its time limit while its agent is frozen", kind: "releases", occurs: conditions.stepIsOverdue },
   "return-to-new-term": {
     title: "an agent returns to a term that began while it was unreachable",
@@ -109,5 +124,8 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
   "purged-copies": { title: "a purge of kept data also destroys its copy", kind: "copies", occurs: copies.purgeIncludesCopy },
   "purge-after-restore": { title: "data is purged after a restore has undone its move", kind: "copies", occurs: copies.purgeFollowsLostMove },
   "switch-under-orphan": { title: "an index switches back while an orphan writes to its data", kind: "copies", occurs: copies.switchMeetsOrphan },
+  "seeded-again": { title: "a service that the backup lacks is created from a snapshot again", kind: "copies", occurs: copies.lostServiceIsSeededAgain },
+  "rebooted-clock": { title: "a writer's host reboots while its clock is wrong", kind: "copies", occurs: copies.writerRebootsWithWrongClock },
+  "accepted-loss": { title: "the owner accepts a restored volume after a notice has named a later one", kind: "copies", occurs: copies.lossIsAccepted },
   "ended-writer": { title: "the instance of a replaced writer appears to run after a restore", kind: "copies", occurs: copies.endedWriterAppears },
 };

@@ -61,8 +61,11 @@ export function restorePlan(seed: number): Plan {
 }
 
 /** A plan whose command was refused, or found nothing to act on, would pass without testing anything. */
-export function unstoredCommand({ storesAt }: Plan, history: readonly HistoryEvent[]): string[] {
+export function unstoredCommand({ storesAt, builtIn, orders }: Plan, history: readonly HistoryEvent[]): string[] {
   if (storesAt === undefined) return [];
-  const isStored = history.some(({ op, t }) => op === "commit" && t >= storesAt && t <= storesAt + STORED_WITHIN_MS);
+  const events = history.filter(({ t }) => t >= storesAt && t <= storesAt + STORED_WITHIN_MS);
+  // Copies cause commits all the time, so there the framework's response counts.
+  const needsResponse = builtIn?.copies !== undefined && orders.length === 0;
+  const isStored = events.some(({ op, actor }) => (needsResponse ? op === "mark" && actor === "framework/services" : op === "commit"));
   return isStored ? [] : [`the command at ${storesAt} ms stored nothing`];
 }

@@ -69,15 +69,17 @@ const SERVICES_AND_CRON: Table<UserCommand["name"]> = {
   killJob: [{ target: 2 }],
 };
 
-const losesWriter = (at: number): Partial<Plan> => ({ faults: [{ at: at - FINISHED_MS, name: "loseWriterHost", target: 0, forMs: 45_000 }] });
+function losesWriter(earlierMs: number, forMs: number): (at: number) => Partial<Plan> {
+  return (at) => ({ faults: [{ at: at - earlierMs, name: "loseWriterHost", target: 0, forMs }] });
+}
 
 const COPIES: Table<CopyCommand["name"]> = {
   move: [{ target: 0 }],
   moveTo: [{ target: 8 }],
-  recover: [{ target: 0, needs: losesWriter }],
+  recover: [{ target: 0, needs: losesWriter(FINISHED_MS, 45_000) }],
   goBack: [{ target: 0 }],
   recoverAs: [{ target: 0 }],
-  purgeReplaced: [{ target: 0, after: ["goBack", 0, FINISHED_MS] }],
+  purgeReplaced: [{ target: 0, after: ["recover", 0, FINISHED_MS], needs: losesWriter(20_000, 12_000) }],
 };
 
 const RELEASES: Table<ReleaseCommand["name"]> = {
