@@ -124,8 +124,16 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
   "purged-copies": { title: "a purge of kept data also destroys its copy", kind: "copies", occurs: copies.purgeIncludesCopy },
   "purge-after-restore": { title: "data is purged after a restore has undone its move", kind: "copies", occurs: copies.purgeFollowsLostMove },
   "switch-under-orphan": { title: "an index switches back while an orphan writes to its data", kind: "copies", occurs: copies.switchMeetsOrphan },
-  "seeded-again": { title: "a service that the backup lacks is created from a snapshot again", kind: "copies", occurs: copies.lostServiceIsSeededAgain },
+  "seeded-again": {
+    title: "a service that the backup lacks is created from a snapshot again",
+    kind: "copies",
+    occurs: copies.lostServiceIsSeededAgain,
+  },
   "rebooted-clock": { title: "a writer's host reboots while its clock is wrong", kind: "copies", occurs: copies.writerRebootsWithWrongClock },
-  "accepted-loss": { title: "the owner accepts a restored volume after a notice has named a later one", kind: "copies", occurs: copies.lossIsAccepted },
+  "accepted-loss": {
+    title: "the owner accepts a restored volume after a notice has named a later one",
+    kind: "copies",
+    occurs: copies.lossIsAccepted,
+  },
   "ended-writer": { title: "the instance of a replaced writer appears to run after a restore", kind: "copies", occurs: copies.endedWriterAppears },
 };
