@@ -40,15 +40,15 @@ const STEPS: readonly Step[] = [
   // Instances that must not write.
   stopRivals,
   stopIfRolledBack,
-  // What is known of the copies.
+  // The recorded state of the copies.
   markOldCopies,
   forgetFailedRecovery,
   destroyUncreatedCopies,
   requestListings,
-  // Where the instance runs.
+  // Moves and recoveries.
   recoverIfLost,
   advanceTransfer,
-  // Which copies there are, and what they do.
+  // The number of copies, and their tasks.
   destroyUnwantedCopies,
   adjustCopyCount,
   replaceCopyTasks,
@@ -83,7 +83,7 @@ function run(step: Step, state: State, service: Service, index: number): void {
   if (isWriter(writer) && writer.isConfirmed) step(state, service, writer);
 }
 
-/** Nothing is launched for a writer that is not verified. The running tasks go on, and renew its lease, unless their host is drained. */
+/** Nothing is launched for a writer that is not verified. The running tasks continue, and renew its lease, unless their host is drained. */
 function holdTasks(state: State, writer: Writer): void {
   for (const { token } of [writer, ...writer.set.copies]) dropWaiting(state, token);
   for (const { task, agentId } of writer.set.copies)
@@ -94,7 +94,7 @@ function cancelLaunchOnGoneHost(state: State, service: Service, writer: Writer):
   if (writer.set.isGone === true) forgetWaiting(state, service, writer);
 }
 
-/** Only the masters know whether a host that is away has been declared gone. */
+/** Only the masters know whether a host that is out of contact has been declared gone. */
 function probeDoubtfulHosts(state: State, _service: Service, writer: Writer): void {
   const { copies, isGone } = writer.set;
   const doubtful = copies
