@@ -14,6 +14,7 @@ import type { RoutingTable } from "../frameworks/routing/table.ts";
 import type { ApiClient } from "../sdk/index.ts";
 import { repeat } from "../util/async/abort.ts";
 import type { Clock } from "../util/async/clock.ts";
+import { HangWatch, type Period } from "./hangs.ts";
 import type { Ingress } from "./ingress.ts";
 import type { Column, Traffic } from "./traffic.ts";
 
@@ -34,6 +35,7 @@ export async function reportTraffic({ ingress, client, clock, onError }: Traffic
   let readings: TrafficReading[] = [];
   let pauseMs = MIN_REPORT_INTERVAL_MS;
   let counted = new Set<string>();
+  const hangWatch = new HangWatch(ingress);
   await repeat(signal, clock, async () => {
     try {
       const routed: RoutingTable["services"] = ingress.table?.services ?? new Map();
@@ -45,7 +47,9 @@ export async function reportTraffic({ ingress, client, clock, onError }: Traffic
       readings = [...earlier, latest];
       if (routed.size === 0 || earlier.length === 0) return pauseMs;
       const { host, httpPort, httpsPort } = ingress.status();
-      const services = Array.from(routed.keys(), (id) => ratesOf(id, earlier, latest));
+      const periods = Array.from(routed.keys(), (id) => periodOf(id, earlier, latest));
+      const hangs = await hangWatch.find(periods, latest.at);
+      const services = periods.map((period) => ({ ...ratesOf(period), hang: hangs.get(period.id) }));
       const body: TrafficReport = {
         host,
         httpPort,
@@ -65,15 +69,20 @@ export async function reportTraffic({ ingress, client, clock, onError }: Traffic
   });
 }
 
-function ratesOf(id: string, earlier: readonly TrafficReading[], latest: TrafficReading): ServiceRates {
+function periodOf(id: string, earlier: readonly TrafficReading[], latest: TrafficReading): Period {
   const ownerAt = ({ routed }: TrafficReading): string | undefined => routed.get(id) && (routed.get(id)!.owner ?? "");
   // The average of a new service starts with it, and has nothing of an earlier owner of its id.
   const first = earlier.findLast((reading) => ownerAt(reading) !== ownerAt(latest)) ?? earlier[0]!;
-  const rate = (column: Column): number => {
+  const added = (column: Column): number => {
     const [before, after] = [first.totals.get(id)?.[column] ?? 0, latest.totals.get(id)?.[column] ?? 0];
     // The totals of a service start from zero when it has been without routes.
-    return (after < before ? after : after - before) / ((latest.at - first.at) / 1_000);
+    return after < before ? after : after - before;
   };
+  return { id, seconds: (latest.at - first.at) / 1_000, totals: latest.totals.get(id), added };
+}
+
+function ratesOf({ id, seconds, added }: Period): ServiceRates {
+  const rate = (column: Column): number => added(column) / seconds;
   // A failed request is in both counts, but a timeout on a reused connection is only in the second.
   return { id, requestsPerSecond: rate("stot"), errorsPerSecond: Math.max(rate("hrsp_5xx"), rate("econ") + rate("eresp")) };
 }

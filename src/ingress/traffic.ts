@@ -1,9 +1,9 @@
 /** Sums HAProxy's statistics for each service. A new worker counts from zero, so the totals are built from differences. */
-import { addCounts, NO_REQUESTS, type RequestCounts } from "../core/model/usage-reports.ts";
+import { addCounts, addOutcomes, type InstanceCounts, NO_OUTCOMES, NO_REQUESTS } from "../core/model/usage-reports.ts";
 import type { StatRow } from "./haproxy/control.ts";
 import type { Plan } from "./plan.ts";
 
-const COUNTERS = ["hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "stot", "econ", "eresp", "wretr", "wredis"] as const;
+const COUNTERS = ["hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "stot", "econ", "eresp", "wretr", "wredis", "cli_abrt"] as const;
 export const TRAFFIC_COLUMNS = [...COUNTERS, "scur", "rtime"] as const;
 
 export type Column = (typeof TRAFFIC_COLUMNS)[number];
@@ -16,9 +16,28 @@ const ZERO = Object.fromEntries(TRAFFIC_COLUMNS.map((column) => [column, 0])) as
 
 const responses = (row: ServiceTraffic): number => row.hrsp_1xx + row.hrsp_2xx + row.hrsp_3xx + row.hrsp_4xx + row.hrsp_5xx;
 
-/** For the row of a server, whose responses are only those that the instance has sent. */
-export function requestCountsOf(row: ServiceTraffic): RequestCounts {
-  return { requests: responses(row) + row.eresp, errors: row.hrsp_5xx, unanswered: row.eresp };
+/**
+ * For the row of a server, whose responses are only those that the instance has sent. HAProxy's releases differ in how often `eresp` and
+ * `cli_abrt` count an attempt, so the outcomes use neither.
+ *
+ *     |                                 | the server of a slot             | a keep-alive server        |
+ *     | ------------------------------- | -------------------------------- | -------------------------- |
+ *     | a failed connection is in       | `wretr`, `wredis` or `econ`      | `wredis` or `econ`         |
+ *     | a request that was repeated     | does not occur                   | is in `wretr` and `wredis` |
+ *     | a 1xx status                    | may begin a WebSocket            | precedes the response      |
+ *     | `scur` has answered requests    | many: streams and WebSockets     | few                        |
+ */
+export function countsOf(row: ServiceTraffic, kind: "slot" | "keep-alive"): InstanceCounts {
+  const isSlot = kind === "slot";
+  const attempts = Math.max(0, row.stot - row.econ - row.wredis + (isSlot ? -row.wretr : row.wretr));
+  const answered = responses(row) - (isSlot ? 0 : row.hrsp_1xx);
+  const open = Math.max(0, Math.min(row.scur, attempts - answered));
+  const outcomes = { attempts, responses: answered, redirects: row.hrsp_3xx, clientErrors: row.hrsp_4xx, grpcErrors: 0, open };
+  return { requests: responses(row) + row.eresp, errors: row.hrsp_5xx, unanswered: row.eresp, outcomes };
+}
+
+export function addInstanceCounts(a: InstanceCounts = NO_REQUESTS, b: InstanceCounts = NO_REQUESTS, sign: 1 | -1 = 1): InstanceCounts {
+  return { ...addCounts(a, b, sign), outcomes: addOutcomes(a.outcomes ?? NO_OUTCOMES, b.outcomes ?? NO_OUTCOMES, sign) };
 }
 
 export class Traffic {
@@ -59,7 +78,7 @@ export class KeepAliveTraffic {
   readonly #previous = new Map<string, ServiceTraffic>();
   readonly #totals = new Map<string, ServiceTraffic>();
   /** By the `slot/name` of an instance. The worker deletes an entry together with that server. */
-  readonly byInstance = new Map<string, RequestCounts>();
+  readonly byInstance = new Map<string, InstanceCounts>();
 
   /** `path` is the `slot/name` of the instance that has the server. */
   record(path: string, row: StatRow<Column>): void {
@@ -73,7 +92,8 @@ export class KeepAliveTraffic {
     total.rtime += (row.rtime - total.rtime) * share;
     for (const column of COUNTERS) total[column] += row[column] - previous[column];
     total.scur += row.scur - previous.scur;
-    this.byInstance.set(path, addCounts(this.byInstance.get(path) ?? NO_REQUESTS, addCounts(requestCountsOf(row), requestCountsOf(previous), -1)));
+    const change = addInstanceCounts(countsOf(row, "keep-alive"), countsOf(previous, "keep-alive"), -1);
+    this.byInstance.set(path, addInstanceCounts(this.byInstance.get(path), change));
     this.#previous.set(server, row);
     this.#totals.set(slot, total);
   }

@@ -1,14 +1,14 @@
 /** The current HAProxy worker, which is changed without a reload. */
 import { randomUUID } from "node:crypto";
 import { parseHostPort } from "../core/model/network/host-port.ts";
-import { addCounts, type InstanceTotals, NO_REQUESTS, type RequestCounts } from "../core/model/usage-reports.ts";
+import type { InstanceCounts, InstanceTotals } from "../core/model/usage-reports.ts";
 import { AccessMap } from "./access-lists.ts";
 import { type Command, commandsBetween, serversOnlyIn } from "./haproxy/commands.ts";
 import { type Control, MAX_SEPARATE_QUERIES, type StatRow } from "./haproxy/control.ts";
 import { BUSY_RATE } from "./haproxy/keep-alive-config.ts";
 import { KeepAliveServers } from "./keep-alive.ts";
 import { instanceOf, type Plan } from "./plan.ts";
-import { type Column, KeepAliveTraffic, requestCountsOf, TRAFFIC_COLUMNS } from "./traffic.ts";
+import { addInstanceCounts, type Column, countsOf, KeepAliveTraffic, TRAFFIC_COLUMNS } from "./traffic.ts";
 import type { Candidate } from "./write-reuse.ts";
 
 /** A request that waits between two connection attempts still refers to its server, although HAProxy does not count it. */
@@ -108,20 +108,25 @@ export class Worker {
 
   /** Returns the requests that this worker has sent to each instance of these services, on their HTTP routes. */
   async instanceTotals(serviceIds: ReadonlySet<string>): Promise<InstanceTotals> {
-    const totals = new Map<string, RequestCounts>();
-    for (const [slot, { serviceId, poolKey, servers }] of this.plan.backends) {
+    const totals = new Map<string, InstanceCounts>();
+    let grpcErrors: ReadonlyMap<string, number> | undefined;
+    for (const [slot, { serviceId, poolKey, servers, isH2c }] of this.plan.backends) {
       if (poolKey === undefined || !serviceIds.has(serviceId)) continue;
+      if (isH2c === true) grpcErrors ??= await this.#control.grpcErrors();
       await this.#readKeepAlive(
         this.#lanes,
         servers.keys().map((name) => `${slot}/${name}`),
       );
       for (const row of await this.#control.stats({ of: "servers", backend: slot, columns: TRAFFIC_COLUMNS })) {
         if (!servers.has(row.server)) continue;
-        const counts = addCounts(requestCountsOf(row), this.#keepAliveTraffic.byInstance.get(`${slot}/${row.server}`) ?? NO_REQUESTS);
-        totals.set(instanceOf(row.server), addCounts(totals.get(instanceOf(row.server)) ?? NO_REQUESTS, counts));
+        const counts = addInstanceCounts(countsOf(row, "slot"), this.#keepAliveTraffic.byInstance.get(`${slot}/${row.server}`));
+        totals.set(instanceOf(row.server), addInstanceCounts(totals.get(instanceOf(row.server)), counts));
       }
     }
-    return { epoch: this.#epoch, totals: Array.from(totals, ([id, counts]) => ({ id, ...counts })) };
+    return {
+      epoch: this.#epoch,
+      totals: Array.from(totals, ([id, counts]) => ({ id, ...counts, outcomes: { ...counts.outcomes!, grpcErrors: grpcErrors?.get(id) ?? 0 } })),
+    };
   }
 
   async #deleteIdle(now: number): Promise<void> {

@@ -55,7 +55,12 @@ export interface InstanceTotals {
   /** Only totals with the same value can be compared. It changes when HAProxy's counters begin again. */
   readonly epoch: string;
   /** `id` is that of the instance's backend. */
-  readonly totals: readonly (RequestCounts & { readonly id: string })[];
+  readonly totals: readonly (InstanceCounts & { readonly id: string })[];
+}
+
+export interface InstanceCounts extends RequestCounts {
+  /** Releases up to 0.8.0 do not send it. */
+  readonly outcomes?: Outcomes | undefined;
 }
 
 export interface RequestCounts {
@@ -73,10 +78,61 @@ export function addCounts(a: RequestCounts, b: RequestCounts, sign: 1 | -1 = 1):
   return { requests: a.requests + sign * b.requests, errors: a.errors + sign * b.errors, unanswered: a.unanswered + sign * b.unanswered };
 }
 
+/**
+ * What became of the attempts that an instance got. An attempt either has a response, or it is unanswered: the ingress has repeated it
+ * elsewhere, it has failed, its client has given up, or it is still open.
+ */
+export interface Outcomes {
+  /** A failed connection is not counted. */
+  readonly attempts: number;
+  /** A stream or a WebSocket counts when it begins. */
+  readonly responses: number;
+  /** The responses with a 3xx status. */
+  readonly redirects: number;
+  /** The responses with a 4xx status. */
+  readonly clientErrors: number;
+  /** The responses whose headers have a gRPC status that means a fault of the server. */
+  readonly grpcErrors: number;
+  /** In a total: the attempts that wait for a response now. In a period: those that waited at its start, which `attempts` lacks. */
+  readonly open: number;
+}
+
+export const NO_OUTCOMES: Outcomes = { attempts: 0, responses: 0, redirects: 0, clientErrors: 0, grpcErrors: 0, open: 0 };
+
+export function addOutcomes(a: Outcomes, b: Outcomes, sign: 1 | -1 = 1): Outcomes {
+  return {
+    attempts: a.attempts + sign * b.attempts,
+    responses: a.responses + sign * b.responses,
+    redirects: a.redirects + sign * b.redirects,
+    clientErrors: a.clientErrors + sign * b.clientErrors,
+    grpcErrors: a.grpcErrors + sign * b.grpcErrors,
+    open: a.open + sign * b.open,
+  };
+}
+
+/** Returns the outcomes in the period between two totals, without the attempts that were open at its start. */
+export function outcomesBetween(before: Outcomes, after: Outcomes): Outcomes {
+  // The ingress forgets an instance's gRPC errors some time after the last one.
+  return { ...addOutcomes(after, before, -1), grpcErrors: Math.max(0, after.grpcErrors - before.grpcErrors), open: 0 };
+}
+
+/** For the outcomes of a period. */
+export function unansweredOf({ attempts, responses, open }: Outcomes): number {
+  return Math.max(0, open + attempts - responses);
+}
+
 export interface ServiceRates {
   readonly id: string;
   readonly requestsPerSecond: number;
   readonly errorsPerSecond: number;
+  /** Set only while most requests get no response, and clients give up. Releases up to 0.8.0 do not send it. */
+  readonly hang?: Hang | undefined;
+}
+
+export interface Hang {
+  readonly unansweredPerSecond: number;
+  /** Whether the service has ever answered a request of this ingress. */
+  readonly hasAnswered: boolean;
 }
 
 export interface ReportResponse {

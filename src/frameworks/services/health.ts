@@ -126,8 +126,9 @@ function outsideRollout(view: Facts): Health {
   return { state: "healthy", reason: `all instances ${desired > 0 ? "are ready or " : ""}have ended with status 0` };
 }
 
-export function describeFailingRequests({ percent, since, runVersion }: FailingRequests): string {
-  return `${percent}% of its requests fail with a 5xx status; that began at ${new Date(since).toISOString()}, with version ${runVersion}`;
+export function describeFailingRequests({ percent, isHanging, since, runVersion }: FailingRequests): string {
+  const how = isHanging ? "get no response, and their clients give up" : "fail with a 5xx status";
+  return `${percent}% of its requests ${how}; that began at ${new Date(since).toISOString()}, with version ${runVersion}`;
 }
 
 /** The ingress answers a redirect by itself. */

@@ -1,7 +1,7 @@
 /** The views and events of the services framework. Times are milliseconds since 1970; versions are ISO 8601 times, as in Marathon. */
 import type { RequestTrace } from "../common/framework.ts";
 import type { LeftOutEdits } from "../../core/model/containers/local-mounts.ts";
-import type { RequestCounts } from "../../core/model/usage-reports.ts";
+import type { Outcomes, RequestCounts } from "../../core/model/usage-reports.ts";
 import type { Health, HealthState } from "../../core/model/workload-health.ts";
 import type { Owner, Project, Silence, TaskStateName } from "../../sdk/index.ts";
 import type { Cause } from "../common/waiting/explanation.ts";
@@ -65,12 +65,16 @@ export interface ServiceView {
   readonly rollout?: RolloutView | undefined;
   /** Set while a rollout keeps its version on a few instances. */
   readonly canary?: CanaryView | undefined;
+  /** What the counts of a canary do not show. They stay after an automatic promotion, until the next change. */
+  readonly canaryRemarks?: readonly string[] | undefined;
   /** The latest one. */
   readonly releaseStep?: StepView | undefined;
 }
 
 export interface FailingRequests {
   readonly percent: number;
+  /** They get no response, instead of one with a 5xx status. */
+  readonly isHanging?: true | undefined;
   readonly since: number;
   /** The version that served when the failures were first reported. */
   readonly runVersion: string;
@@ -138,6 +142,8 @@ export interface CanaryView {
   readonly earlierVersion: string;
   /** Absent without HTTP routes. A takeover begins the counts again. */
   readonly requests?: { readonly canary: RequestCounts; readonly earlier: RequestCounts } | undefined;
+  /** For the same time as `requests`. It lacks what ingresses up to release 0.8.0 have counted. */
+  readonly outcomes?: { readonly canary: Outcomes; readonly earlier: Outcomes } | undefined;
   /** The earliest time of its automatic promotion. */
   readonly promotesAt?: number | undefined;
   /** It has been undecided for so long that a user should look at it. */

@@ -7,6 +7,7 @@ import type { IngressSettings } from "../settings.ts";
 import { pools } from "./backends.ts";
 import { SHARES_TABLE } from "./connection-shares.ts";
 import { ownFrontends, secondStep, successor } from "./frontends.ts";
+import { GRPC_ERRORS_SECTION } from "./grpc-errors.ts";
 import { ONE_STREAM_PER_CONNECTION } from "./http2.ts";
 import { keepAliveSections, PURGE_INTERVAL_MS } from "./keep-alive-config.ts";
 import { maxClients, maxConnections } from "./max-connections.ts";
@@ -45,7 +46,7 @@ export function* configFiles(
   yield [FLAGS_FILE, `readiness ${readiness}\n`];
   const frontends = [...ownFrontends(plan, settings, hasTable), successor(settings), secondStep(settings)];
   const backends = [passwordSections(settings), ...pools(plan, settings), ...keepAliveSections(keepAlive.addresses, plan.slotCount, settings)];
-  yield [CONFIG_FILE, lines([preamble(plan, settings), ...frontends, ...backends, SHARES_TABLE, ...ringSections(settings)])];
+  yield [CONFIG_FILE, lines([preamble(plan, settings), ...frontends, ...backends, SHARES_TABLE, GRPC_ERRORS_SECTION, ...ringSections(settings)])];
 }
 
 export function bufferBytes(maxHeaderSize: number): number {

@@ -11,7 +11,7 @@ import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { inTurns } from "../../util/async/in-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Command } from "./commands.ts";
-import { FLAGS_FILE, KEEP_ALIVE_MAP, TURNS_TABLE } from "./names.ts";
+import { FLAGS_FILE, GRPC_ERRORS_TABLE, KEEP_ALIVE_MAP, TURNS_TABLE } from "./names.ts";
 
 export const MASTER_SOCKET = "master.sock";
 
@@ -95,6 +95,12 @@ export class Control {
     const response = await this.#send(`${CURRENT_WORKER} show table ${TURNS_TABLE} data.http_req_rate ge ${minRate}`);
     // Example of a line: 0x55d0: key=slot-2+ use=3 exp=0 http_req_cnt=9120 http_req_rate(1000)=412
     return new Map(response.matchAll(/^\S+ key=(\S+) .* http_req_rate\(\d+\)=(\d+)/gm).map(([, key, rate]) => [key!, Number(rate)]));
+  }
+
+  /** Returns the number of calls that each instance has failed, by its id; see grpc-errors.ts. */
+  async grpcErrors(): Promise<Map<string, number>> {
+    const response = await this.#send(`${CURRENT_WORKER} show table ${GRPC_ERRORS_TABLE}`);
+    return new Map(response.matchAll(/^\S+ key=(\S+) .* http_req_cnt=(\d+)/gm).map(([, id, count]) => [id!, Number(count)]));
   }
 
   /** Returns undefined for a worker of an earlier release. */

@@ -1,6 +1,7 @@
 /** The rules that apply the features of a route. They are the same for all routes, whose values come from maps; see route-maps.ts. */
 import { DIGEST_BYTES } from "../../frameworks/routing/table.ts";
 import { CLOSED, ROUTE_FIELDS } from "../route-maps.ts";
+import { GRPC_ERROR_RULE } from "./grpc-errors.ts";
 import { ACCESS_MAP, mapFile, SECOND_STEP } from "./names.ts";
 import { CHALLENGE, FITS_CHECK, IS_VERIFIED, PASSWORD_BACKEND } from "./password-rules.ts";
 import { PREFIX_RESPONSE_RULES } from "./prefix-responses.ts";
@@ -50,6 +51,7 @@ export function featureChecks(responseTimeoutMs: number): string {
 export function featureChanges(): string {
   return indented([
     `http-response allow if ! ${has("route")} || { be_name ${SECOND_STEP} ${PASSWORD_BACKEND} }`,
+    GRPC_ERROR_RULE,
     ...prefixRules(),
     ...stickyRules(),
     ...PREFIX_RESPONSE_RULES,

@@ -67,9 +67,9 @@ const IS_BUSY = `{ sc_http_req_rate(2),div(txn.pool) ge ${BUSY_RATE} }`;
 const enterLane = (key: string, condition: string): string =>
   `http-request track-sc2 ${key},set-var(txn.lane) table ${TURNS_TABLE} if ${condition} { var(txn.backend) -m beg slot- } ${MAY_SHARE}`;
 
-/** They set `txn.server` if `txn.backend` is a slot, and the request belongs into one of its lanes. */
-export const SERVER_CHOICE = `  ${enterLane("var(txn.backend)", IS_READ)}
-  ${enterLane(`var(txn.backend),concat(${WRITES.suffix})`, IS_SMALL_WRITE)}
+/** They set `txn.server` if `txn.backend` is a slot, and the request belongs into one of its lanes. `conditions` end with a space. */
+export const serverChoice = (conditions: string = ""): string => `  ${enterLane("var(txn.backend)", conditions + IS_READ)}
+  ${enterLane(`var(txn.backend),concat(${WRITES.suffix})`, conditions + IS_SMALL_WRITE)}
   http-request set-var(txn.pool) var(txn.lane),map_str(${KEEP_ALIVE_MAP})
   http-request set-var(txn.server) sc_http_req_cnt(2),mod(txn.pool),concat(@,txn.lane),map_str(${KEEP_ALIVE_MAP}) if ${IS_BUSY} || { method GET HEAD OPTIONS }`;
 

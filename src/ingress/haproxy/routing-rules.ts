@@ -2,7 +2,8 @@
 import type { IngressSettings } from "../settings.ts";
 import { httpShareRules } from "./connection-shares.ts";
 import { featureChanges, featureChecks } from "./feature-rules.ts";
-import { BACKEND_CHOICE, SERVER_CHOICE } from "./keep-alive-config.ts";
+import { IS_H2C } from "./grpc-errors.ts";
+import { BACKEND_CHOICE, serverChoice } from "./keep-alive-config.ts";
 import { FLAGS_FILE, mapFile, SUCCESSOR } from "./names.ts";
 import { MISDIRECTED_RULE } from "./passthrough-config.ts";
 import { respond } from "./responses.ts";
@@ -38,7 +39,7 @@ export function routingRules(settings: IngressSettings, step: "first" | "second"
   http-request set-var(txn.backend) var(txn.site),concat(,txn.path,/),map_beg(${mapFile("routes")}) if { var(txn.scheme) -m found }
 ${ONE_STEP_RULE}
 ${admission}
-${SERVER_CHOICE}
+${serverChoice()}
   http-request allow if { var(txn.server) -m found } || { var(txn.backend) -m beg slot- }
   # A connection from before the host's TLS passthrough.
   ${MISDIRECTED_RULE} !{ var(txn.backend) -m found }
@@ -46,7 +47,7 @@ ${SERVER_CHOICE}
 ${featureChecks(settings.responseTimeoutMs)}
 ${admission}
 ${featureChanges()}
-${SERVER_CHOICE}
+${serverChoice(`!${IS_H2C} `)}
 ${BACKEND_CHOICE}
   default_backend ${SUCCESSOR}`;
 }

@@ -8,6 +8,7 @@ import { mock } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import ava from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
+import { NO_OUTCOMES } from "../../../src/core/model/usage-reports.ts";
 import { openDirectory, stopHaproxy } from "../../../src/ingress/directory.ts";
 import { Control } from "../../../src/ingress/haproxy/control.ts";
 import { RETRY_MS } from "../../../src/ingress/ingress.ts";
@@ -344,8 +345,8 @@ test("30.2: the totals of an instance have its reads and writes, its 5xx respons
   t.is(await failed, 500);
   const { totals } = await rig.ingress.instanceTotals(new Set(["web"]));
   t.deepEqual(Object.fromEntries(totals.map(({ id, ...counts }) => [id, counts])), {
-    [web.id]: { requests: 5, errors: 1, unanswered: 0 },
-    [dead.id]: { requests: 0, errors: 0, unanswered: 0 },
+    [web.id]: { requests: 5, errors: 1, unanswered: 0, outcomes: { ...NO_OUTCOMES, attempts: 5, responses: 5 } },
+    [dead.id]: { requests: 0, errors: 0, unanswered: 0, outcomes: NO_OUTCOMES },
   });
 });
 

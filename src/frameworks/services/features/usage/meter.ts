@@ -116,6 +116,12 @@ export class Meter {
   }
 }
 
+/** Returns the rate of the requests on which a service hangs. It is 0 if the service has never answered, because that may be its purpose. */
+export function hangingRate(traffic: readonly RatesById[] | undefined, id: string): number {
+  const hangs = (traffic ?? []).flatMap((rates) => rates.get(id)?.hang ?? []);
+  return hangs.some(({ hasAnswered }) => hasAnswered) ? hangs.reduce((sum, hang) => sum + hang.unansweredPerSecond, 0) : 0;
+}
+
 function isRunning({ record, silence, unreachableSince }: Instance): boolean {
   return record.startedAt !== undefined && silence === undefined && unreachableSince === undefined;
 }
@@ -124,7 +130,7 @@ function totalRate(
   state: State,
   traffic: readonly RatesById[] | undefined,
   id: string,
-  field: Exclude<keyof ServiceRates, "id">,
+  field: "requestsPerSecond" | "errorsPerSecond",
 ): number | undefined {
   const hasRoutes = state.of(RoutingState).claimsByService.has(id);
   return hasRoutes ? traffic?.reduce((sum, rates) => sum + (rates.get(id)?.[field] ?? 0), 0) : undefined;

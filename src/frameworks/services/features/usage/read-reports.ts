@@ -1,5 +1,5 @@
 /** Reads the bodies of usage reports. They are frequent and can be large, so they do not go through the reader of definitions. */
-import type { InstanceTotals, TaskUsageReport, TrafficReport, VolumeUsage } from "../../../../core/model/usage-reports.ts";
+import type { Hang, InstanceTotals, Outcomes, TaskUsageReport, TrafficReport, VolumeUsage } from "../../../../core/model/usage-reports.ts";
 import { type ApiRequest, MesarchError } from "../../../../sdk/index.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -28,10 +28,11 @@ export function readTrafficReport(request: ApiRequest): TrafficReport {
     host: text(host),
     httpPort: optionalAmount(httpPort),
     httpsPort: optionalAmount(httpsPort),
-    services: list(services).map(({ id, requestsPerSecond, errorsPerSecond }) => ({
+    services: list(services).map(({ id, requestsPerSecond, errorsPerSecond, hang }) => ({
       id: text(id),
       requestsPerSecond: amount(requestsPerSecond),
       errorsPerSecond: amount(errorsPerSecond),
+      ...(hang !== undefined && { hang: readHang(object(hang)) }),
     })),
     ...(instances !== undefined && { instances: readInstanceTotals(object(instances)) }),
   };
@@ -40,13 +41,29 @@ export function readTrafficReport(request: ApiRequest): TrafficReport {
 function readInstanceTotals({ epoch, totals }: Fields): InstanceTotals {
   return {
     epoch: text(epoch),
-    totals: list(totals).map(({ id, requests, errors, unanswered }) => ({
+    totals: list(totals).map(({ id, requests, errors, unanswered, outcomes }) => ({
       id: text(id),
       requests: amount(requests),
       errors: amount(errors),
       unanswered: amount(unanswered),
+      ...(outcomes !== undefined && { outcomes: readOutcomes(object(outcomes)) }),
     })),
   };
+}
+
+function readOutcomes({ attempts, responses, redirects, clientErrors, grpcErrors, open }: Fields): Outcomes {
+  return {
+    attempts: amount(attempts),
+    responses: amount(responses),
+    redirects: amount(redirects),
+    clientErrors: amount(clientErrors),
+    grpcErrors: amount(grpcErrors),
+    open: amount(open),
+  };
+}
+
+function readHang({ unansweredPerSecond, hasAnswered }: Fields): Hang {
+  return { unansweredPerSecond: amount(unansweredPerSecond), hasAnswered: hasAnswered === true };
 }
 
 function readVolumeUsage({ id, usedBytes, isLimited, isUnreserved }: Fields): VolumeUsage {

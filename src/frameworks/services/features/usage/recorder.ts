@@ -9,7 +9,7 @@ import { countRequests } from "../canary/counting.ts";
 import { FailingRequestsWatch, storeFailingRequests } from "./failing-requests.ts";
 import { History, type Sample, SAMPLE_MS } from "./history.ts";
 import type { LoadSource, ServiceLoad } from "./load.ts";
-import { Meter } from "./meter.ts";
+import { hangingRate, Meter } from "./meter.ts";
 import type { UsageView } from "./usage-view.ts";
 
 export interface RecordedServices {
@@ -79,14 +79,14 @@ export class Recorder implements LoadSource {
     await inTurns(clock, TURN_MS, services.values(), (service) => {
       if (signal.aborted) return;
       const [sample, now] = this.#read((state) => [this.#meter.sampleOf(state, service, traffic), state.now] as const);
-      this.#add(service, sample, now);
+      this.#add(service, sample, hangingRate(traffic, service.record.id), now);
     });
     if (!signal.aborted) for (const id of this.#histories.keys()) if (!services.has(id)) this.#histories.delete(id);
   }
 
-  #add(service: Service, sample: Sample, now: number): void {
+  #add(service: Service, sample: Sample, hangingPerSecond: number, now: number): void {
     this.#historyOf(service, now).add(sample, now);
-    const failing = this.#failingRequests.judge(service, sample, now);
+    const failing = this.#failingRequests.judge(service, sample, hangingPerSecond, now);
     if (failing === service.record.failingRequests) return;
     // If the term has ended, its successor judges again.
     this.#services.machine.command((state) => storeFailingRequests(state, service, failing)).catch(() => {});

@@ -37,8 +37,8 @@ function start(t, fields = {}) {
     },
     reportTask: ({ agentId, taskId }, cpus) => recorder.recordTasks({ agentId, tasks: [{ taskId, cpus, memoryBytes: 1_000 }] }),
     poll: (host, id = host) => read((state) => reportIngress(state, { id, host, httpPort: 80 })),
-    reportTraffic: (host, requestsPerSecond, errorsPerSecond = 1) =>
-      recorder.recordTraffic({ host, httpPort: 80, services: [{ id: "/web", requestsPerSecond, errorsPerSecond }] }),
+    reportTraffic: (host, requestsPerSecond, errorsPerSecond = 1, hang?) =>
+      recorder.recordTraffic({ host, httpPort: 80, services: [{ id: "/web", requestsPerSecond, errorsPerSecond, hang }] }),
     latest: (series) => recorder.view("/web")[series].at(-1),
   };
 }
@@ -158,7 +158,7 @@ test("a service that is created again has no history, and that of a removed one 
 /** `send` passes time while one ingress reports these rates, or polls without reporting. */
 function startRouted(t, fields = {}) {
   const { cluster, pass, poll, reportTraffic } = start(t, { ...ROUTED, ...fields });
-  const send = (ms, requests?, errors?) => pass(ms, () => [poll("a"), requests !== undefined && reportTraffic("a", requests, errors)]);
+  const send = (ms, requests?, errors?, hang?) => pass(ms, () => [poll("a"), requests !== undefined && reportTraffic("a", requests, errors, hang)]);
   return { cluster, send, state: () => cluster.service().health.state };
 }
 
@@ -192,6 +192,25 @@ test("a minority of failures, little traffic, missing reports and expected error
   for (const [fields, ...rates] of [[{}, 40, 15], [{}, 0.2, 0.2], [{}], [{ expectsErrors: true }, 40, 40]]) {
     const { send, state } = startRouted(t, fields);
     await send(120_000, ...rates);
+    t.is(state(), "healthy");
+  }
+});
+
+test("a service that has answered before is degraded while it hangs on nearly all requests", async (t) => {
+  const hang = { unansweredPerSecond: 40, hasAnswered: true };
+  const { cluster, send, state } = startRouted(t);
+  await send(40_000, 40, 0, hang);
+  t.is(state(), "healthy");
+  await send(20_000, 40, 0, hang);
+  t.regex(cluster.service().health.reason, /^100% of its requests get no response, and their clients give up/);
+  await send(10_000, 40, 40);
+  t.regex(cluster.service().health.reason, /^100% of its requests fail with a 5xx status/);
+  await send(10_000, 40, 0);
+  t.is(state(), "healthy");
+
+  for (const [fields, other] of [[{ expectsErrors: true }], [{}, { hasAnswered: false }], [{}, { unansweredPerSecond: 30 }]]) {
+    const { send, state } = startRouted(t, fields);
+    await send(120_000, 40, 0, { ...hang, ...other });
     t.is(state(), "healthy");
   }
 });

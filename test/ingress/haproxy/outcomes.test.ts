@@ -1,0 +1,124 @@
+/** What a real HAProxy shows of the attempts that an instance gets, and of a service that hangs. */
+import { once } from "node:events";
+import http from "node:http";
+import http2 from "node:http2";
+import grpc from "@grpc/grpc-js";
+import ava from "ava";
+import { HangWatch } from "../../../src/ingress/hangs.ts";
+import { IngressTools } from "../../support/hosts/host-programs.ts";
+import { eventually } from "../../support/time/eventually.ts";
+import { openGrpcRig, same } from "./grpc-rig.ts";
+import { LOOPBACK, openRig, service } from "./rig.ts";
+
+const test = ava.serial.skipIf(IngressTools.missing);
+
+const outcomesOf = async (rig, id) => (await rig.ingress.instanceTotals(new Set([id]))).totals.map(({ outcomes }) => outcomes);
+
+/** Returns a function that makes one report about all traffic since now. */
+async function watchHangs(rig, id) {
+  const watch = new HangWatch(rig.ingress);
+  const first = (await rig.ingress.currentTraffic()).get(id);
+  return async () => {
+    const totals = (await rig.ingress.currentTraffic()).get(id);
+    return (await watch.find([{ id, seconds: 1, totals, added: (column) => totals[column] - first[column] }], 0)).get(id);
+  };
+}
+
+/** Resolves with the clients' requests when the instance holds them all. */
+async function hold(t, rig, count, method = "GET") {
+  const expected = rig.held.length + count;
+  const options = { host: LOOPBACK, port: rig.options.httpPort, path: "/hold", method, headers: { host: "a.test" }, agent: false };
+  const requests = Array.from({ length: count }, () =>
+    http
+      .request(options)
+      .on("error", () => {})
+      .end(),
+  );
+  t.teardown(() => requests.forEach((request) => request.destroy()));
+  await eventually("the requests", () => rig.held.length === expected);
+  return requests;
+}
+
+test("30.2: a refused connection is no attempt, whether the request is a read or a write", async (t) => {
+  for (const method of ["GET", "POST"]) {
+    const rig = await openRig(t);
+    const server = http.createServer((_, response) => response.end());
+    await once(server.listen(0, LOOPBACK), "listening");
+    await rig.apply({ web: service(["a.test"], { id: "d".repeat(32), address: LOOPBACK, port: server.address().port }, await rig.instance("web")) });
+    for (let count = 0; count < 2; count++) await rig.get("a.test", { method });
+    server.close().closeAllConnections();
+    for (let count = 0; count < 6; count++) t.is(await rig.get("a.test", { method }), "web");
+    t.like(await outcomesOf(rig, "web"), [
+      { attempts: 1, responses: 1 },
+      { attempts: 7, responses: 7 },
+    ]);
+  }
+});
+
+test("30.2: a request that waits is open, and a WebSocket is not", async (t) => {
+  const rig = await openRig(t);
+  await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+  await rig.webSocket("a.test");
+  await hold(t, rig, 1);
+  await hold(t, rig, 1, "POST");
+  t.like(await outcomesOf(rig, "web"), [{ attempts: 3, responses: 1, open: 2 }]);
+});
+
+test("30.2: only the gRPC statuses that blame the server are errors", async (t) => {
+  const server = new grpc.Server();
+  server.register("/test.Shop/Order", ({ metadata }, done) => done({ code: Number(metadata.get("code")[0]) }), same, same, "unary");
+  const port = await new Promise((resolve) => server.bindAsync(`${LOOPBACK}:0`, grpc.ServerCredentials.createInsecure(), (_, port) => resolve(port)));
+  t.teardown(() => server.forceShutdown());
+  const { rig, unary } = await openGrpcRig(t, port);
+  const errors = [];
+  for (let code = 1; code <= 16; code++) {
+    await t.throwsAsync(unary("/test.Shop/Order", { code: String(code) }), { code });
+    if ((await outcomesOf(rig, "api"))[0].grpcErrors > errors.length) errors.push(grpc.status[code]);
+  }
+  t.deepEqual(errors, ["UNKNOWN", "DEADLINE_EXCEEDED", "UNIMPLEMENTED", "INTERNAL", "UNAVAILABLE", "DATA_LOSS"]);
+  // Such a request would enter a keep-alive lane, which needs the same stick counter.
+  await t.throwsAsync(unary("/test.Shop/Order", { code: "13", "content-length": "6" }), { code: 13 });
+  t.like(await outcomesOf(rig, "api"), [{ grpcErrors: 7 }]);
+});
+
+test("a service hangs only once its clients give up", async (t) => {
+  for (const method of ["GET", "POST"]) {
+    const rig = await openRig(t);
+    await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+    await rig.get("a.test");
+    const report = await watchHangs(rig, "web");
+    const requests = await hold(t, rig, 2, method);
+    await report();
+    requests.push(...(await hold(t, rig, 8, method)));
+    t.is(await report(), undefined);
+    for (const request of requests) request.destroy();
+    t.deepEqual(await eventually("the hang", report), { unansweredPerSecond: 10, hasAnswered: true });
+  }
+});
+
+test("streams whose clients leave are no hang", async (t) => {
+  const rig = await openRig(t);
+  await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+  const report = await watchHangs(rig, "web");
+  for (let round = 0; round < 2; round++) {
+    const requests = await hold(t, rig, 5);
+    for (const response of rig.held.splice(0)) response.write("event");
+    await Promise.all(requests.map((request) => once(request, "response").then(([response]) => response.on("error", () => {}).destroy())));
+    t.is(await report(), undefined);
+  }
+});
+
+test("a service whose gRPC calls are cancelled hangs", async (t) => {
+  const server = http2.createServer().on("stream", (stream) => [stream.on("error", () => {}), calls.shift().cancel()]);
+  server.on("session", (session) => t.teardown(() => session.on("error", () => {}).destroy()));
+  await once(server.listen(0, LOOPBACK), "listening");
+  t.teardown(() => server.close());
+  const { rig, client } = await openGrpcRig(t, server.address().port);
+  const calls = [];
+  const report = await watchHangs(rig, "api");
+  const hang = await eventually("the hang", async () => {
+    await new Promise((resolve) => calls.push(client.makeUnaryRequest("/test.Shop/Order", same, same, Buffer.from("x"), resolve)));
+    return await report();
+  });
+  t.false(hang.hasAnswered);
+});
