@@ -46,11 +46,15 @@ export interface RollbackOptions extends ChangeOptions {
 /** Without a version, returns to the last other one that had a ready instance. */
 export function rollback(state: State, id: string, version: string | undefined, options: RollbackOptions): ChangeResult {
   const service = liveService(state, id);
-  const { app, runVersion } = version === undefined ? lastWorking(service) : storedVersion(service, version);
+  const found = version === undefined ? lastWorking(service) : storedVersion(service, version);
+  const isDone = version === undefined && wasRejected(service, found);
+  const { app, runVersion } = isDone ? currentVersion(service) : found;
   const kept = countAfter(currentVersion(service).app, app);
   // Naming a version resumes a suspended service.
   const instances = options.restoresCount === true || (version !== undefined && kept === 0) ? app.instances : kept;
-  return change(state, { edits: [{ id, app: { ...app, instances }, runVersion, isRollback: true }] }, options);
+  const result = change(state, { edits: [{ id, app: { ...app, instances }, runVersion, isRollback: true }] }, options);
+  const warning = `${id} has been rolled back already, and no other version has worked. To deploy the rejected one, name its version ${found.version}.`;
+  return isDone ? { ...result, warnings: [...result.warnings, warning] } : result;
 }
 
 /** Removes a service, or a group with everything below it. Their persistent volumes are kept for a time. */
@@ -162,6 +166,13 @@ function lastWorking(service: Service): VersionRecord {
   throw new MesarchError("conflict", `${service.record.id} has no earlier version that runs something else`, {
     remedy: "Apply a corrected definition.",
   });
+}
+
+/** Whether the version was on trial and has never worked, whereas the current one has. */
+function wasRejected(service: Service, { app, runVersion }: VersionRecord): boolean {
+  const { proven, unpromoted = [] } = service.record;
+  const wasOnTrial = unpromoted.includes(runVersion) || (app.autoRollback === true && runVersion > currentVersion(service).runVersion);
+  return wasOnTrial && !proven.includes(runVersion) && proven[0] === currentVersion(service).runVersion;
 }
 
 function storedVersion({ versions, record }: Service, version: string): VersionRecord {
