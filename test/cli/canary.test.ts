@@ -2,16 +2,17 @@
 import test from "ava";
 import { canaryLines } from "../../src/cli/services/canary.ts";
 import { followRollout } from "../../src/cli/services/rollout.ts";
+import { scale } from "../../src/frameworks/services/machine/commands/commands.ts";
 import { World } from "../frameworks/services/features/canary/world.ts";
 
 /** Each poll passes four seconds. */
-async function follow(world, report) {
+async function follow(world, report, more = {}) {
   const call = async () => {
     world.pass(4_000);
     return { body: report.changes.map(({ id }) => world.service(id)) };
   };
   const lines = [];
-  const options = { waitMs: Infinity, signal: new AbortController().signal, note: (line) => lines.push(line) };
+  const options = { waitMs: Infinity, signal: new AbortController().signal, note: (line) => lines.push(line), ...more };
   await followRollout({ call }, report, options).catch(({ code, message }) => lines.push(`${code}: ${message}`));
   return lines.join("\n");
 }
@@ -36,4 +37,27 @@ test("apply ends when a canary waits for its promotion, also if another service 
   t.regex(output, /\/worker: its rollout waits for the promotion$/);
   world.pass(15_000);
   t.regex(canaryLines(world.service(), world.now)[1], /^failed requests: canary 0 of \d+ \(0\.0%\) \| earlier version 0 of \d+/);
+});
+
+test("scale ends when the instances are ready, although a canary is still observed", async (t) => {
+  const world = new World();
+  world.release("good");
+  world.pass(10_000);
+  const report = world.command((state) => scale(state, "/web", 4, { force: true }));
+  t.notRegex(await follow(world, report, { isScaling: true }), /promoted|conflict/);
+  t.like(world.service(), { counts: { ready: 4 }, canary: { state: "observing" } });
+});
+
+test("apply says that responses have become redirects, also if the first counts promote the canary", async (t) => {
+  const world = new World({ canary: { seconds: 1 } });
+  world.outcomesOf = ({ cmd, requests }) => ({ attempts: requests, responses: requests, redirects: cmd === "new" ? requests : 0 });
+  t.regex(await follow(world, world.release("new")), /^\/web: nearly all of the canary's responses are redirects/m);
+});
+
+test("status shows the requests that a canary has left without a response", (t) => {
+  const world = new World();
+  world.outcomesOf = ({ cmd, requests }) => ({ attempts: cmd === "new" ? 2 * requests : requests, responses: requests });
+  world.release("new");
+  world.passUntil(() => world.service().canary.state === "undecided");
+  t.is(canaryLines(world.service(), world.now)[2], "without a response so far: canary 100 of 200 (50.0%) | earlier version 0 of 200 (0.0%)");
 });

@@ -1,16 +1,22 @@
 /** How canaries are shown to people. */
 import { command } from "../../core/model/problems/problem.ts";
-import type { RequestCounts } from "../../core/model/usage-reports.ts";
+import { type Outcomes, type RequestCounts, unansweredOf } from "../../core/model/usage-reports.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { CanaryView, ServiceView } from "../../frameworks/services/views.ts";
 import { age } from "../output/render.ts";
 
-export function requestsLine({ canary, earlier }: NonNullable<CanaryView["requests"]>): string {
-  const describe = ({ requests, errors, unanswered }: RequestCounts): string => {
-    const failed = errors + unanswered;
-    return `${failed} of ${requests}${requests === 0 ? "" : ` (${((100 * failed) / requests).toFixed(1)}%)`}`;
-  };
-  return `failed requests: canary ${describe(canary)} | earlier version ${describe(earlier)}`;
+/** The counts of both versions. Requests without a response get a line only if the canary has some. */
+export function countLines({ requests, outcomes }: CanaryView): string[] {
+  if (requests === undefined) return [];
+  const failed = (counts: RequestCounts): string => describeShare(counts.errors + counts.unanswered, counts.requests);
+  const lines = [`failed requests: canary ${failed(requests.canary)} | earlier version ${failed(requests.earlier)}`];
+  if (outcomes === undefined || unansweredOf(outcomes.canary) === 0) return lines;
+  const unanswered = (each: Outcomes): string => describeShare(unansweredOf(each), unansweredOf(each) + each.responses);
+  return [...lines, `without a response so far: canary ${unanswered(outcomes.canary)} | earlier version ${unanswered(outcomes.earlier)}`];
+}
+
+function describeShare(part: number, all: number): string {
+  return `${part} of ${all}${all === 0 ? "" : ` (${((100 * part) / all).toFixed(1)}%)`}`;
 }
 
 /** Whether its canary is ready, and only a user can promote it. */
@@ -30,10 +36,11 @@ export function promotedText({ changes }: ChangeReport): string {
 export function canaryLines(view: ServiceView, now: number): string[] {
   const { canary } = view;
   if (canary === undefined) return [];
-  const { message, promotesAt = 0, requests } = canary;
+  const { message, promotesAt = 0 } = canary;
   return [
     promotesAt > now ? `${message}; ${age(promotesAt - now)} are left` : message,
-    ...(requests ? [requestsLine(requests)] : []),
+    ...countLines(canary),
+    ...(view.canaryRemarks ?? []),
     ...(awaitsPromotion(view) ? [promotionLine(view)] : []),
   ];
 }

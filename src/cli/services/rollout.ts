@@ -11,7 +11,7 @@ import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { age } from "../output/render.ts";
 import { lastOutput, outputLines } from "../task/last-output.ts";
 import { restoreError } from "../data/backup-queries.ts";
-import { awaitsPromotion, promotionLine, requestsLine } from "./canary.ts";
+import { awaitsPromotion, countLines, promotionLine } from "./canary.ts";
 import { hasEnded, rolloutError, stepLine } from "./release.ts";
 import { failureLine, noticeLine, progressOf, waitLine } from "./views.ts";
 
@@ -175,12 +175,14 @@ class Watch {
   /** Prints the counts now and then, and at the promotion. Those of a failure are in its message. */
   #showCanary({ canary, runVersion, rollout }: ServiceView): void {
     const isPromoted = canary === undefined && this.#canary?.runVersion === runVersion && rollout?.state === "rolling";
-    const requests = (isPromoted ? this.#canary!.canary : canary)?.requests;
+    const counted = isPromoted ? this.#canary!.canary : canary;
+    const lines = counted === undefined ? [] : countLines(counted);
     this.#canary = canary && { canary, runVersion };
-    if (isPromoted) return this.#note(`${this.#id}: the canary was promoted${requests ? `; ${requestsLine(requests)}` : ""}`);
-    if (requests === undefined || requests.canary.requests === 0 || performance.now() - this.#countsShownAt < CANARY_COUNTS_MS) return;
+    if (isPromoted) return this.#note(`${this.#id}: ${["the canary was promoted", ...lines].join("; ")}`);
+    const hasCounts = (counted?.requests?.canary.requests ?? 0) + (counted?.outcomes?.canary.attempts ?? 0) > 0;
+    if (!hasCounts || performance.now() - this.#countsShownAt < CANARY_COUNTS_MS) return;
     this.#countsShownAt = performance.now();
-    this.#note(`${this.#id}: ${requestsLine(requests)}`);
+    for (const line of lines) this.#note(`${this.#id}: ${line}`);
   }
 
   /** Prints each wait once. A backoff only repeats the failure, and most waits without a known cause end within moments. */
@@ -230,7 +232,8 @@ class Watch {
       return this.#action === "scale" && working >= view.app.instances;
     }
     if ((this.#version ??= runVersion) !== runVersion) throw new MesarchError("conflict", `${id} was changed again during its rollout`);
-    if (awaitsPromotion(view)) return !this.#isScaling || counts.ready >= view.desired;
+    if (this.#isScaling && view.canary !== undefined && counts.ready >= view.desired) return true;
+    if (awaitsPromotion(view)) return !this.#isScaling;
     if (rollout?.rollsBack === true) return false;
     if (counts.updated > this.#updated) this.#failures.clear();
     this.#updated = Math.max(this.#updated, counts.updated);
@@ -278,6 +281,7 @@ function linesOf(view: ServiceView): string[] {
     ...(rollout?.state === "rolling_back" ? [`rolling back: ${rollout.failure!.message}`] : []),
     ...(isStep(app) ? [] : [progressOf(view)]),
     ...(view.canary ? [view.canary.message] : []),
+    ...(view.canaryRemarks ?? []),
     ...notices.map(noticeLine),
   ];
 }

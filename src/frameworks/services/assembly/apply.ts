@@ -4,6 +4,7 @@ import { describeProblem } from "../../common/documents/document.ts";
 import type { Routes } from "../../common/routes.ts";
 import { applyAs } from "../api/access.ts";
 import { choiceIn } from "../features/backups/endpoints.ts";
+import { earlyDependentWarnings } from "../features/canary/advice.ts";
 import { droppedCopyWarnings } from "../api/copy-advice.ts";
 import { lateReplacementWarnings } from "../api/explain.ts";
 import { type IsolationContext, isolationWarnings } from "../features/isolation/advice.ts";
@@ -34,11 +35,13 @@ async function applyBody(context: ApplyContext, request: ApiRequest, fromBackup?
   const result = await applyWithImages(context, request, definitions.apps, (added) =>
     applyAs(context, request.user, definitions, { ...options, ...added }, run),
   );
+  const creator = { principal: request.user.project?.owner ?? request.user.principal };
   return report(context, request, result, [
     ...definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
     ...lateReplacementWarnings(result.changes),
+    ...earlyDependentWarnings(context.services.queries, result.changes, creator),
     ...droppedCopyWarnings(definitions.apps, result.changes),
     ...(await quotaWarnings(context, request.user, result.changes)),
-    ...(await isolationWarnings(context, result.changes, { principal: request.user.project?.owner ?? request.user.principal })),
+    ...(await isolationWarnings(context, result.changes, creator)),
   ]);
 }

@@ -1,5 +1,9 @@
 import type { JSX } from "preact";
-import type { RequestCounts } from "../../../core/model/usage-reports.ts";
+import {
+  type Outcomes,
+  type RequestCounts,
+  unansweredOf,
+} from "../../../core/model/usage-reports.ts";
 import type { ServiceReport } from "../../../frameworks/services/api/pages.ts";
 import { Card, Stat } from "../../components/page.tsx";
 import { Time } from "../../components/time.tsx";
@@ -8,13 +12,13 @@ import { Promote } from "./service-actions.tsx";
 
 /** The state of a canary, and the requests of both versions side by side. */
 export function CanaryCard({ service }: { readonly service: ServiceReport }): JSX.Element {
-  const { message, requests, promotesAt, earlierVersion } = service.canary!;
+  const { message, requests, outcomes, promotesAt, earlierVersion } = service.canary!;
   // The key closes an open dialog when a later release begins, so that it cannot promote that one.
   const promote = <Promote key={service.runVersion} service={service} />;
   return (
     <Card title="Canary release" aside={promote}>
       <p>
-        {message.charAt(0).toUpperCase() + message.slice(1)}.
+        {sentence(message)}
         {promotesAt !== undefined && (
           <>
             {" "}
@@ -24,28 +28,51 @@ export function CanaryCard({ service }: { readonly service: ServiceReport }): JS
       </p>
       {requests && (
         <div class="stats">
-          <Requests label="Canary" version={service.runVersion} counts={requests.canary} />
-          <Requests label="Earlier version" version={earlierVersion} counts={requests.earlier} />
+          <Requests
+            label="Canary"
+            version={service.runVersion}
+            counts={requests.canary}
+            outcomes={outcomes?.canary}
+          />
+          <Requests
+            label="Earlier version"
+            version={earlierVersion}
+            counts={requests.earlier}
+            outcomes={outcomes?.earlier}
+          />
         </div>
       )}
+      {service.canaryRemarks?.map((remark) => (
+        <p key={remark}>{sentence(remark)}</p>
+      ))}
     </Card>
   );
+}
+
+function sentence(text: string): string {
+  return `${text.replace(/^(?!gRPC)./, (first) => first.toUpperCase())}.`;
 }
 
 interface RequestsProps {
   readonly label: string;
   readonly version: string;
   readonly counts: RequestCounts;
+  readonly outcomes: Outcomes | undefined;
 }
 
-function Requests({ label, version, counts }: RequestsProps): JSX.Element {
+function Requests({ label, version, counts, outcomes }: RequestsProps): JSX.Element {
+  const unanswered = outcomes === undefined ? 0 : unansweredOf(outcomes);
   const failed = counts.errors + counts.unanswered;
   const share = `${formatSignificant((100 * failed) / Math.max(1, counts.requests))}% failed`;
   return (
-    <Stat label={label} value={counts.requests === 0 ? "No requests" : share}>
+    <Stat
+      label={label}
+      value={counts.requests > 0 ? share : unanswered > 0 ? "No responses" : "No requests"}
+    >
       <span>
         {formatNumber(failed)} of {formatCount(counts.requests, "request")}
       </span>
+      {unanswered > 0 && <span>{formatNumber(unanswered)} without a response so far</span>}
       <span>Version of {formatTime(Date.parse(version))}</span>
     </Stat>
   );

@@ -5,28 +5,34 @@
  *     | --------------------------------------------- | ------------------- | --------------------------- |
  *     | is not ready                                  | is unstable         | undecided                   |
  *     | keeps crashing                                |                     | fail                        |
- *     | fails clearly more often, in 100 requests     |                     | fail                        |
+ *     | fails clearly more often                      |                     | fail                        |
  *     | is not ready                                  |                     | starting                    |
  *     | has no HTTP route                             |                     | pass, when its time is over |
- *     | lacks an ingress's report, or 100 requests    |                     | undecided                   |
+ *     | lacks an ingress's report                     |                     | undecided                   |
+ *     | leaves clearly more attempts unanswered       | has attempts        | undecided                   |
+ *     | answers nearly always with 4xx                | mostly does not     | undecided                   |
+ *     | lacks 100 requests                            |                     | undecided                   |
  *     | fails more often than its limit               | does so too         | undecided, and begins again |
  *     | fails more often than its limit               |                     | undecided                   |
  *     | has stayed within its limit, and still does   |                     | pass, when its time is over |
  *
  * An unanswered request only delays a promotion, because the loss of a host has the same effect. If that recurs, counting.ts makes it an error.
+ * Attempts that were repeated, abandoned or are still open never become errors. They are only compared, because long polls look the same.
  */
-import type { RequestCounts } from "../../../../core/model/usage-reports.ts";
+import { type Outcomes, type RequestCounts, unansweredOf } from "../../../../core/model/usage-reports.ts";
 import type { Canary } from "../../definitions/app.ts";
 
-export interface Comparison {
-  readonly canary: RequestCounts;
-  readonly earlier: RequestCounts;
+export interface Comparison<Counts = RequestCounts> {
+  readonly canary: Counts;
+  readonly earlier: Counts;
 }
 
 export interface Traffic {
   readonly total: Comparison;
   /** From the last reports in which the canary had requests. */
   readonly recent: Comparison;
+  /** For the same time as `total`, from the ingresses that count them. */
+  readonly outcomes: Comparison<Outcomes>;
   /** Completes "waiting for a report from …". */
   readonly silentIngress: string | undefined;
 }
@@ -45,12 +51,20 @@ export interface Facts {
 export type Verdict =
   | { readonly kind: "pass" | "starting" | "observing" | "waiting" }
   | { readonly kind: "fail"; readonly cause: "crashes" | "errors" }
-  | { readonly kind: "undecided"; readonly cause: "unstable" | "silence" | "few_requests" | "both_fail" | "unclear" };
+  | {
+      readonly kind: "undecided";
+      readonly cause: "unstable" | "silence" | "unanswered" | "client_errors" | "few_requests" | "both_fail" | "unclear";
+    };
 
 export const MIN_REQUESTS = 100;
 const MIN_BASELINE_REQUESTS = 20;
+/** A rollback before `MIN_REQUESTS` needs this many errors, because the standard error says little about fewer. */
+const MIN_EARLY_ERRORS = 10;
 /** In standard errors. The counts are tested after every report, so the usual 2 would often be exceeded by chance. */
 const MIN_DISTANCE = 4;
+/** The same for a delay. One that chance has caused soon ends. */
+const MIN_DELAY_DISTANCE = 2;
+const NEARLY_ALL = 0.9;
 /** If both versions have just failed this often, that is an outage, however good their totals are. */
 const OUTAGE_RATE = 0.5;
 
@@ -69,7 +83,8 @@ export function judge({ seconds, maxErrorRate }: Canary, { isReady, isCrashLoopi
 
 function isClearlyWorse({ total, recent }: Traffic, baseline: Facts["baseline"], limit: number): boolean {
   const { canary, earlier } = total;
-  if (canary.requests < MIN_REQUESTS) return false;
+  // An early rollback needs errors that would also exceed the limit in the full number of requests.
+  if (canary.requests < MIN_REQUESTS && (canary.errors < MIN_EARLY_ERRORS || canary.errors / MIN_REQUESTS <= limit)) return false;
   if (baseline === "absent") return errorRate(canary) > limit;
   if (earlier.requests < MIN_BASELINE_REQUESTS) return false;
   // If the versions' shares of the requests have changed, the totals can differ although both failed alike at every time.
@@ -79,15 +94,37 @@ function isClearlyWorse({ total, recent }: Traffic, baseline: Facts["baseline"],
 }
 
 function doubtOf(
-  { total, recent, silentIngress }: Traffic,
+  { total, recent, outcomes, silentIngress }: Traffic,
   baseline: Facts["baseline"],
   limit: number,
 ): (Verdict & { kind: "undecided" })["cause"] | undefined {
   if (silentIngress !== undefined) return "silence";
+  // A failed request may be unanswered too, but only the last rows can tell that from a common outage.
+  const hasFailures = total.canary.requests >= MIN_REQUESTS && failureRate(total.canary) > limit;
+  if (!hasFailures && leavesMoreUnanswered(outcomes, limit)) return "unanswered";
+  if (hasBecomeUsual(outcomes, "clientErrors")) return "client_errors";
   if (total.canary.requests < MIN_REQUESTS) return "few_requests";
   if (Math.min(failureRate(recent.canary), failureRate(recent.earlier)) > Math.max(limit, OUTAGE_RATE)) return "both_fail";
   if (failureRate(total.canary) <= limit) return undefined;
   return baseline === "unstable" || failureRate(total.earlier) > limit ? "both_fail" : "unclear";
+}
+
+/**
+ * The earlier version began the period with its long polls open, whereas the canary opens them during it. So the rates are not shares:
+ * they divide all unanswered attempts by only the new ones, which makes them equal for versions that behave alike.
+ */
+function leavesMoreUnanswered({ canary, earlier }: Comparison<Outcomes>, limit: number): boolean {
+  if (canary.attempts <= 0 || earlier.attempts <= 0) return false;
+  const rate = (outcomes: Outcomes): number => unansweredOf(outcomes) / outcomes.attempts;
+  const excess = Math.min(1, rate(canary)) - rate(earlier);
+  const pooled = (unansweredOf(canary) + unansweredOf(earlier)) / (canary.attempts + earlier.attempts);
+  return excess > Math.max(limit, MIN_DELAY_DISTANCE * Math.sqrt(pooled * (1 / canary.attempts + 1 / earlier.attempts)));
+}
+
+/** Whether nearly all of the canary's responses are of this kind, and less than half of the earlier version's. */
+export function hasBecomeUsual({ canary, earlier }: Comparison<Outcomes>, kind: "clientErrors" | "redirects"): boolean {
+  if (canary.responses < MIN_BASELINE_REQUESTS) return false;
+  return canary[kind] >= NEARLY_ALL * canary.responses && earlier[kind] < earlier.responses / 2;
 }
 
 /** In an outage, the earlier version may hang where the canary answers with an error. */

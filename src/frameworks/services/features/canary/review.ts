@@ -13,10 +13,13 @@ import type { ChangeOptions, ChangeResult } from "../../views.ts";
 import { recordCanary } from "../traces/machine/deployment-spans.ts";
 import { trafficOf } from "./counting.ts";
 import { type Comparison, type Facts, judge } from "./decision.ts";
-import { NO_COMPARISON, type Observation, observationOf } from "./observation.ts";
+import { beginAgain, type Observation, observationOf } from "./observation.ts";
+import { remarksOn } from "./remarks.ts";
 
 /** Reports do not wake the machine. */
 const REVIEW_MS = 1_000;
+/** The doubts that concern only the canary. */
+const OWN_FAULTS = new Set(["unclear", "unanswered", "client_errors"]);
 
 export function factsOf(state: State, service: Service, observation: Observation): Facts {
   const traffic = trafficOf(state, service, observation);
@@ -48,10 +51,8 @@ export function reviewCanary(state: State, service: Service): void {
     const crashes = (): string => `the canary failed ${CRASH_LOOP_FAILURES} times in a row: ${causeOf(service.lastFailure!)}`;
     return rejectCanary(state, service, observation, verdict.cause === "errors" ? describeRequests(requests!) : crashes());
   }
-  if (verdict.kind !== "undecided" || verdict.cause === "unclear") observation.outage = undefined;
-  // A common outage must count neither for nor against the canary afterwards.
-  if (verdict.kind === "undecided" && verdict.cause === "both_fail")
-    Object.assign(observation, { outage: requests, total: NO_COMPARISON, readySince: state.now });
+  if (verdict.kind !== "undecided" || OWN_FAULTS.has(verdict.cause)) observation.outage = undefined;
+  if (verdict.kind === "undecided" && verdict.cause === "both_fail") beginAgain(observation, state.now);
   if (facts.baseline === "unstable") service.failureSeries.clear();
 }
 
@@ -78,9 +79,10 @@ export function promote(state: State, id: string, version: string, { dryRun, aut
 function promoteCanary(state: State, service: Service, observation: Observation, command: Pick<ChangeOptions, "author"> | undefined): void {
   const requests = trafficOf(state, service, observation)?.total;
   const how = command === undefined ? `the canary was promoted after ${currentVersion(service).app.canary!.seconds} s` : "promoted the canary";
-  const message = requests ? `${how}: ${describeRequests(requests)}` : how;
+  const remarks = remarksOn(service, observation);
+  const message = [requests ? `${how}: ${describeRequests(requests)}` : how, ...remarks].join("; ");
   markProven(state, service);
-  if (command === undefined) updateService(state, service, { promotion: { at: state.now, message } });
+  if (command === undefined) updateService(state, service, { promotion: { at: state.now, message, ...(remarks.length > 0 && { remarks }) } });
   recordEvent(state, service, { kind: "rollout", message, author: command?.author });
   recordCanary(state, service, observation.startedAt, { name: "promoted" }, requests);
   state.dirty.add(service);

@@ -4,6 +4,7 @@ import { currentVersion, type Service, type State } from "../../machine/state.ts
 import type { CanaryView } from "../../views.ts";
 import { type Facts, judge, MIN_REQUESTS, type Verdict } from "./decision.ts";
 import { observationOf } from "./observation.ts";
+import { remarksOn } from "./remarks.ts";
 import { factsOf } from "./review.ts";
 
 /** The first counts need two reports of each ingress. */
@@ -25,9 +26,18 @@ export function canaryView(state: State, service: Service): CanaryView | undefin
     instances: canaryIndexesOf(service).size,
     earlierVersion: service.record.proven[0]!,
     requests: facts.traffic && (outage ?? facts.traffic.total),
+    ...(facts.traffic && outage === undefined && { outcomes: facts.traffic.outcomes }),
     ...(shown.kind === "observing" && seconds !== undefined && { promotesAt: readySince + seconds * 1_000 }),
     ...(isOverdue && { isOverdue }),
   };
+}
+
+/** They outlast the canary, because its first counts can promote it before a client has seen them. */
+export function canaryRemarks(state: State, service: Service): readonly string[] {
+  const observation = observationOf(state, service);
+  if (observation !== undefined) return remarksOn(service, observation);
+  const { promotion, version } = service.record;
+  return promotion?.remarks !== undefined && promotion.at >= Date.parse(version) ? promotion.remarks : [];
 }
 
 /** Counts that have only just begun are no reason for concern, unless they began again for an outage. */
@@ -43,6 +53,8 @@ function messageOf(verdict: Verdict, { traffic }: Facts, seconds: number | undef
     const causes = {
       unstable: "it is not ready, and the earlier version is failing too",
       silence: `waiting for counts from ${traffic?.silentIngress}`,
+      unanswered: "it leaves clearly more requests without a response than the earlier version. It may hang, or drop connections",
+      client_errors: "nearly all of its responses have a 4xx status, unlike those of the earlier version",
       few_requests: `it has had fewer than ${MIN_REQUESTS} requests`,
       both_fail: "the earlier version fails too. Look for a common cause, such as a database that is down",
       unclear: "it fails more often than maxErrorRate allows, but not clearly more often than the earlier version",

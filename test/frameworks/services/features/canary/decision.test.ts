@@ -1,12 +1,14 @@
 import test from "ava";
+import { NO_OUTCOMES } from "../../../../../src/core/model/usage-reports.ts";
 import { judge } from "../../../../../src/frameworks/services/features/canary/decision.ts";
 
 const counts = ([errors, requests, unanswered = 0]) => ({ errors, requests, unanswered });
 const compare = (canary, earlier) => ({ canary: counts(canary), earlier: counts(earlier) });
 
-function verdictOf(total, recent = total) {
-  const traffic = { total: compare(...total), recent: compare(...recent) };
-  const { kind, cause } = judge({ seconds: 60, maxErrorRate: 0.02 }, { isReady: true, baseline: "stable", observedMs: 60_000, traffic });
+function verdictOf(total, recent = total, [canary, earlier] = [], baseline = "stable") {
+  const outcomes = { canary: { ...NO_OUTCOMES, ...canary }, earlier: { ...NO_OUTCOMES, ...earlier } };
+  const traffic = { total: compare(...total), recent: compare(...recent), outcomes };
+  const { kind, cause } = judge({ seconds: 60, maxErrorRate: 0.02 }, { isReady: true, baseline, observedMs: 60_000, traffic });
   return cause ?? kind;
 }
 
@@ -29,10 +31,26 @@ for (const [title, expected, total, recent] of [
     ],
   ],
   [
-    "99 requests that all fail",
+    "21 requests that all fail",
+    "errors",
+    [
+      [21, 21],
+      [0, 46],
+    ],
+  ],
+  [
+    "9 requests that all fail",
     "few_requests",
     [
-      [99, 99],
+      [9, 9],
+      [0, 200],
+    ],
+  ],
+  [
+    "99 requests that all succeed",
+    "few_requests",
+    [
+      [0, 99],
       [0, 200],
     ],
   ],
@@ -122,4 +140,30 @@ for (const [title, expected, total, recent] of [
   ],
 ]) {
   test(`30.2: the verdict on ${title} is ${expected}`, (t) => t.is(verdictOf(total, recent), expected));
+}
+
+test("30.2: without an earlier instance, clear errors also cause a rollback before 100 requests", (t) => {
+  const verdictOn = (canary) => verdictOf([canary, [0, 0]], undefined, undefined, "absent");
+  t.deepEqual([verdictOn([21, 21]), verdictOn([9, 21])], ["errors", "few_requests"]);
+});
+
+const NO_FAILURES = [
+  [0, 500],
+  [0, 1_000],
+];
+const answered = (responses, attempts, more = {}) => ({ responses, attempts, ...more });
+
+for (const [title, expected, canary, earlier] of [
+  ["attempts without a response", "unanswered", answered(500, 600), answered(1_200, 1_200)],
+  ["as many of them as the earlier version has", "pass", answered(500, 600), answered(1_000, 1_200)],
+  ["fewer of them than the limit", "pass", answered(5_900, 6_000), answered(12_000, 12_000)],
+  ["two of them, which chance explains", "pass", answered(48, 50), answered(50, 50)],
+  ["long polls that the earlier version had opened before", "pass", answered(500, 600), answered(1_200, 1_200, { open: 200 })],
+  ["attempts without a response, and nothing to compare with", "pass", answered(500, 600), answered(0, 0)],
+  ["nearly only 4xx", "client_errors", answered(500, 500, { clientErrors: 480 }), answered(1_000, 1_000, { clientErrors: 100 })],
+  ["4xx in both versions", "pass", answered(500, 500, { clientErrors: 480 }), answered(1_000, 1_000, { clientErrors: 900 })],
+  ["some more 4xx", "pass", answered(500, 500, { clientErrors: 300 }), answered(1_000, 1_000)],
+  ["only redirects", "pass", answered(500, 500, { redirects: 500 }), answered(1_000, 1_000)],
+]) {
+  test(`30.2: the verdict on ${title} is ${expected}`, (t) => t.is(verdictOf(NO_FAILURES, NO_FAILURES, [canary, earlier]), expected));
 }

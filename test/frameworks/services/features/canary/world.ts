@@ -1,4 +1,5 @@
 /** A service on the simulated machine, with an ingress that counts the requests of each instance and reports them. */
+import { addOutcomes, NO_OUTCOMES } from "../../../../../src/core/model/usage-reports.ts";
 import { countRequests } from "../../../../../src/frameworks/services/features/canary/counting.ts";
 import { promote } from "../../../../../src/frameworks/services/features/canary/review.ts";
 import { backendId, reportIngress } from "../../../../../src/frameworks/services/features/routes/machine/ingresses.ts";
@@ -21,6 +22,10 @@ export class World extends SilentCluster {
   most = {};
   totals = new Map();
   counted = [];
+  /** Totals from a real ingress, which replace the made-up ones. */
+  measured = undefined;
+  /** Returns the outcomes that an instance adds in one report. If it is undefined, the ingress is one of release 0.8.0. */
+  outcomesOf = ({ requests, unanswered }) => ({ attempts: requests, responses: requests - unanswered });
 
   constructor(fields = {}) {
     super(3);
@@ -89,10 +94,12 @@ export class World extends SilentCluster {
       const total = this.totals.get(taskId) ?? { id: backendId(taskId), requests: 0, errors: 0, unanswered: 0 };
       const errors = this.isDatabaseDown || this.commandOf(taskId) === "bad" ? this.requests : 0;
       const unanswered = total.unanswered + (this.hanging.includes(this.commandOf(taskId)) ? this.requests : 0);
-      this.totals.set(taskId, { ...total, requests: total.requests + this.requests, errors: total.errors + errors, unanswered });
+      const added = this.outcomesOf?.({ cmd: this.commandOf(taskId), requests: this.requests, unanswered: unanswered - total.unanswered });
+      const outcomes = added && addOutcomes(total.outcomes ?? NO_OUTCOMES, { ...NO_OUTCOMES, ...added });
+      this.totals.set(taskId, { ...total, requests: total.requests + this.requests, errors: total.errors + errors, unanswered, outcomes });
       return this.totals.get(taskId);
     });
-    const instances = this.counted.includes("/web") ? { epoch: "1", totals } : undefined;
+    const instances = this.counted.includes("/web") ? (this.measured ?? { epoch: "1", totals }) : undefined;
     this.counted = this.machine.command(this.now, (state) =>
       countRequests(state, { host: "a", httpPort: 80, services: [], instances }, this.intervalMs),
     );
