@@ -62,7 +62,7 @@ const SERVICE_FEATURES: Readonly<Record<string, readonly string[]>> = {
   backups: [],
   capacity: [],
   isolation: ["backups"],
-  routes: [],
+  routes: ["traces"],
   names: [],
   traces: [],
   canary: ["routes", "traces"],

@@ -12,6 +12,7 @@ import { servePasswords } from "./passwords/server.ts";
 import { keepsConnections, probe } from "./probe.ts";
 import { NOT_READY, Readiness } from "./readiness.ts";
 import { ServiceReach } from "./service-reach.ts";
+import type { ClusterRanges } from "./spans/cluster-ranges.ts";
 import { followSpans } from "./spans/follow.ts";
 import { reportTraffic } from "./traffic-reporter.ts";
 import { WriteReuse } from "./write-reuse.ts";
@@ -20,6 +21,7 @@ const MAINTAIN_MS = 500;
 const SAVE_MS = 1_000;
 const BUSY_CHECK_MS = 2_000;
 const HOST_CHECK_MS = 3_000;
+const RANGES_MS = 1_000;
 const READY_CHECK_MS = 3_000;
 const NOT_READY_CHECK_MS = 500;
 const REACH_CHECK_MS = 8_000;
@@ -29,6 +31,7 @@ const WARN_EVERY_MS = 60_000;
 export async function serveIngress(
   ingress: Ingress,
   host: HostWatcher,
+  ranges: ClusterRanges,
   client: FollowerOptions["client"],
   telemetry: Telemetry,
   signal: AbortSignal,
@@ -88,6 +91,7 @@ export async function serveIngress(
     }),
     updateReadiness(ingress, host, signal, onMaintainError),
     reportTraffic({ ingress, client, clock: systemClock, onError: onReportError }, signal),
+    ingress.tracesRequests ? followRanges(ingress, host, ranges, signal, onMaintainError) : undefined,
     ingress.tracesRequests ? followSpans({ ingress, telemetry, onDropped }, signal) : undefined,
   ]);
   await ingress.save().catch(onSaveError);
@@ -109,6 +113,26 @@ async function updateReadiness(ingress: Ingress, host: HostWatcher, signal: Abor
     }
     return ingress.isReady ? READY_CHECK_MS : NOT_READY_CHECK_MS;
   });
+}
+
+async function followRanges(
+  ingress: Ingress,
+  host: HostWatcher,
+  ranges: ClusterRanges,
+  signal: AbortSignal,
+  onError: (error: unknown) => void,
+): Promise<void> {
+  await Promise.all([
+    repeat(signal, systemClock, async () => {
+      // The follower of the table reports an outage of the masters.
+      await ranges.refresh(performance.now(), signal).catch(() => {});
+      return HOST_CHECK_MS;
+    }),
+    repeat(signal, systemClock, async () => {
+      await ingress.setTraceRanges(ranges.list(host.facts.range)).catch(onError);
+      return RANGES_MS;
+    }),
+  ]);
 }
 
 function throttled(warn: (error: unknown) => void): (error?: unknown) => void {

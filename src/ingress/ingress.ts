@@ -9,6 +9,7 @@ import { boundedWaiting, waitingOwner } from "../frameworks/routing/waiting.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { Semaphore } from "../util/async/semaphore.ts";
 import { memoized } from "../util/base/memoized.ts";
+import { sameContent } from "../util/base/same-content.ts";
 import { listenError } from "../util/net/ports.ts";
 import { ProgramUpdates } from "../util/programs/program-updates.ts";
 import { failureReason } from "../util/programs/run-program.ts";
@@ -19,6 +20,7 @@ import type { Processes } from "./haproxy/control.ts";
 import { FRONTEND_PREFIX, READY } from "./haproxy/names.ts";
 import { Haproxy } from "./haproxy/process.ts";
 import { ProcessWatch } from "./haproxy/process-watch.ts";
+import type { TracePeers } from "./haproxy/trace-marks.ts";
 import { configuredIpv6Ports, takenIpv6Ports } from "./ipv6-ports.ts";
 import { KeepAliveServers } from "./keep-alive.ts";
 import { OldWorkers } from "./old-workers.ts";
@@ -31,7 +33,7 @@ import { ALL_ADDRESSES, type IngressSettings, ownPorts, requiredAddress } from "
 import { SpareSlots } from "./spare-slots.ts";
 import { emptyTable, loadTable, saveTable } from "./stored-table.ts";
 import { Traffic } from "./traffic.ts";
-import { validTable } from "./valid-table.ts";
+import { KEY, validTable } from "./valid-table.ts";
 import { Worker } from "./worker.ts";
 import type { Candidate } from "./write-reuse.ts";
 
@@ -104,9 +106,12 @@ export class Ingress {
   #readiness: string = NOT_READY.unchecked;
   /** The value that the worker has. Undefined for an adopted worker of an earlier release, which cannot change it. */
   #workerReadiness: string | undefined;
+  /** Undefined if no request is traced. */
+  #tracePeers: TracePeers | undefined;
 
   private constructor(options: IngressOptions) {
     this.#options = options;
+    this.#tracePeers = options.tracing && { key: undefined, ranges: [] };
     this.#haproxy = new Haproxy(options.directory);
     this.#processWatch = new ProcessWatch(this.#haproxy.control, options.now);
     this.#certificates = new Certificates({
@@ -186,6 +191,15 @@ export class Ingress {
     });
   }
 
+  /** Sets the addresses of tasks, whose requests continue the traces that an ingress has chosen. */
+  setTraceRanges(ranges: readonly string[]): Promise<void> {
+    return this.#exclusively(async () => {
+      if (this.#tracePeers === undefined || sameContent(this.#tracePeers.ranges, ranges)) return;
+      this.#tracePeers = { ...this.#tracePeers, ranges };
+      if (this.#worker !== undefined) await this.#reconcile();
+    });
+  }
+
   /** A large change is partly applied. Call `maintain` again without a pause. */
   get hasMoreTurns(): boolean {
     return this.#hasMoreTurns;
@@ -203,6 +217,7 @@ export class Ingress {
       httpPort: ifOpen(httpPort),
       httpsPort: ifOpen(httpsPort),
       knowsPassthrough: true,
+      ...(this.tracesRequests && { tracesRequests: true }),
       haproxyVersion: this.#haproxyVersion,
       failedPorts: this.#failedPorts,
       draining: this.#draining,
@@ -219,6 +234,7 @@ export class Ingress {
       const before = this.status().kept;
       this.#table = tableToServe(this.#table, table);
       this.#position = position;
+      if (table.traceKey !== undefined && KEY.test(table.traceKey)) this.#tracePeers &&= { ...this.#tracePeers, key: table.traceKey };
       this.#logKept(before);
       await this.#reconcile();
     });
@@ -392,7 +408,7 @@ export class Ingress {
     const refused = slots.admit(table.services);
     const turn = nextTurn(this.#turn.services, table.services);
     try {
-      await worker.update(planFor({ ...table, services: turn.services }, worker.plan, (key) => slots.has(key)));
+      await worker.update(planFor({ ...table, services: turn.services }, { ...worker.plan, tracePeers: this.#tracePeers }, (key) => slots.has(key)));
       this.#turn = turn;
       await this.#ports.update(this.#haproxy.control, new Set(this.#wantedPorts(turn.services).keys()), isAvailable);
       const hasMoreCertificates = this.#ports.open.has(this.#options.httpsPort) && (await this.#certificates.takeTurn());
@@ -450,7 +466,7 @@ export class Ingress {
     const { program, maxOldWorkers, log } = this.#options;
     const ports = new Set<number>();
     for (const port of this.#wantedPorts(table.services).keys()) if (await isAvailable(port)) ports.add(port);
-    const plan = planFor(table, { ...newLayout(table, ports, ownPorts(this.#options)), hasRouteNames: this.tracesRequests });
+    const plan = planFor(table, { ...newLayout(table, ports, ownPorts(this.#options)), tracePeers: this.#tracePeers });
     if (this.#worker === undefined) await this.#certificates.checkAll();
     const certificates = this.#certificates.nextList();
     await this.#recordTraffic();

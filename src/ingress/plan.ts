@@ -13,6 +13,7 @@ import { hostPort } from "../core/model/network/host-port.ts";
 import { type Backend, type HttpRoute, isProtected, passesTls, type Pool, type RoutingTable } from "../frameworks/routing/table.ts";
 import { memoized } from "../util/base/memoized.ts";
 import { type AccessList, type AccessLists, addressList } from "./access-lists.ts";
+import { traceMaps, type TracePeers } from "./haproxy/trace-marks.ts";
 import { ownerMap } from "./owner-map.ts";
 import { allowValue, listsOf, type PlacedRoute, routeMaps } from "./route-maps.ts";
 
@@ -32,7 +33,11 @@ export const MAPS = [
   "services",
   "ports",
   "owners",
+  "trace-key",
+  "trace-ranges",
 ] as const;
+/** Only a worker that traces requests has these. */
+export const TRACE_MAPS: ReadonlySet<(typeof MAPS)[number]> = new Set(["route-names", "trace-key", "trace-ranges"]);
 
 export interface Layout {
   /** All ports that the worker listens on. */
@@ -41,8 +46,8 @@ export interface Layout {
   readonly tcpPorts: ReadonlySet<number>;
   /** The HTTPS port can pass connections through, and a slot can be a TCP backend; see haproxy/passthrough-config.ts. */
   readonly hasPassthrough: boolean;
-  /** The map `route-names` has each route's key as its value, for spans. HAProxy 2.6 cannot return the key that has matched. */
-  readonly hasRouteNames?: boolean | undefined;
+  /** Set if requests are traced. The map `route-names` then has each route's key as its value: HAProxy 2.6 cannot return the key that has matched. */
+  readonly tracePeers?: TracePeers | undefined;
   readonly slotCount: number;
   /** By service id and pool name. */
   readonly slots: ReadonlyMap<string, number>;
@@ -101,7 +106,7 @@ export function newLayout(table: RoutingTable, ports: ReadonlySet<number>, ownPo
 /** The table must be a result of `validTable`. `hasSlot` decides by `slotKey` which pools get a slot; see spare-slots.ts. */
 export function planFor(
   table: RoutingTable,
-  { ports, tcpPorts, hasPassthrough, hasRouteNames, slotCount, slots: taken }: Layout,
+  { ports, tcpPorts, hasPassthrough, tracePeers, slotCount, slots: taken }: Layout,
   hasSlot: (key: string) => boolean = () => true,
 ): Plan {
   const slots = new Map(taken);
@@ -154,8 +159,17 @@ export function planFor(
   const challenges = new Map(table.challenges.entries().map(([token, body]) => [`/.well-known/acme-challenge/${token}`, body]));
   const services = new Map(backends.entries().map(([name, { serviceId }]) => [name, serviceId.replaceAll(/[^\w./-]/g, "_")]));
   const ofRoutes = routeMaps(placed);
-  const names = new Map(hasRouteNames === true ? ofRoutes.routes.keys().map((key) => [key, key]) : []);
-  const maps = { ...ofRoutes, "route-names": names, instances, challenges, services, ports: allowed, owners: ownerMap(table, backends) };
+  const names = new Map(tracePeers !== undefined ? ofRoutes.routes.keys().map((key) => [key, key]) : []);
+  const maps = {
+    ...ofRoutes,
+    ...traceMaps(tracePeers),
+    "route-names": names,
+    instances,
+    challenges,
+    services,
+    ports: allowed,
+    owners: ownerMap(table, backends),
+  };
   const accessLists = new Map([...lists, ...placed.flatMap(({ route }) => listsOf(route))].map((list) => [list.id, list]));
-  return { ports, tcpPorts, hasPassthrough, hasRouteNames, slotCount, slots, backends, primaries, maps, accessLists };
+  return { ports, tcpPorts, hasPassthrough, tracePeers, slotCount, slots, backends, primaries, maps, accessLists };
 }

@@ -21,7 +21,7 @@ const HOST = /^(?:\*\.)?[a-z0-9_][a-z0-9_.-]{0,252}$/;
 const PATH = /^\/[\w.~/-]{0,1024}$/;
 const TOKEN = /^[\w.-]{1,1024}$/;
 const REDIRECT = /^(?:https?:\/\/)?[a-z0-9][a-z0-9.-]{0,252}(?::\d{1,5})?$/;
-const KEY = /^[A-Za-z0-9+/]{43}=$/;
+export const KEY = /^[A-Za-z0-9+/]{43}=$/;
 const PEM_LINE = /^(?:[A-Za-z0-9+/=]{1,80}|-----(?:BEGIN|END) [A-Z ]{1,40}-----)$/;
 
 const isPort = (port: number): boolean => Number.isInteger(port) && port > 0 && port <= 65_535;

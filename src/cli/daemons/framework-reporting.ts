@@ -57,6 +57,7 @@ export function frameworkReporting(telemetry: Telemetry, audit: ServerSecurity["
 
 function spanExport(telemetry: Telemetry): SpanExport {
   return {
+    isEnabled: telemetry.keepsFailovers,
     record({ name, endTime, error, ...options }) {
       const span = telemetry.startSpan(name, options);
       if (error === undefined) span.end(undefined, endTime);

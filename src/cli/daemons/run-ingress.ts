@@ -10,6 +10,7 @@ import { HostWatcher } from "../../ingress/host-facts.ts";
 import { Ingress } from "../../ingress/ingress.ts";
 import { listenAddress } from "../../ingress/listen-address.ts";
 import type { TraceSettings } from "../../ingress/settings.ts";
+import { ClusterRanges } from "../../ingress/spans/cluster-ranges.ts";
 import { ApiClient } from "../../sdk/delegation/api-client.ts";
 import { OperatorClient } from "../../sdk/operator/operator.ts";
 import { createLogger } from "../../telemetry/logs/logger.ts";
@@ -67,7 +68,7 @@ export async function runIngress(config: IngressConfig, { signal, onHangup }: Da
   const ownHosts = (): string[] => [...ownAddresses(), address.current, name];
   const host = await HostWatcher.open({ directory, operator, ownHosts, now: () => performance.now() });
   notifyReady();
-  await serveIngress(ingress, host, new ApiClient({ name: "services", operator, identity }), telemetry, signal);
+  await serveIngress(ingress, host, new ClusterRanges(operator), new ApiClient({ name: "services", operator, identity }), telemetry, signal);
   log.info(`HAProxy keeps serving. To stop it, run: mesarch ingress stop --state-dir ${directory}`);
 }
 

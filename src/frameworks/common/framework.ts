@@ -17,10 +17,13 @@ export interface FrameworkSpan {
     | "mesarch.deployment"
     | "mesarch.deployment.instance"
     | "mesarch.deployment.step"
-    | "mesarch.deployment.canary";
+    | "mesarch.deployment.canary"
+    | "mesarch.host.loss"
+    | "mesarch.host.replacement";
   readonly identity: string;
   readonly parent: string | undefined;
   readonly tracestate: string | undefined;
+  readonly links?: readonly string[];
   readonly startTime: number;
   readonly endTime?: number;
   readonly attributes: Readonly<Record<string, string | number | undefined>>;
@@ -29,6 +32,8 @@ export interface FrameworkSpan {
 }
 
 export interface SpanExport {
+  /** False if this process exports no span at all. */
+  readonly isEnabled: boolean;
   record(span: FrameworkSpan): void;
   /** Resolves when the collector has all spans so far, which may never happen. */
   received(): Promise<void>;

@@ -8,6 +8,7 @@ import { fromWire } from "./wire-form.ts";
 export interface ReceivedTable extends RoutingTable {
   readonly lineage: string;
   readonly frameworkId: string | undefined;
+  readonly traceKey?: string | undefined;
   readonly survivors: ReadonlyMap<string, readonly string[]>;
   readonly acceptedLineages: ReadonlyMap<string, true>;
 }
@@ -18,8 +19,10 @@ export class FeedCopy {
   #entries: Entries = copyOf(undefined);
   #lineage: string = "";
   #frameworkId: string | undefined;
+  #traceKey: string | undefined;
 
-  add({ startsSnapshot, entries, position, frameworkId }: FeedPage): void {
+  add({ startsSnapshot, entries, position, frameworkId, traceKey }: FeedPage): void {
+    this.#traceKey = traceKey;
     this.#frameworkId = frameworkId;
     if (startsSnapshot) this.#entries = copyOf(undefined);
     this.#lineage = position.feed.slice(0, LINEAGE_LENGTH);
@@ -36,7 +39,7 @@ export class FeedCopy {
   /** Call it after a complete page. Later pages do not change the result. */
   table(): ReceivedTable {
     shareCertificates(this.#entries.certificates as Map<string, Certificate>);
-    return { ...copyOf(this.#entries), lineage: this.#lineage, frameworkId: this.#frameworkId } as ReceivedTable;
+    return { ...copyOf(this.#entries), lineage: this.#lineage, frameworkId: this.#frameworkId, traceKey: this.#traceKey } as ReceivedTable;
   }
 }
 

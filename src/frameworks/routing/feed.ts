@@ -56,6 +56,8 @@ export interface FeedPage {
   readonly position: FeedPosition;
   /** A framework sees all tasks that were launched with its id, also after a restore. Releases up to 0.3.0 do not send it. */
   readonly frameworkId?: string | undefined;
+  /** For a reader that traces requests: the key with which all ingresses sign the traces that they have chosen, in base64. */
+  readonly traceKey?: string | undefined;
   /** The reader now has the whole table. Until then, it keeps using its previous one. */
   readonly isComplete: boolean;
 }

@@ -96,9 +96,9 @@ function withoutUnverified(services: RoutingTable["services"], previous: Routing
     if (unverified === undefined) continue;
     const had = previous?.services.get(id)?.pools.flatMap(({ backends }) => backends.map((backend) => backend.id));
     const omitted = new Set(unverified).difference(new Set(had));
-    const { owner, pools } = services.get(id)!;
+    const { unverified: _, pools, ...rest } = services.get(id)!;
     result ??= new Map(services);
-    result.set(id, { owner, pools: pools.map((pool) => ({ ...pool, backends: pool.backends.filter((backend) => !omitted.has(backend.id)) })) });
+    result.set(id, { ...rest, pools: pools.map((pool) => ({ ...pool, backends: pool.backends.filter((backend) => !omitted.has(backend.id)) })) });
   }
   return result ?? services;
 }

@@ -24,6 +24,14 @@ export interface RoutedService {
   readonly pools: readonly Pool[];
   /** The ids of backends that an ingress may keep, but not add (28.6). Releases up to 0.7.0 ignore it. */
   readonly unverified?: readonly string[] | undefined;
+  /** Only for an ingress that traces requests: the hosts that were lost with instances whose indexes are not ready again. */
+  readonly lostHosts?: readonly LostHost[] | undefined;
+}
+
+export interface LostHost {
+  readonly host: string;
+  /** Identifies the span of the loss. Undefined if the framework exports no spans. */
+  readonly traceparent?: string | undefined;
 }
 
 export interface Pool {
@@ -104,6 +112,9 @@ export interface Backend {
   /** An IPv4 or IPv6 address. */
   readonly address: string;
   readonly port: number;
+  /** Only an ingress that traces requests gets the instance's task and the name of its host. */
+  readonly taskId?: string | undefined;
+  readonly host?: string | undefined;
 }
 
 /** Both are PEM that the framework has parsed and encoded again, and the key belongs to the first certificate. */
@@ -121,6 +132,8 @@ export interface IngressStatus {
   readonly httpsPort?: number | undefined;
   /** Releases up to 0.4.0 do not send it. */
   readonly knowsPassthrough?: boolean | undefined;
+  /** It needs the parts of the table that only spans use. Releases up to 0.8.0 do not send it. */
+  readonly tracesRequests?: boolean | undefined;
   /** That of the running worker, such as `2.6`. Releases up to 0.7.0 do not send it. */
   readonly haproxyVersion?: string | undefined;
   /** Why its exports to OpenTelemetry fail. */

@@ -2,7 +2,7 @@
 import { mapLines } from "../access-lists.ts";
 import { USABLE_DESCRIPTORS } from "../capacity.ts";
 import type { KeepAliveServers } from "../keep-alive.ts";
-import { MAPS, type Plan } from "../plan.ts";
+import { MAPS, type Plan, TRACE_MAPS } from "../plan.ts";
 import type { IngressSettings } from "../settings.ts";
 import { pools } from "./backends.ts";
 import { SHARES_TABLE } from "./connection-shares.ts";
@@ -38,7 +38,7 @@ export function* configFiles(
   // The owners' shares must run out before the clients' connections do.
   const limit = Math.floor(USABLE_DESCRIPTORS * (plan.hasPassthrough ? maxFirstSteps : maxClients)(plan.ports.size));
   const settings = { ...given, connectionCapacity: Math.min(given.connectionCapacity, limit) };
-  const maps = MAPS.filter((name) => name !== "route-names" || plan.hasRouteNames);
+  const maps = MAPS.filter((name) => !TRACE_MAPS.has(name) || plan.tracePeers !== undefined);
   for (const name of maps) yield [mapFile(name), lines(Array.from(plan.maps[name], ([key, value]) => `${key} ${value}`))];
   yield [KEEP_ALIVE_MAP, lines(Array.from(keepAlive.mapEntries(), ([key, value]) => `${key} ${value}`))];
   yield [ACCESS_MAP, lines([...plan.accessLists.values()].flatMap(mapLines))];

@@ -11,12 +11,14 @@
  *
  *     the request's traceparent     from a trusted client                 from any other
  *     none, or invalid              by the share, as a new trace          the same
+ *     sampled by an ingress         up to the rate, then by the share     the same; see trace-marks.ts
  *     sampled                       up to the rate, then by the share     by the share
  *     not sampled                   never                                 by the share
  */
 import { TRACE_ID_HEADER } from "../../core/model/drill-application.ts";
 import type { IngressSettings, TraceSettings } from "../settings.ts";
 import { KEEP_ALIVE_MAP, mapFile } from "./names.ts";
+import { IS_CONTINUED, IS_DECLINED, readMarkRules, writeMarkRules } from "./trace-marks.ts";
 
 export const RING = "spans";
 export const SPAN_SOCKET = "spans.sock";
@@ -39,6 +41,7 @@ const METHODS = "GET HEAD POST PUT PATCH DELETE OPTIONS CONNECT TRACE";
 const IS_TRACED = "{ var(txn.trace) -m found }";
 const IS_CHOSEN = "{ var(txn.chosen) -m found }";
 const HAS_INCOMING = "{ var(txn.incoming) -m found }";
+const HAS_TRACEPARENT = "{ req.fhdr(traceparent) -m found }";
 const IS_SAMPLED = "{ var(txn.incoming) -m reg [13579bdf]$ }";
 
 const hasOne = (header: string, pattern: string): string => `{ req.fhdr(${header}) -m reg '${pattern}' } { req.fhdr_cnt(${header}) eq 1 }`;
@@ -64,11 +67,15 @@ export function firstTraceRules({ tracing, accessLog }: IngressSettings, service
     // `txn.incoming` is TRACE_ID-PARENT_ID-FLAGS.
     `http-request set-var(txn.incoming) req.fhdr(traceparent),bytes(3,52) if ${hasOne("traceparent", TRACEPARENT)}`,
     `http-request set-var(txn.incoming) req.fhdr(${TRACE_ID_HEADER}),set-var(txn.asked),concat(-${NO_PARENT}-01) if ${hasOne(TRACE_ID_HEADER, `^${TRACE_ID}$`)}`,
+    // An application that passes it on would ask in the client's place.
+    `http-request del-header ${TRACE_ID_HEADER}`,
+    ...readMarkRules(IS_SAMPLED),
     ...choiceRules(tracing),
     `http-request del-header tracestate if ${IS_CHOSEN} !{ var(txn.incoming),field(2,-) -m reg [^0] }`,
     `http-request set-var(txn.incoming) ${randomId(16)},concat(-${NO_PARENT}-01) if ${IS_CHOSEN} ! ${HAS_INCOMING}`,
     `http-request set-var-fmt(txn.trace) %[var(txn.incoming)]-%[${randomId(8)}]-%[date(0,us)] if ${IS_CHOSEN}`,
     `http-request set-header traceparent 00-%[var(txn.trace),field(1,-)]-%[var(txn.trace),field(4,-)]-${flags} if ${IS_CHOSEN}`,
+    ...writeMarkRules(IS_CHOSEN, `! ${IS_CHOSEN} ${HAS_TRACEPARENT} ${IS_SAMPLED} || ! ${IS_CHOSEN} ${HAS_TRACEPARENT} ! ${HAS_INCOMING}`),
     `http-after-response set-header ${TRACE_ID_HEADER} %[var(txn.asked)] if { var(txn.asked) -m found } ${IS_CHOSEN}`,
     ...lineRules(accessLog, service),
   ]);
@@ -99,19 +106,29 @@ export function retryTraceRules({ tracing }: IngressSettings): string {
   ]);
 }
 
-/** They set `txn.chosen`. The rate is counted in variables, because the routing uses all three stick counters. */
+/** They set `txn.chosen`. */
 function choiceRules({ share, trustedClients, trustedRate }: TraceSettings): string[] {
-  const byShare = `http-request set-var(txn.chosen) bool(1) if { rand(${SHARE_PRECISION}) lt ${Math.round(share * SHARE_PRECISION)} }`;
-  if (trustedClients.length === 0) return [byShare];
-  const isForced = `${IS_SAMPLED} trace_client`;
-  // Another thread's clock may still be in the previous second.
-  const isNewSecond = "!{ date(1),sub(proc.trace_second) 0:1 }";
+  const forAnyClient = [
+    `http-request set-var(txn.chosen) bool(1) if { rand(${SHARE_PRECISION}) lt ${Math.round(share * SHARE_PRECISION)} }`,
+    ...limitedChoice("continued", IS_CONTINUED, trustedRate),
+  ];
+  if (trustedClients.length === 0) return forAnyClient;
   return [
     ...trustedClients.flatMap((range) => [`acl trace_client src ${range}`, `acl trace_client req.hdr_ip(x-real-ip) ${range}`]),
-    byShare,
+    ...forAnyClient,
     `http-request unset-var(txn.chosen) if ${HAS_INCOMING} ! ${IS_SAMPLED} trace_client`,
-    `http-request set-var(proc.trace_count) date,set-var(proc.trace_second),mul(0) if ${isForced} ${isNewSecond}`,
-    `http-request set-var(txn.chosen) bool(1) if ${isForced} { var(proc.trace_count),add(1),set-var(proc.trace_count) -m int le ${trustedRate} }`,
+    ...limitedChoice("trace", `${IS_SAMPLED} trace_client ! ${IS_CONTINUED} ! ${IS_DECLINED}`, trustedRate),
+  ];
+}
+
+/** They choose up to `rate` requests a second. Those are counted in variables, because the routing uses all three stick counters. */
+function limitedChoice(name: string, condition: string, rate: number): string[] {
+  const [second, count] = [`proc.${name}_second`, `proc.${name}_count`];
+  // Another thread's clock may still be in the previous second.
+  const isNewSecond = `!{ date(1),sub(${second}) 0:1 }`;
+  return [
+    `http-request set-var(${count}) date,set-var(${second}),mul(0) if ${condition} ${isNewSecond}`,
+    `http-request set-var(txn.chosen) bool(1) if ${condition} { var(${count}),add(1),set-var(${count}) -m int le ${rate} }`,
   ];
 }
 

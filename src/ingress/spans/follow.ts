@@ -7,12 +7,14 @@
 import { open } from "node:fs/promises";
 import { connect } from "node:net";
 import { join } from "node:path";
+import type { RoutingTable } from "../../frameworks/routing/table.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { delay, repeat } from "../../util/async/abort.ts";
 import { systemClock } from "../../util/async/clock.ts";
 import { inTurns } from "../../util/async/in-turns.ts";
 import { MAX_SOCKET_PATH_BYTES } from "../haproxy/control.ts";
 import { RING, SPAN_SOCKET } from "../haproxy/trace-rules.ts";
+import { InstanceDirectory } from "./directory.ts";
 import { parseLine } from "./lines.ts";
 import { recordSpan, TracedRequests } from "./request-spans.ts";
 
@@ -25,7 +27,7 @@ const BATCH_MS = 100;
 const OLD_WORKER_MS = 10_000;
 
 export interface SpanOptions {
-  readonly ingress: { readonly directory: string; readonly workerPid: number | undefined };
+  readonly ingress: { readonly directory: string; readonly workerPid: number | undefined; readonly table: RoutingTable | undefined };
   readonly telemetry: Pick<Telemetry, "startSpan">;
   /** Called for each span for which there is no room. */
   readonly onDropped: () => void;
@@ -35,7 +37,11 @@ export interface SpanOptions {
 export async function followSpans({ ingress, telemetry, onDropped }: SpanOptions, signal: AbortSignal): Promise<void> {
   const startedAt = Date.now();
   const requests = new TracedRequests();
-  const record = (now: number): Promise<void> => inTurns(systemClock, TURN_MS, requests.takeDue(now), (each) => recordSpan(telemetry, each));
+  const directory = new InstanceDirectory();
+  function record(now: number): Promise<void> {
+    if (ingress.table !== undefined) directory.update(ingress.table, Date.now());
+    return inTurns(systemClock, TURN_MS, requests.takeDue(now), (each) => recordSpan(telemetry, each, directory));
+  }
   function receive(text: string): void {
     const line = parseLine(text);
     // An earlier daemon may have recorded it.

@@ -9,6 +9,8 @@
  * The two arrive in either order, so a span waits a moment for the second one.
  */
 import type { Telemetry } from "../../telemetry/telemetry.ts";
+import { causeOf, describeCause, NORMAL_END, type Outcome } from "./causes.ts";
+import type { InstanceDirectory } from "./directory.ts";
 import type { Attempts, RequestLine, RetryLine } from "./lines.ts";
 
 export const JOIN_MS = 1_000;
@@ -16,7 +18,6 @@ export const JOIN_MS = 1_000;
 export const MAX_PENDING = 5_000;
 /** More than a ring's lines. */
 const MAX_REMEMBERED = 10_000;
-const NORMAL_END = "--";
 const SAMPLED_FLAG = 1;
 const RANDOM_FLAG = 2;
 
@@ -65,15 +66,31 @@ function dropOldest(collection: Map<string, unknown> | Set<string>): void {
   if (collection.size > MAX_REMEMBERED) collection.delete(collection.keys().next().value!);
 }
 
-export function recordSpan(telemetry: Pick<Telemetry, "startSpan">, { outer, inner, retry }: TracedRequest): void {
+function outcomeOf({ outer, inner, retry }: TracedRequest): Outcome {
+  return {
+    service: inner.service ?? outer.service,
+    startTime: outer.startTime,
+    instance: retry?.instance ?? inner.instance,
+    failedInstance: inner.failedInstance,
+    retries: inner.retries + (retry?.retries ?? 0),
+    // The innermost frontend that saw a fault knows its cause.
+    state: [retry?.state, inner.state].find((each) => each !== undefined && each !== NORMAL_END) ?? outer.state,
+    isIncomplete: inner.isHandedOn || (inner.hasRetryLine && retry === undefined),
+  };
+}
+
+export function recordSpan(telemetry: Pick<Telemetry, "startSpan">, request: TracedRequest, directory: InstanceDirectory): void {
+  const { outer, inner } = request;
   const { traceId, parentId, spanId, flags, method, status, startTime, endTime } = outer;
   const route = inner.route ?? outer.route;
-  // The innermost frontend that saw a fault knows its cause.
-  const state = [retry?.state, inner.state].find((each) => each !== undefined && each !== NORMAL_END) ?? outer.state;
+  const outcome = outcomeOf(request);
+  const { state } = outcome;
+  const cause = causeOf(outcome, directory);
   const traceparent = (id: string): string => `00-${traceId}-${id}-0${(parseInt(flags, 16) & RANDOM_FLAG) | SAMPLED_FLAG}`;
   const span = telemetry.startSpan(`mesarch.ingress ${method ?? "HTTP"}${route === undefined ? "" : ` ${route.host}${route.path}`}`, {
     identity: traceparent(spanId),
     parent: parentId && traceparent(parentId),
+    links: cause.lostHosts.map((each) => each.traceparent),
     startTime,
     attributes: {
       "http.request.method": method ?? "_OTHER",
@@ -81,14 +98,20 @@ export function recordSpan(telemetry: Pick<Telemetry, "startSpan">, { outer, inn
       "server.address": route?.host,
       "http.route": route?.path,
       "http.response.status_code": status,
-      "mesarch.service.id": inner.service ?? outer.service,
-      "mesarch.ingress.instance": retry?.instance ?? inner.instance,
-      "mesarch.ingress.failed_instance": inner.failedInstance,
-      "mesarch.ingress.retries": inner.retries + (retry?.retries ?? 0),
+      "mesarch.service.id": outcome.service,
+      "mesarch.ingress.instance": outcome.instance,
+      "mesarch.host.name": cause.last?.host,
+      "mesos.task.id": cause.last?.taskId,
+      "mesarch.ingress.failed_instance": outcome.failedInstance,
+      "mesarch.ingress.failed_host": cause.first?.host,
+      "mesarch.ingress.failed_task": cause.first?.taskId,
+      "mesarch.ingress.no_ready_instance": cause.hadNoInstance || undefined,
+      "mesarch.ingress.lost_hosts": cause.lostHosts.length === 0 ? undefined : cause.lostHosts.map(({ host }) => host),
+      "mesarch.ingress.retries": outcome.retries,
       "mesarch.ingress.termination_state": state,
     },
   });
-  const fail = (type: string, message: string): void => span.fail(Object.assign(new Error(message), { name: type }), endTime);
+  const fail = (type: string, message: string): void => span.fail(Object.assign(new Error(message + describeCause(cause)), { name: type }), endTime);
   // A state that begins with S or s is a failure or a timeout of the instance, which can also break off a response of 200.
   if (status !== undefined && status >= 500) fail(String(status), `the response had the status ${status}`);
   else if (/^s/i.test(state)) fail(state, "the instance did not complete its response");

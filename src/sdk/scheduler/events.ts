@@ -50,6 +50,8 @@ export interface HostReport {
   readonly state: "responding" | "silent" | "overdue" | "unconfirmed" | "removed";
   /** How long this leader has considered it silent or overdue. */
   readonly seconds: number;
+  /** With `silent`, `overdue` and `removed`: the time since its last answer. Leaders up to 0.8.0 do not send it. */
+  readonly unheardSeconds?: number;
   /** With `overdue`, and later with `removed`: the agent responds, but cannot write to its work directory. */
   readonly isDiskFailed?: true;
   /** Set while the agent responds, and reports the failure of any disk. */
@@ -75,7 +77,7 @@ const HOST_STATES: ReadonlyMap<Event_Hosts_State | undefined, HostReport["state"
 ]);
 
 /** A state of a newer version counts as unconfirmed. */
-function hostReport({ agentId, state, seconds = 0, diskFailed = false, diskFailure }: Event_Hosts_Host): HostReport {
+function hostReport({ agentId, state, seconds = 0, unheardSeconds, diskFailed = false, diskFailure }: Event_Hosts_Host): HostReport {
   const { roots = [], failingTasks = [], killedTasks = [] } = diskFailure ?? {};
   const failingTaskIds = failingTasks.map(({ value = "" }) => value);
   const killed = killedTasks.length > 0 && { killedTaskIds: killedTasks.map(({ value = "" }) => value) };
@@ -83,6 +85,7 @@ function hostReport({ agentId, state, seconds = 0, diskFailed = false, diskFailu
     agentId: agentId?.value ?? "",
     state: HOST_STATES.get(state) ?? "unconfirmed",
     seconds,
+    ...(unheardSeconds !== undefined && { unheardSeconds }),
     ...(diskFailed && { isDiskFailed: true }),
     ...((diskFailed || roots.length > 0) && { diskFailure: { includesWorkDirectory: diskFailed, roots, failingTaskIds, ...killed } }),
   };

@@ -64,6 +64,8 @@ export const spanKinds = Object.freeze({
   "mesarch.deployment.instance": "internal",
   "mesarch.deployment.step": "internal",
   "mesarch.deployment.canary": "internal",
+  "mesarch.host.loss": "internal",
+  "mesarch.host.replacement": "internal",
   "mesarch.failover": "internal",
   "mesarch.failover.detected": "internal",
   "mesarch.failover.deposed": "internal",
@@ -87,9 +89,11 @@ export function spanKind(name: SpanName): SpanKind {
   return spanKinds[(space < 0 ? name : name.slice(0, space)) as keyof typeof spanKinds] ?? "internal";
 }
 
+const ALWAYS_SAMPLED: ReadonlySet<string> = new Set(["mesarch.stall", "mesarch.call STEP_DOWN", "mesarch.host.loss"]);
+
 /** What is rare and always wanted, with the call that orders it: kept by every sampler that keeps anything at all. */
 export function isAlwaysSampled(name: string): boolean {
-  return name.startsWith("mesarch.failover") || name.startsWith("mesarch.handover") || name === "mesarch.stall" || name === "mesarch.call STEP_DOWN";
+  return name.startsWith("mesarch.failover") || name.startsWith("mesarch.handover") || ALWAYS_SAMPLED.has(name);
 }
 
 /** What happens to an update between its arrival and its acknowledgement. */
@@ -120,6 +124,7 @@ export type AttributeName =
   | "mesarch.canary.baseline.errors"
   | "mesarch.service.id"
   | "mesarch.instance.index"
+  | "mesarch.host.name"
   | "mesarch.registry.revision"
   | "mesarch.failover.id"
   | "mesarch.failover.cause"
@@ -133,6 +138,10 @@ export type AttributeName =
   | "mesarch.drill.id"
   | "mesarch.ingress.instance"
   | "mesarch.ingress.failed_instance"
+  | "mesarch.ingress.failed_host"
+  | "mesarch.ingress.failed_task"
+  | "mesarch.ingress.no_ready_instance"
+  | "mesarch.ingress.lost_hosts"
   | "mesarch.ingress.retries"
   | "mesarch.ingress.termination_state"
   | "http.request.method"

@@ -18,7 +18,7 @@ import { recordingInstance } from "./recording.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
 const test = ava.skipIf(IngressTools.missing);
-const [TRUSTED, PROXY] = ["127.0.0.2", "127.0.0.3"];
+const [TRUSTED, PROXY, OUTSIDE] = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];
 const PARENT = "b7ad6b7169203331";
 const newId = () => randomBytes(16).toString("hex");
 const addressOf = ({ address, port }) => `${address}:${port}`;
@@ -222,6 +222,132 @@ test("a trusted client's demands are limited each second, and it can decline a s
   t.regex((await headersAtInstance(unsampled)).traceparent, /-01$/);
 });
 
+/** Two ingresses that share a key. The first chooses the requests of `TRUSTED`. Tasks connect from `LOOPBACK`. */
+async function openTiers(t, tracing = {}) {
+  const traceKey = randomBytes(32).toString("base64");
+  const tiers = await Promise.all([{ trustedClients: [TRUSTED] }, tracing].map((more) => openTraced(t, { share: 0, ...more })));
+  for (const { rig } of tiers) {
+    const services = new Map([["web", service(["a.test"], await rig.instance("web"))]]);
+    await rig.ingress.apply({ services, certificates: new Map(), challenges: new Map(), traceKey });
+    await rig.ingress.setTraceRanges(["192.0.2.0/24", LOOPBACK, "::1"]);
+  }
+  const [first, second] = tiers;
+  const choose = (headers = {}) => first.headersAtInstance({ traceparent: `00-${newId()}-${PARENT}-01`, ...headers }, { localAddress: TRUSTED });
+  /** As an application does that passes its headers on. Returns whether the second ingress has chosen the request. */
+  const passOn = async ({ host: _, ...headers }, more = {}) => (await second.headersAtInstance(headers, more)).traceparent !== headers.traceparent;
+  return { first, second, choose, passOn };
+}
+
+test("a trace that one ingress has chosen continues at the next, with the client's own tracestate", async (t) => {
+  const { second, choose } = await openTiers(t);
+  for (const [tracestate, rest] of [
+    [undefined, ""],
+    ["a=b, c=d", ",a=b, c=d"],
+    ["mesarch=1,a=b", ",a=b"],
+    ["a=b, mesarch=0,c=d", ",a=b,c=d"],
+  ]) {
+    const chosen = await choose(tracestate && { tracestate });
+    t.regex(chosen.tracestate, new RegExp(`^mesarch=[0-9a-f]{32}${rest}$`));
+    for (const method of ["GET", "POST"]) {
+      // An instrumented application has a span of its own, and may add a member.
+      const traceparent = chosen.traceparent.split("-").with(2, PARENT).join("-");
+      const next = await second.headersAtInstance({ traceparent, tracestate: `app=1,${chosen.tracestate}` }, { method });
+      t.is(next.tracestate, `${chosen.tracestate.split(",")[0]},app=1${rest}`);
+      t.like(await second.spanOf(next.traceparent), { parent: traceparent });
+    }
+  }
+});
+
+test("an outside client cannot force a span with a mark, neither directly nor through an application", async (t) => {
+  const { first, choose, passOn } = await openTiers(t);
+  const { traceparent, tracestate: mark } = await choose();
+  t.true(await passOn({ traceparent, tracestate: mark }));
+  t.false(await passOn({ traceparent, tracestate: mark }, { localAddress: OUTSIDE }));
+  t.false(await passOn({ traceparent, tracestate: mark, "x-real-ip": LOOPBACK, "x-forwarded-for": LOOPBACK }, { localAddress: OUTSIDE }));
+  for (const tracestate of [mark, `${mark},${mark}`, [mark, "a=b"], ["a=b", mark], `a="b,${mark},c="`, `a=b,\t${mark}`, mark.toUpperCase()]) {
+    const atApplication = await first.headersAtInstance({ traceparent, tracestate }, { localAddress: OUTSIDE });
+    t.is(atApplication.traceparent, traceparent);
+    t.notRegex(atApplication.tracestate, new RegExp(mark, "i"));
+    t.false(await passOn(atApplication));
+  }
+  // These reach the application without an HTTP route.
+  for (const tracestate of [mark, "mesarch=1", "mesarch=", `mesarch=${newId()}`]) {
+    t.false(await passOn({ traceparent: `00-${newId()}-${PARENT}-01`, tracestate }));
+  }
+});
+
+test("an application on a host of trace-clients does not pass on the demands of its own clients", async (t) => {
+  const { first, passOn } = await openTiers(t, { trustedClients: [LOOPBACK] });
+  const traceparent = `00-${newId()}-${PARENT}-01`;
+  t.true(await passOn({ traceparent }));
+  for (const headers of [{ traceparent }, { traceparent, tracestate: "mesarch=1" }, { traceparent, "mesarch-trace-id": newId() }]) {
+    t.false(await passOn(await first.headersAtInstance(headers, { localAddress: OUTSIDE })));
+  }
+  t.false(await passOn(await first.headersAtInstance({ "mesarch-trace-id": newId() }, { localAddress: OUTSIDE })));
+});
+
+test("the requests that continue a trace are limited each second", async (t) => {
+  const trustedRate = 3;
+  const { choose, passOn } = await openTiers(t, { trustedRate });
+  const chosen = await choose();
+  const second = () => Math.floor(Date.now() / 1_000);
+  const first = second();
+  for (let traced = 0; traced <= 2 * trustedRate;) traced += Number(await passOn(chosen));
+  t.true(second() - first >= 2);
+});
+
+test("a span names the hosts and tasks of its attempts, or that there was no instance, and links to the losses that it met", async (t) => {
+  const { rig, send } = await openTraced(t);
+  const loss = { host: "h2", traceparent: `00-${newId()}-${PARENT}-01` };
+  const on = (host, backend) => ({ ...backend, host, taskId: `task-on-${host}` });
+  const good = on("h1", await rig.instance("good"));
+  const closing = on("h2", (await recordingInstance(t, "", ({ socket }) => socket.destroy())).backend);
+  const withLoss = (host, ...backends) => ({ ...service([host], ...backends), lostHosts: [loss] });
+  await rig.apply({
+    good: withLoss("good.test", good),
+    half: withLoss("half.test", closing, good),
+    closing: withLoss("closing.test", closing),
+    other: withLoss("other.test", on("h3", closing)),
+    empty: withLoss("empty.test"),
+  });
+  const post = { method: "POST", body: "x" };
+  const halves = [await send("half.test"), await send("half.test")];
+  const failures = [await send("closing.test"), await send("closing.test", post)];
+  const empties = [await send("empty.test"), await send("empty.test", post)];
+  const [served, unrelated] = [await send("good.test"), await send("other.test", post)];
+  const summary = async ({ span }) => {
+    const { attributes, links, error } = await span();
+    const [host, task, lost] = ["mesarch.host.name", "mesos.task.id", "mesarch.ingress.lost_hosts"].map((name) => attributes[name]);
+    return { host, task, lost, links, isEmpty: attributes["mesarch.ingress.no_ready_instance"], message: error?.message.replace(/^.*?; /, "") };
+  };
+  const linked = { lost: ["h2"], links: [loss.traceparent] };
+  for (const each of failures) {
+    const message = "the last attempt went to h2; lost hosts: h2";
+    t.deepEqual(await summary(each), { host: "h2", task: "task-on-h2", ...linked, isEmpty: undefined, message });
+  }
+  for (const each of empties) {
+    const message = "the service had no ready instance; lost hosts: h2";
+    t.deepEqual(await summary(each), { host: undefined, task: undefined, ...linked, isEmpty: true, message });
+  }
+  const retried = (await Promise.all(halves.map(({ span }) => span()))).find(({ attributes }) => attributes["mesarch.ingress.retries"] > 0);
+  t.like(retried, { links: linked.links, attributes: { "mesarch.ingress.failed_host": "h2", "mesarch.ingress.failed_task": "task-on-h2" } });
+  t.like(await summary(served), { host: "h1", task: "task-on-h1", lost: undefined });
+  t.like(await summary(unrelated), { host: "h3", lost: undefined });
+});
+
+test("a request that outlasts its instance's place in the table still names its host and the loss", async (t) => {
+  const { rig, send } = await openTraced(t);
+  const [lost, next] = [{ ...(await rig.instance("lost")), host: "h2" }, await rig.instance("next")];
+  await rig.apply({ web: { ...service(["a.test"], lost), lostHosts: [{ host: "h2" }] } });
+  await (await send("a.test")).span();
+  const holding = send("a.test/hold", { method: "POST" });
+  await eventually("the request", () => rig.held.length === 1);
+  await rig.apply({ web: service(["a.test"], next) });
+  await (await send("a.test")).span();
+  rig.held[0].destroy();
+  t.like(await (await holding).span(), { attributes: { "mesarch.host.name": "h2", "mesarch.ingress.lost_hosts": ["h2"] } });
+});
+
 test("about the given share of requests is traced", async (t) => {
   const { rig, spans, headersAtInstance } = await openTraced(t, { share: 0.25 });
   await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
@@ -289,6 +415,6 @@ test("without tracing, no file of HAProxy's configuration has a part of it", asy
   const rig = await openRig(t);
   await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
   const directory = join(rig.options.directory, "haproxy-config");
-  t.false(readdirSync(directory).includes("route-names.map"));
+  t.notRegex(readdirSync(directory).join(), /route-names|trace/);
   t.notRegex(readFileSync(join(directory, "haproxy.cfg"), "utf8"), /trace|span|\bring\b|route-names/);
 });

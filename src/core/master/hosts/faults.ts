@@ -29,6 +29,7 @@ export function applyFault(state: MasterState, tx: Tx, stream: AgentStream, { is
   const { agentId, fault, disks } = stream;
   if (stream.phase !== "confirmed") return applyBeforeConfirmation(state, tx, stream);
   if (isResponse) {
+    state.agents.answeredAt.set(agentId, tx.now);
     setCutOff(state, tx, agentId, false);
     clearSuspicion(state, agentId, tx.now);
   }

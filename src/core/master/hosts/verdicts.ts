@@ -84,7 +84,7 @@ export function forgetHost(state: MasterState, tx: Tx, agentId: string): void {
   const { hosts } = state;
   const stillAnswers = isUnreachable(state, agentId) && hosts.silences.get(agentId)?.kind === "diskFailed";
   if (!stillAnswers) forgetFaults(state, agentId, tx.now);
-  if (hosts.silences.delete(agentId)) noteChange(state, agentId, tx.now);
+  if (hosts.silences.delete(agentId) || isUnreachable(state, agentId)) noteChange(state, agentId, tx.now);
   clearSuspicion(state, agentId, tx.now);
   hosts.filtered.delete(agentId);
   hosts.nextTrials.clear(agentId);

@@ -4,7 +4,7 @@ import { type Event_Hosts_Host, Event_Hosts_State as HostState, Event_Type } fro
 import { failedRootsOf } from "../../model/volumes/disk-report.ts";
 import { taskIdOf } from "../../registry/tables.ts";
 import { inSteps } from "../state/in-steps.ts";
-import type { MasterState } from "../state/state.ts";
+import { type MasterState, wallClock } from "../state/state.ts";
 import type { SubscriptionId } from "../step/input.ts";
 import type { Tx } from "../step/tx.ts";
 
@@ -70,16 +70,28 @@ function send(state: MasterState, tx: Tx, watchers: readonly SubscriptionId[], a
   inSteps(state, tx, events, sendPage, 1 + Math.min(agentIds.length, HOSTS_PER_EVENT));
 }
 
-function describe({ hosts, tables }: MasterState, id: string, now: number): Event_Hosts_Host {
+function describe(state: MasterState, id: string, now: number): Event_Hosts_Host {
+  const { hosts, tables } = state;
   const agentId = { value: id };
   const silence = hosts.silences.get(id);
   if (silence !== undefined) {
     // A framework that knows no failed disks takes such a host for lost too.
-    const state = silence.kind === "silent" ? HostState.SILENT : HostState.OVERDUE;
-    return { agentId, state, seconds: (now - silence.since) / 1_000 };
+    const verdict = silence.kind === "silent" ? HostState.SILENT : HostState.OVERDUE;
+    return { agentId, state: verdict, seconds: (now - silence.since) / 1_000, unheardSeconds: unheardMs(state, id, now) / 1_000 };
   }
   if (hosts.unconfirmed.has(id)) return { agentId, state: HostState.UNCONFIRMED };
-  return { agentId, state: tables.agents.get(id)?.standing?.$case === "in" ? HostState.RESPONDING : HostState.REMOVED };
+  if (tables.agents.get(id)?.standing?.$case === "in") return { agentId, state: HostState.RESPONDING };
+  return { agentId, state: HostState.REMOVED, unheardSeconds: unheardMs(state, id, now) / 1_000 };
+}
+
+/** A host that has never answered this leader may have been lost with the previous one, when the gap between the two began (5.6). */
+function unheardMs(state: MasterState, id: string, now: number): number {
+  const answeredAt = state.agents.answeredAt.get(id);
+  if (answeredAt !== undefined) return now - answeredAt;
+  const { electedAtMs, revision } = state.leadership;
+  const row = state.tables.newestLeader;
+  const gapMs = row?.epoch?.revision === revision ? (row.phases?.electedMs ?? 0) : 0;
+  return wallClock(state, now) - electedAtMs + Math.max(0, gapMs);
 }
 
 /** A report counts only while its host answers. */

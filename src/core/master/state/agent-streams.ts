@@ -81,6 +81,8 @@ function move(stream: AgentStream, phase: AgentPhase, contest: Contest | undefin
 export class AgentStreams {
   /** The confirmed agents that have sent an update in their session. A confirmation makes an agent send its heads, so the others have none (7.1). */
   readonly updateSenders = new Set<string>();
+  /** By agent id: the monotonic time of its last answer to this leader. It is only reported. */
+  readonly answeredAt = new Map<string, number>();
   readonly #open = new Map<SessionId, AgentStream>();
   /** By the agent id they claim: more than one while two processes claim the same id (8.6). */
   readonly #claims = new Map<string, Set<AgentStream>>();
@@ -249,6 +251,7 @@ export class AgentStreams {
 
   /** The agent left the registry. */
   forget(agentId: string): void {
+    this.answeredAt.delete(agentId);
     this.#diskChecks.delete(agentId);
     this.#lastHeard.delete(agentId);
   }

@@ -144,7 +144,7 @@ export function servicesFramework(
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;
       const dnsDomain = dnsPort === 0 ? undefined : domains[0];
       const findTask = (taskId: string): Promise<TaskView> => operator.task(taskId, { signal });
-      const settings = { dnsServer, dnsDomain, volumeRetentionMs, imageWarning: images.warningFor.bind(images) };
+      const settings = { dnsServer, dnsDomain, volumeRetentionMs, exportsSpans: spans.isEnabled, imageWarning: images.warningFor.bind(images) };
       const clusterId = async (): Promise<string> => (await operator.status({ allowStale: true, signal })).clusterId;
       const [channels, jobImages, services] = await Promise.all([
         StoredChannels.load(term, { log, clock: systemClock, clusterId, isEtcdFull: () => isEtcdFull(operator, signal) }),

@@ -3,6 +3,7 @@ import { pingIntervalMs, probeTimeoutMs } from "../../../../src/core/master/host
 import { checkIntervalFor, defaultMasterSettings } from "../../../../src/core/master/step/settings.ts";
 import { limits } from "../../../../src/core/model/bounds/limits.ts";
 import { agentView, statusView } from "../../../../src/core/views/records.ts";
+import { LeaderRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import { AWARE } from "../kit/scenes.ts";
 import { World } from "./world.ts";
 
@@ -34,6 +35,22 @@ for (const offset of [0, 250, 300, 750]) {
     t.true(s.steps.slice(before).every(({ atoms }) => atoms.length === 0));
   });
 }
+
+test("10.11 the report of a silent host has the time since its last answer, or since the previous leader served calls", (t) => {
+  const { world, s, agent } = settled();
+  const report = () => s.said("event").findLast(({ event }) => event.hosts?.hosts.length > 0).event.hosts.hosts[0];
+  world.set(agent, "unanswered");
+  world.run(3_000);
+  // The last ping was answered up to a second before the fault, and the verdict follows the next one.
+  t.true(report().unheardSeconds - report().seconds > 2 && report().unheardSeconds < 4, String(report().unheardSeconds));
+
+  s.failover();
+  const { generation, revision } = s.state.leadership;
+  s.step({ kind: "leaderRecord", record: LeaderRecord.fromPartial({ epoch: { generation, revision }, phases: { electedMs: 30_000 } }) });
+  s.subscribe({ ...AWARE, name: "late" }, { watchHosts: true });
+  world.run(5_000);
+  t.true(report().unheardSeconds > 30 && report().unheardSeconds < 35, String(report().unheardSeconds));
+});
 
 test("5.8 operators see a silent host, and it is not offered until it responds", (t) => {
   const { world, s, agent } = silent();

@@ -18,6 +18,7 @@ import type { AcmeRecord, CertificateRecord, GrantRecord, IngressesRecord, Order
 import { RoutingState } from "./machine/routing-state.ts";
 import { requireCertificate } from "./machine/secret-certificates.ts";
 import { keepIfNeeded, rememberStandby, reviewStandbys, servedCertificate } from "./machine/standbys.ts";
+import { loadTraceKey, publishLostHosts, TRACING_PREFIX } from "./machine/tracing.ts";
 
 export const routes: Feature = {
   loaders: {
@@ -43,6 +44,7 @@ export const routes: Feature = {
       rememberStandby(state, record);
       return record.principal;
     },
+    [TRACING_PREFIX]: loadTraceKey,
     "orders/": (state, value) => {
       const record = parseRecord<OrderBudgetRecord>(value);
       state.of(RoutingState).orderBudgets.set(record.principal, record);
@@ -55,6 +57,7 @@ export const routes: Feature = {
   },
   finishStep(state) {
     pruneCertificates(state);
+    publishLostHosts(state);
     return reviewIngresses(state);
   },
 

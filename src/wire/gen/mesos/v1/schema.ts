@@ -259,7 +259,7 @@ export const messages: Readonly<Record<string, string>> = {
   "mesos.v1.scheduler.Event.Failure": "optional mesos.v1.AgentID agent_id 1; optional mesos.v1.ExecutorID executor_id 2; optional int32 status 3",
   "mesos.v1.scheduler.Event.Error": "required string message 1",
   "mesos.v1.scheduler.Event.Hosts": "repeated mesos.v1.scheduler.Event.Hosts.Host hosts 1; optional bool complete 2",
-  "mesos.v1.scheduler.Event.Hosts.Host": "required mesos.v1.AgentID agent_id 1; optional mesos.v1.scheduler.Event.Hosts.State state 2; optional double seconds 3; optional bool disk_failed 4; optional mesos.v1.scheduler.Event.Hosts.DiskFailure disk_failure 5",
+  "mesos.v1.scheduler.Event.Hosts.Host": "required mesos.v1.AgentID agent_id 1; optional mesos.v1.scheduler.Event.Hosts.State state 2; optional double seconds 3; optional bool disk_failed 4; optional mesos.v1.scheduler.Event.Hosts.DiskFailure disk_failure 5; optional double unheard_seconds 6",
   "mesos.v1.scheduler.Event.Hosts.DiskFailure": "repeated string roots 1; repeated mesos.v1.TaskID failing_tasks 2; repeated mesos.v1.TaskID killed_tasks 3",
   "mesos.v1.scheduler.Event.Agents": "repeated mesos.v1.scheduler.Event.Agents.Agent agents 1; optional bool begins_list 2; optional bool ends_list 3",
   "mesos.v1.scheduler.Event.Agents.Agent": "required mesos.v1.AgentID agent_id 1; optional mesos.v1.scheduler.Event.Agents.State state 2; optional string hostname 3; repeated mesos.v1.Attribute attributes 4; optional mesos.v1.DomainInfo domain 5",

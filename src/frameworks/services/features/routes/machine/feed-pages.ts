@@ -7,6 +7,7 @@ import { routedService, survivorsOf } from "./pools.ts";
 import { RoutingState } from "./routing-state.ts";
 import { secretKeyOf } from "./secret-certificates.ts";
 import { servedCertificate } from "./standbys.ts";
+import { withHosts } from "./tracing.ts";
 
 /** A page ends with the entry that reaches this cost, which takes a few milliseconds. A backend costs 1. */
 const PAGE_COST = 2_000;
@@ -14,8 +15,13 @@ const ENTRY_COST = 5;
 /** It may have to be parsed. */
 const CERTIFICATE_COST = 100;
 
-export function feedPage(state: State, received: FeedPosition | undefined, sharesCertificates: boolean = false): FeedPage {
-  const { log } = state.of(RoutingState);
+export function feedPage(
+  state: State,
+  received: FeedPosition | undefined,
+  sharesCertificates: boolean = false,
+  tracesRequests: boolean = false,
+): FeedPage {
+  const { log, traceKey } = state.of(RoutingState);
   const feed = state.settings.idPrefix;
   const from = received?.feed === feed && log.canContinue(received) ? received : { feed, revision: 0, snapshotRevision: log.revision };
   const entries: FeedEntry[] = [];
@@ -23,7 +29,7 @@ export function feedPage(state: State, received: FeedPosition | undefined, share
   let cost = 0;
   let { revision } = log;
   for (const change of log.after(from.revision)) {
-    const entry = change.kind === "certificates" ? certificateEntry(state, change, sentHosts) : entryOf(state, change);
+    const entry = change.kind === "certificates" ? certificateEntry(state, change, sentHosts) : entryOf(state, change, tracesRequests);
     entries.push(entry);
     cost += costOf(entry);
     if (cost < PAGE_COST) continue;
@@ -31,11 +37,15 @@ export function feedPage(state: State, received: FeedPosition | undefined, share
     break;
   }
   const frameworkId = state.settings.term?.frameworkId;
-  return { startsSnapshot: from !== received, entries, position: { ...from, revision }, frameworkId, isComplete: revision === log.revision };
+  const page = { startsSnapshot: from !== received, entries, position: { ...from, revision }, frameworkId, isComplete: revision === log.revision };
+  return tracesRequests ? { ...page, traceKey } : page;
 }
 
-function entryOf(state: State, { kind, key }: Change): FeedEntry {
-  if (kind === "services") return { kind, key, value: routedService(state, key) };
+function entryOf(state: State, { kind, key }: Change, tracesRequests: boolean): FeedEntry {
+  if (kind === "services") {
+    const value = routedService(state, key);
+    return { kind, key, value: tracesRequests && value !== undefined ? withHosts(state, key, value) : value };
+  }
   if (kind === "survivors") return { kind, key, value: survivorsOf(state, key) };
   if (kind === "acceptedLineages") return { kind, key, value: true };
   return { kind: "challenges", key, value: state.of(RoutingState).challenges.get(key) };

@@ -89,4 +89,6 @@ export class RoutingState {
   readonly ingresses = new Map<string, Ingress>();
   readonly known: KnownIngresses = new KnownIngresses();
   acme: AcmeRecord | undefined;
+  /** See `FeedPage`. Undefined until an ingress has asked for it. */
+  traceKey: string | undefined;
 }

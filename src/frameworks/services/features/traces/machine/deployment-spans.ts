@@ -15,6 +15,8 @@ import { failureOf, liveStep } from "../../../machine/rules/rollout-view.ts";
 import { isDeploying, type Service, type State } from "../../../machine/state.ts";
 import { beginSpan, childOf, endSpan, keepCopy, type Outcome, Spans } from "./spans.ts";
 
+const REPLACEMENT = "mesarch.host.replacement";
+
 /** Call it for each service of a new deployment, while its record is still the old one. */
 export function beginDeployment(state: State, service: Service, { deploymentId, request }: ChangeOrigin): DeploymentTrace | undefined {
   const replaced = isDeploying(service) ? service.record.deployment!.trace : undefined;
@@ -38,16 +40,20 @@ export function activeTrace(service: Service): DeploymentTrace | undefined {
   return isDeploying(service) && failureOf(service) === undefined ? service.record.deployment!.trace : undefined;
 }
 
+/** `loss` is the span of the lost host whose instance the task replaces. It is the parent if there is no deployment, and otherwise a link. */
 export function beginTask(
   state: State,
   service: Service,
   { key, agentId }: { key: string; agentId?: string | undefined },
   trace: DeploymentTrace,
+  loss: string | undefined,
 ): void {
   const { id: serviceId, owner, deployment } = service.record;
-  const index = service.instances.get(key)?.record.index;
+  const { index, launch } = service.instances.get(key)?.record ?? {};
+  const isOfLoss = trace.traceparent === loss;
   beginSpan(state, {
-    name: index === undefined ? "mesarch.deployment.step" : "mesarch.deployment.instance",
+    name: isOfLoss ? REPLACEMENT : index === undefined ? "mesarch.deployment.step" : "mesarch.deployment.instance",
+    ...(loss !== undefined && !isOfLoss && { links: [loss] }),
     owner: owner.principal,
     subject: key,
     serviceId,
@@ -56,8 +62,9 @@ export function beginTask(
     tracestate: trace.tracestate,
     startTime: state.now,
     attributes: {
-      "mesarch.deployment.id": deployment!.id,
+      "mesarch.deployment.id": isOfLoss ? undefined : deployment!.id,
       "mesarch.service.id": serviceId,
+      "mesarch.host.name": launch?.host,
       "mesarch.instance.index": index,
       "mesos.task.id": key,
       "mesos.agent.id": agentId,
@@ -94,7 +101,8 @@ export function endIfFailed(state: State, service: Service): void {
   const failure = failureOf(service);
   if (failure === undefined) return;
   const outcome: Outcome = { name: "failed", error: failure.code };
-  for (const taskId of state.of(Spans).tasks.get(service.record.id) ?? []) endSpan(state, taskId, outcome);
+  const { open, tasks } = state.of(Spans);
+  for (const taskId of tasks.get(service.record.id) ?? []) if (open.get(taskId)!.name !== REPLACEMENT) endSpan(state, taskId, outcome);
   endSpan(state, service.record.deployment!.id, outcome);
 }
 

@@ -12,7 +12,7 @@ import type { State } from "../../../machine/state.ts";
 
 export interface SpanRecord extends FrameworkSpan {
   readonly owner: string;
-  /** The id of its deployment or task. */
+  /** The id of its deployment, task or agent. */
   readonly subject: string;
   /** Set for the span of a task. */
   readonly serviceId?: string;
@@ -59,15 +59,19 @@ export function beginSpan(state: State, span: SpanRecord): void {
 
 /** Does nothing unless the subject has an open span. */
 export function endSpan(state: State, subject: string, { name, error }: Outcome): void {
-  const { open, tasks, ended } = state.of(Spans);
+  const { open, tasks } = state.of(Spans);
   const span = open.get(subject);
   if (span === undefined) return;
   open.delete(subject);
   const siblings = tasks.get(span.serviceId ?? "");
   if (siblings?.delete(subject) === true && siblings.size === 0) tasks.delete(span.serviceId!);
-  const record = { ...span, endTime: state.now, error, attributes: { ...span.attributes, "mesarch.deployment.outcome": name } };
-  store(state, record);
-  ended.push(record);
+  recordSpan(state, { ...span, endTime: state.now, error, attributes: { ...span.attributes, "mesarch.deployment.outcome": name } });
+}
+
+/** For a span that has ended. */
+export function recordSpan(state: State, span: SpanRecord): void {
+  store(state, span);
+  state.of(Spans).ended.push(span);
 }
 
 /** For a span that this process exports by itself. Only a successor exports the copy. */

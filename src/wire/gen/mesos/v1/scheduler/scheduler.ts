@@ -202,7 +202,11 @@ export interface Event_Hosts_Host {
     | boolean
     | undefined;
   /** Set while the agent responds, and reports the failure of any disk. */
-  diskFailure?: Event_Hosts_DiskFailure | undefined;
+  diskFailure?:
+    | Event_Hosts_DiskFailure
+    | undefined;
+  /** With SILENT, OVERDUE and REMOVED: the time since its last answer. If this leader has had none, since a leader last served calls. */
+  unheardSeconds?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1460,6 +1464,7 @@ function createBaseEvent_Hosts_Host(): Event_Hosts_Host {
     seconds: undefined,
     diskFailed: undefined,
     diskFailure: undefined,
+    unheardSeconds: undefined,
   };
 }
 
@@ -1481,6 +1486,9 @@ export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.
     }
     if (message.diskFailure !== undefined) {
       Event_Hosts_DiskFailure.encode(message.diskFailure, writer.uint32(42).fork()).join();
+    }
+    if (message.unheardSeconds !== undefined) {
+      writer.uint32(49).double(message.unheardSeconds);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1519,6 +1527,11 @@ export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.
             message.diskFailure = Event_Hosts_DiskFailure.decode(reader, reader.uint32());
             continue;
           }
+          case 6: {
+            if (tag !== 49) break;
+            message.unheardSeconds = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1543,6 +1556,7 @@ export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.
     message.diskFailure = (object.diskFailure !== undefined && object.diskFailure !== null)
       ? Event_Hosts_DiskFailure.fromPartial(object.diskFailure)
       : undefined;
+    message.unheardSeconds = object.unheardSeconds ?? undefined;
     return message;
   },
 };
