@@ -1,4 +1,9 @@
-/** A request is one trace at the real collector, from the ingress to a server with OpenTelemetry's HTTP instrumentation. */
+/**
+ * A request is one trace at the real collector, through ingresses and servers with OpenTelemetry's HTTP instrumentation.
+ *
+ *     drill ──> ingress ──> web, on every host
+ *                      └──> cart, on the surviving hosts ──> ingress ──> stock, only on the host that loses power
+ */
 import { cpSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
@@ -30,19 +35,35 @@ const CONFIGS = {
   etcd: "heartbeat-interval: 200\nelection-timeout: 2000\n",
 };
 const PORT = 4318;
-/** It gets the collector's address from its agent. */
+/** It gets the collector's address from its agent. With `INGRESS`, it calls `stock` for every request but its health check. */
 const SERVER = `
   const { NodeSDK } = require("/var/otel/node_modules/@opentelemetry/sdk-node");
   const { HttpInstrumentation } = require("/var/otel/node_modules/@opentelemetry/instrumentation-http");
-  new NodeSDK({ serviceName: "web", instrumentations: [new HttpInstrumentation()] }).start();
-  require("http").createServer((_, response) => response.end("ok")).listen(process.env.PORT0);`;
+  new NodeSDK({ serviceName: process.env.MARATHON_APP_ID.slice(1), instrumentations: [new HttpInstrumentation()] }).start();
+  const http = require("http");
+  http.createServer(({ url }, response) => {
+    if (process.env.INGRESS === undefined || url === "/") return response.end("ok");
+    const respond = (status) => response.writeHead(status).end();
+    const call = http.get({ host: process.env.INGRESS, headers: { host: "stock.test" }, agent: false });
+    call.on("response", (answer) => respond(answer.resume().statusCode === 200 ? 200 : 500)).on("error", () => respond(500));
+  }).listen(process.env.PORT0);`;
+const TIERS = new Set(["mesarch-ingress", "web", "cart", "stock"]);
+const ERROR = 2;
 
-test.serial.skipIf(Host.missing)("during a host's power cut, a retried request is one trace, and every child has its parent", async (t) => {
+/** Indents each span below its parent. */
+function treeOf(spans, parentId = "", indent = "") {
+  const children = spans.filter(({ parentSpanId = "" }) => parentSpanId === parentId);
+  return children.flatMap(({ name, service, spanId, status, startTimeUnixNano: start, endTimeUnixNano: end }) => [
+    `${indent}${name} (${service}) ${Math.round((end - start) / 1e6)} ms ${status?.message ?? ""}`,
+    ...treeOf(spans, spanId, `${indent}  `),
+  ]);
+}
+
+test.serial.skipIf(Host.missing)("during a host's power cut, each request is one trace, and a failed one names that host", async (t) => {
   t.timeout(900_000);
   // Only a host with its own disk gets a new boot id, by which the drill knows that tasks ended with it.
   const cluster = await ThreeHosts.start(CONFIGS, { hasIngresses: true, hostOptions: { diskMebibytes: 2_048 } });
   const { outside, hosts } = cluster;
-  const [entrance, , victim] = hosts;
   const collector = outside.load(import.meta.resolve("./remote-collector.ts"));
   t.teardown(() => collector.stop().finally(() => cluster[Symbol.asyncDispose]()));
   await collector.start(outside.address, PORT);
@@ -58,36 +79,56 @@ test.serial.skipIf(Host.missing)("during a host's power cut, a retried request i
       mesarch host restart agent ingress`);
   }
   await cluster.untilComplete();
-  const instances = await cluster.deploy("web", {
+  const server = {
     args: ["/run/bin/node", "-e", SERVER],
     mem: 256,
     env: { OTEL_METRICS_EXPORTER: "none", OTEL_LOGS_EXPORTER: "none", OTEL_BSP_SCHEDULE_DELAY: "200" },
-    constraints: [["hostname", "UNIQUE"]],
-    routes: [{ host: "shop.test" }],
+  };
+  const instances = await cluster.deploy("web", { ...server, constraints: [["hostname", "UNIQUE"]], routes: [{ host: "shop.test" }] });
+  const [stock] = await cluster.deploy("stock", { ...server, instances: 1, routes: [{ host: "stock.test" }] });
+  const victim = hosts.find((host) => isOn(host, stock));
+  const [entrance] = cluster.without(victim);
+  await cluster.deploy("cart", {
+    ...server,
+    instances: 2,
+    env: { ...server.env, INGRESS: entrance.address },
+    constraints: [
+      ["hostname", "UNIQUE"],
+      ["hostname", "UNLIKE", victim.name],
+    ],
+    routes: [{ host: "shop.test", path: "/cart" }],
   });
+  await cluster.moveFramework("services", victim);
+  await cluster.moveLeader(victim);
   const lost = instances.find((each) => isOn(victim, each));
-  outside.write("/root/admin.pem", readFileSync(join(entrance.disk, "root/.config/mesarch/identity.pem")));
+  outside.write("/root/admin.pem", readFileSync(join(hosts[0].disk, "root/.config/mesarch/identity.pem")));
   await outside.sh(`chmod 600 admin.pem; echo ${entrance.address} shop.test >> /etc/hosts`);
 
+  const spansNamed = async (wanted) => (await collector.spans()).filter(({ name }) => name === wanted);
   const retried = async () => (await collector.spans()).filter(({ attributes }) => attributes["mesarch.ingress.failed_instance"] === lost);
   const connection = `--masters ${cluster.addresses.join()} --identity admin.pem --timeout 1min`;
-  const flags = "--canaries 1 --hold 1s --objective 2min --url http://shop.test/secret?secret --recovery-timeout 3min --request-timeout 10s";
+  const urls = "--url http://shop.test/secret?secret --url http://shop.test/cart";
+  const flags = `--canaries 1 --hold 1s --objective 2min ${urls} --recovery-timeout 3min --request-timeout 10s`;
+  let cutAt;
   const { code, out, err } = await runDrill(outside, `mesarch drill run ${connection} ${flags}`, {
     async fault() {
+      cutAt = Date.now();
       await victim.cutPower();
       await eventually("the span of a retried request", async () => (await retried()).length > 0);
+      await eventually("the replacement of stock", async () => (await spansNamed("mesarch.host.replacement")).length > 0, 180_000);
     },
     repair: () => cluster.powerOn(victim),
   });
   t.log(out);
   t.is(code, 0, err);
-  t.regex(out, /: 0 of \d+ requests failed/);
+  t.regex(out, /secret.*: 0 of \d+ requests failed/);
+  t.regex(out, /first failed [0-9a-f]{32}/);
   t.notRegex(out, /trace-clients/);
-  const [, slowest] = /traces: slowest ([0-9a-f]{32})$/m.exec(out);
+  const reportedIds = out.match(/(?<=(?:first failed|slowest) )[0-9a-f]{32}/g);
 
   // The last spans are still on their way.
   const requestTraces = async () => {
-    const spans = (await collector.spans()).filter(({ service }) => service === "web" || service === "mesarch-ingress");
+    const spans = (await collector.spans()).filter(({ service }) => TIERS.has(service));
     return Map.groupBy(spans, ({ traceId }) => traceId);
   };
   const flaws = async () => [...(await requestTraces()).values()].flatMap((spans) => gaps(spans, undefined));
@@ -95,7 +136,30 @@ test.serial.skipIf(Host.missing)("during a host's power cut, a retried request i
   t.deepEqual(await flaws(), []);
 
   const traces = await requestTraces();
-  t.true(traces.get(slowest).some(({ service }) => service === "mesarch-ingress"));
+  t.is(reportedIds.length, 3);
+  for (const id of reportedIds) t.true(traces.get(id).some(({ service }) => service === "mesarch-ingress"));
+
+  const failed = [...traces.values()].filter((spans) => spans.some(({ parentSpanId, status }) => !parentSpanId && status?.code === ERROR));
+  const namesVictim = ({ attributes }) =>
+    [attributes["mesarch.host.name"], attributes["mesarch.ingress.failed_host"]].includes(victim.name) ||
+    attributes["mesarch.ingress.lost_hosts"]?.values.some(({ stringValue }) => stringValue === victim.name);
+  const explained = failed.filter((spans) => spans.some((span) => span.status?.code === ERROR && namesVictim(span)));
+  t.log(`${explained.length} of ${failed.length} traces of failed requests name ${victim.name}`);
+  t.true(failed.length > 0 && explained.length >= 0.95 * failed.length);
+
+  // A framework that takes over may repeat the span.
+  const losses = (await spansNamed("mesarch.host.loss")).filter(({ attributes }) => attributes["mesarch.host.name"] === victim.name);
+  t.is(new Set(losses.map(({ traceId }) => traceId)).size, 1);
+  const [loss] = losses;
+  const linked = failed.filter((spans) => spans.some(({ links = [] }) => links.some(({ spanId }) => spanId === loss.spanId)));
+  t.log(`${linked.length} link to the loss, which began ${Math.round(loss.startTimeUnixNano / 1e6 - cutAt)} ms after the power cut`);
+  t.true(linked.length > 0);
+  const ofLoss = (await collector.spans()).filter(({ traceId }) => traceId === loss.traceId);
+  const replacement = ofLoss.find(({ attributes }) => attributes["mesarch.service.id"] === "/stock");
+  t.like(replacement, { name: "mesarch.host.replacement", parentSpanId: loss.spanId });
+  t.true(ofLoss.some(({ name }) => name === "mesarch.task.start"));
+  t.log([...treeOf(linked[0]), "", ...treeOf(linked.at(-1)), "", ...treeOf(ofLoss)].join("\n"));
+
   for (const { traceId, spanId, name, kind, attributes, startTimeUnixNano: start, endTimeUnixNano: end } of await retried()) {
     t.log(attributes, `${(end - start) / 1e6} ms`);
     t.deepEqual([name, kind], ["mesarch.ingress GET shop.test/", 2]);

@@ -37,14 +37,14 @@ export class ThreeHosts extends HostCluster {
     if (this.#hasIngresses) await host.provide("haproxy");
   }
 
-  /** Deploys three instances of a web server, and returns them when they are listed. */
+  /** Deploys a web server, by default with three instances, and returns them when they are listed. */
   async deploy(id: string, more: object = {}): Promise<string[]> {
     const healthChecks = [{ path: "/", intervalSeconds: 2, timeoutSeconds: 60 }];
     // A move to a host that has returned would replace an instance in the middle of the next power cut.
     const fields = { instances: 3, cpus: 0.1, mem: 128, healthChecks, rebalance: false };
     const definition = { id, args: ["/run/bin/node", "-e", WEB_SERVER], ...fields, ...more };
     await eventually(`the definition of ${id}`, () => this.admin.callServices("PUT", `/v2/apps/${id}?force=true`, definition));
-    return this.#untilDeployed(id);
+    return this.#untilDeployed(id, definition.instances);
   }
 
   /** Restarts the service until the host has some of its instances but not all, and returns them. */
@@ -66,8 +66,8 @@ export class ThreeHosts extends HostCluster {
     });
   }
 
-  async #untilDeployed(id: string): Promise<string[]> {
+  async #untilDeployed(id: string, count: number = 3): Promise<string[]> {
     await eventually("the end of all deployments", async () => ((await this.admin.callServices("GET", "/v2/deployments")) as unknown[]).length === 0);
-    return this.untilListed(id, "three instances", ({ length }) => length === 3);
+    return this.untilListed(id, `${count} instances`, ({ length }) => length === count);
   }
 }
