@@ -1,6 +1,6 @@
 /**
  * The commands of the restore matrix. A scene is one command, after the steps that make it possible. The tables are typed by the names
- * of the commands, so a new command does not compile without a scene. Each workload defines what a target selects.
+ * of the commands, so a new command does not compile without a scene. The meaning of a target depends on the workload.
  */
 import type { BuiltInPlan, ReleaseCommand, UserCommand } from "../built-in/plan.ts";
 import type { CanaryCommand } from "../canaries/plan.ts";
