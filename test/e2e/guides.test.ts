@@ -274,7 +274,7 @@ guide("cluster/drills.md", async (page, t) => {
     "https://shop.example/cart": url.replace("web.localhost", "localhost"),
     "./check-orders": "'mesarch task list; exit 3'",
   };
-  const checked = /web[^]*^Finding +round 1: the --check command exited with code 3\nVerdict +failed/m;
+  const checked = /web[^]*^Finding +round 1: the --check command exited with code 3\nFinding .* answered only with 404.*\nVerdict +failed/m;
   await page.run("mesarch drill run --kind crash --url https://shop.example/cart --max-failed 1% --check ./check-orders", checked, {
     values,
     code: 1,
