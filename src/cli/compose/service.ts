@@ -142,5 +142,6 @@ function validate({ keys: { self }, project }: Draft, definition: DocumentNode):
     else if (error instanceof MesarchError) project.report.refuse(self, error.message, error.remedy ?? "");
     else throw error;
   }
-  for (const warning of field.warnings) (warning.position === undefined ? project.report.warnings : project.report.errors).push(located(warning));
+  for (const warning of field.warnings)
+    (warning.position === undefined || warning.isAdvice ? project.report.warnings : project.report.errors).push(located(warning));
 }

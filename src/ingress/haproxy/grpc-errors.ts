@@ -2,7 +2,7 @@
  * The part of HAProxy's configuration that counts failed gRPC calls, whose HTTP status is 200.
  *
  * A call that fails before its first message usually has its status in the headers. No rule of HAProxy can read a status in trailers.
- * The count uses the stick counter of the keep-alive lanes, which a route to HTTP/2 does not enter.
+ * The count uses the stick counter of the keep-alive lanes, which the routes to HTTP/2 do not enter.
  */
 import { GRPC_ERRORS_TABLE } from "./names.ts";
 

@@ -288,6 +288,11 @@ test("x-mesarch sets a canary, and a mistake in it is refused at its position", 
   t.throws(() => web("x-mesarch: { canary: { second: 300 } }"), { message: /x-mesarch\.canary\.second: is not a field of canary/ });
 });
 
+test("a slip in a canary that earlier releases accepted gets only a warning", (t) => {
+  for (const slip of ["seconds:300", "maxErrorRate: 0,05", "maxErrorRate: 1"])
+    t.regex(translate(project(`x-mesarch: { canary: { ${slip} } }`)).warnings.join(), /x-mesarch\.canary/);
+});
+
 test("an autoscaled service mounts a named volume as several replicas do, and is warned of the default reservation", (t) => {
   const autoscale = "x-mesarch: { autoscale: { max: 5, cpuPercent: 70 } }";
   const { apps, warnings } = translate(project(`volumes: ["data:/data"], ${autoscale}`, "volumes: { data: }"));

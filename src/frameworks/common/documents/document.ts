@@ -32,6 +32,8 @@ export interface Problem {
   readonly position: Position | undefined;
   readonly message: string;
   readonly remedy: string;
+  /** The warning stays one in `x-mesarch` of a Compose file, where the others are errors. */
+  readonly isAdvice?: true;
 }
 
 /** Returns "line 3, column 5: cpus: must be a number". */

@@ -32,6 +32,11 @@ export class Field {
     this.addWarning({ field: this.path, position, message, remedy });
   }
 
+  /** For a value that an earlier release has accepted in silence, and that therefore must not be refused anywhere. */
+  advise(message: string, remedy: string): void {
+    this.addWarning({ field: this.path, position: this.node.position, message, remedy, isAdvice: true });
+  }
+
   addWarning(problem: Problem): void {
     if (this.warnings.length < MAX_WARNINGS) this.warnings.push(problem);
   }

@@ -20,9 +20,9 @@ export function readCanary(field: Field | undefined): Canary | undefined {
     // A misspelled limit would change which releases pass, with only a warning.
     for (const name of fields.unknownNames()) {
       fields.get(name)?.refuse("is not a field of canary", FIELDS_REMEDY);
-      field.warn(`has the entry ${JSON.stringify(name.slice(0, 40))} without a value, which has no effect`, remedyForEntry(name));
+      field.advise(`has the entry ${JSON.stringify(name.slice(0, 40))} without a value, which has no effect`, remedyForEntry(name));
     }
-    if (canary.maxErrorRate === 1) fields.require("maxErrorRate").warn("is 1, which lets all requests fail", "For 1 %, write 0.01.");
+    if (canary.maxErrorRate === 1) fields.require("maxErrorRate").advise("is 1, which lets all requests fail", "For 1 %, write 0.01.");
     return canary;
   });
 }

@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import type { ChangeReport } from "../../../frameworks/services/api/native.ts";
 import type { ServiceReport } from "../../../frameworks/services/api/pages.ts";
 import { Action } from "../../components/action.tsx";
 import { commandFramework, pathSegment } from "../../data/framework-api.ts";
@@ -97,8 +98,8 @@ export function RollBack({
 }): JSX.Element {
   const { id, may, versions, status } = service;
   const run = async (fields: FormData): Promise<string> => {
-    await change("POST", "rollback", id, fields);
-    return `Rolling back ${id}.`;
+    const { changes, warnings } = (await change("POST", "rollback", id, fields)) as ChangeReport;
+    return (changes[0]?.action === "none" && warnings[0]) || `Rolling back ${id}.`;
   };
   const permitted = may.change && versions.length > 1 && status !== "removing";
   return (
