@@ -8,6 +8,12 @@ export interface RealRunBug extends SourceBug {
   readonly run: readonly string[];
 }
 
+/** An entry of the list `stories`. */
+export interface StoryBug extends SourceBug {
+  /** The short stories must find it, with this many steps from the first `apply`. Otherwise the random ones must. */
+  readonly depth?: number | undefined;
+}
+
 /** An entry of a list in `tests`. */
 export interface TestBug extends Omit<SourceBug, "breaks"> {
   readonly breaks?: readonly string[];
@@ -19,7 +25,7 @@ export interface TestBug extends Omit<SourceBug, "breaks"> {
 
 export type FoundBy =
   | ({ readonly kind: "seeds" } & Omit<PlantedBug, keyof SourceBug>)
-  | { readonly kind: "stories" }
+  | ({ readonly kind: "stories" } & Pick<StoryBug, "depth">)
   | ({ readonly kind: "realRun" } & Pick<RealRunBug, "run">)
   | ({ readonly kind: "test" } & Pick<TestBug, "testFile" | "title">);
 

@@ -1,6 +1,5 @@
 /** Every planted bug, in the lists that `npm run bugs -- --list NAME` selects. */
-import type { KnownBug, RealRunBug, TestBug } from "./known-bug.ts";
-import type { SourceBug } from "./plant-bug.ts";
+import type { KnownBug, RealRunBug, StoryBug, TestBug } from "./known-bug.ts";
 import { clusterBugs } from "./real/cluster.ts";
 import { frameworkBugs } from "./real/frameworks.ts";
 import { userFrameworkBugs } from "./real/user-framework.ts";
@@ -15,7 +14,7 @@ import { roomBugs } from "./tests/room.ts";
 import { taskOutputBugs } from "./tests/task-output.ts";
 
 const bySeeds = (bug: PlantedBug): KnownBug => ({ ...bug, foundBy: { ...bug, kind: "seeds" } });
-const byStories = (bug: SourceBug): KnownBug => ({ ...bug, foundBy: { kind: "stories" } });
+const byStories = ({ depth, ...bug }: StoryBug): KnownBug => ({ ...bug, foundBy: { kind: "stories", depth } });
 const byRealRun = ({ run, ...bug }: RealRunBug): KnownBug => ({ ...bug, foundBy: { kind: "realRun", run } });
 const byTest = ({ testFile, title, breaks = [], ...bug }: TestBug): KnownBug => ({ ...bug, breaks, foundBy: { kind: "test", testFile, title } });
 

@@ -29,7 +29,7 @@ export function searchFor({ foundBy, breaks }: KnownBug, hunt: Hunt, tree: strin
     case "seeds":
       return inSeeds(foundBy, breaks, hunt);
     case "stories":
-      return inStories(breaks, hunt);
+      return inStories(foundBy, breaks, hunt);
     case "realRun":
       return inRealRun(foundBy, breaks, tree);
     case "test":
@@ -48,12 +48,12 @@ function inSeeds({ seeds, firstSeed = 1, minutes, plan, flag }: By<"seeds">, bre
   };
 }
 
-function inStories(breaks: readonly string[], { stories, firstStory }: Hunt): Search {
-  const range = ["--stories", String(stories), "--seed-base", String(firstStory)];
+function inStories({ depth }: By<"stories">, breaks: readonly string[], { stories, firstStory }: Hunt): Search {
+  const range = depth === undefined ? ["--stories", String(stories), "--seed-base", String(firstStory)] : ["--depth", String(depth), "--from", "apply"];
   return {
     parts: [...COMMON_PARTS, "test/frameworks", "test/core", "test/support"],
     args: ["test/frameworks/services/machine/volumes/stories/main.ts", ...range, "--stop-at", breaks.join()],
-    findingIn: (output) => new RegExp(`^seed \\d+ is red: (${breaks.join("|")}):.*`, "m").exec(output)?.[0],
+    findingIn: (output) => new RegExp(`^(?:seed|story) \\d+ is red: (${breaks.join("|")}):.*`, "m").exec(output)?.[0],
   };
 }
 

@@ -1,10 +1,34 @@
-/** Known mistakes that the random stories must find. */
-import type { SourceBug } from "./plant-bug.ts";
+/** Known mistakes that the stories about a volume must find. */
+import type { StoryBug } from "./known-bug.ts";
 
 const COPIES = "src/frameworks/services/machine/volumes/copies";
 const INVENTORY = "src/frameworks/services/machine/volumes/inventory";
 
-export const storyBugs: readonly SourceBug[] = [
+export const storyBugs: readonly StoryBug[] = [
+  {
+    name: "an unconfirmed copy is destroyed when its writer is declared gone",
+    file: `${COPIES}/gone-agents.ts`,
+    find: "writer.set.copies.length > 0 ||",
+    replace: "writer.set.copies.some(({ isConfirmed }) => isConfirmed) ||",
+    breaks: ["I72"],
+    depth: 2,
+  },
+  {
+    name: "a copy that is switched off goes before the leader has heard its writer",
+    file: `${COPIES}/upkeep.ts`,
+    find: "state.instances.silentHosts.isResponding(writer.agentId)",
+    replace: "true",
+    breaks: ["I72"],
+    depth: 2,
+  },
+  {
+    name: "the only copy is destroyed because its record has no snapshot",
+    file: `${COPIES}/listings.ts`,
+    find: "isUnreported(copy) && listingOf(state, writer, copy)?.isEmpty === true",
+    replace: "isUnreported(copy) && (writer.set.isGone === true || listingOf(state, writer, copy)?.isEmpty === true)",
+    breaks: ["I72"],
+    depth: 4,
+  },
   {
     name: "a copy that was away is destroyed with its history",
     file: `${COPIES}/surplus.ts`,

@@ -48,6 +48,8 @@ export function checkSteps(seed: number, seeds: number, chaosSeconds: number): S
     { name: "quickstart", command: ["scripts/quickstart"], paths: [...PRODUCT, "examples", "scripts"] },
     ...simulationSteps(seed, seeds),
     { name: "restores", command: npm("sim", "--restores", "--keep-going"), paths: HARNESS },
+    { name: "short-stories", command: npm("sim:volumes", "--depth", 3), paths: STORIES },
+    { name: "first-stories", command: npm("sim:volumes", "--depth", 4, "--from", "apply"), paths: STORIES },
     { name: "ten-bugs", command: npm("bugs", "--commit", seed.toString(16), "--sample", 10), paths: HARNESS },
     // A namespace that another program creates meanwhile must not keep the harness's disks mounted.
     { name: "chaos", command: ["unshare", "--mount", ...npm("chaos", "--time", chaosSeconds, "--seed", seed)], paths: HARNESS },

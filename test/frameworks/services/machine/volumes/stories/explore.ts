@@ -69,6 +69,7 @@ function possibleSteps(world: World, user: User): Step[] {
     [agents.some((agent) => !agent.isReachable && !lost.has(agent)), "switch all on"],
     [lost.values().some((agent) => !world.isGone(agent)), "declare gone"],
     [true, "take over"],
+    [world.scenario.state.epoch.generation === 1, "restore etcd"],
     [hasService, "remove"],
     [world.recorded !== undefined, "wipe"],
     [hasService, world.wantsCopy ? "switch copies off" : "switch copies on"],

@@ -19,9 +19,9 @@ export const OPERATIONS: Readonly<Record<string, Story>> = {
   conversion: after(["switch copies off", 0, 6], ["switch copies on", 0, 0]),
 };
 
-/** Runs the operation in steps of half a second, and returns a story for each moment at which the state has changed. */
+/** Runs the operation in steps of half a second, and returns a story for each moment at which the state has changed. It ends with a backup of etcd. */
 export function startsOf(operation: Story): Story[] {
-  const until = (ticks: number): Story => ({ ...operation, steps: [...operation.steps, ["wait half seconds", ticks, 0]] });
+  const until = (ticks: number): Story => ({ ...operation, steps: [...operation.steps, ["wait half seconds", ticks, 0], ["back up etcd", 0, 0]] });
   const steps = [...operation.steps, ...Array<Step>(TICKS).fill(["wait half seconds", 1, 0])];
   const states: string[] = [];
   const fault = play(
