@@ -49,7 +49,8 @@ function inSeeds({ seeds, firstSeed = 1, minutes, plan, flag }: By<"seeds">, bre
 }
 
 function inStories({ depth }: By<"stories">, breaks: readonly string[], { stories, firstStory }: Hunt): Search {
-  const range = depth === undefined ? ["--stories", String(stories), "--seed-base", String(firstStory)] : ["--depth", String(depth), "--from", "apply"];
+  const range =
+    depth === undefined ? ["--stories", String(stories), "--seed-base", String(firstStory)] : ["--depth", String(depth), "--from", "apply"];
   return {
     parts: [...COMMON_PARTS, "test/frameworks", "test/core", "test/support"],
     args: ["test/frameworks/services/machine/volumes/stories/main.ts", ...range, "--stop-at", breaks.join()],

@@ -70,6 +70,7 @@ export const SLOW_GATE_FILES: readonly string[] = [
   "frameworks/services/machine/volumes/copies/surplus",
   "frameworks/services/machine/volumes/copies/upkeep",
   "frameworks/services/machine/volumes/ensembles",
+  "frameworks/services/machine/volumes/stories/explore",
   "frameworks/services/machine/volumes/stories/stories",
   "hostile/agent-door",
   "hostile/http-server",

@@ -383,3 +383,16 @@ test("I74: a switch back that waits for an instance on a lost host names that ho
   t.is(play({ steps }, undefined, noteWait), undefined);
   t.regex(lastWait, /^its earlier instance on agent3 must end first.* mesarch agent gone agent3$/);
 });
+
+test("21.15 a writer without its set may be held after a restore of etcd, but only if its snapshots were switched off", (t) => {
+  const recovery = [
+    ["switch off the writer", 0, 1],
+    ["recover", 0, 12],
+    ["back up etcd", 0, 0],
+  ];
+  const marks = new Map();
+  t.is(play({ steps: [...recovery, ["switch copies off", 0, 12], ["restore etcd", 0, 12]] }, marks), undefined);
+  t.true(marks.has("exemption from I74: snapshots were switched off after the backup of etcd"));
+  const eraseSet = (step, world) => step.startsWith("back up") && (world.sets.get(`${world.recorded.token}-0`).state = undefined);
+  t.regex(play({ steps: [...recovery, ["restore etcd", 0, 12]] }, undefined, eraseSet), /^I74: an index is held as rolled back/);
+});

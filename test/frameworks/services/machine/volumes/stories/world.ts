@@ -68,6 +68,8 @@ export class World extends CopyCluster {
   readonly #restoredLineages = new Set<string | undefined>();
   /** The lineages of which such a restore has removed a generation from a volume, and those whose choice a restored backup of etcd lacked. */
   readonly #erased = { fromDisk: new Set<string>(), fromEtcd: new Set<string>() };
+  /** The lineages whose writers have become plain volumes. */
+  readonly #dissolved = new Set<string>();
   #volumes: Volume[] = [];
   #totals: unknown[] = [];
   /** What the last check found, and no user has given up. */
@@ -304,6 +306,7 @@ export class World extends CopyCluster {
     facts.volume = this.setOf(task);
     if (lineage === facts.lineage) return;
     if (isConverted) {
+      this.#dissolved.add(facts.lineage!);
       Object.assign(facts, { lineage, since: generation });
       return this.mark(isPlain(lineage) ? "a volume that becomes plain" : "a plain volume that gets snapshots");
     }
@@ -407,9 +410,10 @@ export class World extends CopyCluster {
   /** Finds what the deletion of snapshots has lost, too. */
   #checkDisks(): void {
     for (const { set } of this.#records.values().filter((record) => record.set?.isRolledBack)) {
-      if (!this.#restoredLineages.has(set.lineage))
-        throw new Violation("I74", "an index is held as rolled back, although none of its machines was restored");
-      this.mark("a writer that is held as rolled back");
+      if (this.#restoredLineages.has(set.lineage)) this.mark("a writer that is held as rolled back");
+      // Only a restore of etcd brings back the record of such a set (21.15).
+      else if (this.#dissolved.has(set.lineage)) this.mark("exemption from I74: snapshots were switched off after the backup of etcd");
+      else throw new Violation("I74", "an index is held as rolled back, although none of its machines was restored");
     }
     const given = [...this.requested].flatMap((id) => (this.sets.has(id) ? [{ id, set: this.sets.get(id)! }] : []));
     const all = [...this.volumes, ...given];
