@@ -1,8 +1,9 @@
 /** Known mistakes that the stories about a volume must find. */
 import type { StoryBug } from "./known-bug.ts";
 
-const COPIES = "src/frameworks/services/machine/volumes/copies";
-const INVENTORY = "src/frameworks/services/machine/volumes/inventory";
+const VOLUMES = "src/frameworks/services/machine/volumes";
+const COPIES = `${VOLUMES}/copies`;
+const INVENTORY = `${VOLUMES}/inventory`;
 
 export const storyBugs: readonly StoryBug[] = [
   {
@@ -10,6 +11,7 @@ export const storyBugs: readonly StoryBug[] = [
     file: `${COPIES}/gone-agents.ts`,
     find: "writer.set.copies.length > 0 ||",
     replace: "writer.set.copies.some(({ isConfirmed }) => isConfirmed) ||",
+    also: [{ file: `${VOLUMES}/destruction.ts`, find: "return facts.areAllListedAsEmpty;", replace: "return true;" }],
     breaks: ["I72"],
     depth: 2,
   },
@@ -105,7 +107,7 @@ export const storyBugs: readonly StoryBug[] = [
   },
   {
     name: "21.14: no inventory is taken if the backup has no volume",
-    file: "src/frameworks/services/machine/volumes/load-sets.ts",
+    file: `${VOLUMES}/load-sets.ts`,
     find: "state.settings.isRestored === true ||",
     replace: "(state.settings.isRestored === true && !state.volumes.byAgent.isEmpty) ||",
     breaks: ["I65"],

@@ -394,5 +394,17 @@ test("21.15 a writer without its set may be held after a restore of etcd, but on
   t.is(play({ steps: [...recovery, ["switch copies off", 0, 12], ["restore etcd", 0, 12]] }, marks), undefined);
   t.true(marks.has("exemption from I74: snapshots were switched off after the backup of etcd"));
   const eraseSet = (step, world) => step.startsWith("back up") && (world.sets.get(`${world.recorded.token}-0`).state = undefined);
-  t.regex(play({ steps: [...recovery, ["restore etcd", 0, 12]] }, undefined, eraseSet), /^I74: an index is held as rolled back/);
+  t.regex(play({ steps: [...recovery, ["crash the instance", 0, 12]] }, undefined, eraseSet), /^I74: an index is held as rolled back/);
+});
+
+test("I69: after a restore of etcd, a recovery from a copy that was switched off states its loss", (t) => {
+  const steps = [
+    ["switch off a copy", 0, 1],
+    ["back up etcd", 0, 0],
+    ["switch copies off", 0, 12],
+    ["restore etcd", 0, 12],
+  ];
+  const marks = new Map();
+  t.is(play({ steps }, marks), undefined);
+  t.true(marks.has("a start after a stated loss"));
 });

@@ -68,8 +68,8 @@ export class World extends CopyCluster {
   readonly #restoredLineages = new Set<string | undefined>();
   /** The lineages of which such a restore has removed a generation from a volume, and those whose choice a restored backup of etcd lacked. */
   readonly #erased = { fromDisk: new Set<string>(), fromEtcd: new Set<string>() };
-  /** The lineages whose writers have become plain volumes. */
-  readonly #dissolved = new Set<string>();
+  /** The lineages that a conversion to or from a plain volume has ended, with the one that continues the data of each. */
+  readonly #successors = new Map<string, string>();
   #volumes: Volume[] = [];
   #totals: unknown[] = [];
   /** What the last check found, and no user has given up. */
@@ -294,7 +294,9 @@ export class World extends CopyCluster {
     const facts = this.indexes[indexOf(task)]!;
     // A conversion to or from a plain volume gives the same data another lineage.
     const isConverted = facts.volume === this.setOf(task) && isPlain(lineage) !== isPlain(facts.lineage!);
-    const latest = this.latest.get(isConverted ? facts.lineage! : lineage) ?? 0;
+    // After a restore of etcd, a recovery can use a copy from before that.
+    const isSameData = isConverted || (!facts.mayChangeLineage && this.#precedes(lineage, facts.lineage));
+    const latest = this.latest.get(isSameData ? facts.lineage! : lineage) ?? 0;
     const isStated = generation > (this.#statedAfter.get(lineage) ?? Infinity);
     if (isStated) this.#statedAfter.delete(lineage);
     if (!this.tree.contains(data, latest)) {
@@ -306,16 +308,23 @@ export class World extends CopyCluster {
     facts.volume = this.setOf(task);
     if (lineage === facts.lineage) return;
     if (isConverted) {
-      this.#dissolved.add(facts.lineage!);
-      Object.assign(facts, { lineage, since: generation });
-      return this.mark(isPlain(lineage) ? "a volume that becomes plain" : "a plain volume that gets snapshots");
+      this.#successors.set(facts.lineage!, lineage);
+      this.mark(isPlain(lineage) ? "a volume that becomes plain" : "a plain volume that gets snapshots");
     }
+    if (isSameData) return void Object.assign(facts, { lineage, since: generation });
     if (this.#wasOvertaken(task, facts)) return this.mark("exemption from I65: a launch from before a wipe starts late");
     if (!facts.mayChangeLineage && this.#isErased(facts)) this.mark("exemption from I65: etcd and every disk with the data were set back");
     else if (!facts.mayChangeLineage) throw new Violation("I65", "an instance starts on other data without a request");
     Object.assign(facts, { lineage, since: generation });
     const record = this.#records.get(indexOf(task));
     facts.mayChangeLineage = lineage !== (isPlain(lineage) ? `${PLAIN}${record?.token}-0` : record?.set?.lineage);
+  }
+
+  #precedes(earlier: string, later: string | undefined): boolean {
+    // The same plain volume can occur twice, and a set's iterator visits each entry once.
+    const lineages = new Set([earlier]);
+    for (const lineage of lineages) lineages.add(this.#successors.get(lineage) ?? lineage);
+    return lineages.has(later!);
   }
 
   /** An empty volume gets no traffic beside earlier data. If that data appears later, the status must show it (21.14). */
@@ -412,7 +421,7 @@ export class World extends CopyCluster {
     for (const { set } of this.#records.values().filter((record) => record.set?.isRolledBack)) {
       if (this.#restoredLineages.has(set.lineage)) this.mark("a writer that is held as rolled back");
       // Only a restore of etcd brings back the record of such a set (21.15).
-      else if (this.#dissolved.has(set.lineage)) this.mark("exemption from I74: snapshots were switched off after the backup of etcd");
+      else if (this.#successors.has(set.lineage)) this.mark("exemption from I74: snapshots were switched off after the backup of etcd");
       else throw new Violation("I74", "an index is held as rolled back, although none of its machines was restored");
     }
     const given = [...this.requested].flatMap((id) => (this.sets.has(id) ? [{ id, set: this.sets.get(id)! }] : []));
