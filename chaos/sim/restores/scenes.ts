@@ -89,7 +89,8 @@ const RELEASES: Table<ReleaseCommand["name"]> = {
   applyAgain: [{ target: 1, after: ["releaseBroken", 1, FINISHED_MS] }],
   repeatRequest: [{ target: 1, after: ["release", 1, RUNNING_MS], isRepetition: true }],
   resize: [{ target: 4 }],
-  forceCancel: [{ target: 1, after: ["release", 1, RUNNING_MS] }],
+  // It is refused until the step has succeeded, which takes 6 s.
+  forceCancel: [{ target: 1, after: ["release", 1, 7_000] }],
 };
 
 /** A release with target 2 waits for its promotion. */
