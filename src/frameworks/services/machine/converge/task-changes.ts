@@ -185,7 +185,8 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   const hasFailed =
     record.stopReason === "reserving" ? !isCreated(service.volumes.get(record.index)) : (record.stopReason ?? "unhealthy") === "unhealthy";
   const wasIntended = !hasFailed || EVICTIONS.has(status?.reason);
-  if (!wasIntended) fail(state, instance, status, record.stopReason === undefined ? failureRemedy(instance.app, status, error) : undefined);
+  if (!wasIntended)
+    fail(state, instance, status, record.stopReason === undefined ? failureRemedy(instance.app, status, error, record.launch?.host) : undefined);
   else if (record.stopReason === "requested") recordInstanceEvent(state, instance, "restart", "stopped at a user's request");
   else if (instance.isGivingWay === true)
     recordInstanceEvent(state, instance, "move", `left ${record.launch?.host} to make room for an instance that can run only there`);

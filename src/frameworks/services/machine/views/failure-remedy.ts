@@ -15,13 +15,14 @@ const BY_EXIT_STATUS: ReadonlyMap<number | undefined, string> = new Map([
 ]);
 
 /** `error` is set if the task could not be built. Returns undefined if only the program's output shows the cause. */
-export function failureRemedy(app: App, status: TaskStatus | undefined, error: unknown): string | undefined {
+export function failureRemedy(app: App, status: TaskStatus | undefined, error: unknown, host?: string): string | undefined {
   if (status === undefined) return error instanceof MesarchError ? error.remedy : undefined;
   if (status.state === TaskState.TASK_FINISHED) {
     return "A service must keep running: start the program in the foreground. For a command that ends, use mesarch cron or mesarch run.";
   }
-  if (labelOf(status, LAUNCH_HUNG_LABEL) !== undefined) return "Repair that on its host: see docs/recover/failed-disks.md. The instance is retried.";
-  if (status.state === TaskState.TASK_FAILED && status.reason === Reason.REASON_CONTAINER_LAUNCH_FAILED) return launchRemedy(app, status);
+  if (labelOf(status, LAUNCH_HUNG_LABEL) !== undefined)
+    return `Repair that on ${host ?? "its host"}: see docs/recover/failed-disks.md. The instance is retried.`;
+  if (status.state === TaskState.TASK_FAILED && status.reason === Reason.REASON_CONTAINER_LAUNCH_FAILED) return launchRemedy(app, status, host);
   if (status.state === TaskState.TASK_ERROR && status.reason !== Reason.REASON_TASK_UNAUTHORIZED)
     return "Correct the definition or the host, and apply it again.";
   return memoryRemedy(app, status) ?? BY_REASON.get(status.reason) ?? BY_EXIT_STATUS.get(exitStatus(status));
@@ -39,11 +40,12 @@ function memoryRemedy({ resourceLimits, mem }: App, status: TaskStatus): string 
 }
 
 /** Lists the parts of this definition that an agent needs before it can start the program. */
-function launchRemedy({ container, fetch, user }: App, status: TaskStatus): string | undefined {
-  if (labelOf(status, HOST_FAULT_LABEL) !== undefined) return "The host is at fault, and not the definition. Repair it; the instance is retried.";
+function launchRemedy({ container, fetch, user }: App, status: TaskStatus, host: string | undefined): string | undefined {
+  if (labelOf(status, HOST_FAULT_LABEL) !== undefined)
+    return `The host ${host ?? "of the instance"} is at fault, and not the definition. Repair it; the instance is retried.`;
   // The agent has the image and the files by then, and tests its runtime within seconds.
   if (exitStatus(status) === RUNTIME_FAILURE_STATUS) {
-    return "If mesarch status lists its host, repair that. Otherwise correct the mount or option that the runtime's error names.";
+    return `If mesarch status lists ${host ?? "its host"}, repair that. Otherwise correct the mount or option that the runtime's error names.`;
   }
   if (status.message?.includes(NO_IMAGE_SUPPORT) === true) {
     return "Start the agent, or mesarch dev, as root on a host that can run containers, or choose other hosts with constraints.";

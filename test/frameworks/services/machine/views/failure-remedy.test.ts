@@ -21,7 +21,7 @@ test("the remedy for a launch that hung does not blame the image", (t) => {
 test("the remedy for a failure of the host's container tools does not blame the image", (t) => {
   const [app] = definitions({ id: "web", container: { docker: { image: "a" } } }).apps;
   const failed = { state: TaskState.TASK_FAILED, reason: TaskStatus_Reason.REASON_CONTAINER_LAUNCH_FAILED };
-  const remedy = (key, value) => failureRemedy(app, { ...failed, labels: { labels: [{ key, value }] } }, undefined);
-  t.regex(remedy("mesarch.host_fault", "true"), /^The host is at fault/);
-  t.regex(remedy("mesarch.exit_status", "125"), /^If mesarch status lists its host/);
+  const remedy = (key, value) => failureRemedy(app, { ...failed, labels: { labels: [{ key, value }] } }, undefined, "h2");
+  t.regex(remedy("mesarch.host_fault", "true"), /^The host h2 is at fault/);
+  t.regex(remedy("mesarch.exit_status", "125"), /^If mesarch status lists h2/);
 });
