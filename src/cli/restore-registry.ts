@@ -13,6 +13,8 @@ export interface RestoreOptions {
   readonly discardedClusterId?: string;
   /** Seconds since 1970. */
   readonly nowSeconds: number;
+  /** Throws if the cluster runs elsewhere, with a later generation than this one of the store. */
+  readonly refuseIfSuperseded?: (clusterId: string, generation: number) => void;
 }
 
 /** Raises the generation, so that agents obey the leaders to come and nothing of the backup starts late. Returns it. */
@@ -43,6 +45,7 @@ export async function restoreRegistry(port: RestorePort, options: RestoreOptions
     });
   }
   const old = isOther ? undefined : present;
+  options.refuseIfSuperseded?.(old?.clusterId ?? emptyClusterId!, old?.generation ?? 1);
   const generation = Math.max((present?.generation ?? 0) + 1, options.nowSeconds);
   const meta: MetaRecord = {
     ...old,

@@ -250,7 +250,8 @@ guide("cluster/maintenance.md", async (page) => {
   await page.run("mesarch agent activate host7", /is offered again/, hosts);
   host.write("/root/schedule.json", '{ "windows": [] }');
   await page.run("mesarch maintenance set schedule.json", /has 0 machines/);
-  return ["mesarch agent drain host8 --safe"];
+  // hosts/advised-repairs.test.ts shuts all hosts down.
+  return ["mesarch host stop services cron --disable", "mesarch host start services cron", "mesarch agent drain host8 --safe"];
 });
 
 guide("cluster/drills.md", async (page, t) => {

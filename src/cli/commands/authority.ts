@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import { printable } from "../../util/base/printable.ts";
 import { connectionOptions } from "../config/client-options.ts";
 import { describeRenewals } from "../../core/model/access/renewals.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
@@ -57,6 +58,7 @@ export const define: Define = (command, io) => {
         const ended = await client.operator.forgetAuthorities({ force }, progressTo(client));
         client.note("only certificates issued by the newest CA are trusted from now on");
         for (const line of describeEnded(ended)) client.note(line);
+        if (ended.identities.some(({ kind }) => kind === "admin")) for (const line of await notesOnRootLogins(client)) client.note(line);
         client.note("Earlier backups of the cluster's state have only the old CA, so save a new one with mesarch snapshot save.");
       }),
     );
@@ -74,6 +76,20 @@ export async function notesAfterReplacement(operator: OperatorClient): Promise<s
     `${done}, but the leader runs an older version, so daemons may take up to 30 days to renew theirs`,
     "After that time, or after upgrading all hosts, run: mesarch authority forget",
   ];
+}
+
+/** `setup` and `join` log root in on each master's host, and the cluster does not record where a login is stored. This never rejects. */
+async function notesOnRootLogins({ operator, hasDefaultMasters, io }: Client): Promise<string[]> {
+  const options = { timeoutMs: LOOKUP_MS };
+  const [status, masters] = await Promise.all([operator.status(options), operator.masters(options)]).catch(() => []);
+  if (masters === undefined || status?.missingMasters?.isComplete !== true) return [];
+  const [{ hostPaths }, { readRecord }] = await Promise.all([import("../host/layout.ts"), import("../host/record.ts")]);
+  // This command has renewed its own login.
+  const own = hasDefaultMasters === true ? await readRecord(hostPaths(io.env["MESARCH_ROOT"] ?? "/")).catch(() => undefined) : undefined;
+  const hosts = [...masters, ...status.missingMasters.masters].map(({ name }) => printable(name)).filter((name) => name !== own?.name);
+  if (hosts.length === 0) return [];
+  const names = hosts.toSorted().join(", ");
+  return [`Root's login on ${names} has ended, unless it was used since the replacement. To renew it, run this there as root:`, "  mesarch setup"];
 }
 
 function progressTo(client: Client): (renewals: Renewals) => void {

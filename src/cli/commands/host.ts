@@ -93,17 +93,18 @@ async function start(host: Host, daemons: readonly HostDaemon[]): Promise<void> 
   const cloneError = await (daemons.includes("agent") ? cloneErrorOf(host) : clonedMasterError(host));
   const errors: unknown[] = cloneError === undefined ? [] : [cloneError];
   await (await import("../host/mtu-probing.ts")).enableMtuProbing(host.paths);
-  const { refuseLostData, refuseOutdatedData } = await import("../host/etcd-member.ts");
+  const { refuseLostData, refuseOutdatedData, withEtcdAdvice } = await import("../host/etcd-member.ts");
   if (daemons.includes("etcd")) await refuseLostData(host).catch((error: unknown) => errors.push(error));
   for (const daemon of daemons) await host.supervisor.start(daemon).catch((error: unknown) => errors.push(error));
   if (host.record.init === "none" && daemons.includes("master")) await (await import("../host/renewal.ts")).replaceExpiredInBackground(host);
   if (errors.length > 0) throw errors[0];
   for (const daemon of daemons) {
-    await host.untilListening(daemon);
+    await (daemon === "etcd" ? withEtcdAdvice(host, () => host.untilListening(daemon)) : host.untilListening(daemon));
     host.note(`${daemon} is running`);
   }
   await (await import("../host/etcd-space.ts")).protectEtcdWithoutAgent(host);
   if (daemons.includes("etcd")) await refuseOutdatedData(host);
+  if (host.record.role !== "agent") await (await import("../host/future-certificate.ts")).noteFutureCertificate(host);
   if (host.record.role === "agent") await (await import("../host/renewal.ts")).noteExpired(host);
 }
 

@@ -7,7 +7,9 @@ import type { EtcdConfig } from "../config/etcd-options.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
-import { etcdConfigOf, hostEtcdOptions, hostEtcdSources } from "../host/etcd-options.ts";
+import { etcdConfigOf, hostEtcdOptions, hostEtcdSources, masterConfigOf } from "../host/etcd-options.ts";
+import { hostPaths } from "../host/layout.ts";
+import type { Io } from "../io.ts";
 import { addOptions, compileOptions } from "../options.ts";
 
 const dumpOptions = {
@@ -70,26 +72,42 @@ export const define: Define = (command, io) => {
       if (given.yes !== true) {
         const begun = given.empty === true ? `, and all data of other clusters than ${values.cluster} would be deleted there` : "";
         throw new MesarchError("invalid", `not confirmed: the registry at ${values.etcdEndpoints.join(", ")} would get a new generation${begun}`, {
-          remedy: "Stop all masters first. To confirm, add --yes.",
+          remedy: `${(await modules.elsewhere()).BOTH_CAUSES}\nStop all masters first. To confirm, add --yes.`,
         });
       }
-      io.stdout.write(`generation ${await restoreNow(values)}; start the masters now\n`);
+      io.stdout.write(`generation ${await restoreNow(values, masterConfigOf(compiled), io)}; start the masters now\n`);
     });
 };
 
-async function restoreNow(config: EtcdConfig & { cluster?: string | undefined; discard?: string | undefined }): Promise<number> {
-  const [{ withRegistry }, { restoreRegistry }] = await Promise.all([modules.access(), modules.restore()]);
+type RestoreConfig = EtcdConfig & { root: string; cluster?: string | undefined; discard?: string | undefined };
+
+async function restoreNow(config: RestoreConfig, masterConfig: string | undefined, io: Io): Promise<number> {
+  const [{ etcdEndpoints, withRegistry }, { restoreRegistry }, elsewhere] = await Promise.all([
+    modules.access(),
+    modules.restore(),
+    modules.elsewhere(),
+  ]);
   const { cluster, discard } = config;
+  const answers = await elsewhere.askKnownMasters({
+    paths: hostPaths(config.root),
+    env: io.env,
+    masterConfig,
+    etcdEndpoints: await etcdEndpoints(config),
+  });
   const options = {
     nowSeconds: Math.floor(Date.now() / 1000),
+    refuseIfSuperseded: (clusterId: string, generation: number): void => elsewhere.refuseLaterGeneration(answers, clusterId, generation),
     ...(cluster === undefined ? {} : { emptyClusterId: cluster }),
     ...(discard === undefined ? {} : { discardedClusterId: discard }),
   };
-  return withRegistry(config, (port, signal) => restoreRegistry(port, options, signal));
+  const generation = await withRegistry(config, (port, signal) => restoreRegistry(port, options, signal));
+  io.stderr.write(`note: no master of a later generation has answered. ${elsewhere.BOTH_CAUSES}\n`);
+  return generation;
 }
 
 /** Loaded only when needed. */
 const modules = {
   access: () => import("../daemons/etcd-access.ts"),
+  elsewhere: () => import("../restored-elsewhere.ts"),
   restore: () => import("../restore-registry.ts"),
 };

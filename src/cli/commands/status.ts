@@ -1,5 +1,6 @@
 /** `mesarch status`: the cluster on one screen. */
-import { errorChain } from "../../util/base/errors.ts";
+import { existsSync } from "node:fs";
+import { errorChain, type MesarchError } from "../../util/base/errors.ts";
 import { epochText, NO_EPOCH } from "../../util/base/epoch.ts";
 import { printable } from "../../util/base/printable.ts";
 import { clusterProblems } from "../../core/model/problems/cluster.ts";
@@ -47,9 +48,18 @@ const OUTAGE: ReadonlySet<number> = new Set([2, 124]);
 async function lastKnown(client: Client, io: Io, why: unknown): Promise<never> {
   client.note(explain(why, errorChain(why)));
   client.note("asking each master for its last known state");
+  // A master that has answered reports the state of etcd itself. After a boot, it answers only once etcd has a quorum.
+  const outage = client.hasDefaultMasters === true ? etcdOutage(io).catch(() => undefined) : undefined;
   const status = await client.operator.status({ allowStale: true, timeoutMs: LAST_KNOWN_MS }).catch(() => undefined);
+  const cause = status === undefined ? await outage : undefined;
+  if (cause !== undefined) client.note(`${cause.message}\n${cause.remedy ?? ""}`);
   if (status !== undefined) await show({ ...status, leader: "", leaderAddress: "" }, client, io);
   throw new Exit(2);
+}
+
+async function etcdOutage(io: Io): Promise<MesarchError | undefined> {
+  const paths = (await import("../host/layout.ts")).hostPaths(io.env["MESARCH_ROOT"] ?? "/");
+  return existsSync(paths.etcdCa) ? (await import("../host/own-etcd-outage.ts")).ownEtcdOutage(paths) : undefined;
 }
 
 function warningsOf(status: Status, workloads: Workloads): string[] {

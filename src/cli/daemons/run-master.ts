@@ -102,7 +102,7 @@ export async function runMaster(
   log.info("master up", { address: running.address, http: running.httpPort, etcd: config.etcdEndpoints });
   notifyReady();
   const isReached = (): boolean => running.master.views.view.clusterId !== "";
-  void warnUntilEtcdResponds(isReached, () => running.etcdErrors.members("does not answer, or denies access"), log, signal);
+  void warnUntilEtcdResponds(isReached, () => running.etcdErrors.describeFirstContact(), log, signal);
   void running.probeAdvertisedAddress(signal).then((other) => {
     if (other !== undefined) log.warn(`this master advertises the address ${running.address}, but ${other}: set --advertise-host to an address that reaches it`);
   });

@@ -1,6 +1,7 @@
 /** Judges what the members of etcd report. */
 import type { MemberReport } from "../../master/etcd/inspect.ts";
 import { doubtsOf, storeCluster } from "../../master/etcd/membership.ts";
+import { CERTIFICATE_ADVICE, hasRefusedCertificate, type MemberContact, outageAdvice } from "../../master/etcd/outage-advice.ts";
 import { hasUnsafeDefragmentation, SAFE_DEFRAGMENTATION_VERSIONS } from "../../master/etcd/versions.ts";
 import { isLoopback } from "../../core/model/network/host-port.ts";
 import { limits } from "../../core/model/bounds/limits.ts";
@@ -21,8 +22,6 @@ const UPGRADABLE_PATCH = 32;
 const SYNCS = "etcd_disk_wal_fsync_duration_seconds";
 const REMOVE_HOST =
   "If its host is lost for good, find its name with mesarch host members, and run mesarch host remove NAME, both on another master's host.";
-const RESTORE =
-  "If most members have lost their data, run mesarch snapshot restore FILE --new-etcd on one master's host: see docs/recover/cluster-state.md.";
 const CHECK_LINK = "It is running. Check its disk, its certificate, and the firewall and the MTU between this host and its host.";
 const FREE_SPACE = "Run mesarch host compact-etcd on a master's host. See docs/recover/troubleshooting.md, etcd is full.";
 
@@ -43,15 +42,20 @@ export function checkEtcdMembers(members: readonly MemberReport[], hasClientCert
 
 function checkMembership(members: readonly MemberReport[], links: FailedLinks | undefined): readonly Finding[] {
   // Removing a member needs a quorum.
-  const ifLost = members.some(({ status }) => status?.serves) ? REMOVE_HOST : RESTORE;
+  const hasQuorum = members.some(({ status }) => status?.serves);
+  const outage = hasQuorum ? undefined : outageAdvice(members.map(contactOf));
   const leader = unreachableLeader(members);
-  const problems = members.flatMap(({ address, status, error = "" }) => {
+  const problems = members.flatMap(({ address, status, error = "", rawError }) => {
+    if (hasRefusedCertificate({ error: rawError })) return failure("etcd-members", error, outage ?? CERTIFICATE_ADVICE);
     if (status?.serves !== true && explainsAbsence(links, "etcd", hostOfEndpoint(address))) {
       return failure("etcd-members", `${address} is behind a failed link`, "Repair that link: see docs/recover/failed-links.md.");
     }
     if (address === leader) return failure("etcd-members", `${error}, although it leads the other members`, CHECK_LINK);
-    if (status === undefined) return failure("etcd-members", error, `Start the member, and check etcd-endpoints and the certificates. ${ifLost}`);
-    return status.serves || status.isLearner ? [] : failure("etcd-members", `${address} has no leader`, `Start a majority of the members. ${ifLost}`);
+    if (status === undefined)
+      return failure("etcd-members", error, outage ?? `Start the member, and check etcd-endpoints and the certificates. ${REMOVE_HOST}`);
+    return status.serves || status.isLearner
+      ? []
+      : failure("etcd-members", `${address} has no leader`, outage ?? `Start a majority of the members. ${REMOVE_HOST}`);
   });
   const cluster = storeCluster(members, undefined, false);
   const doubts = cluster === undefined || problems.length > 0 ? [] : doubtsOf(members, cluster);
@@ -71,6 +75,10 @@ function checkMembership(members: readonly MemberReport[], links: FailedLinks | 
   const versions = new Set(members.flatMap(({ status }) => status?.version ?? []));
   if (versions.size > 1) problems.push(warning("etcd-members", `the members run ${[...versions].join(" and ")}`, "Finish the upgrade of etcd."));
   return orElse(problems, ok("etcd-members", `${counted(members.length, "member")} of version ${[...versions].join("")}`));
+}
+
+function contactOf({ address, error, rawError = error, isWaiting }: MemberReport): MemberContact {
+  return { endpoint: address, error: isWaiting === true ? undefined : rawError };
 }
 
 /** If all other voters follow a leader, the one member that does not answer is that leader. */

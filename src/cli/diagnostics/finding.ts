@@ -112,7 +112,11 @@ export function checkCertificates(certificates: readonly Certificate[], now: num
   const remedy = "Renew it. If the cluster's CA issued it, the daemon's log shows why the renewal failed.";
   const problems = certificates.flatMap(({ owner, ...validity }) => {
     if (validity.from > now)
-      return failure("certificates", `the certificate of ${owner} is not valid yet`, "Correct the clock of this host, or of its issuer.");
+      return failure(
+        "certificates",
+        `the certificate of ${owner} is not valid yet`,
+        "Correct the clock of this host, or of its issuer. Then repeat mesarch setup or mesarch join on its host.",
+      );
     const expiry = expiryOf(validity, now);
     return expiry === undefined ? [] : (validity.to <= now ? failure : warning)("certificates", `the certificate of ${owner} ${expiry}`, remedy);
   });

@@ -118,12 +118,12 @@ export async function installIdentity({ files, paths }: Host, name: ClientDaemon
   return paths.identity(name);
 }
 
-/** Returns undefined if the identity has expired, was revoked, or is not of the cluster that issued the token. */
+/** Returns undefined if the identity has expired, was revoked, is dated in the future, or is not of the cluster that issued the token. */
 async function renewIfAccepted(masters: readonly string[], present: Identity, token: string): Promise<Identity | undefined> {
   const now = Date.now();
   if (now >= present.until || isForOtherCa(token, present, now)) return undefined;
   return renew(masters, present).catch((error: unknown) => {
-    if (toMesarchError(error).code === "unauthenticated") return undefined;
+    if (toMesarchError(error).code === "unauthenticated" || now < present.since) return undefined;
     throw error;
   });
 }

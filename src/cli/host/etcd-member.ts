@@ -10,6 +10,7 @@ import { votingEndpoints } from "../../master/etcd/discovery.ts";
 import type { EtcdOptions, EtcdTls } from "../../master/etcd/options.ts";
 import { membersText } from "../daemons/etcd-upkeep.ts";
 import { clientUrl, etcdSettings, peerUrl } from "./configs.ts";
+import { explainEtcdFailure } from "./etcd-failure.ts";
 import { setAside } from "./files.ts";
 import { FinalError, type Host } from "./host.ts";
 import type { HostPaths } from "./layout.ts";
@@ -73,13 +74,23 @@ export async function bootstrapEtcd(host: Host): Promise<void> {
   await host.files.write(file.path, file.text, file);
 }
 
-export async function resumeEtcd(host: Host): Promise<void> {
+export async function resumeEtcd(host: Host, endpoints?: readonly string[]): Promise<void> {
   await host.files.directory(host.paths.state("etcd"), { mode: 0o700, owner: "etcd" });
   const { managed, defaults } = etcdSettings(host.record, host.paths);
   await host.configure("etcd", { managed, defaults: { ...defaults, [STATE]: "existing" } });
   await host.supervisor.start("etcd");
-  await waitForQuorum(host);
+  await withEtcdAdvice(host, () => waitForQuorum(host), endpoints);
   await host.until("etcd to record this host's address", "etcd", () => updatePeerUrl(host));
+}
+
+/** Runs a wait for this host's member, and gives its failure the remedy that fits the other members. */
+export async function withEtcdAdvice(host: Host, wait: () => Promise<void>, endpoints?: readonly string[]): Promise<void> {
+  try {
+    await wait();
+  } catch (error) {
+    const tls = await etcdTls(host.paths).catch(() => undefined);
+    throw tls === undefined ? error : await explainEtcdFailure(host, tls, error, endpoints);
+  }
 }
 
 /** A member with a new address still reaches the others, and publishes its client URL itself. Only its peer URL stays outdated. */
@@ -122,7 +133,7 @@ export async function joinEtcd(host: Host, endpoints: readonly string[]): Promis
 /** Returns undefined if the member works. Outdated data counts as lost, and the result is then that of `addLearner`. */
 async function resumeOrReplace(host: Host, cluster: EtcdOptions): Promise<EtcdMember[] | undefined> {
   try {
-    await resumeEtcd(host);
+    await resumeEtcd(host, cluster.endpoints);
     return undefined;
   } catch (error) {
     if (!(error instanceof OutdatedMemberError)) throw error;

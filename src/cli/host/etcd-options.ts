@@ -22,10 +22,17 @@ export const hostEtcdOptions = {
 
 export const hostEtcdSources = { env: ["root", ...Object.keys(etcdOptions)] };
 
-/** Flags and variables override the file. Rejects with `ConfigError` or `UsageError`. */
-export async function etcdConfigOf({ values, origins }: Compiled<typeof hostEtcdOptions>, command: Command, io: Io): Promise<EtcdConfig> {
+/** Returns the master's configuration file from which the options are read, if any. */
+export function masterConfigOf({ values, origins }: Compiled<typeof hostEtcdOptions>): string | undefined {
   const ownFile = hostPaths(values.root).config("master");
-  const name = values.config ?? (origins.etcdEndpoints === "default" && existsSync(ownFile) ? ownFile : undefined);
+  return values.config ?? (origins.etcdEndpoints === "default" && existsSync(ownFile) ? ownFile : undefined);
+}
+
+/** Flags and variables override the file. Rejects with `ConfigError` or `UsageError`. */
+export async function etcdConfigOf(compiled: Compiled<typeof hostEtcdOptions>, command: Command, io: Io): Promise<EtcdConfig> {
+  const { values, origins } = compiled;
+  const ownFile = hostPaths(values.root).config("master");
+  const name = masterConfigOf(compiled);
   const names = Object.keys(etcdOptions).map(kebab);
   const all = name === undefined ? [] : [...settingsOf(await readConfigFile(name))];
   const file = name === undefined ? undefined : { path: name, values: Object.fromEntries(all.filter(([key]) => names.includes(key))) };

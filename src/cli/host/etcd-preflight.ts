@@ -10,8 +10,8 @@ import { acceptsConnections } from "../../util/net/ports.ts";
 import { measuredSize } from "../output/render.ts";
 import type { Snapshot } from "../snapshot/snapshot-file.ts";
 import { clientUrl, peerUrl } from "./configs.ts";
+import { knownMembers } from "./etcd-failure.ts";
 import { nameInUseError } from "./etcd-member.ts";
-import { readText } from "./files.ts";
 import type { Host } from "./host.ts";
 import { ETCD_PORTS } from "./layout.ts";
 import { joinAction } from "./membership.ts";
@@ -70,7 +70,7 @@ export async function requireMovable(host: Host, previous: string): Promise<void
       remedy: "Nothing was changed. If it is this host's, first run mesarch host stop etcd. Otherwise see docs/cluster/hosts.md.",
     });
   }
-  const known = (await readText(host.paths.etcdMembers))?.match(/\S+/g) ?? [];
+  const known = await knownMembers(host.paths);
   const others = known.filter((url) => url !== clientUrl(previous) && url !== clientUrl(address)).map(hostIn);
   const answers = await Promise.all(others.map(hasEtcd));
   const silent = others.filter((_, index) => !answers[index]);

@@ -10,6 +10,7 @@ import { hostPort, isAnyAddress } from "../../core/model/network/host-port.ts";
 import { settingsOf } from "../config/compile.ts";
 import { readConfigFile } from "../config/file.ts";
 import { PORT_OPTIONS, type Settings, withSettings } from "./configs.ts";
+import { etcdExitError } from "./etcd-exit.ts";
 import { type Access, HostFiles, readText } from "./files.ts";
 import type { HostDaemon, HostPaths } from "./layout.ts";
 import { type HostRecord, recordText } from "./record.ts";
@@ -138,6 +139,7 @@ export class Host {
       if (daemon !== undefined) restarts ??= await this.supervisor.countRestarts(daemon);
       if (daemon !== undefined && (await restarts!().catch(() => 0)) >= MAX_RESTARTS) {
         if (daemon === "etcd" && (await logShowsOutdatedData(this.supervisor))) throw new OutdatedMemberError();
+        if (daemon === "etcd") throw await etcdExitError(this.supervisor);
         const log = await this.supervisor.logTail(daemon, LOG_LINES).catch(() => "");
         throw new MesarchError("internal", `${daemon} keeps exiting. Its log ends with:\n${log.trimEnd().replaceAll(/^/gm, "  ")}`, { remedy });
       }

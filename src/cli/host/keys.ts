@@ -6,6 +6,7 @@ import { type EtcdAuthority, issueEtcdCertificate, makeEtcdAuthority, makeEtcdKe
 import { isIp } from "../../core/model/network/host-port.ts";
 import { ownAddresses } from "../../util/net/own-address.ts";
 import { readText, setAside } from "./files.ts";
+import { isNotValidYet, shouldReplaceFutureCertificate } from "./future-certificate.ts";
 import type { Host } from "./host.ts";
 import type { HostPaths } from "./layout.ts";
 
@@ -46,8 +47,9 @@ export async function installKeys(host: Host, keys: ClusterKeys): Promise<void> 
   const present = await readText(paths.etcdCertificate);
   const isUsable = present !== undefined && isValid(present, keys.etcd, record.address, key);
   await files.directory(dirname(paths.etcdCertificate), { mode: 0o755, owner: "master" });
-  const text = isUsable ? present : await issueEtcdCertificate(keys.etcd, subject, Date.now());
-  await files.write(paths.etcdCertificate, text, { mode: 0o644, owner: "master" });
+  const cert = isUsable && !isNotValidYet(present) ? present : await issueEtcdCertificate(keys.etcd, subject, Date.now());
+  const isKept = isUsable && (cert === present || !(await shouldReplaceFutureCertificate(host, { ca: keys.etcd.certificate, cert, key })));
+  await files.write(paths.etcdCertificate, isKept ? present : cert, { mode: 0o644, owner: "master" });
 }
 
 async function replaceIfOther(host: Host, path: string, file: string, wanted: string): Promise<void> {

@@ -19,7 +19,7 @@ const remedies = {
   noLeader: "Tasks keep running. Check the other warnings, etcd and the masters' logs.",
   oldMaster: "Upgrade that master: see docs/upgrade/README.md.",
   etcdMember: 'Run mesarch host members on a master\'s host, and see "etcd" in docs/reference/warnings.md.',
-  setBack: "If etcd was restored from a backup, confirm that with mesarch registry restore. Otherwise restore the correct data.",
+  setBack: "Tasks keep running. Find out first whether the cluster runs on another etcd: see docs/recover/cluster-state.md, Old masters return.",
   foreignKeys: "Find the program that writes under --etcd-prefix, and delete these keys.",
   open: "Secure the cluster as described in docs/cluster/security.md, unless only trusted users can reach its network.",
   anyIssuer: "Set --jwt-issuer on the masters and agents.",

@@ -32,7 +32,7 @@ export async function withRecordFormat(
       "refused",
       `the records of the ${framework} framework have format ${stored}, but this version reads only up to ${readable}`,
       {
-        remedy: "Nothing was changed. Upgrade mesarch on this host, or restore a snapshot from before the newer version ran.",
+        remedy: "Nothing was changed. Upgrade mesarch on this host. To return to this version instead, see docs/upgrade/README.md, Roll back.",
       },
     );
   }

@@ -2,6 +2,7 @@
 import type { Clock } from "../../util/async/clock.ts";
 import { describeConnectionError, withoutGrpcText } from "../../util/base/connection-errors.ts";
 import type { StoreUnavailable } from "../../core/interfaces/store-errors.ts";
+import { certificateAdvice, hasRefusedCertificate, type MemberContact, outageAdvice } from "../etcd/outage-advice.ts";
 import type { CommitStall } from "../etcd/progress.ts";
 
 /** A member in trouble is tried again sooner than this. */
@@ -12,7 +13,7 @@ const CORRUPT = "etcdserver: corrupt cluster";
 export class EtcdTroubles {
   #members: readonly string[];
   readonly #clock: Clock;
-  readonly #last = new Map<string, { readonly hasNoLeader: boolean; readonly said: string; readonly at: number }>();
+  readonly #last = new Map<string, { readonly hasNoLeader: boolean; readonly details: string; readonly said: string; readonly at: number }>();
 
   constructor(members: readonly string[], clock: Clock) {
     this.#members = members;
@@ -26,7 +27,7 @@ export class EtcdTroubles {
   heard({ endpoint, cause, message }: StoreUnavailable): void {
     const details = cause instanceof Error ? cause.message : message;
     const hasNoLeader = /no leader/i.test(details);
-    this.#last.set(endpoint, { hasNoLeader, said: hasNoLeader ? "answers, but has no etcd leader" : meaningOf(details), at: this.#clock.now() });
+    this.#last.set(endpoint, { hasNoLeader, details, said: hasNoLeader ? "answers, but has no etcd leader" : meaningOf(details), at: this.#clock.now() });
   }
 
   /** Why the store does not work, member by member; empty while a majority of them may. */
@@ -36,8 +37,25 @@ export class EtcdTroubles {
     if (lately.some(({ trouble }) => trouble!.said.includes(CORRUPT))) return "etcd refuses all writes because of corrupt data: run mesarch doctor on a master's host";
     if (stall !== undefined && lately.length > 0) return describeStall(leaderHost(stall));
     if (lately.length * 2 <= this.#members.length) return "";
-    const what = lately.some(({ trouble }) => trouble!.hasNoLeader) ? "etcd has no quorum (a majority of its members must be running)" : "too few etcd members can be reached";
-    return `${what}: ${this.members("answers")}`;
+    const isRefused = lately.some(({ trouble }) => hasRefusedCertificate({ error: trouble!.details }));
+    const lacksQuorum = !isRefused && lately.some(({ trouble }) => trouble!.hasNoLeader);
+    const what = lacksQuorum ? "etcd has no quorum (a majority of its members must be running)" : "too few etcd members can be reached";
+    return `${what}: ${this.members("answers")}. ${outageAdvice(this.#contacts())}`;
+  }
+
+  /** For a master that has not reached etcd since its start. It cannot tell a member that is down from one that waits for a quorum. */
+  describeFirstContact(): string {
+    const advice = certificateAdvice(this.#contacts());
+    return `${this.members("does not answer, or denies access")}${advice === undefined ? "" : `. ${advice}`}`;
+  }
+
+  #contacts(): MemberContact[] {
+    const since = this.#clock.now() - LATELY_MS;
+    const errorOf = (endpoint: string): string | undefined => {
+      const trouble = this.#last.get(endpoint);
+      return trouble === undefined || trouble.hasNoLeader || trouble.at < since ? undefined : trouble.details;
+    };
+    return this.#members.map((endpoint) => ({ endpoint, error: errorOf(endpoint) }));
   }
 
   /** What each member said last; `untroubled` for one that never failed. */

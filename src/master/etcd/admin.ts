@@ -13,6 +13,7 @@ import { isDenied, storeError } from "./faults.ts";
 import type { KeySpace } from "./keys.ts";
 import { loadRows } from "./load.ts";
 import type { EtcdOptions, EtcdTls } from "./options.ts";
+import { isWaitingMember, type MemberContact, outageAdvice } from "./outage-advice.ts";
 import { askStatus, type MemberStatus } from "./status.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
@@ -65,11 +66,8 @@ export class EtcdAdmin implements Disposable {
         ({ message }: Error, index) =>
           `${endpoints[index]} ${message === NO_QUORUM ? message : (describeConnectionError(message) ?? `fails (${withoutGrpcText(message)})`)}`,
       );
-      throw new MesarchError("unavailable", `etcd is not available: ${reasons.join("; ")}`, {
-        remedy:
-          "Check that a majority of the etcd members is running, and that this host can reach them. " +
-          "If their data is lost, run mesarch snapshot restore FILE --new-etcd.",
-      });
+      const contacts = await Promise.all(errors.map((each: Error, index) => contactOf(endpoints[index]!, each)));
+      throw new MesarchError("unavailable", `etcd is not available: ${reasons.join("; ")}`, { remedy: outageAdvice(contacts) });
     } finally {
       for (const admin of all) if (admin !== chosen) admin[Symbol.dispose]();
     }
@@ -219,6 +217,11 @@ export async function probeMember(endpoint: string, tls: EtcdTls | undefined): P
 export function adminFailure(error: unknown): string {
   const { message } = error as Error;
   return describeConnectionError(message) ?? `fails (${message.replace(/^\d+ [A-Z_]+: /, "")})`;
+}
+
+async function contactOf(endpoint: string, { message }: Error): Promise<MemberContact> {
+  const isRunning = message === NO_QUORUM || (await isWaitingMember({ endpoint, error: message }));
+  return { endpoint, error: isRunning ? undefined : message };
 }
 
 const NO_QUORUM = "has no quorum";

@@ -6,6 +6,7 @@ import { storeError } from "./faults.ts";
 import { HEAD, KeySpace } from "./keys.ts";
 import { readMemberMetrics } from "./member-metrics.ts";
 import { compileEtcdOptions, type EtcdOptions } from "./options.ts";
+import { isWaitingMember } from "./outage-advice.ts";
 import { askStatus, type MemberStatus } from "./status.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
 
@@ -14,6 +15,10 @@ export interface MemberReport {
   /** Undefined if the member cannot be reached. `error` then has the reason. */
   readonly status: MemberStatus | undefined;
   readonly error?: string;
+  /** The same reason, as Node or gRPC reports it. */
+  readonly rawError?: string;
+  /** It accepts connections, although it does not answer. */
+  readonly isWaiting?: boolean;
   /** The number of voting members of its cluster. Undefined without a quorum. */
   readonly voters?: number | undefined;
   /** Such as NOSPACE. */
@@ -44,7 +49,9 @@ export async function inspectMember(address: string, options: EtcdOptions): Prom
     const alarmNames = alarms?.alarms.map(({ alarm }) => String(alarm).toUpperCase()) ?? [];
     return { address, status, voters, alarms: alarmNames, metrics, acceptsLargeBatches };
   } catch (error) {
-    return { address, status: undefined, error: storeError("status", address, error).message, alarms: [], metrics: new Map() };
+    const rawError = String(error);
+    const isWaiting = await isWaitingMember({ endpoint: address, error: rawError });
+    return { address, status: undefined, error: storeError("status", address, error).message, rawError, isWaiting, alarms: [], metrics: new Map() };
   } finally {
     endpoint.close();
   }

@@ -49,7 +49,7 @@ const LOOK_MS = 500;
 const MAX_LEARNED = 16;
 const CHECK_CONNECTION = "Check that the addresses are correct, and that your login is for this cluster: mesarch login --masters HOST sets both.";
 const RUN_DOCTOR = "To check the masters and etcd, run mesarch doctor on a master's host.";
-const IF_DATA_IS_LOST = "If etcd's data is lost on all hosts, use mesarch snapshot restore there.";
+const START_HOSTS = "A leader needs a majority of the masters' hosts. Start those that are down, or see docs/recover/cluster-state.md if they are lost for good.";
 
 export class LeaderTracker implements Disposable {
   readonly #transport: Transport;
@@ -172,7 +172,7 @@ export class LeaderTracker implements Disposable {
     if (this.isLockedOut) return new MesarchError("no_leader", `${OTHER_CA_CAUSE}: ${this.#views}`, { remedy: OTHER_CA_REMEDY });
     if (this.#obstacle !== "") return new MesarchError("no_leader", `no master leads: ${this.#obstacle}`, { remedy: RUN_DOCTOR });
     return new MesarchError("no_leader", `no leader answered within ${Math.round(waitedMs)} ms: ${this.#views}`, {
-      remedy: `${CHECK_CONNECTION} ${RUN_DOCTOR} ${IF_DATA_IS_LOST}`,
+      remedy: `${CHECK_CONNECTION} ${START_HOSTS} ${RUN_DOCTOR}`,
     });
   }
 

@@ -28,10 +28,16 @@ export function certificateError(details: string): string | undefined {
   return CERTIFICATE_ERRORS.find(([error]) => error.test(details))?.[1];
 }
 
+const UNANSWERED = /no answer within|deadline.exceeded|closed before call started/i;
+
+export function isUnansweredError(details: string): boolean {
+  return UNANSWERED.test(details);
+}
+
 /** Connection errors of Node and gRPC, with their meaning. */
 const CONNECTION_ERRORS: readonly (readonly [said: RegExp, meaning: string])[] = [
   ...CERTIFICATE_ERRORS,
-  [/no answer within|deadline.exceeded|closed before call started/i, "does not answer"],
+  [UNANSWERED, "does not answer"],
   [/ECONNREFUSED/, "refuses connections"],
   [/Protocol error/, "uses another protocol (is this a gRPC port?)"],
   [/wrong version number/, "does not use TLS"],

@@ -132,12 +132,14 @@ test("credentials are removed from the text of a bundle, and JSON stays valid", 
   t.like(JSON.parse(redacted), { zk: "zk://zk1:2181,zk2:2181/mesos", token: "token [redacted] is revoked" });
 });
 
-test("a lost etcd member leads to host remove while there is a quorum, and to the restore without one", (t) => {
+test("a lost etcd member leads to host remove while there is a quorum, and to its start without one", (t) => {
   const lost = { address: "http://127.0.0.1:1", status: undefined, error: "it does not answer", alarms: [], metrics: new Map() };
   const remedyWith = (status) => checkEtcdMembers([lost, { ...lost, status }], true)[0].remedy;
   t.regex(remedyWith({ serves: true, inUseBytes: 1, version: "3.5.21" }), /mesarch host remove NAME/);
-  t.regex(remedyWith({ serves: false, inUseBytes: 1, version: "3.5.21" }), /mesarch snapshot restore/);
-  t.regex(remedyWith(undefined), /mesarch snapshot restore/);
+  t.regex(remedyWith({ serves: false, inUseBytes: 1, version: "3.5.21" }), /^etcd waits for 127.0.0.1.* lost for good/);
+  t.regex(remedyWith(undefined), /^etcd waits for 127.0.0.1.* lost for good/);
+  const refusing = { ...lost, rawError: "alert bad certificate" };
+  for (const { remedy } of checkEtcdMembers([lost, refusing], true)) t.regex(remedy, /^A certificate is refused/);
 });
 
 test("doctor hints at an etcd that a defragmentation can corrupt", (t) => {

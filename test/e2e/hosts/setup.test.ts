@@ -19,8 +19,8 @@ const documented = new Set([
   ...commandsOf("start/production"),
   ...["recover/cluster-state", "cluster/hosts"].flatMap(commandsOf).filter((command) => HOST_COMMANDS.test(command)),
 ]);
-// failover/backups.test.ts runs the command for the schedule, and `snapshot accept` has its own tests.
-const unused = new Set([...documented].filter((command) => !/^snapshot (schedule|accept)/.test(command)));
+// failover/backups.test.ts runs the command for the schedule, and `snapshot accept` has its own tests. advised-repairs.test.ts restarts etcd.
+const unused = new Set([...documented].filter((command) => !/^(snapshot (schedule|accept)|host \w+ (master )?etcd$)/.test(command)));
 
 /** Runs the command of a unit as its user, with root's inaccessible HOME. test/guest has a real systemd. */
 const SYSTEMCTL = `#!/bin/sh -e

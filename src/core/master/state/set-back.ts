@@ -4,6 +4,7 @@
  * concluded from it.
  */
 import type { BatchMark } from "../../../wire/gen/mesarch/v1/registry.ts";
+import { AFTER_LATER_RESTORE } from "../../model/problems/restore-advice.ts";
 import { lacks, markText, newestMark, setBack, whySetBack } from "./lineage.ts";
 import type { AgentStream, MasterState } from "./state.ts";
 import type { Tx } from "../step/tx.ts";
@@ -30,7 +31,10 @@ export function by({ tables }: MasterState, { agentId, greeting }: AgentStream):
 export function isShown(state: MasterState, tx: Tx, mark: BatchMark | undefined, witness: Witness): boolean {
   if (whySetBack(state.tables) !== "") return true;
   if (mark === undefined || state.readOnly !== "" || !lacks(state.tables, mark) || !state.proves(mark)) return false;
-  const reason = `etcd was set back to an older state: ${whatIsLacking(state, mark, witness)}. ${REMEDY}`;
+  const cause = isOfLaterRestore(state, mark)
+    ? "the cluster was restored elsewhere, and this etcd has its old state"
+    : "etcd was set back to an older state";
+  const reason = `${cause}: ${whatIsLacking(state, mark, witness)}. ${remedyFor(state, mark)}`;
   setBack(tx, state.tables, reason);
   tx.send({ kind: "setBack", reason });
   return true;
@@ -40,7 +44,16 @@ export function isShown(state: MasterState, tx: Tx, mark: BatchMark | undefined,
 export function doubtAbout(state: MasterState, mark: BatchMark | undefined, witness: Witness): string | undefined {
   if (mark === undefined || !lacks(state.tables, mark)) return undefined;
   const why = state.proves(mark) ? "etcd is full, so this cannot be recorded" : "the agent cannot prove it";
-  return `${whatIsLacking(state, mark, witness)}, and ${why}: the agent is not accepted, and its tasks keep running. ${REMEDY}`;
+  return `${whatIsLacking(state, mark, witness)}, and ${why}: the agent is not accepted, and its tasks keep running. ${remedyFor(state, mark)}`;
+}
+
+/** Only a restore raises the generation, and none was made in this etcd. */
+function isOfLaterRestore({ epoch }: MasterState, mark: BatchMark): boolean {
+  return (mark.epoch?.generation ?? 0) > epoch.generation;
+}
+
+function remedyFor(state: MasterState, mark: BatchMark): string {
+  return isOfLaterRestore(state, mark) ? AFTER_LATER_RESTORE : REMEDY;
 }
 
 function whatIsLacking({ tables }: MasterState, mark: BatchMark, witness: Witness): string {

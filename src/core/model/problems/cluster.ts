@@ -150,6 +150,9 @@ export function describeMissingMaster({ name, address }: MissingMaster, isComple
   return isComplete ? warning : `${warning}. If you have retired it, this warning ends a day after it stopped`;
 }
 
+/** Other hosts cannot tell a stopped member from one with damaged data or a refused certificate. */
+const IF_STILL_DOWN = " If the member stays down, mesarch setup there repairs its certificate, or names the cause and the repair.";
+
 /** @param isManaged `mesarch setup` has created the cluster, so the commands of `mesarch host` apply. */
 export function masterProblem(master: MissingMaster, isManaged: boolean, isMemberStopped: boolean): Problem {
   const { name } = master;
@@ -160,7 +163,7 @@ export function masterProblem(master: MissingMaster, isManaged: boolean, isMembe
     severity: "warning",
     title: `Master ${name} is missing`,
     cause: `${describeMissingMaster(master, isManaged)}${member}`,
-    remedy: `If its host is lost for good, see docs/cluster/hosts.md. Otherwise start it on ${name}.`,
+    remedy: `If its host is lost for good, see docs/cluster/hosts.md. Otherwise start it on ${name}.${isManaged && isMemberStopped ? IF_STILL_DOWN : ""}`,
     commands: isManaged ? [command("host start")] : [],
     runOn: name,
   };
@@ -184,7 +187,8 @@ function memberProblem({ endpoint, error, host, isStalled = false }: EtcdMember,
   const state = isStalled ? "hangs" : "is down";
   const disk = `the disk of ${isManaged ? ETCD_DIRECTORY : "its data directory"} on ${host ?? hostOfEndpoint(endpoint)}`;
   const step = isStalled ? ". The member returns by itself when that disk works" : ", and start the member there";
-  const ifRestored = isManaged && !isStalled ? " If that host has returned to a snapshot or lost its disk, repeat mesarch join --master there." : "";
+  const ifRestored =
+    isManaged && !isStalled ? ` If that host has returned to a snapshot or lost its disk, repeat mesarch join --master there.${IF_STILL_DOWN}` : "";
   return {
     kind: "etcd",
     subject: endpoint,

@@ -391,6 +391,15 @@ test("12.2 an agent of another cluster is refused", (t) => {
   t.is(agent.received("refusal")[0]!.kind, Kind.KIND_OTHER_CLUSTER);
 });
 
+test("9.5 an agent that obeys a later generation leads to the advice to join that cluster", (t) => {
+  const { s, agent } = runningWithOffer();
+  s.failover();
+  agent.connect();
+  s.step({ kind: "agentEpochRefused", session: agent.session, storedGeneration: 2, storedRevision: 1 });
+  t.regex(s.alarms[0]!, /restored elsewhere.*mesarch join HOST --master/);
+  t.notRegex(s.alarms[0]!, /registry restore/);
+});
+
 test("9.5 an agent that obeys a higher epoch is left alone, behind a barrier and with an alarm", (t) => {
   const { s, agent } = runningWithOffer();
   s.failover();
