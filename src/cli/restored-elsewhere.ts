@@ -43,11 +43,17 @@ export const BOTH_CAUSES: string =
   "This command is for an etcd that was restored from a backup. If the cluster was restored on another host instead, " +
   "this etcd has its old state, and its masters must join that host: see docs/recover/cluster-state.md, Old masters return.";
 
-export function refuseLaterGeneration(answers: readonly MasterAnswer[], clusterId: string, generation: number): void {
+/** Returns a message that names a master of this cluster with a later generation, if one has answered. */
+export function describeLaterGeneration(answers: readonly MasterAnswer[], clusterId: string, generation: number): string | undefined {
   const later = answers.find(({ view }) => view.clusterId === clusterId && (view.epoch?.generation ?? 0) > generation);
-  if (later === undefined) return;
-  const master = `${printable(later.view.master)} at ${later.address}`;
-  throw new MesarchError("conflict", `the cluster was restored elsewhere: the master ${master} has a later generation than this etcd`, {
+  if (later === undefined) return undefined;
+  return `the cluster was restored elsewhere: the master ${printable(later.view.master)} at ${later.address} has a later generation than this etcd`;
+}
+
+export function refuseLaterGeneration(answers: readonly MasterAnswer[], clusterId: string, generation: number): void {
+  const message = describeLaterGeneration(answers, clusterId, generation);
+  if (message === undefined) return;
+  throw new MesarchError("conflict", message, {
     remedy:
       "Nothing was changed, because all agents would move to this etcd, and the changes since that restore would be lost. " +
       `${JOIN_RESTORED_CLUSTER} To give up the restored cluster instead, stop its masters first.`,

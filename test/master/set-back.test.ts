@@ -186,3 +186,28 @@ function restorePort({ server }: Masters) {
     [Symbol.asyncDispose]: async () => {},
   };
 }
+
+test("9.6 an agent that acted on a later generation: the masters say how to join that cluster, and advise no restore", async (t) => {
+  await using masters = new Masters();
+  const { agentId, backup, mark } = await history(t, masters);
+  for (const name of TRIO) masters.kill(name);
+  await masters.run(10_000);
+  const generation = await restoreRegistry(restorePort(masters), { nowSeconds: 1_800_000_000 }, new AbortController().signal);
+  masters.nodes.clear();
+  await masters.start(TRIO, OPTIONS);
+  const restored = new AgentClient(masters.leader());
+  greet(restored, agentId, mark);
+  await masters.run(50);
+  report(restored, agentId, mark);
+  await masters.run(600);
+  t.is(restored.mark?.epoch?.generation, generation);
+
+  await startedOn(masters, backup);
+  greet(new AgentClient(masters.leader()), agentId, restored.mark);
+  await masters.run(3_000);
+  t.deepEqual(masters.leaders(), []);
+  for (const { master } of masters.nodes.values()) {
+    t.regex(master.views.view.obstacle ?? "", /^the cluster was restored elsewhere: .*`mesarch join HOST --master --token TOKEN`/);
+    t.notRegex(master.views.view.obstacle ?? "", /registry restore/);
+  }
+});

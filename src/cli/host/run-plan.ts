@@ -23,6 +23,7 @@ import { type Admin, planAgentJoin, planMasterJoin, planSetup } from "./plans.ts
 import { lockHost, prepareHost } from "./preflight.ts";
 import { publicIngressNote } from "./private-address.ts";
 import { readRecord } from "./record.ts";
+import { explainIfSuperseded } from "./superseded-host.ts";
 import { waitForMasters } from "./wait-for-masters.ts";
 import { loadIdentity } from "../../security/identity-file.ts";
 import { fetchNamesakes } from "../../security/enrolment.ts";
@@ -95,7 +96,7 @@ async function execute(host: Host, plan: readonly Step[], config: SetupConfig, i
   const { dryRun } = config;
   const steps = [...cloudSteps(host, config), ...plan];
   if (dryRun) printPlan(steps, io);
-  else await runSteps(steps, host.note);
+  else await runSteps(steps, host.note).catch(async (error: unknown) => Promise.reject(await explainIfSuperseded(host, io.env, error)));
   return !dryRun;
 }
 

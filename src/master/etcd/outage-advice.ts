@@ -21,7 +21,7 @@ export interface MemberContact {
 }
 
 export const CERTIFICATE_ADVICE: string =
-  "Compare the clocks of the masters' hosts. Then renew the certificate: run mesarch setup on its host, unless you operate etcd yourself.";
+  "Check etcd-ca and etcd-cert, and compare the hosts' clocks. To renew the certificate of a host that you have set up or joined, run mesarch setup there.";
 const IF_LOST = "Only if most members are lost for good, see docs/recover/cluster-state.md, Restore after the loss of the quorum.";
 
 export function outageAdvice(members: readonly MemberContact[]): string {

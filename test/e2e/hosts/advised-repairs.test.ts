@@ -2,7 +2,12 @@
 import { closeSync, globSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
+import { readSnapshot } from "../../../src/cli/snapshot/snapshot-file.ts";
+import { DEFAULT_PREFIX } from "../../../src/master/etcd/keys.ts";
+import { Authority } from "../../../src/security/authority.ts";
+import { makeRequest } from "../../../src/security/certificates.ts";
 import { issueEtcdCertificate } from "../../../src/security/etcd-authority.ts";
+import { identityText } from "../../../src/security/own-identity.ts";
 import { type IsolatedHost, isolatedHosts, Isolation } from "../../support/hosts/isolated-hosts.ts";
 import { eventually } from "../../support/time/eventually.ts";
 
@@ -51,6 +56,16 @@ async function dateCertificateAhead(host: IsolatedHost): Promise<void> {
   host.write(CERTIFICATE, await issueEtcdCertificate(authority, subject, Date.now() + 400 * DAY_MS));
 }
 
+/** Root's login, as `host renew` replaces it during such a boot. */
+async function dateLoginAhead(host: IsolatedHost): Promise<void> {
+  await until("a snapshot", () => h1.sh("mesarch snapshot save authority.db --force"));
+  const { meta } = await readSnapshot(join(h1.disk, "root/authority.db"), DEFAULT_PREFIX);
+  const authority = await Authority.open(meta.authorities, read(h1, "etc/mesarch/authority.key"));
+  const { key, request } = await makeRequest();
+  const chain = await authority.issue(request, { kind: "admin", principal: "admin" }, [], Date.now() + 400 * DAY_MS);
+  host.write("/root/.config/mesarch/identity.pem", identityText({ key, chain, authorities: authority.trusted }));
+}
+
 function overwrite(path: string, position: number, length: number): void {
   const file = openSync(path, "r+");
   writeSync(file, Buffer.alloc(length, "U"), 0, length, position);
@@ -80,6 +95,7 @@ test.before(async () => {
 test.after.always(() => end?.());
 
 step("a certificate from the future is not taken for a lost quorum, and setup replaces it", async (t) => {
+  await dateLoginAhead(h3);
   await h3.powerOff();
   await dateCertificateAhead(h3);
   await h3.boot();
@@ -150,7 +166,9 @@ step("after the manual's shutdown of all hosts, status names those that it waits
 
 step("a member that was restarted without a quorum gives its data to the manual's restore", async (t) => {
   await until("a write", () => h1.sh("mesarch weight set ads 7"));
-  await until("its copy on h1", () => h1.sh(`mesarch snapshot save check.db --force --etcd-endpoints https://${h1.address}:6052`));
+  const ownMember = "--config /etc/mesarch/master.yaml --etcd-members-file /dev/null";
+  await until("its copy on h1", () => h1.sh(`mesarch snapshot save check.db --force ${ownMember}`));
+  await h1.sh("mesarch host stop master etcd");
   await Promise.all(hosts.map((host) => host.powerOff()));
   await h1.boot();
   await h1.sh("mesarch host start");
@@ -169,8 +187,9 @@ step("13.2: old masters that return say how to join the restored cluster, and re
   await h3.boot();
   await h3.sh("mesarch host start");
   const log = (): string => [h2, h3].map((host) => read(host, "var/log/mesarch/master.log")).join("");
-  const advice = await until("the advice", async () => /not a candidate for leadership: the cluster was restored elsewhere.*/.exec(log())?.[0]);
+  const advice = await until("the advice", async () => /the cluster was restored elsewhere.*/.exec(log())?.[0]);
   t.notRegex(advice, DISCARDS_STATE);
+  t.regex((await h2.run("mesarch setup --timeout 5s")).err, /\n.*To join the restored cluster.*\n$/);
   for (const host of [h2, h3]) await host.sh("mesarch host stop master");
   const refused = await h2.run("mesarch registry restore --yes");
   t.is(refused.code, 1);

@@ -17,7 +17,6 @@ import * as liveness from "./liveness.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as offers from "../offers/offers.ts";
 import { lead } from "./lead.ts";
-import { AFTER_LATER_RESTORE } from "../../model/problems/restore-advice.ts";
 import * as setBack from "../state/set-back.ts";
 import { type AgentPhase, type AgentStream, type MasterState, clusterClock, wallClock, wasLed } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
@@ -129,11 +128,8 @@ export function epochRefused(state: MasterState, tx: Tx, input: Of<"agentEpochRe
     return ignore(state, tx, stream, { cause: "other-cluster", message });
   }
   if (compareEpochs(stored, state.epoch) <= 0 || setBack.isShown(state, tx, input.actedOn, setBack.by(state, stream))) return;
-  const message =
-    `agent ${stream.agentId} has accepted epoch ${epochText(stored)}, which is newer than this leader's (${epochText(state.epoch)}). ` +
-    (stored.generation > state.epoch.generation
-      ? `The cluster was restored elsewhere. ${AFTER_LATER_RESTORE}`
-      : "If there is no newer leader, etcd was set back to an older state: stop all masters, run `mesarch registry restore --yes`, and start them");
+  const remedy = setBack.afterNewerEpoch(stored, state.epoch);
+  const message = `agent ${stream.agentId} has accepted epoch ${epochText(stored)}, which is newer than this leader's (${epochText(state.epoch)}). ${remedy}`;
   ignore(state, tx, stream, { cause: "epoch", message });
 }
 

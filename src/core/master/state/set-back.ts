@@ -3,6 +3,7 @@
  * that the registry lacks shows that its store was set back: what it holds is not what was said of it, so nothing is
  * concluded from it.
  */
+import type { Epoch } from "../../../util/base/epoch.ts";
 import type { BatchMark } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { AFTER_LATER_RESTORE } from "../../model/problems/restore-advice.ts";
 import { lacks, markText, newestMark, setBack, whySetBack } from "./lineage.ts";
@@ -20,6 +21,12 @@ export function afterLoss(clusterId: string): string {
   return `stop all masters, run \`mesarch registry restore --empty --cluster ${id} --yes\`, and start them (with a backup, run \`mesarch snapshot restore FILE\` instead)`;
 }
 
+/** The remedy for an agent that obeys a newer epoch than this leader's, and has no mark to show why. */
+export function afterNewerEpoch(accepted: Epoch, own: Epoch): string {
+  if (accepted.generation > own.generation) return `So the cluster was restored elsewhere. ${AFTER_LATER_RESTORE}`;
+  return "If there is no newer leader, etcd was set back to an older state: stop all masters, run `mesarch registry restore --yes`, and start them";
+}
+
 export function by({ tables }: MasterState, { agentId, greeting }: AgentStream): Witness {
   return () => `agent ${agentId} (${tables.agents.get(agentId)?.info?.hostname ?? greeting.address}) has acted on`;
 }
@@ -31,10 +38,10 @@ export function by({ tables }: MasterState, { agentId, greeting }: AgentStream):
 export function isShown(state: MasterState, tx: Tx, mark: BatchMark | undefined, witness: Witness): boolean {
   if (whySetBack(state.tables) !== "") return true;
   if (mark === undefined || state.readOnly !== "" || !lacks(state.tables, mark) || !state.proves(mark)) return false;
-  const cause = isOfLaterRestore(state, mark)
-    ? "the cluster was restored elsewhere, and this etcd has its old state"
-    : "etcd was set back to an older state";
-  const reason = `${cause}: ${whatIsLacking(state, mark, witness)}. ${remedyFor(state, mark)}`;
+  const lacking = whatIsLacking(state, mark, witness);
+  const reason = isOfLaterRestore(state, mark)
+    ? `the cluster was restored elsewhere: ${lacking}. ${AFTER_LATER_RESTORE}`
+    : `etcd was set back to an older state: ${lacking}. ${REMEDY}`;
   setBack(tx, state.tables, reason);
   tx.send({ kind: "setBack", reason });
   return true;
@@ -44,16 +51,12 @@ export function isShown(state: MasterState, tx: Tx, mark: BatchMark | undefined,
 export function doubtAbout(state: MasterState, mark: BatchMark | undefined, witness: Witness): string | undefined {
   if (mark === undefined || !lacks(state.tables, mark)) return undefined;
   const why = state.proves(mark) ? "etcd is full, so this cannot be recorded" : "the agent cannot prove it";
-  return `${whatIsLacking(state, mark, witness)}, and ${why}: the agent is not accepted, and its tasks keep running. ${remedyFor(state, mark)}`;
+  return `${whatIsLacking(state, mark, witness)}, and ${why}: the agent is not accepted, and its tasks keep running. ${isOfLaterRestore(state, mark) ? AFTER_LATER_RESTORE : REMEDY}`;
 }
 
 /** Only a restore raises the generation, and none was made in this etcd. */
 function isOfLaterRestore({ epoch }: MasterState, mark: BatchMark): boolean {
   return (mark.epoch?.generation ?? 0) > epoch.generation;
-}
-
-function remedyFor(state: MasterState, mark: BatchMark): string {
-  return isOfLaterRestore(state, mark) ? AFTER_LATER_RESTORE : REMEDY;
 }
 
 function whatIsLacking({ tables }: MasterState, mark: BatchMark, witness: Witness): string {
