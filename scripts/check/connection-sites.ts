@@ -48,6 +48,7 @@ export const CONNECTION_SITES: ConnectionSites = {
     "src/cli/dev/etcd-member.ts": 1,
     "src/cli/dev/port-forwarder.ts": 1,
     "src/cli/host/daemons.ts": 1,
+    "src/cli/host/future-certificate.ts": 1,
     "src/ingress/daemon.ts": 3,
     "src/master/assembly/link-probes.ts": 2,
     "src/sdk/transport/channels.ts": 1,

@@ -2,7 +2,6 @@
  * Keeps `registry restore` from reviving an etcd that a restore elsewhere has replaced (13.2). Its generation would be the highest, so
  * all agents would leave the restored cluster for the old state.
  */
-import type { ChannelCredentials } from "@grpc/grpc-js";
 import { workPaths } from "../agent/checkpoint/paths.ts";
 import { hostPort, readMaster } from "../core/model/network/host-port.ts";
 import { hostOfEndpoint } from "../core/model/problems/cluster.ts";
@@ -25,6 +24,8 @@ import { type Environment, userIdentity } from "./security/user-identity.ts";
 
 const TIMEOUT_MS = 2_000;
 const MAX_MASTERS = 32;
+
+type ChannelCredentials = ReturnType<typeof identityCredentials>;
 
 export interface MasterSearch {
   readonly paths: HostPaths;

@@ -187,7 +187,7 @@ function restorePort({ server }: Masters) {
   };
 }
 
-test("9.6 an agent that acted on a later generation: the masters say how to join that cluster, and advise no restore", async (t) => {
+test("9.6 an agent that acted on a later generation: the masters advise joining that cluster, and no restore", async (t) => {
   await using masters = new Masters();
   const { agentId, backup, mark } = await history(t, masters);
   for (const name of TRIO) masters.kill(name);

@@ -1,6 +1,6 @@
 /**
  * A host that once ran with a date in the future keeps a certificate for etcd that is not valid yet. A host whose clock is in the past
- * sees the same, and its certificate is sound. The other masters' clocks tell the two apart.
+ * sees the same, and its certificate is sound. The other masters' clocks distinguish the two.
  *
  *   the other members                          the certificate
  *   do not exist                               is replaced, unless etcd's CA is not valid yet either

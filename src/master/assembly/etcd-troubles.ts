@@ -43,7 +43,7 @@ export class EtcdTroubles {
     return `${what}: ${this.members("answers")}. ${outageAdvice(this.#contacts())}`;
   }
 
-  /** For a master that has not reached etcd since its start. It cannot tell a member that is down from one that waits for a quorum. */
+  /** For a master that has not reached etcd since its start. It cannot distinguish a member that is down from one that waits for a quorum. */
   describeFirstContact(): string {
     const advice = certificateAdvice(this.#contacts());
     return `${this.members("does not answer, or denies access")}${advice === undefined ? "" : `. ${advice}`}`;
