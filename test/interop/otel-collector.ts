@@ -48,7 +48,8 @@ export async function startCollector(t: ExecutionContext, { passOn, logStore }: 
       ...(logStore && { "otlphttp/logs": { endpoint: logStore, ...direct } }),
     },
     service: {
-      telemetry: quiet,
+      // Each refusal by the store would be logged with a stack trace.
+      telemetry: logStore ? { ...quiet, logs: { level: "fatal" } } : quiet,
       pipelines: {
         traces: pipeline("file/traces", ...(passOn ? ["otlphttp"] : [])),
         metrics: pipeline("prometheus"),
