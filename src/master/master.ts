@@ -283,6 +283,11 @@ export class Master implements AsyncDisposable {
     return this.#follower.tables.tasks.size;
   }
 
+  /** False until the first load of the registry has ended. */
+  get hasLoaded(): boolean {
+    return this.#follower.shownRevision > 0;
+  }
+
   get condition(): MasterCondition {
     const { view, obstacles } = this.views;
     const leadership = this.#roles.leadership;

@@ -1,11 +1,15 @@
 /** Encodes a task that the tables keep at rest (4.7). It has the task as it is in memory, so reading it needs no key. */
+import type { SplitInfo } from "../core/interfaces/task-seal.ts";
 import type { PackedTask } from "../core/registry/task-summary.ts";
 import { CopyingReader } from "../wire/counting-reader.ts";
 import { TaskRecord } from "../wire/gen/mesarch/v1/registry.ts";
-import { TaskStatus } from "../wire/gen/mesos/v1/mesos.ts";
+import { TaskInfo, TaskStatus } from "../wire/gen/mesos/v1/mesos.ts";
 
 /** A larger task would take long to decode, and often has a large part that it can share with others. */
 export const MAX_PACKED_BYTES = 8 * 1024;
+
+/** The tag of `TaskRecord.info`. */
+const INFO_TAG = 26;
 
 const scratch = Buffer.alloc(MAX_PACKED_BYTES);
 
@@ -34,8 +38,11 @@ class EncodedTask implements PackedTask {
   }
 }
 
-export function packTask(record: TaskRecord): PackedTask | undefined {
-  const withoutStatus = TaskRecord.encode({ ...record, status: undefined }).finishAsLatin1();
+/** `split` must have the content of the record's `info`. */
+export function packTask(record: TaskRecord, split?: SplitInfo): PackedTask | undefined {
+  const writer = TaskRecord.encode({ ...record, info: split === undefined ? record.info : undefined, status: undefined });
+  if (split !== undefined) TaskInfo.encode(split.withoutDefinition, writer.uint32(INFO_TAG).fork()).raw(split.definition).join();
+  const withoutStatus = writer.finishAsLatin1();
   const status = record.status && TaskStatus.encode(record.status).finishAsLatin1();
   return withoutStatus.length + (status?.length ?? 0) > MAX_PACKED_BYTES ? undefined : new EncodedTask(withoutStatus, status);
 }

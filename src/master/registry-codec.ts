@@ -3,9 +3,9 @@ import { type Change, keyPrefixes, type RecordOf, rowKey, type TableName } from 
 import { launchOfStateKey } from "../core/registry/state-rows.ts";
 import { readGrant } from "../core/model/access/caller.ts";
 import { isLaunchId } from "../core/model/ids.ts";
-import { taskResources } from "../core/model/resources/task-resources.ts";
+import { checkTaskResources } from "../core/model/resources/task-resources.ts";
 import type { RowWrite } from "../core/interfaces/registry.ts";
-import type { Sealer, TaskSeal } from "../core/interfaces/task-seal.ts";
+import type { Sealer, SplitInfo, TaskSeal } from "../core/interfaces/task-seal.ts";
 import { CopyingReader } from "../wire/counting-reader.ts";
 import { encoded, type Encoder } from "../wire/encoded.ts";
 import { OperationRecord } from "../wire/gen/mesarch/v1/operations.ts";
@@ -31,6 +31,8 @@ import { QuotaRecord } from "../wire/gen/mesarch/v1/quota.ts";
 import { MaintenanceRecord } from "../wire/gen/mesarch/v1/maintenance.ts";
 
 const HEAD_KEY = "head";
+
+type OnSplit = (info: SplitInfo) => void;
 
 interface Codec<T> extends Encoder<T> {
   decode(reader: CopyingReader): T;
@@ -77,11 +79,11 @@ export function encodeChange(change: Change, seal?: Sealer): RowWrite {
 }
 
 /** Never throws: an invalid row is returned as foreign. */
-export function decodeRow({ key, value }: RowWrite, seal?: TaskSeal): DecodedRow {
+export function decodeRow({ key, value }: RowWrite, seal?: TaskSeal, onSplit?: OnSplit): DecodedRow {
   try {
     if (key === HEAD_KEY) return value === undefined ? foreign(key, "the head row was deleted") : { kind: "head", head: HeadRecord.decode(value) };
     const launchId = launchOfStateKey(key);
-    return launchId === undefined ? decodeChange(key, value, seal) : decodeTaskState(key, launchId, value);
+    return launchId === undefined ? decodeChange(key, value, seal, onSplit) : decodeTaskState(key, launchId, value);
   } catch (error) {
     return foreign(key, `does not parse: ${String(error)}`);
   }
@@ -97,7 +99,7 @@ export function decodeCandidate(key: string, value: Uint8Array): CandidateRecord
   }
 }
 
-function decodeChange(key: string, value: Uint8Array | undefined, seal: TaskSeal | undefined): DecodedRow {
+function decodeChange(key: string, value: Uint8Array | undefined, seal: TaskSeal | undefined, onSplit?: OnSplit): DecodedRow {
   const slash = key.indexOf("/");
   const table = tableByPrefix.get(slash < 0 ? key : key.slice(0, slash));
   if (table === undefined) return foreign(key, "unknown kind of row");
@@ -105,7 +107,7 @@ function decodeChange(key: string, value: Uint8Array | undefined, seal: TaskSeal
   const record = value === undefined ? undefined : codecs[table].decode(new CopyingReader(value));
   const change = { table, id, record } as Change;
   if (!matchesKey(change)) return foreign(key, `not a valid row of the table "${table}" for this key`);
-  return { kind: "change", change: seal === undefined ? change : decryptSecrets(change, seal) };
+  return { kind: "change", change: seal === undefined ? change : decryptSecrets(change, seal, onSplit) };
 }
 
 function decodeTaskState(key: string, launchId: string, value: Uint8Array | undefined): DecodedRow {
@@ -152,7 +154,7 @@ function matchesKey({ table, id, record }: Change): boolean {
 
 /** The tables rely on these properties. A row without them would be indexed in part, and could be delivered as a launch. */
 function isValidTask({ launchId, info, agentId }: TaskRecord): boolean {
-  return isLaunchId(launchId) && agentId !== "" && info !== undefined && taskResources(info).ok;
+  return isLaunchId(launchId) && agentId !== "" && info !== undefined && checkTaskResources(info).ok;
 }
 
 function encryptSecrets(change: Change, seal: Sealer): Change {
@@ -160,9 +162,9 @@ function encryptSecrets(change: Change, seal: Sealer): Change {
   return mapTask(change, (task) => seal.sealed(task));
 }
 
-function decryptSecrets(change: Change, seal: TaskSeal): Change {
+function decryptSecrets(change: Change, seal: TaskSeal, onSplit?: OnSplit): Change {
   if (change.table === "storeEntries") return { ...change, record: change.record && seal.openedEntry(change.record) };
-  return mapTask(change, (task) => seal.opened(task));
+  return mapTask(change, (task) => seal.opened(task, onSplit));
 }
 
 /** Maps the task record of a change of the tasks or the history. Other changes are returned as they are. */

@@ -1,6 +1,6 @@
 /** Turns etcd's rows into changes of the tables: the writes of one revision, or all rows of a load. `registry-writer.ts` is the inverse. */
 import type { Row, RowWrite } from "../core/interfaces/registry.ts";
-import type { TaskSeal } from "../core/interfaces/task-seal.ts";
+import type { SplitInfo, TaskSeal } from "../core/interfaces/task-seal.ts";
 import { type Change, rowKey } from "../core/registry/change.ts";
 import { historyId, launchOfStateKey, withState } from "../core/registry/state-rows.ts";
 import type { Tables } from "../core/registry/tables.ts";
@@ -90,6 +90,8 @@ export class RegistryLoader {
   readonly #seal: TaskSeal | undefined;
   /** The task that was read last. It is applied once it is known whether it has a state row. */
   #pending: TaskRecord | undefined;
+  #pendingKey = "";
+  #pendingInfo: SplitInfo | undefined;
 
   constructor(tables: Tables, onForeign: (row: ForeignRow) => void, seal?: TaskSeal) {
     this.#tables = tables;
@@ -98,15 +100,20 @@ export class RegistryLoader {
   }
 
   add(row: Row): void {
-    const decoded = decodeRow(row, this.#seal);
+    // The pending task is applied before the next one is decoded, while its checked resources are still cached.
+    if (!row.key.startsWith(this.#pendingKey)) this.finish();
+    let split: SplitInfo | undefined;
+    const decoded = decodeRow(row, this.#seal, (info) => (split = info));
     switch (decoded.kind) {
       case "head":
         this.#tables.head = decoded.head;
         return;
       case "change":
         this.finish();
-        if (decoded.change.table === "tasks") this.#pending = decoded.change.record;
-        else this.#apply(decoded.change);
+        if (decoded.change.table !== "tasks") return this.#apply(decoded.change);
+        this.#pending = decoded.change.record;
+        this.#pendingKey = row.key;
+        this.#pendingInfo = split;
         return;
       case "taskState": {
         const task = this.#takePending(decoded.launchId);
@@ -139,9 +146,10 @@ export class RegistryLoader {
     return task;
   }
 
+  /** A change of the tasks is always that of the pending task. */
   #apply(change: Change): void {
     try {
-      if (change.table === "tasks") this.#tables.loadTask(change.record!, packTask);
+      if (change.table === "tasks") this.#tables.loadTask(change.record!, (task) => packTask(task, this.#pendingInfo));
       else this.#tables.apply(change);
     } catch (error) {
       this.#onForeign({ kind: "foreign", key: rowKey(change), reason: String(error) });

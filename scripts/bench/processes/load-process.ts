@@ -31,7 +31,8 @@ const COLLECTIONS = 5;
 const [endpoints = "", key = ""] = process.argv.slice(2);
 const telemetry = telemetryOff(createLogger({ service: "mesarch-master", role: "master", name: "load" }));
 const follower = new Follower(connectStore({ endpoints: endpoints.split(",") }), systemClock, telemetry, await KeyFileSeal.of(key));
-tuneHeap("master", () => follower.tables.tasks.size);
+const countTasks = (): number => follower.tables.tasks.size;
+tuneHeap("master", countTasks, undefined, () => follower.shownRevision === 0);
 
 process.once("message", () => void measure().then((cost) => process.send?.(cost)));
 process.on("disconnect", () => process.exit(0));

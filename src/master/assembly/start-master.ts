@@ -157,7 +157,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   security?.useRevocations?.(() => running.revocations.current);
   security?.useEndedSessions?.(() => running.revocations.endedSessions);
   if (security?.authority !== undefined) useAuthority(security.authority, running, credentials);
-  const tuning = tuneHeap("master", () => running.taskCount);
+  const tuning = tuneHeap("master", () => running.taskCount, undefined, () => !running.hasLoaded);
   running.start();
   publication = http && options.zooKeeper && publishLeader(options.zooKeeper, http, running.views, telemetry.log);
   return {

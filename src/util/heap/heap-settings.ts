@@ -39,6 +39,8 @@ export interface HeapState {
   readonly tasks: number;
   readonly semiSpaceBytes: number;
   readonly activity: Activity;
+  /** A master's first load of the registry. It counts as `ended` until the next full collection. */
+  readonly load?: "running" | "ended" | undefined;
 }
 
 interface Setting {
@@ -62,19 +64,22 @@ function savingSettings(busyGrowthPercent: (heap: HeapState) => number): Setting
     { flag: (heap) => `--heap-growing-percent=${isSaving(heap) ? IDLE_GROWTH_PERCENT : busyGrowthPercent(heap)}`, overriddenBy },
     // A full collection then compacts the heap, shrinks the young generation, and returns the free pages to the system.
     { flag: (heap) => `--${isSaving(heap) ? "" : "no-"}memory-saver-mode`, overriddenBy: [...overriddenBy, "memory-saver-mode"] },
-    // The limit from the busy time holds until the next full collection. This starts an incremental one at 1 % of the way there.
     {
-      flag: (heap) => `--incremental-marking-soft-trigger=${isSaving(heap) && heap.activity === "settling" ? 1 : 0}`,
+      flag: (heap) => `--incremental-marking-soft-trigger=${earlyCollectionPercent(heap)}`,
       overriddenBy: [...overriddenBy, "incremental-marking-soft-trigger"],
     },
   ];
 }
 
 const MASTER_SETTINGS: readonly Setting[] = [
-  ...savingSettings(growthPercent),
+  // Nearly all that a load adds stays, so collections during it free little.
+  ...savingSettings((heap) => (heap.load === "running" ? MAX_GROWTH_PERCENT : growthPercent(heap))),
   // A few full collections would discard the code that a standby has compiled for its takeover.
   { flag: () => "--no-flush-bytecode", overriddenBy: ["flush-bytecode"] },
   limitSemiSpace(semiSpaceLimit),
+  // A load decodes the agents first, and keeps them. V8 would conclude that all decoded messages last, and allocate those of the tasks
+  // in the old generation, where only full collections free them.
+  { flag: ({ load }) => `--${load === "running" ? "no-" : ""}allocation-site-pretenuring`, overriddenBy: ["allocation-site-pretenuring"] },
   // By default every 64 MB of new buffers start a full collection, during which each further buffer runs a marking step.
   // With a large heap, that stalls the event loop for long enough to cost the leadership.
   { flag: () => "--external-memory-accounted-in-global-limit", overriddenBy: ["external-memory-accounted-in-global-limit"] },
@@ -109,6 +114,12 @@ export function heapFlags(
   const wanted = limitsThreads ? [...SETTINGS[profile], ONE_COLLECTOR_THREAD] : SETTINGS[profile];
   const settings = wanted.filter(({ overriddenBy }) => isMeasured && !overriddenBy.some((name) => given.has(name)));
   return (heap) => settings.map(({ flag }) => flag(heap));
+}
+
+/** The limit from a busy time or a load holds until the next full collection. An incremental one starts at this part of the way there, unless it is 0. */
+function earlyCollectionPercent(heap: HeapState): number {
+  if (isSaving(heap)) return heap.activity === "settling" ? 1 : 0;
+  return heap.load === "ended" ? Math.floor((100 * growthPercent(heap)) / MAX_GROWTH_PERCENT) % 100 : 0;
 }
 
 function isSaving(heap: HeapState): boolean {

@@ -8,26 +8,35 @@ import { getHeapSpaceStatistics, type HeapSpaceInfo, setFlagsFromString } from "
 import { backgroundClock, type Clock } from "../async/clock.ts";
 import { everyTick } from "../async/ticks.ts";
 import { ActivityMeter } from "./activity.ts";
-import { heapFlags, type HeapProfile } from "./heap-settings.ts";
+import { heapFlags, type HeapProfile, type HeapState } from "./heap-settings.ts";
 
 /** An idle daemon may not collect for minutes. */
 const REVISE_MS = 10_000;
 
 /** Sets the flags now, and revises them after each collection. The revisions end when the result is disposed. */
-export function tuneHeap(profile: HeapProfile, countTasks = (): number => 0, clock: Clock = backgroundClock): Disposable {
+export function tuneHeap(
+  profile: HeapProfile,
+  countTasks = (): number => 0,
+  clock: Clock = backgroundClock,
+  isLoading = (): boolean => false,
+): Disposable {
   const nodeOptions = [...process.execArgv, ...(process.env["NODE_OPTIONS"] ?? "").split(/\s+/)];
   const flagsFor = heapFlags(profile, process.versions.v8, nodeOptions, availableParallelism());
   let current: readonly string[] = [];
   let survivedBytes = 0;
+  let load: HeapState["load"];
   const meter = new ActivityMeter(clock.now());
   const revise = (collections: readonly PerformanceEntry[]): void => {
     const spaces = getHeapSpaceStatistics();
     const hasCollectedAll = collections.some(isFullCollection);
     if (hasCollectedAll) survivedBytes = oldGenerationBytes(spaces);
+    if (isLoading()) load = "running";
+    else if (load === "running") load = "ended";
+    else if (hasCollectedAll) load = undefined;
     // Each minor collection has emptied a semi-space.
     const allocatedBytes = collections.filter(isMinorCollection).length * semiSpaceBytes(spaces);
     const activity = meter.record(allocatedBytes, hasCollectedAll, clock.now());
-    const flags = flagsFor({ survivedBytes, tasks: countTasks(), semiSpaceBytes: semiSpaceBytes(spaces), activity });
+    const flags = flagsFor({ survivedBytes, tasks: countTasks(), semiSpaceBytes: semiSpaceBytes(spaces), activity, load });
     for (const flag of flags) if (!current.includes(flag)) setFlagsFromString(flag);
     current = flags;
   };

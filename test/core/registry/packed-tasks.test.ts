@@ -150,3 +150,12 @@ test("4.7, 13.16: a confidential task is packed with its decrypted definition, a
   t.deepEqual(packedIds(tables), [idOf(1)]);
   t.like(tables.tasks.get(idOf(1)), { needsEncryption: true, info: { command: { value: row(1).info.command.value } } });
 });
+
+test("4.7, 13.16: a load gives each confidential task its own definition, and the following plain task none of it", async (t) => {
+  const seal = await KeyFileSeal.of("key");
+  const records = [{ ...row(1, "first"), confidential: true }, { ...row(2, "second"), confidential: true }, row(3, "third")];
+  const rows = records.map((record) => encodeChange(changeOf(record), seal));
+  const { tables } = load(rows, seal);
+  t.deepEqual(packedIds(tables), [1, 2, 3].map(idOf));
+  t.deepEqual([...tables.tasks.values()].map(bytesOf), records.map(bytesOf));
+});

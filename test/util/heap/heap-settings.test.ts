@@ -23,6 +23,14 @@ test("a heap that is large for its number of tasks grows by half", (t) => {
   t.is(flags({ tasks: 10, survivedBytes: 400 * MIB })[GROWTH], "50");
 });
 
+test("a load collects rarely and pretenures nothing, and the usual limit applies from its end", (t) => {
+  const [large, early] = [{ survivedBytes: 400 * MIB }, "--incremental-marking-soft-trigger"];
+  t.like(flags({ ...large, load: "running" }), { [GROWTH]: "300", [early]: "0" });
+  t.true("--no-allocation-site-pretenuring" in flags({ load: "running" }));
+  t.deepEqual(flags({ ...large, load: "ended" }), { ...flags(large), [early]: "16" });
+  t.deepEqual(flags({ load: "ended" }), flags({}));
+});
+
 test("a semi-space does not grow beyond 16 MiB, unless the heap is large", (t) => {
   t.is(flags({ semiSpaceBytes: 8 * MIB })[SEMI_SPACE], "2");
   t.is(flags({ semiSpaceBytes: 9 * MIB, tasks: 100_000 })[SEMI_SPACE], "1");
