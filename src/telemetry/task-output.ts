@@ -24,6 +24,6 @@ export type Delivery = { readonly cause: string } & (
 export interface OutputSink extends AsyncDisposable {
   /** Makes one request. Several may be in progress. Never rejects. */
   send(lines: readonly OutputLine[]): Promise<Delivery>;
-  /** Sets what the list of problems says about tasks' output. Undefined ends the problem. */
+  /** Lists the cause as a problem, until it is called with undefined. */
   setProblem(cause: string | undefined): void;
 }

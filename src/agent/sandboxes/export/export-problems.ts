@@ -22,7 +22,7 @@ export class ExportProblems {
   readonly #waiting = new Map<object, { readonly task: string; readonly cause: string }>();
   #deleted: Loss | undefined;
   #refused: Loss | undefined;
-  /** A collector that accepts a part of a request does not say whose lines it has refused. */
+  /** A collector that accepts a part of a request does not report whose lines it has refused. */
   #unattributed: Loss | undefined;
 
   setWaiting(log: object, task: string, cause: string): void {

@@ -2,7 +2,7 @@
  * The queues of the logs that may have unread lines, and the limits on their requests. log-routing.ts explains the lanes.
  *
  *     all lanes together    4 MiB and 64 requests a second, and none during a pause that the collector has asked for
- *     each lane             16 failed requests at once, and then one a second
+ *     each lane             a burst of 16 failed requests, and then one a second
  */
 import { delay } from "../../../util/async/abort.ts";
 import type { Clock } from "../../../util/async/clock.ts";
