@@ -12,6 +12,7 @@ import { idBugs } from "./tests/ids.ts";
 import { machineBugs } from "./tests/machines.ts";
 import { roomBugs } from "./tests/room.ts";
 import { taskOutputBugs } from "./tests/task-output.ts";
+import { traceBugs } from "./tests/traces.ts";
 
 const bySeeds = (bug: PlantedBug): KnownBug => ({ ...bug, foundBy: { ...bug, kind: "seeds" } });
 const byStories = ({ depth, ...bug }: StoryBug): KnownBug => ({ ...bug, foundBy: { kind: "stories", depth } });
@@ -23,6 +24,6 @@ export const LISTS: Readonly<Record<string, readonly KnownBug[]>> = {
   stories: storyBugs.map(byStories),
   room: [...roomBugs, ...homeBugs].map(byTest),
   clocks: clockBugs.map(byTest),
-  machines: [...machineBugs, ...taskOutputBugs, ...idBugs].map(byTest),
+  machines: [...machineBugs, ...taskOutputBugs, ...idBugs, ...traceBugs].map(byTest),
   real: [...clusterBugs, ...frameworkBugs, ...userFrameworkBugs].map(byRealRun),
 };

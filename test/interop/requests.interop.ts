@@ -49,6 +49,7 @@ const SERVER = `
   }).listen(process.env.PORT0);`;
 const TIERS = new Set(["mesarch-ingress", "web", "cart", "stock"]);
 const ERROR = 2;
+const TIMEOUT_SECONDS = 10;
 
 /** Indents each span below its parent. */
 function treeOf(spans, parentId = "", indent = "") {
@@ -76,7 +77,7 @@ test.serial.skipIf(Host.missing)("during a host's power cut, each request is one
       printf 'OTEL_EXPORTER_OTLP_ENDPOINT=http://${outside.address}:${PORT}\\nOTEL_METRICS_EXPORTER=none\\n' >> /etc/mesarch/environment
       echo '${settings}' >> /etc/mesarch/ingress.yaml
       sync --file-system /var/otel
-      mesarch host restart agent ingress`);
+      mesarch host restart master agent services ingress`);
   }
   await cluster.untilComplete();
   const server = {
@@ -108,12 +109,12 @@ test.serial.skipIf(Host.missing)("during a host's power cut, each request is one
   const retried = async () => (await collector.spans()).filter(({ attributes }) => attributes["mesarch.ingress.failed_instance"] === lost);
   const connection = `--masters ${cluster.addresses.join()} --identity admin.pem --timeout 1min`;
   const urls = "--url http://shop.test/secret?secret --url http://shop.test/cart";
-  const flags = `--canaries 1 --hold 1s --objective 2min ${urls} --recovery-timeout 3min --request-timeout 10s`;
+  const flags = `--canaries 1 --hold 1s --objective 2min ${urls} --recovery-timeout 3min --request-timeout ${TIMEOUT_SECONDS}s`;
   let cutAt;
   const { code, out, err } = await runDrill(outside, `mesarch drill run ${connection} ${flags}`, {
     async fault() {
-      cutAt = Date.now();
       await victim.cutPower();
+      cutAt = Date.now();
       await eventually("the span of a retried request", async () => (await retried()).length > 0);
       await eventually("the replacement of stock", async () => (await spansNamed("mesarch.host.replacement")).length > 0, 180_000);
     },
@@ -139,20 +140,24 @@ test.serial.skipIf(Host.missing)("during a host's power cut, each request is one
   t.is(reportedIds.length, 3);
   for (const id of reportedIds) t.true(traces.get(id).some(({ service }) => service === "mesarch-ingress"));
 
-  const failed = [...traces.values()].filter((spans) => spans.some(({ parentSpanId, status }) => !parentSpanId && status?.code === ERROR));
-  const namesVictim = ({ attributes }) =>
-    [attributes["mesarch.host.name"], attributes["mesarch.ingress.failed_host"]].includes(victim.name) ||
+  // The drill also counts a request that it has given up, although a response may follow.
+  const hasFailed = ({ status, startTimeUnixNano: start, endTimeUnixNano: end }) => status?.code === ERROR || (end - start) / 1e9 >= TIMEOUT_SECONDS;
+  const failed = [...traces.values()].filter((spans) => spans.some((span) => !span.parentSpanId && hasFailed(span)));
+  const blamesVictim = ({ attributes, status }) =>
+    (status?.code === ERROR && attributes["mesarch.host.name"] === victim.name) ||
+    attributes["mesarch.ingress.failed_host"] === victim.name ||
     attributes["mesarch.ingress.lost_hosts"]?.values.some(({ stringValue }) => stringValue === victim.name);
-  const explained = failed.filter((spans) => spans.some((span) => span.status?.code === ERROR && namesVictim(span)));
+  const explained = failed.filter((spans) => spans.some(blamesVictim));
+  const failedInDrill = Number(/cart.*: (\d+) of \d+ requests failed/.exec(out)[1]);
   t.log(`${explained.length} of ${failed.length} traces of failed requests name ${victim.name}`);
-  t.true(failed.length > 0 && explained.length >= 0.95 * failed.length);
+  t.true(failedInDrill > 0 && explained.length >= 0.95 * Math.max(failed.length, failedInDrill));
 
   // A framework that takes over may repeat the span.
   const losses = (await spansNamed("mesarch.host.loss")).filter(({ attributes }) => attributes["mesarch.host.name"] === victim.name);
   t.is(new Set(losses.map(({ traceId }) => traceId)).size, 1);
   const [loss] = losses;
   const linked = failed.filter((spans) => spans.some(({ links = [] }) => links.some(({ spanId }) => spanId === loss.spanId)));
-  t.log(`${linked.length} link to the loss, which began ${Math.round(loss.startTimeUnixNano / 1e6 - cutAt)} ms after the power cut`);
+  t.log(`${linked.length} link to the loss, which began ${Math.round(cutAt - loss.startTimeUnixNano / 1e6)} ms before the power was off`);
   t.true(linked.length > 0);
   const ofLoss = (await collector.spans()).filter(({ traceId }) => traceId === loss.traceId);
   const replacement = ofLoss.find(({ attributes }) => attributes["mesarch.service.id"] === "/stock");
@@ -160,10 +165,10 @@ test.serial.skipIf(Host.missing)("during a host's power cut, each request is one
   t.true(ofLoss.some(({ name }) => name === "mesarch.task.start"));
   t.log([...treeOf(linked[0]), "", ...treeOf(linked.at(-1)), "", ...treeOf(ofLoss)].join("\n"));
 
-  for (const { traceId, spanId, name, kind, attributes, startTimeUnixNano: start, endTimeUnixNano: end } of await retried()) {
-    t.log(attributes, `${(end - start) / 1e6} ms`);
+  for (const { traceId, spanId, name, kind, attributes, startTimeUnixNano: start } of await retried()) {
     t.deepEqual([name, kind], ["mesarch.ingress GET shop.test/", 2]);
     t.like(attributes, { "mesarch.service.id": "/web", "http.route": "/", "http.response.status_code": "200" });
+    t.is(attributes["mesarch.ingress.failed_host"], victim.name);
     t.true(Number(attributes["mesarch.ingress.retries"]) > 0);
     t.notRegex(JSON.stringify(attributes), /secret/);
     const instance = attributes["mesarch.ingress.instance"];
