@@ -48,7 +48,7 @@ test("scale ends when the instances are ready, although a canary is still observ
   t.like(world.service(), { counts: { ready: 4 }, canary: { state: "observing" } });
 });
 
-test("apply says that responses have become redirects, also if the first counts promote the canary", async (t) => {
+test("apply reports that responses have become redirects, also if the first counts promote the canary", async (t) => {
   const world = new World({ canary: { seconds: 1 } });
   world.outcomesOf = ({ cmd, requests }) => ({ attempts: requests, responses: requests, redirects: cmd === "new" ? requests : 0 });
   t.regex(await follow(world, world.release("new")), /^\/web: nearly all of the canary's responses are redirects/m);

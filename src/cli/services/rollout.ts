@@ -72,7 +72,7 @@ export async function followRollout(api: ApiClient, { changes, steps = [] }: Cha
         await watch.showProgress(views.get(id));
         if (!watch.isDone(views.get(id))) continue;
         watches.delete(id);
-        if (canary !== undefined) note(printable(`${id}: ${promotionLine(views.get(id)!)}`));
+        if (canary !== undefined && app!.canary?.seconds === undefined) note(printable(`${id}: ${promotionLine(views.get(id)!)}`));
         hasWaitingCanary ||= canary !== undefined;
         if (views.has(id)) options.onDone?.(views.get(id)!);
         unmet ??= unmetConstraint(changes, views.get(id));

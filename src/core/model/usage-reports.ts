@@ -79,7 +79,7 @@ export function addCounts(a: RequestCounts, b: RequestCounts, sign: 1 | -1 = 1):
 }
 
 /**
- * What became of the attempts that an instance got. An attempt either has a response, or it is unanswered: the ingress has repeated it
+ * The outcomes of the attempts that an instance got. An attempt either has a response, or it is unanswered: the ingress has repeated it
  * elsewhere, it has failed, its client has given up, or it is still open.
  */
 export interface Outcomes {

@@ -65,7 +65,7 @@ export interface ServiceView {
   readonly rollout?: RolloutView | undefined;
   /** Set while a rollout keeps its version on a few instances. */
   readonly canary?: CanaryView | undefined;
-  /** What the counts of a canary do not show. They stay after an automatic promotion, until the next change. */
+  /** The limits of a canary's counts, and findings that hold nothing back. They stay after an automatic promotion, until the next change. */
   readonly canaryRemarks?: readonly string[] | undefined;
   /** The latest one. */
   readonly releaseStep?: StepView | undefined;

@@ -1,4 +1,4 @@
-/** What a real HAProxy shows of the attempts that an instance gets, and of a service that hangs. */
+/** The outcomes of attempts and the hangs of services, with a real HAProxy. */
 import { once } from "node:events";
 import http from "node:http";
 import http2 from "node:http2";

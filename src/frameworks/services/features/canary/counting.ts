@@ -23,7 +23,7 @@ const SILENCE_MS = 30_000;
 /** A lost host or link leaves only its open requests unanswered, which can fall into this many reports. */
 const EXCUSED_LAPSES = 2;
 
-/** What one instance has added between two reports. */
+/** The counts that one instance has added between two reports. */
 interface Change {
   readonly taskId: string;
   readonly side: keyof Comparison;

@@ -58,7 +58,7 @@ export type Verdict =
 
 export const MIN_REQUESTS = 100;
 const MIN_BASELINE_REQUESTS = 20;
-/** A rollback before `MIN_REQUESTS` needs this many errors, because the standard error says little about fewer. */
+/** A rollback before `MIN_REQUESTS` needs this many errors, because the standard error is unreliable for fewer. */
 const MIN_EARLY_ERRORS = 10;
 /** In standard errors. The counts are tested after every report, so the usual 2 would often be exceeded by chance. */
 const MIN_DISTANCE = 4;
@@ -99,7 +99,7 @@ function doubtOf(
   limit: number,
 ): (Verdict & { kind: "undecided" })["cause"] | undefined {
   if (silentIngress !== undefined) return "silence";
-  // A failed request may be unanswered too, but only the last rows can tell that from a common outage.
+  // A failed request may be unanswered too, but only the last rows distinguish that from a common outage.
   const hasFailures = total.canary.requests >= MIN_REQUESTS && failureRate(total.canary) > limit;
   if (!hasFailures && leavesMoreUnanswered(outcomes, limit)) return "unanswered";
   if (hasBecomeUsual(outcomes, "clientErrors")) return "client_errors";

@@ -1,4 +1,4 @@
-/** Canaries whose faults are not in their errors, and what a verdict says about them. */
+/** Canaries whose faults are not in their errors, and the remarks on a verdict. */
 import test from "ava";
 import * as commands from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { World } from "./world.ts";
@@ -21,7 +21,7 @@ test("30.2: a canary that hangs or answers with 404 is neither promoted nor roll
   }
 });
 
-test("30.2: a promotion says what its counts could not see, until the next change", (t) => {
+test("30.2: a promotion names the limits of its counts, until the next change", (t) => {
   const alone = { instances: 1, upgradeStrategy: { minimumHealthCapacity: 0, maximumOverCapacity: 0 } };
   for (const [world, remark] of [
     [Object.assign(new World(), { outcomesOf: undefined }), /an ingress of an earlier release does not see hangs/],
