@@ -71,6 +71,7 @@ export const BLOCKING_SITES: BlockingSites = {
     "src/agent/fetcher/fetcher.ts": 1,
     "src/agent/images/containerd.ts": 2,
     "src/agent/networks/isolation/watcher.ts": 3,
+    "src/agent/sandboxes/export/output-export.ts": 2,
     "src/agent/sandboxes/log-times.ts": 2,
     "src/agent/util/log-parts.ts": 1,
     "src/agent/volumes/disk-roots.ts": 2,
