@@ -21,9 +21,12 @@ test("two searches reach the same states, so a digest of them can guard a refact
 
 test("I65, I67, I69, I72, I74, I82: every story of two steps, from every start, keeps the promises about data", async (t) => {
   const [marks, red] = [new Map(), []];
+  let played = 0;
   for await (const { story, fault } of explore(Object.keys(OPERATIONS), 2, marks)) {
+    played++;
     if (fault !== undefined) red.push(`${fault.split("\n")[0]}: npm run sim:volumes -- --story '${JSON.stringify(story)}'`);
   }
+  t.log(`${played} stories`);
   t.deepEqual(red, []);
   const expected = [
     "a restore of etcd",

@@ -408,3 +408,15 @@ test("I69: after a restore of etcd, a recovery from a copy that was switched off
   t.is(play({ steps }, marks), undefined);
   t.true(marks.has("a start after a stated loss"));
 });
+
+test("I65: after a restore of etcd, an index on a plain volume returns to the volume in the backup", (t) => {
+  const steps = [
+    ["back up etcd", 0, 0],
+    ["wipe", 0, 12],
+    ["switch copies off", 0, 12],
+    ["restore etcd", 0, 12],
+  ];
+  const marks = new Map();
+  t.is(play({ steps }, marks), undefined);
+  t.true(marks.has("a return from a plain volume to the one in the backup of etcd"));
+});

@@ -40,6 +40,8 @@ interface IndexFacts {
   /** Its volumes of which the restored backup knows nothing, until the user chooses data for it. */
   forgotten: Volume[];
   servesEmpty?: boolean;
+  /** An index on a plain volume returns to the volume that the restored backup has (I65). */
+  returnsTo?: ScriptedSet | undefined;
 }
 
 export class World extends CopyCluster {
@@ -121,6 +123,7 @@ export class World extends CopyCluster {
     for (const [index, facts] of this.indexes.entries()) {
       const record = this.#records.get(index);
       facts.mayChangeLineage ||= record?.set === undefined;
+      facts.returnsTo = isPlain(facts.lineage ?? "") ? this.sets.get(`${record?.token}-0`) : undefined;
       const own = this.volumes.filter(({ set }) => set.state?.name?.startsWith(`/web ${index}`));
       Object.assign(facts, { forgotten: record === undefined ? own.filter((volume) => !isRecorded(volume)) : [], servesEmpty: false });
     }
@@ -314,8 +317,9 @@ export class World extends CopyCluster {
     if (isSameData) return void Object.assign(facts, { lineage, since: generation });
     if (this.#wasOvertaken(task, facts)) return this.mark("exemption from I65: a launch from before a wipe starts late");
     if (!facts.mayChangeLineage && this.#isErased(facts)) this.mark("exemption from I65: etcd and every disk with the data were set back");
+    else if (facts.volume === facts.returnsTo) this.mark("a return from a plain volume to the one in the backup of etcd");
     else if (!facts.mayChangeLineage) throw new Violation("I65", "an instance starts on other data without a request");
-    Object.assign(facts, { lineage, since: generation });
+    Object.assign(facts, { lineage, since: generation, returnsTo: undefined });
     const record = this.#records.get(indexOf(task));
     facts.mayChangeLineage = lineage !== (isPlain(lineage) ? `${PLAIN}${record?.token}-0` : record?.set?.lineage);
   }
