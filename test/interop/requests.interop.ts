@@ -157,7 +157,7 @@ test.serial.skipIf(Host.missing)("during a host's power cut, each request is one
   t.is(new Set(losses.map(({ traceId }) => traceId)).size, 1);
   const [loss] = losses;
   const linked = failed.filter((spans) => spans.some(({ links = [] }) => links.some(({ spanId }) => spanId === loss.spanId)));
-  t.log(`${linked.length} link to the loss, which began ${Math.round(cutAt - loss.startTimeUnixNano / 1e6)} ms before the power was off`);
+  t.log(`${linked.length} link to the loss, whose start differs from the power cut by ${Math.round(loss.startTimeUnixNano / 1e6 - cutAt)} ms`);
   t.true(linked.length > 0);
   const ofLoss = (await collector.spans()).filter(({ traceId }) => traceId === loss.traceId);
   const replacement = ofLoss.find(({ attributes }) => attributes["mesarch.service.id"] === "/stock");

@@ -12,7 +12,7 @@
  */
 import { mapFile } from "./names.ts";
 
-/** What an ingress needs to continue the traces of the others. */
+/** The key and the addresses with which an ingress continues the traces of the others. */
 export interface TracePeers {
   /** In base64. Undefined until a framework has sent it. */
   readonly key: string | undefined;

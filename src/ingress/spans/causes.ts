@@ -1,5 +1,5 @@
 /**
- * Decides what a span says about the instances and hosts of its request.
+ * Decides which instances and hosts the span of a request names.
  *
  *     the request                                      names these lost hosts of its service
  *     got its response at the first attempt            none
