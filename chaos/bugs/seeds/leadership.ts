@@ -4,7 +4,7 @@ import type { PlantedBug } from "./planted-bug.ts";
 export const leadershipBugs: readonly PlantedBug[] = [
   {
     name: "a distant leader gets no more time than one on a LAN",
-    file: "src/core/election/distance.ts",
+    file: "src/core/model/network/distance.ts",
     find: "if (roundTripMs < LAN_ROUND_TRIP_MS) return lanMs;",
     replace: "if (roundTripMs < Infinity) return lanMs;",
     breaks: ["end"],

@@ -1,7 +1,8 @@
 /** Notices that a leader keeps stalling, and names the likely cause (5.10). One outage, however long, counts once. */
 import type { RecurringStalls } from "../../wire/gen/mesarch/v1/overview.ts";
 
-export const RECENT_STALLS_MS = 5 * 60_000;
+/** `RecurringStalls.count` is defined by this time. */
+const RECENT_STALLS_MS = 5 * 60_000;
 const MIN_COUNT = 5;
 
 /** `etcd`: a transaction was slow. `processor`: the leader did not run, or its calls waited although its transactions were quick. */

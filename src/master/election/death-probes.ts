@@ -8,7 +8,7 @@
  *
  * If no attempt is refused, the master's silence decides.
  */
-import { waitOverDistance } from "../../core/election/distance.ts";
+import { waitOverDistance } from "../../core/model/network/distance.ts";
 import type { PeerLinks } from "../../core/interfaces/peers.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { delay } from "../../util/async/abort.ts";

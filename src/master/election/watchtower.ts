@@ -4,7 +4,7 @@
  */
 import { type Clock, untilTick } from "../../util/async/clock.ts";
 import { Timer } from "../../util/async/timer.ts";
-import { waitOverDistance } from "../../core/election/distance.ts";
+import { waitOverDistance } from "../../core/model/network/distance.ts";
 import { type HeardHeartbeat, type Suspect, Suspicion, type SuspicionSettings, type VerdictKind } from "../../core/election/suspicion.ts";
 import type { Candidate } from "../../core/interfaces/registry.ts";
 import type { PeerLinks } from "../../core/interfaces/peers.ts";

@@ -2,7 +2,7 @@ import type { CallOptions } from "@grpc/grpc-js";
 import type { Etcd3 } from "etcd3";
 import { setTimeout as delay } from "node:timers/promises";
 import { abortable, anySignal } from "../../util/async/abort.ts";
-import { roundTripToQuorum, waitOverDistance } from "../../core/election/distance.ts";
+import { roundTripToQuorum, waitOverDistance } from "../../core/model/network/distance.ts";
 import { StoreError, StoreUnavailable } from "../../core/interfaces/store-errors.ts";
 import type { EtcdMember } from "../../wire/gen/mesarch/v1/overview.ts";
 import { ANSWER_MAX_MS, Endpoint, type EndpointOwner } from "./endpoint.ts";

@@ -6,7 +6,7 @@ import { Etcd3, type IOptions, type IResponseHeader } from "etcd3";
 import { systemClock, untilTick } from "../../util/async/clock.ts";
 import { channelOptions } from "../../wire/channel.ts";
 import { acceptingIps } from "../../wire/grpc-internals.ts";
-import { RoundTrips } from "../../core/election/distance.ts";
+import { RoundTrips } from "../../core/model/network/distance.ts";
 import { type StoreError, StoreUnavailable } from "../../core/interfaces/store-errors.ts";
 import { wrapCredentials } from "./etcd3-internals.ts";
 import { storeError } from "./faults.ts";

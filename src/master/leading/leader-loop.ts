@@ -5,7 +5,7 @@
  * When the leadership ends, for any reason, the loop undoes the uncommitted writes and sends nothing more. The tables
  * then hold exactly the last state that is known to be in the registry.
  */
-import { waitOverDistance } from "../../core/election/distance.ts";
+import { waitOverDistance } from "../../core/model/network/distance.ts";
 import { TICK_MS } from "../../core/election/stall-tracker.ts";
 import { MAKE_ROOM } from "../../core/interfaces/store-errors.ts";
 import { failureReplies } from "../../core/master/failure-replies.ts";

@@ -12,7 +12,7 @@ import type { SchedulerSessions } from "../../api/master/scheduler-sessions.ts";
 import { epochText } from "../../util/base/epoch.ts";
 import { memoized } from "../../util/base/memoized.ts";
 import type { Random } from "../../util/base/random.ts";
-import { waitOverDistance } from "../../core/election/distance.ts";
+import { waitOverDistance } from "../../core/model/network/distance.ts";
 import { type Gap, StallTracker } from "../../core/election/stall-tracker.ts";
 import { ITSELF } from "../../core/model/access/caller.ts";
 import { clusterStoreLimits } from "../../core/model/bounds/store-limits.ts";

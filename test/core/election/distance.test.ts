@@ -1,5 +1,5 @@
 import test from "ava";
-import { RoundTrips, roundTripToQuorum, waitOverDistance } from "../../../src/core/election/distance.ts";
+import { RoundTrips, roundTripToQuorum, waitOverDistance } from "../../../src/core/model/network/distance.ts";
 import { StallTracker } from "../../../src/core/election/stall-tracker.ts";
 import { clusterProblems } from "../../../src/core/model/problems/cluster.ts";
 import { problemSeries } from "../../../src/core/model/problems/problem.ts";

@@ -1,7 +1,6 @@
 /** The problem of a leader that keeps stalling. It is only listed: the cluster works, and earlier releases raised nothing for it. */
 import type { RecurringStalls } from "../../../wire/gen/mesarch/v1/overview.ts";
-import { LAN_ROUND_TRIP_MS } from "../../election/distance.ts";
-import { RECENT_STALLS_MS } from "../../election/recurring-stalls.ts";
+import { LAN_ROUND_TRIP_MS } from "../network/distance.ts";
 import { command, type Known, type Problem } from "./problem.ts";
 
 export const STALLS_SUBJECT = "stalls";
@@ -21,7 +20,7 @@ export function stallProblem({ count, cause, roundTripMs }: Known<RecurringStall
     subject: STALLS_SUBJECT,
     severity: "warning",
     title: "The leader keeps stalling",
-    cause: `the leader ${leader} has stalled ${count} times within ${RECENT_STALLS_MS / 60_000} minutes, probably because ${likelyCause}`,
+    cause: `the leader ${leader} has stalled ${count} times within 5 minutes, probably because ${likelyCause}`,
     remedy,
     commands: [command("doctor")],
     isExpected: true,
