@@ -150,8 +150,8 @@ export function describeMissingMaster({ name, address }: MissingMaster, isComple
   return isComplete ? warning : `${warning}. If you have retired it, this warning ends a day after it stopped`;
 }
 
-/** Other hosts cannot tell a stopped member from one with damaged data or a refused certificate. */
-const IF_STILL_DOWN = " If the member stays down, mesarch setup there repairs its certificate, or names the cause and the repair.";
+/** Other hosts cannot tell a stopped member from one with damaged data or a refused certificate. It must fit into a notification. */
+const IF_STILL_DOWN = " If it stays down, run on that host: mesarch setup.";
 
 /** @param isManaged `mesarch setup` has created the cluster, so the commands of `mesarch host` apply. */
 export function masterProblem(master: MissingMaster, isManaged: boolean, isMemberStopped: boolean): Problem {
