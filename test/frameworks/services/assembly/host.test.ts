@@ -17,7 +17,7 @@ function startTerm(t, store: MemoryStore, warnings: object[] = []) {
   const operator = { status: async () => ({ clusterId: "c1" }), call: async () => ({ answer: { value: { overview: { warnings } } } }) };
   const idle = { peerEndpoints: [], warningFor: () => {}, lead: () => {} };
   const framework = servicesFramework({}, {}, operator, idle, idle, { port: 0, domains: [] });
-  return framework.start({ number: 1, generation: 0, session, store, signal }, { log: { warn: () => {} }, url: "http://localhost" });
+  return framework.start({ number: 1, generation: 0, session, store, signal }, { log: { warn: () => {} }, url: "http://localhost", spans: {} });
 }
 
 test("a takeover loads the services while it waits for the channels", async (t) => {
