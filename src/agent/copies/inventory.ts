@@ -31,7 +31,7 @@ function pageOf(
   store: SnapshotStore<SetRecord>,
   own: readonly Resource[],
   asked: Request,
-): Pick<InventoryPage, "sets" | "creators" | "next"> {
+): Pick<InventoryPage, "sets" | "creators" | "isIncomplete" | "next"> {
   const volumes = own
     .flatMap((resource) => {
       const [spec, ownership] = [volumeSpecOf(resource)!, ownershipOf(resource)];
@@ -52,7 +52,7 @@ function pageOf(
   const unlistedUsers = new Set(users.values()).difference(listedUsers);
   // The oldest tasks come first, and only those from before a restore matter.
   const creators = [...unlistedUsers].filter(willCreateSet).slice(0, SETS_PER_PAGE);
-  return { sets, creators: creators.map(({ taskId }) => taskId), next: names[SETS_PER_PAGE] };
+  return { sets, creators: creators.map(({ taskId }) => taskId), isIncomplete: store.hasUnreadableRecord || undefined, next: names[SETS_PER_PAGE] };
 }
 
 /** By the name of each volume. */

@@ -19,6 +19,7 @@ export interface HostSnapshotsOptions extends VolumeSetOptions {
 }
 
 export class HostSnapshots implements SnapshotStore {
+  hasUnreadableRecord = false;
   readonly #options: HostSnapshotsOptions;
   readonly #queue = new KeyedQueue<VolumeSet>();
   /** Includes the sets of lost journals, whose data is neither shown nor removed. */
@@ -36,6 +37,7 @@ export class HostSnapshots implements SnapshotStore {
       try {
         this.#sets.push(await VolumeSet.load(this.#options, (await records.readSet(name))!));
       } catch (cause) {
+        this.hasUnreadableRecord = true;
         onProblem(new MesarchError("unavailable", `the record of the volume set ${name} cannot be read`, { cause }));
       }
     }

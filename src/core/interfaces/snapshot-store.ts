@@ -35,6 +35,8 @@ export interface Space {
 export interface SnapshotStore<State extends SetState = SetState> {
   /** Why this host cannot keep snapshots, with a remedy. Undefined if it can. */
   obstacle(): Promise<string | undefined>;
+  /** The record of a set could not be read, so any volume may have snapshots although no set is known for it. */
+  readonly hasUnreadableRecord?: boolean;
   /** The sets of this host. Valid after `Volumes.recover`. */
   list(): Iterable<StoredSet<State>>;
   /** The set to which this volume belongs. */

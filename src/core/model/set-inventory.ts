@@ -26,6 +26,8 @@ export interface InventoryPage extends InventoryRequest {
   readonly sets: readonly ListedSet[];
   /** The ids of tasks that are about to create a set, so that the list is not final. */
   readonly creators?: readonly string[] | undefined;
+  /** The agent has a set whose record it cannot read. Releases up to 0.8.0 do not report that. */
+  readonly isIncomplete?: boolean | undefined;
   /** On the first page: the volumes of that principal's services, with or without a set. Releases up to 0.6.0 list none. */
   readonly volumes?: readonly ListedVolume[] | undefined;
   /** Undefined on the last page. */

@@ -172,6 +172,7 @@ export const COPY_MESSAGES: Readonly<Record<CopyMessage, Check>> = {
     ...inventoryRequest,
     address,
     sets: listOf(listedSet, COPY_LIMITS.snapshots),
+    isIncomplete: optional(flag),
     creators: optional(listOf(shortText, COPY_LIMITS.snapshots)),
     volumes: optional(listOf(listedVolume, COPY_LIMITS.listedVolumes)),
     next: optional(shortText),

@@ -1,6 +1,6 @@
 import test from "ava";
 import { listedSet } from "../../../../src/core/copies/listing.ts";
-import { existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { imageOf } from "../../../../src/agent/volumes/images.ts";
 import { volumePaths } from "../../../../src/agent/volumes/layout.ts";
 import { VolumeRecords } from "../../../../src/agent/volumes/records.ts";
@@ -91,6 +91,13 @@ test.serial.skipIf(Btrfs.missing)("21.12: a set whose image is not mounted is li
   t.like(listed(), { isUnreadable: true });
   await volumes.recover(SET);
   t.like(listed(), { isUnreadable: undefined, snapshots: ["1-1"] });
+});
+
+test.serial.skipIf(Btrfs.missing)("21.12: a store with a damaged record of a set says that its list is incomplete", async (t) => {
+  const host = await SetHost.start(t, "writer");
+  t.false((await host.disks.open()).snapshots.hasUnreadableRecord);
+  writeFileSync(`${host.disks.work}/volume-records/set-0a.json`, "{");
+  t.true((await host.disks.open()).snapshots.hasUnreadableRecord);
 });
 
 test.serial.skipIf(Btrfs.missing)("a destroy that a crash interrupts can be repeated", async (t) => {

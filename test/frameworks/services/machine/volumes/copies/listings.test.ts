@@ -150,7 +150,7 @@ test("21.12: a copy that its agent cannot read stays, and can be recovered once 
   checkRecovery(t, cluster);
 });
 
-test("21.12: neither a page that has a successor nor the answer to another request shows that a copy is empty", (t) => {
+test("21.12: neither an incomplete page, nor one that has a successor, nor the answer to another request shows that a copy is empty", (t) => {
   const cluster = withUnreportedCopy();
   loseWriter(cluster);
   wipeAndSwitchBack(cluster);
@@ -166,6 +166,9 @@ test("21.12: neither a page that has a successor nor the answer to another reque
   answer({ id: "earlier" });
   answer({ id, next: "second" });
   t.deepEqual(requests(), [{ id, from: "second" }]);
+  t.is(cluster.view().hostState, "gone");
+  answer({ id, from: "second", isIncomplete: true });
+  requests();
   t.is(cluster.view().hostState, "gone");
   answer({ id, from: "second" });
   requests();
