@@ -188,7 +188,7 @@ function memberProblem({ endpoint, error, host, isStalled = false }: EtcdMember,
   const disk = `the disk of ${isManaged ? ETCD_DIRECTORY : "its data directory"} on ${host ?? hostOfEndpoint(endpoint)}`;
   const step = isStalled ? ". The member returns by itself when that disk works" : ", and start the member there";
   const ifRestored =
-    isManaged && !isStalled ? ` If that host has returned to a snapshot or lost its disk, repeat mesarch join --master there.${IF_STILL_DOWN}` : "";
+    isManaged && !isStalled ? " If it stays down, as after a return to a snapshot or a lost disk, repeat mesarch join --master there." : "";
   return {
     kind: "etcd",
     subject: endpoint,
