@@ -420,3 +420,21 @@ test("I65: after a restore of etcd, an index on a plain volume returns to the vo
   t.is(play({ steps }, marks), undefined);
   t.true(marks.has("a return from a plain volume to the one in the backup of etcd"));
 });
+
+test("I69 accepts a return to older data only if the user has accepted it after a notice named the plain volume with the newest", (t) => {
+  const steps = [
+    ["back up etcd", 0, 0],
+    ["cut off from the masters", 0, 12],
+    ["recover", 0, 12],
+    ["switch copies off", 0, 12],
+    ["restore etcd", 0, 12],
+  ];
+  const story = { steps: [["wait half seconds", 1, 0], ...steps], applySeconds: 0 };
+  const marks = new Map();
+  t.is(play(story, marks), undefined);
+  t.true(marks.has("a start on older data, accepted after a notice had named the plain volume with the newest"));
+  t.is(
+    play(story, undefined, (_, world) => (world.noteAcceptance = () => {})),
+    OLD_DATA,
+  );
+});

@@ -181,6 +181,7 @@ export class User {
   }
 
   #accept(isHostOff: boolean, namesLoss: boolean): void {
+    this.#world.noteAcceptance(this.#world.service()?.notices ?? []);
     const lineage = this.#world.recorded?.set?.lineage;
     const accept = (state) => {
       const accepted = volumeCommands.accept(state, "/web", this.#world.index, { isHostOff });

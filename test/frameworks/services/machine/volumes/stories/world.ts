@@ -42,6 +42,8 @@ interface IndexFacts {
   servesEmpty?: boolean;
   /** An index on a plain volume returns to the volume that the restored backup has (I65). */
   returnsTo?: ScriptedSet | undefined;
+  /** The plain volumes that a notice had named when the user accepted the index's data without them (21.7). */
+  leftBehind?: Volume[];
 }
 
 export class World extends CopyCluster {
@@ -164,6 +166,12 @@ export class World extends CopyCluster {
       state?.lineage === lineage && state?.role === "writer" ? [state.generation] : [],
     );
     if (lineage !== undefined) this.#statedAfter.set(lineage, Math.max(0, ...generations));
+  }
+
+  noteAcceptance(notices: readonly { code: string; message: string }[]): void {
+    const isNamed = ({ id }: Volume): boolean => notices.some(({ code, message }) => code === "volume_lost" && message.includes(` ${id} `));
+    const facts = this.indexes[this.index]!;
+    facts.leftBehind = [...(facts.leftBehind ?? []), ...this.volumes.filter((volume) => volume.set.state === undefined && isNamed(volume))];
   }
 
   hasStatedLoss(lineage: string): boolean {
@@ -302,7 +310,9 @@ export class World extends CopyCluster {
     const latest = this.latest.get(isSameData ? facts.lineage! : lineage) ?? 0;
     const isStated = generation > (this.#statedAfter.get(lineage) ?? Infinity);
     if (isStated) this.#statedAfter.delete(lineage);
-    if (!this.tree.contains(data, latest)) {
+    if (!this.tree.contains(data, latest) && this.has(facts.leftBehind ?? [], latest)) {
+      this.mark("a start on older data, accepted after a notice had named the plain volume with the newest");
+    } else if (!this.tree.contains(data, latest)) {
       const wasPurged = [...this.requested].some((id) => dataOf(this.sets.get(id)).some((each) => this.tree.contains(each, latest)));
       if (!isStated && !wasPurged) throw new Violation("I69", "an instance starts on old data, and no loss was stated");
       this.mark(isStated ? "a start after a stated loss" : "a start on older data, because the user had destroyed the newest");
