@@ -57,7 +57,9 @@ export function resumeSet(state: State, volume: VolumeRecord, serviceId: string)
   for (const other of others) requestSeal(state, updateSet(state, other, { replacedBy: generation }).token);
   // Volumes that have never reported a snapshot may still be plain directories, which have nothing to start from.
   const continued = from ?? (volume.set.address === undefined ? undefined : "latest");
-  return { ...volume, set: { ...volume.set, ...cleared, generation, from: replacedBy === undefined ? continued : "latest" } };
+  // A launch that has not reported may have begun from that snapshot already, and written since.
+  const mayHaveBegun = from !== undefined && volume.set.launch !== undefined;
+  return { ...volume, set: { ...volume.set, ...cleared, generation, from: replacedBy === undefined && !mayHaveBegun ? continued : "latest" } };
 }
 
 /** A kept volume that has replaced one of this removal, and on which an instance may still be running. */

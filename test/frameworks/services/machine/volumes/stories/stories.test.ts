@@ -438,3 +438,33 @@ test("I69 accepts a return to older data only if the user has accepted it after 
     OLD_DATA,
   );
 });
+
+test("I69: a service that is removed and restored keeps the writes of a moved instance that has not reported yet", (t) => {
+  const steps = [
+    ["move", 0, 0],
+    ["wait half seconds", 9, 0],
+    ["cut off from the masters", 3, 12],
+    ["remove", 0, 12],
+    ["restore the service", 10, 12],
+  ];
+  t.is(playSteps(...steps), undefined);
+});
+
+test("I72 accepts an unrecorded copy only after a switch back during an inventory", (t) => {
+  const steps = [
+    ["switch off the writer", 0, 1],
+    ["recover", 0, 0],
+    ["wait half seconds", 2, 0],
+    ["back up etcd", 0, 0],
+    ["restore etcd", 0, 12],
+    ["remove", 0, 12],
+    ["restore the service", 10, 12],
+  ];
+  const marks = new Map();
+  t.is(play({ steps }, marks), undefined);
+  t.true(marks.has("exemption from I72: a switch back during an inventory leaves a copy unrecorded"));
+  t.regex(
+    play({ steps }, undefined, (_, world) => (world.hasSwitchedBackEarly = false)),
+    /^I72/,
+  );
+});

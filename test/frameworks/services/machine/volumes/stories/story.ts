@@ -221,7 +221,10 @@ function finish({ world, user }: Scene, run: (name: string, act: () => unknown, 
   const lineages = world.machine.command(world.now, (state) => Array.from(state.services.get("/web")!.volumes.values(), ({ set }) => set!.lineage));
   const isShown = (id: string) => (state) => state.copies.writers.has(id.slice(0, -2)) || state.volumes.releases.has(id.slice(0, -2));
   const hidden = world.volumes.filter(({ id, set }) => lineages.includes(set.state?.lineage) && !world.machine.command(world.now, isShown(id)));
-  if (hidden.length > 0) throw new Violation("I72", "a volume of the instance's data is neither used nor shown");
+  if (hidden.length === 0) return;
+  if (!world.hasSwitchedBackEarly || hidden.some(({ set }) => set.state!.role !== "copy"))
+    throw new Violation("I72", "a volume of the instance's data is neither used nor shown");
+  world.mark("exemption from I72: a switch back during an inventory leaves a copy unrecorded");
 }
 
 function restoreEtcd({ world, restore }: Scene): void {

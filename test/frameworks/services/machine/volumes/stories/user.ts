@@ -1,4 +1,5 @@
 /** The user of a story. It knows only what the commands show, and its statements that a host is off are true. */
+import { isVerified } from "../../../../../../src/frameworks/services/machine/volumes/copies/sets.ts";
 import { cancelRestore, requestBackup, restoreBackup } from "../../../../../../src/frameworks/services/features/backups/machine/backup-commands.ts";
 import * as commands from "../../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { purgeCopy } from "../../../../../../src/frameworks/services/machine/commands/copy-commands.ts";
@@ -118,7 +119,9 @@ export class User {
   restoreRemoved(version: string | undefined): void {
     if (version === undefined) return;
     const kept = this.#kept(version);
+    const isEarly = this.#world.machine.command(this.#world.now, (state) => kept.some((each) => each.set?.replacedBy && !isVerified(state, each)));
     this.#change((state) => volumeCommands.restore(state, "/web", version, {}), [], true);
+    this.#world.hasSwitchedBackEarly ||= isEarly;
     for (const id of kept.flatMap(idsOf)) this.#world.requested.delete(id);
     for (const { set } of kept) if (set?.replacedBy !== undefined) this.#world.stateLoss(set.lineage);
   }
