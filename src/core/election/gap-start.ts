@@ -127,6 +127,8 @@ function fromLeader({ epoch, beganAt, ledMs, gap }: KnownLeader, { head, newestR
   if (unrecorded !== undefined) return between(unrecorded.fromMs, unrecorded.uncertainMs);
   if (batchGap !== undefined) return between(recordedMs, batchMs - recordedMs + BATCH_INTERVAL_MAX_MS);
   if (gap !== undefined) return between(batchMs, BATCH_INTERVAL_MAX_MS);
-  if (crashedAt !== undefined && crashedAt - (beganAt + ledMs) <= 2 * heartbeatMs) return { earliestAt: crashedAt, latestAt: crashedAt };
+  // A batch from after the link closed shows that only the connection was reset.
+  const hasCrashed = crashedAt !== undefined && beganAt + batchMs <= crashedAt + heartbeatMs;
+  if (hasCrashed && crashedAt - (beganAt + ledMs) <= 2 * heartbeatMs) return { earliestAt: crashedAt, latestAt: crashedAt };
   return between(Math.max(ledMs, batchMs), BATCH_INTERVAL_MAX_MS);
 }

@@ -70,6 +70,7 @@ const cases = [
     [19_000, 25_000],
   ],
   ["a crash has an exact beginning", { crashedAt: 21_050 }, [21_050, 21_050]],
+  ["a link that closed before the last batch was no crash", { head: { ...head, ledMs: 22_000 }, crashedAt: 21_050 }, [23_000, 29_000]],
   ["a hang before the crash is part of the gap", { crashedAt: 24_000 }, [21_000, 27_000]],
   ["a silent leader that still wrote has served, whatever its wall clock says", { head: { epoch, ledMs: 50_000, wallMs: 0 } }, [51_000, 57_000]],
   [
