@@ -64,14 +64,18 @@ function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, use
     // A use is recorded once it is stored. During an outage of etcd, that can be after the requests to leave its volume.
     const switchedTo = switchesFrom(newest.value.volume, acceptances);
     // After a restore or a switch back, the index may have returned to an even earlier volume.
-    const families = [newest.value.volume, known.at(-1)!.value.volume, ...switchedTo].map((each) => writers.familyOf(each));
+    const earlier = [newest.value.volume, known.at(-1)!.value.volume, ...switchedTo];
+    // An inventory may also have continued with a later one, whose use the backup lacks (21.7).
+    const lastWriter = writers.all.findLast(({ start: { t, value } }) => t < createdAt && value.service === service && value.index === index);
+    const isContinued = lastWriter !== undefined && lastWriter.start.t >= (gaps.at(-1)?.until ?? Infinity);
+    const families = [...earlier, ...(isContinued ? [lastWriter.start.value.volume] : [])].map((each) => writers.familyOf(each));
     const isGivenUp = requests.some(({ value }) => value.volumes.some((released) => families.includes(writers.familyOf(released))));
     const isAccepted = acceptances.some(({ seq }) => seq > newest.seq);
     if (!isGivenUp && !isAccepted && !switchedTo.includes(volume)) return report(newest, "without a request");
   }
 
   const last = uses.at(-1)!;
-  const wipes = requests.filter(({ value }) => uses.some((use) => value.volumes.includes(use.value.volume)));
+  const wipes = requests.filter(({ value }) => uses.some((use) => value.volumes.some((each) => writers.familyOf(each) === familyOf(use))));
   if (!isLost(last) || [...acceptances, ...wipes].some(({ seq }) => seq > last.seq)) return;
   if (isRequestedSeed(evidence, next, last)) return;
   const isUnrecorded = known.every((use) => familyOf(use) !== familyOf(last));

@@ -182,3 +182,15 @@ test("I65: a volume that was set aside is destroyed only after a later request a
   rejected(t, destroyed(kept()), "I65", /had to be kept/);
   rejected(t, destroyed(released(kept(), 1_000).after(900)), "I65", /had to be kept/);
 });
+
+test("I65: after a restore, a user may wipe the later data with which an inventory has continued", (t) => {
+  const writes = (history: Story, task: string, volume: string): Story => {
+    const state = { lineage: "L", generation: 1, role: "writer" };
+    return history.after(1).observe("writerStart", "agent/h-s1", { task, service: "db", index: 0, host: "h-s1", volume, state, found: {} });
+  };
+  const restored = (): Story => acrossRestore(first(), (history) => writes(served(released(history), "w"), "a", "w"));
+  const continued = (): Story => writes(restored(), "b", "copy of w");
+  t.is(verdictOn(served(released(continued(), 0, "copy of w"), "x"), "I65").outcome, "held");
+  rejected(t, served(continued(), "x"), "I65", /on volume x in place of v/);
+  rejected(t, served(released(restored(), 0, "w"), "x"), "I65", /on volume x in place of v/);
+});
