@@ -12,6 +12,7 @@ import { openOutputFile, runShellCommand } from "./shell-command.ts";
 const group = "Your application";
 const CUSTOM_RECOVERY_MS = 600_000;
 const CHECK_MS = 120_000;
+const EMPTY = /^[\s,]*$/;
 
 export const applicationOptions = {
   routesOf: list({ doc: "Services whose routes are requested through each ingress", placeholder: "services", group }),
@@ -47,12 +48,12 @@ export function addApplicationFlags(command: Command): Command {
 /** Throws `UsageError`. */
 export function applicationOf(command: Command, kind: DrillKind, config: Config, io: Io): Omit<ApplicationOptions, "api"> {
   const flags = command.opts<PlainFlags & Record<string, unknown>>();
-  for (const key of ["check", "routesOf"]) {
-    const values = key === "check" ? (flags.check ?? []) : [String(flags[key])];
-    if (values.some((value) => /^[\s,]*$/.test(value))) throw new UsageError(`--${kebab(key)} is empty (was a variable not set?)`);
+  const { check = [], url = [] } = flags;
+  // Release 0.8.0 accepts an empty --check that another one follows.
+  for (const [key, value] of Object.entries({ check: check.at(-1), routesOf: flags["routesOf"] })) {
+    if (EMPTY.test(String(value))) throw new UsageError(`--${kebab(key)} is empty (was a variable not set?)`);
   }
   const { routesOf: serviceIds = [], requestTimeout: timeoutMs, maxOutage: maxOutageMs, maxFailed: maxFailedShare, recoveryTimeout } = config;
-  const { check = [], url = [] } = flags;
   if (maxFailedShare === 1 && !String(flags["maxFailed"]).includes("%"))
     throw new UsageError("--max-failed 1 would let every request fail: write 1% or 100%");
   const hasRequests = url.length + serviceIds.length > 0;
@@ -62,7 +63,7 @@ export function applicationOf(command: Command, kind: DrillKind, config: Config,
   return {
     recovery: { ms: recoveryTimeout ?? RECOVERY_MS, longestMs: recoveryTimeout ?? (kind === "custom" ? CUSTOM_RECOVERY_MS : RECOVERY_MS) },
     requests: hasRequests ? { urls: url.map(parseUrl), serviceIds, timeoutMs, maxOutageMs, maxFailedShare } : undefined,
-    checks: check.map((each) => (signal) => runCheck(each, config, io, signal)),
+    checks: check.filter((each) => !EMPTY.test(each)).map((each) => (signal) => runCheck(each, config, io, signal)),
   };
 }
 

@@ -241,14 +241,14 @@ test("flags that would measure nothing are rejected", async (t) => {
     t.is(await runCli(["drill", "run", "--kind=crash", flag], memoryIo({})), 64, flag);
 });
 
-test("a share that is ambiguous or out of range is rejected, and so is any empty check", async (t) => {
+test("a share that is ambiguous or out of range is rejected, and so is an empty last check", async (t) => {
   for (const flag of ["--max-failed=1", "--max-failed=5", "--max-failed=101%", "--max-failed=few", "--check="])
-    t.is(await runCli(["drill", "run", "--kind=crash", "--url=http://127.0.0.1/", flag, "--check=true"], memoryIo({})), 64, flag);
+    t.is(await runCli(["drill", "run", "--kind=crash", "--url=http://127.0.0.1/", "--check=true", flag], memoryIo({})), 64, flag);
 });
 
-test("each --check runs, also after one has failed", async (t) => {
+test("each --check runs, also after one that has failed or is empty", async (t) => {
   const io = memoryIo({});
-  const flags = ["--check=echo first; exit 3", "--check=echo second", "--check=exit 4"];
+  const flags = ["--check=echo first; exit 3", "--check=", "--check=echo second", "--check=exit 4"];
   const { checks } = applicationOf(addApplicationFlags(new Command()).parse(flags, { from: "user" }), "crash", { masters: [] }, io);
   await using application = await watch("http://127.0.0.1/", { requests: undefined, checks });
   await application.beginRound();
