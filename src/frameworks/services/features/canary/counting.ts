@@ -105,7 +105,7 @@ function comparisonOf(service: Service, canary: RequestCounts, earlier: RequestC
 export function trafficOf(
   state: State,
   service: Service,
-  { total, outcomes, reports }: Observation,
+  { total, outcomes, lacksOutcomes, reports }: Observation,
 ): (Traffic & { readonly until: number }) | undefined {
   const routes = routesOf(currentVersion(service).app);
   if (!routes.some(({ host, redirect, tls }) => host !== undefined && redirect === undefined && tls !== "passthrough")) return undefined;
@@ -114,7 +114,8 @@ export function trafficOf(
   const until = live.length === 0 ? -Infinity : Math.min(...times);
   const silent = live.find((ingress) => state.now > (reports.get(ingressKey(ingress))?.expiresAt ?? -Infinity));
   const recent = sumOf(reports.values().map((report) => report.recent));
-  return { total, recent, outcomes, until, silentIngress: live.length === 0 ? "an ingress" : silent && `the ingress on ${silent.host}` };
+  const silentIngress = live.length === 0 ? "an ingress" : silent && `the ingress on ${silent.host}`;
+  return { total, recent, outcomes, lacksOutcomes, until, silentIngress };
 }
 
 function sumOf(comparisons: Iterable<Comparison>): Comparison {

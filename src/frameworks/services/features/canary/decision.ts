@@ -33,6 +33,8 @@ export interface Traffic {
   readonly recent: Comparison;
   /** For the same time as `total`, from the ingresses that count them. */
   readonly outcomes: Comparison<Outcomes>;
+  /** Whether `total` has requests from an ingress that counts no outcomes, as up to release 0.8.0. */
+  readonly lacksOutcomes: boolean;
   /** Completes "waiting for a report from …". */
   readonly silentIngress: string | undefined;
 }
@@ -81,10 +83,12 @@ export function judge({ seconds, maxErrorRate }: Canary, { isReady, isCrashLoopi
   return { kind: observedMs >= seconds * 1_000 && !isFailingNow ? "pass" : "observing" };
 }
 
-function isClearlyWorse({ total, recent }: Traffic, baseline: Facts["baseline"], limit: number): boolean {
+function isClearlyWorse({ total, recent, lacksOutcomes }: Traffic, baseline: Facts["baseline"], limit: number): boolean {
   const { canary, earlier } = total;
   // An early rollback needs errors that would also exceed the limit in the full number of requests.
-  if (canary.requests < MIN_REQUESTS && (canary.errors < MIN_EARLY_ERRORS || canary.errors / MIN_REQUESTS <= limit)) return false;
+  const isClearEarly = canary.errors >= MIN_EARLY_ERRORS && canary.errors / MIN_REQUESTS > limit;
+  // The counts of an earlier release's ingress are judged as that release judges them.
+  if (canary.requests < MIN_REQUESTS && (lacksOutcomes || !isClearEarly)) return false;
   if (baseline === "absent") return errorRate(canary) > limit;
   if (earlier.requests < MIN_BASELINE_REQUESTS) return false;
   // If the versions' shares of the requests have changed, the totals can differ although both failed alike at every time.

@@ -40,6 +40,18 @@ test("30.2: a promotion names the limits of its counts, until the next change", 
   }
 });
 
+test("30.2: the counts of an ingress of 0.8.0 cause no rollback before 100 requests", (t) => {
+  for (const [ingress, counts] of [
+    [{}, /failed 20 of 20 /],
+    [{ outcomesOf: undefined }, /failed 100 of 100 /],
+  ]) {
+    const world = Object.assign(new World(), { requests: 20 }, ingress);
+    world.release("bad");
+    world.passUntil(() => world.service().rollout?.state === "rolled_back");
+    t.regex(world.service().rollout.failure.message, counts);
+  }
+});
+
 test("after the rejection of the first update, a rollback deploys that version only if it is named", (t) => {
   for (const fields of [{}, { canary: undefined, autoRollback: true, progressDeadlineSeconds: 20, cpus: 1_000 }]) {
     const world = new World();
