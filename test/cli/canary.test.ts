@@ -61,3 +61,11 @@ test("status shows the requests that a canary has left without a response", (t) 
   world.passUntil(() => world.service().canary.state === "undecided");
   t.is(canaryLines(world.service(), world.now)[2], "without a response so far: canary 100 of 200 (50.0%) | earlier version 0 of 200 (0.0%)");
 });
+
+test("no count of a gRPC service claims that nothing has failed", async (t) => {
+  const world = new World({ routes: [{ host: "web.test", protocol: "grpc" }] });
+  const output = await follow(world, world.release("new"));
+  t.regex(output, /promoted; failed requests, without gRPC errors in trailers: canary none seen in \d+ \| earlier version none seen in \d+$/m);
+  t.regex(world.messages.join("\n"), /promoted after 60 s: no failure was seen in the canary's \d+ requests; gRPC .* not judged/);
+  t.notRegex(output, /canary 0 of/);
+});

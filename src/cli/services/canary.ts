@@ -6,10 +6,12 @@ import type { CanaryView, ServiceView } from "../../frameworks/services/views.ts
 import { age } from "../output/render.ts";
 
 /** The counts of both versions. Requests without a response get a line only if the canary has some. */
-export function countLines({ requests, outcomes }: CanaryView): string[] {
+export function countLines({ requests, outcomes, missesErrors }: CanaryView): string[] {
   if (requests === undefined) return [];
-  const failed = (counts: RequestCounts): string => describeShare(counts.errors + counts.unanswered, counts.requests);
-  const lines = [`failed requests: canary ${failed(requests.canary)} | earlier version ${failed(requests.earlier)}`];
+  const failed = ({ requests: all, errors, unanswered }: RequestCounts): string =>
+    missesErrors && errors + unanswered === 0 ? `none seen in ${all}` : describeShare(errors + unanswered, all);
+  const title = missesErrors ? "failed requests, without gRPC errors in trailers" : "failed requests";
+  const lines = [`${title}: canary ${failed(requests.canary)} | earlier version ${failed(requests.earlier)}`];
   if (outcomes === undefined || unansweredOf(outcomes.canary) === 0) return lines;
   const unanswered = (each: Outcomes): string => describeShare(unansweredOf(each), unansweredOf(each) + each.responses);
   return [...lines, `without a response so far: canary ${unanswered(outcomes.canary)} | earlier version ${unanswered(outcomes.earlier)}`];

@@ -144,6 +144,8 @@ export interface CanaryView {
   readonly requests?: { readonly canary: RequestCounts; readonly earlier: RequestCounts } | undefined;
   /** For the same time as `requests`. It lacks what ingresses up to release 0.8.0 have counted. */
   readonly outcomes?: { readonly canary: Outcomes; readonly earlier: Outcomes } | undefined;
+  /** `requests` lacks the gRPC errors in trailers, so a count of zero does not show that none has failed. */
+  readonly missesErrors?: true | undefined;
   /** The earliest time of its automatic promotion. */
   readonly promotesAt?: number | undefined;
   /** It has been undecided for so long that a user should look at it. */

@@ -12,7 +12,7 @@ import { Promote } from "./service-actions.tsx";
 
 /** The state of a canary, and the requests of both versions side by side. */
 export function CanaryCard({ service }: { readonly service: ServiceReport }): JSX.Element {
-  const { message, requests, outcomes, promotesAt, earlierVersion } = service.canary!;
+  const { message, requests, outcomes, missesErrors, promotesAt, earlierVersion } = service.canary!;
   // The key closes an open dialog when a later release begins, so that it cannot promote that one.
   const promote = <Promote key={service.runVersion} service={service} />;
   return (
@@ -33,12 +33,14 @@ export function CanaryCard({ service }: { readonly service: ServiceReport }): JS
             version={service.runVersion}
             counts={requests.canary}
             outcomes={outcomes?.canary}
+            missesErrors={missesErrors}
           />
           <Requests
             label="Earlier version"
             version={earlierVersion}
             counts={requests.earlier}
             outcomes={outcomes?.earlier}
+            missesErrors={missesErrors}
           />
         </div>
       )}
@@ -58,19 +60,22 @@ interface RequestsProps {
   readonly version: string;
   readonly counts: RequestCounts;
   readonly outcomes: Outcomes | undefined;
+  readonly missesErrors: true | undefined;
 }
 
-function Requests({ label, version, counts, outcomes }: RequestsProps): JSX.Element {
+function Requests({ label, version, counts, outcomes, missesErrors }: RequestsProps): JSX.Element {
   const unanswered = outcomes === undefined ? 0 : unansweredOf(outcomes);
   const failed = counts.errors + counts.unanswered;
-  const share = `${formatSignificant((100 * failed) / Math.max(1, counts.requests))}% failed`;
+  const isUnknown = missesErrors === true && failed === 0;
+  const percent = formatSignificant((100 * failed) / Math.max(1, counts.requests));
+  const share = isUnknown ? "No failure seen" : `${percent}% failed`;
   return (
     <Stat
       label={label}
       value={counts.requests > 0 ? share : unanswered > 0 ? "No responses" : "No requests"}
     >
       <span>
-        {formatNumber(failed)} of {formatCount(counts.requests, "request")}
+        {isUnknown ? "in" : `${formatNumber(failed)} of`} {formatCount(counts.requests, "request")}
       </span>
       {unanswered > 0 && <span>{formatNumber(unanswered)} without a response so far</span>}
       <span>Version of {formatTime(Date.parse(version))}</span>

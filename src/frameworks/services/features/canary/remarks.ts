@@ -6,10 +6,13 @@ import { unansweredOf } from "../../../../core/model/usage-reports.ts";
 import { hasBecomeUsual } from "./decision.ts";
 import type { Observation } from "./observation.ts";
 
+export function mayUseGrpc(service: Service): boolean {
+  return routesOf(currentVersion(service).app).some(({ protocol }) => protocol !== undefined);
+}
+
 export function remarksOn(service: Service, { outcomes, lacksOutcomes }: Observation): string[] {
-  const mayUseGrpc = routesOf(currentVersion(service).app).some(({ protocol }) => protocol !== undefined);
   const remarks: [applies: boolean, text: string][] = [
-    [mayUseGrpc, "gRPC errors in trailers, as after a first message, are not seen"],
+    [mayUseGrpc(service), "gRPC errors in trailers are not seen, so calls that fail that way are not judged"],
     [lacksOutcomes, "an ingress of an earlier release does not see hangs, repeated requests, 4xx or gRPC errors"],
     [!hasBaseline(service) && unansweredOf(outcomes.canary) > 0, "open and abandoned requests are not judged, because no earlier instance runs"],
     [hasBecomeUsual(outcomes, "redirects"), "nearly all of the canary's responses are redirects, unlike those of the earlier version"],

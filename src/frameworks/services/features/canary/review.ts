@@ -14,7 +14,7 @@ import { recordCanary } from "../traces/machine/deployment-spans.ts";
 import { trafficOf } from "./counting.ts";
 import { type Comparison, type Facts, judge } from "./decision.ts";
 import { beginAgain, type Observation, observationOf } from "./observation.ts";
-import { remarksOn } from "./remarks.ts";
+import { mayUseGrpc, remarksOn } from "./remarks.ts";
 
 /** Reports do not wake the machine. */
 const REVIEW_MS = 1_000;
@@ -49,7 +49,7 @@ export function reviewCanary(state: State, service: Service): void {
   if (verdict.kind === "pass") return promoteCanary(state, service, observation, undefined);
   if (verdict.kind === "fail") {
     const crashes = (): string => `the canary failed ${CRASH_LOOP_FAILURES} times in a row: ${causeOf(service.lastFailure!)}`;
-    return rejectCanary(state, service, observation, verdict.cause === "errors" ? describeRequests(requests!) : crashes());
+    return rejectCanary(state, service, observation, verdict.cause === "errors" ? describeRequests(service, requests!) : crashes());
   }
   if (verdict.kind !== "undecided" || OWN_FAULTS.has(verdict.cause)) observation.outage = undefined;
   if (verdict.kind === "undecided" && verdict.cause === "both_fail") beginAgain(observation, state.now);
@@ -80,7 +80,7 @@ function promoteCanary(state: State, service: Service, observation: Observation,
   const requests = trafficOf(state, service, observation)?.total;
   const how = command === undefined ? `the canary was promoted after ${currentVersion(service).app.canary!.seconds} s` : "promoted the canary";
   const remarks = remarksOn(service, observation);
-  const message = [requests ? `${how}: ${describeRequests(requests)}` : how, ...remarks].join("; ");
+  const message = [requests ? `${how}: ${describeRequests(service, requests)}` : how, ...remarks].join("; ");
   markProven(state, service);
   if (command === undefined) updateService(state, service, { promotion: { at: state.now, message, ...(remarks.length > 0 && { remarks }) } });
   recordEvent(state, service, { kind: "rollout", message, author: command?.author });
@@ -98,6 +98,8 @@ function rejectCanary(state: State, service: Service, observation: Observation, 
   for (const instance of canaries) stopInstance(state, instance, "updated");
 }
 
-function describeRequests({ canary, earlier }: Comparison): string {
-  return `the canary failed ${canary.errors + canary.unanswered} of ${canary.requests} requests, and the earlier version ${earlier.errors + earlier.unanswered} of ${earlier.requests}`;
+function describeRequests(service: Service, { canary, earlier }: Comparison): string {
+  const [ofCanary, ofEarlier] = [canary, earlier].map(({ errors, unanswered }) => errors + unanswered);
+  if (ofCanary === 0 && mayUseGrpc(service)) return `no failure was seen in the canary's ${canary.requests} requests`;
+  return `the canary failed ${ofCanary} of ${canary.requests} requests, and the earlier version ${ofEarlier} of ${earlier.requests}`;
 }

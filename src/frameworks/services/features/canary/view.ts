@@ -4,7 +4,7 @@ import { currentVersion, type Service, type State } from "../../machine/state.ts
 import type { CanaryView } from "../../views.ts";
 import { type Facts, judge, MIN_REQUESTS, type Verdict } from "./decision.ts";
 import { observationOf } from "./observation.ts";
-import { remarksOn } from "./remarks.ts";
+import { mayUseGrpc, remarksOn } from "./remarks.ts";
 import { factsOf } from "./review.ts";
 
 /** The first counts need two reports of each ingress. */
@@ -27,6 +27,7 @@ export function canaryView(state: State, service: Service): CanaryView | undefin
     earlierVersion: service.record.proven[0]!,
     requests: facts.traffic && (outage ?? facts.traffic.total),
     ...(facts.traffic && outage === undefined && { outcomes: facts.traffic.outcomes }),
+    ...(mayUseGrpc(service) && { missesErrors: true }),
     ...(shown.kind === "observing" && seconds !== undefined && { promotesAt: readySince + seconds * 1_000 }),
     ...(isOverdue && { isOverdue }),
   };
