@@ -33,14 +33,15 @@ export interface Period {
   readonly added: (column: Column) => number;
 }
 
+type Source = Pick<Ingress, "status" | "instanceTotals" | "connectionsOn">;
 type InstanceReading = Reading & InstanceTotals;
 
 export class HangWatch {
-  readonly #ingress: Pick<Ingress, "status" | "instanceTotals">;
+  readonly #ingress: Source;
   /** By the id of each service that has passed the first step. */
   #readings: ReadonlyMap<string, readonly InstanceReading[]> = new Map();
 
-  constructor(ingress: Pick<Ingress, "status" | "instanceTotals">) {
+  constructor(ingress: Source) {
     this.#ingress = ingress;
   }
 
@@ -49,6 +50,7 @@ export class HangWatch {
     const readings = new Map<string, InstanceReading[]>();
     const hangs = new Map<string, Hang>();
     const { httpPort, httpsPort } = this.#ingress.status();
+    const ports = [httpPort, httpsPort];
     let closedClients: number | undefined;
     for (const { id, seconds, totals, added } of periods.filter(mayHang)) {
       const latest = await this.#ingress.instanceTotals(new Set([id]));
@@ -59,8 +61,8 @@ export class HangWatch {
       const share = Math.min(1, unansweredOf(outcomes) / Math.max(1, outcomes.attempts));
       if (share <= 0.5) continue;
       const unanswered = share * added("stot");
-      // HAProxy counts the clients that cancel over HTTP/2. The kernel's count is for all services, and includes about the last minute.
-      closedClients ??= await countClosedClients([httpPort, httpsPort]);
+      // HAProxy counts the clients that cancel over HTTP/2. The kernel's count is for all services, and includes earlier periods.
+      closedClients ??= await countClosedClients(ports, await this.#ingress.connectionsOn(ports));
       if (added("cli_abrt") + closedClients < unanswered / 2) continue;
       const hasAnswered = totals!.hrsp_2xx + totals!.hrsp_3xx > 0 || latest.totals.some((each) => each.outcomes!.responses > 0);
       hangs.set(id, { unansweredPerSecond: unanswered / seconds, hasAnswered });

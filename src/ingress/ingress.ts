@@ -281,6 +281,12 @@ export class Ingress {
     return this.#exclusively(async () => await this.#worker?.instanceTotals(serviceIds).catch(() => undefined));
   }
 
+  /** Returns the number of the current worker's client connections on these ports, or 0 if HAProxy cannot be read. */
+  async connectionsOn(ports: readonly (number | undefined)[]): Promise<number> {
+    const rows = await this.#haproxy.control.stats({ of: "frontends", columns: ["scur"] }).catch(() => []);
+    return rows.filter(({ proxy }) => ports.some((port) => proxy === `${FRONTEND_PREFIX}${port}`)).reduce((sum, { scur }) => sum + scur, 0);
+  }
+
   /** Returns the instances of busy pools that do not get writes on reused connections yet; see write-reuse.ts. */
   async writeCandidates(): Promise<Candidate[]> {
     return (await this.#exclusively(async () => await this.#worker?.writeCandidates())) ?? [];

@@ -81,8 +81,8 @@ test("30.2: only the gRPC statuses that blame the server are errors", async (t) 
   t.like(await outcomesOf(rig, "api"), [{ grpcErrors: 7 }]);
 });
 
-test("a service hangs only once its clients give up", async (t) => {
-  for (const method of ["GET", "POST"]) {
+test("a service hangs only once its clients give up, with a close or a reset", async (t) => {
+  for (const [method, leave] of ["GET", "POST"].flatMap((method) => ["destroy", "resetAndDestroy"].map((leave) => [method, leave]))) {
     const rig = await openRig(t);
     await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
     await rig.get("a.test");
@@ -91,7 +91,7 @@ test("a service hangs only once its clients give up", async (t) => {
     await report();
     requests.push(...(await hold(t, rig, 8, method)));
     t.is(await report(), undefined);
-    for (const request of requests) request.destroy();
+    for (const { socket } of requests) socket[leave]();
     t.deepEqual(await eventually("the hang", report), { unansweredPerSecond: 10, hasAnswered: true });
   }
 });
