@@ -127,8 +127,11 @@ function leavesMoreUnanswered({ canary, earlier }: Comparison<Outcomes>, limit: 
 
 /** Whether nearly all of the canary's responses are of this kind, and less than half of the earlier version's. */
 export function hasBecomeUsual({ canary, earlier }: Comparison<Outcomes>, kind: "clientErrors" | "redirects"): boolean {
-  if (canary.responses < MIN_BASELINE_REQUESTS) return false;
-  return canary[kind] >= NEARLY_ALL * canary.responses && earlier[kind] < earlier.responses / 2;
+  return isUsual(canary, kind) && earlier[kind] < earlier.responses / 2;
+}
+
+export function isUsual(outcomes: Outcomes, kind: "clientErrors" | "redirects"): boolean {
+  return outcomes.responses >= MIN_BASELINE_REQUESTS && outcomes[kind] >= NEARLY_ALL * outcomes.responses;
 }
 
 /** In an outage, the earlier version may hang where the canary answers with an error. */

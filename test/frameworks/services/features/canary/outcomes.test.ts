@@ -26,6 +26,7 @@ test("30.2: a promotion names the limits of its counts, until the next change", 
   for (const [world, remark] of [
     [Object.assign(new World(), { outcomesOf: undefined }), /an ingress of an earlier release does not see hangs/],
     [withOutcomes(new World(alone), { attempts: 200 }), /open and abandoned requests are not judged/],
+    [withOutcomes(new World(alone), { clientErrors: 100 }), /4xx status, which is not judged/],
   ]) {
     world.release("new");
     world.passUntil(() => world.service().status === "running");
