@@ -51,12 +51,14 @@ const ZERO_SECTOR = Buffer.alloc(SECTOR_BYTES);
 export class LogFiles {
   readonly rotations: Rotations;
   readonly #path: string;
+  readonly #hasRecord: boolean;
   #isComplete: boolean;
 
   /** `isComplete`: the log has had no other rotations than these. */
-  constructor(path: string, rotations: Rotations, isComplete: boolean) {
+  constructor(path: string, rotations: Rotations | undefined, isComplete: boolean) {
     this.#path = path;
-    this.rotations = rotations;
+    this.rotations = rotations ?? { begin: 0, parts: [] };
+    this.#hasRecord = rotations !== undefined;
     this.#isComplete = isComplete;
   }
 
@@ -106,13 +108,16 @@ export class LogFiles {
 
   async #complete(): Promise<void> {
     if (this.#isComplete) return;
-    for (const { path, begin } of (await movedParts(this.#path)).parts) {
+    const { parts, end } = await movedParts(this.#path);
+    for (const { path, begin } of parts) {
       await using file = begin < this.rotations.begin ? undefined : await openOwnLog(path);
       if (file === undefined) continue;
       const part = await partOf(file, begin);
       this.rotations.parts.push(part);
       this.rotations.begin = endOf(part);
     }
+    // The rotated files may have been deleted. A position of 0.8.0 and the times of lines still count their bytes.
+    if (!this.#hasRecord) this.rotations.begin = Math.max(this.rotations.begin, end);
     this.#isComplete = true;
   }
 }

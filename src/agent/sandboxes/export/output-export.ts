@@ -242,7 +242,7 @@ export class OutputExport implements Disposable {
     this.#runs.set(id, run);
     for (const stream of STREAMS) {
       const spans = (begin: number, end: number): ReturnType<LogTimes["spans"]> => times.spans(id, stream, begin, end);
-      const files = new LogFiles(join(sandbox(id), stream), rotations?.[stream] ?? { begin: 0, parts: [] }, isNew);
+      const files = new LogFiles(join(sandbox(id), stream), rotations?.[stream], isNew);
       const reader = new LogReader({ files, position: positions[stream] ?? 0, resource: attributes, stream, spans });
       const route = { ...NORMAL_ROUTE, strikes: strikes?.[stream] ?? 0 };
       run.logs.push({ run, stream, files, reader, route, state: "idle", hasChanged: false, retryAt: 0 });

@@ -388,6 +388,21 @@ test("a record of 0.8.0 continues at its position in a rotated file", async (t) 
   t.deepEqual(w.texts(), ["2", "3"]);
 });
 
+test("a record of 0.8.0 continues at its position although the rotated files were deleted", async (t) => {
+  const w = await world(t);
+  await w.begin(A);
+  w.write(A, "0\n");
+  await w.rotate(A);
+  rmSync(join(w.sandbox(A), "stdout.1"));
+  w.write(A, "1\n2\n3\n");
+  writeFileSync(join(w.root, "records", A), JSON.stringify({ owner: "", attributes: {}, positions: { stdout: 4 } }));
+  await w.open();
+  w.live.delete(A);
+  w.run();
+  await w.finished();
+  t.deepEqual(w.texts(), ["2", "3"]);
+});
+
 for (const [kind, link] of Object.entries({ symbolic: symlinkSync, hard: linkSync })) {
   for (const name of ["stdout", "stdout.1"]) {
     test(`a ${kind} link in place of ${name} is not followed`, async (t) => {
