@@ -62,6 +62,11 @@ export class LogFiles {
     this.#isComplete = isComplete;
   }
 
+  /** Finds the rotations that the record lacks. Call it soon after the start, because losses are not counted until then. Never rejects. */
+  async catchUp(): Promise<void> {
+    if (!this.#isComplete) await inTurn(() => this.#complete()).catch(() => {});
+  }
+
   /** Call it within the rotation's turn. An incomplete record finds this rotation later, with the others. */
   addRotation(size: number, written: number): void {
     if (!this.#isComplete) return;

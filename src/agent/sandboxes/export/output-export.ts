@@ -143,6 +143,8 @@ export class OutputExport implements Disposable {
       }
     }
     this.#listProblems();
+    // In an outage, a log can wait long for its first read.
+    for (const { logs } of this.#runs.values()) for (const { files } of logs) await files.catchUp();
     if (now >= this.#saveAt) await this.#saveAll();
   }
 

@@ -403,6 +403,27 @@ test("a record of 0.8.0 continues at its position although the rotated files wer
   t.deepEqual(w.texts(), ["2", "3"]);
 });
 
+test("a loss is counted also for an older log that still waits for its first turn", async (t) => {
+  const w = await world(t);
+  const { promise: answer, resolve } = Promise.withResolvers();
+  w.answer = () => answer;
+  await w.begin(B);
+  w.write(B, "first\n");
+  w.run();
+  await eventually("the request", () => w.attempts > 0);
+  w.live.add(A);
+  mkdirSync(w.sandbox(A));
+  w.output.adopt(A, { owner: "", attributes: {} });
+  await eventually("its record", () => readdirSync(join(w.root, "records")).includes(A));
+  for (const text of ["lost\n", "1\n", "2\n"]) {
+    w.write(A, text);
+    await w.rotate(A);
+  }
+  resolve(ACCEPTED);
+  await w.until("2");
+  t.deepEqual([w.texts(), w.count("rotated")], [["first", "1", "2"], 5]);
+});
+
 for (const [kind, link] of Object.entries({ symbolic: symlinkSync, hard: linkSync })) {
   for (const name of ["stdout", "stdout.1"]) {
     test(`a ${kind} link in place of ${name} is not followed`, async (t) => {
