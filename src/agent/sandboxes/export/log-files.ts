@@ -80,13 +80,15 @@ export class LogFiles {
     this.rotations.parts = this.rotations.parts.filter((part) => endOf(part) > position);
   }
 
-  /** Returns undefined if there is no log. Rejects with a system error, or if the holes of a sparse file cannot be found. */
+  /** Without a log, its parts count as lost, and then the result is undefined. Rejects as `findHoles` does. */
   read(position: number): Promise<Chunk | undefined> {
     return inTurn(async () => {
       await this.#complete();
       await using log = await openOwnLog(this.#path);
-      if (log === undefined) return undefined;
       const { begin, parts } = this.rotations;
+      if (log === undefined) {
+        return position < begin ? { data: Buffer.alloc(0), offset: begin, end: begin, lostBytes: totalAfter(parts, position) } : undefined;
+      }
       const end = begin + (await log.stat()).size;
       const paths = position < begin ? pathsOf(parts, (await movedParts(this.#path)).parts) : undefined;
       let lostBytes = 0;
@@ -107,7 +109,7 @@ export class LogFiles {
       await using log = await openOwnLog(this.#path);
       const { begin, parts } = this.rotations;
       const current = log === undefined ? [] : [await partOf(log, begin)];
-      return [...parts, ...current].reduce((sum, part) => sum + bytesAfter(part, position), 0);
+      return totalAfter([...parts, ...current], position);
     });
   }
 
@@ -177,6 +179,10 @@ function joined(older: RotatedPart, newer: RotatedPart): RotatedPart {
 
 function bytesAfter(part: RotatedPart, position: number): number {
   return Math.min(Math.max(endOf(part) - position, 0), part.writtenBytes);
+}
+
+function totalAfter(parts: readonly RotatedPart[], position: number): number {
+  return parts.reduce((sum, part) => sum + bytesAfter(part, position), 0);
 }
 
 function endOf({ begin, size }: RotatedPart): number {

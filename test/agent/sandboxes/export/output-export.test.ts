@@ -424,6 +424,18 @@ test("a loss is counted also for an older log that still waits for its first tur
   t.deepEqual([w.texts(), w.count("rotated")], [["first", "1", "2"], 5]);
 });
 
+test("rotated output is counted as lost if its task has deleted the log", async (t) => {
+  const w = await world(t);
+  await w.begin(A);
+  w.write(A, "lost\n");
+  await w.rotate(A);
+  for (const name of ["stdout", "stdout.1"]) rmSync(join(w.sandbox(A), name));
+  w.live.delete(A);
+  w.run();
+  await w.finished();
+  t.deepEqual([w.texts(), w.count("rotated")], [[], 5]);
+});
+
 for (const [kind, link] of Object.entries({ symbolic: symlinkSync, hard: linkSync })) {
   for (const name of ["stdout", "stdout.1"]) {
     test(`a ${kind} link in place of ${name} is not followed`, async (t) => {
