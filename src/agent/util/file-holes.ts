@@ -13,6 +13,9 @@ export interface Hole {
 /** The unit of `st_blocks`. No hole is smaller. */
 export const SECTOR_BYTES = 512;
 
+/** Without Perl, a file that lacks at most this much is read whole. It may only be compressed, or have a gap from a power cut. */
+const MAX_UNSEEN_HOLE_BYTES = 64 * 1024 * 1024;
+
 /** SEEK_DATA is 3, and SEEK_HOLE is 4. */
 const LIST_HOLES = String.raw`
   open(my $file, "<&=3") or die $!;
@@ -26,10 +29,14 @@ const LIST_HOLES = String.raw`
 /** Returns the first `maxCount` holes from `offset` on. Rejects as `runProgram` does, or with a system error. */
 export async function findHoles(file: FileHandle, offset: number, maxCount: number): Promise<Hole[]> {
   const { size, blocks } = await file.stat();
-  if (blocks * SECTOR_BYTES >= size) return [];
+  const missingBytes = size - blocks * SECTOR_BYTES;
+  if (missingBytes <= 0) return [];
   const { stdout } = await runProgram("perl", ["-e", LIST_HOLES, String(offset), String(maxCount)], {
     descriptor: file.fd,
     timeoutMs: TOOL_TIMEOUT_MS,
+  }).catch((error: unknown) => {
+    if (missingBytes > MAX_UNSEEN_HOLE_BYTES) throw error;
+    return { stdout: "" };
   });
   return Array.from(stdout.matchAll(/^(\d+) (\d+)$/gm), ([, begin, end]) => ({ begin: Number(begin), end: Number(end) }));
 }
