@@ -43,8 +43,9 @@ export function replaceWriter(state: State, service: Service, old: Writer): void
   announce(state, writer, diskConditionOf(state, old));
 }
 
+/** It forgets the last launch, because `resumeSet` would take that for a start from the chosen snapshot. */
 export function rewindInPlace(state: State, writer: Writer): void {
-  announce(state, updateSet(state, writer, nextGeneration(state, writer, writer.set.transfer!.from!)));
+  announce(state, updateSet(state, writer, { ...nextGeneration(state, writer, writer.set.transfer!.from!), launch: undefined }));
 }
 
 /** Stores the copy as the writer. The caller then deletes the record of the old one, or sets it aside. */

@@ -119,6 +119,18 @@ test("an instance goes back to an older snapshot on either host", (t) => {
   }
 });
 
+test("a suspended instance starts from the chosen snapshot, also after a removal and a restore", (t) => {
+  const cluster = CopyCluster.running();
+  cluster.act(commands.scale, 0);
+  const { id } = cluster.view().snapshots!.find(({ host }) => host === "agent0")!;
+  cluster.recover({ from: id });
+  cluster.run(20 * SECOND);
+  cluster.act(commands.remove);
+  cluster.act(restoreRemoval, removals(cluster)[0]);
+  cluster.act(commands.scale, 1);
+  t.is(instructionIn(cluster.tasksWith("write")[0]!).from, id);
+});
+
 test("a recovery as a new service leaves the instance alone, and never starts empty", (t) => {
   withEachCrash(
     () => CopyCluster.running(),
