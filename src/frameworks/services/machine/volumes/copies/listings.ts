@@ -5,7 +5,7 @@
  *   the agent lists            the copy
  *   a set with snapshots       is confirmed with those, so a recovery can use it
  *   a set without snapshots    is confirmed, and is listed as empty
- *   no set                     is listed as empty
+ *   no set                     is listed as empty, unless it was reserved for another principal, whose sets the agent omits
  *   a set that it cannot read  is asked for again, also if that may be another volume's set
  */
 import { encodeInventory, INVENTORY_EXECUTOR, type InventoryPage, parseInventoryPage } from "../../../../../core/model/set-inventory.ts";
@@ -79,8 +79,10 @@ function listingOf(state: State, { set }: Writer, { token }: CopyRecord): Listin
 function applyPage(state: State, writer: Writer, copy: CopyRecord, { id, address, sets, isIncomplete, next }: InventoryPage): void {
   const found = sets.find(({ volumeId }) => tokenOf(volumeId) === copy.token);
   if (found === undefined && next !== undefined) return requestPage(state, copy, id, next);
+  // A framework gets its principal when the cluster is secured, but its earlier reservations do not.
+  const mayBeOmitted = isIncomplete === true || (writer.principal ?? "") !== (state.settings.principal ?? "");
   // An agent may be unable to see the sets on a failed disk.
-  if (isVolumeAway(state, copy) || (found === undefined ? isIncomplete : found.isUnreadable) === true) return;
+  if (isVolumeAway(state, copy) || (found === undefined ? mayBeOmitted : found.isUnreadable === true)) return;
   if (found !== undefined && (found.state.lineage !== writer.set.lineage || found.state.role !== "copy")) return;
   if (found !== undefined)
     updateCopy(state, writer, copy.token, { address, snapshots: found.snapshots, replaced: found.replaced, isConfirmed: true });

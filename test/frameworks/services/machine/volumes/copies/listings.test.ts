@@ -150,6 +150,16 @@ test("21.12: a copy that its agent cannot read stays, and can be recovered once 
   checkRecovery(t, cluster);
 });
 
+test("21.12: a copy from before the cluster was secured stays, although its agent lists only the sets of the new principal", (t) => {
+  const cluster = withUnreportedCopy();
+  loseWriter(cluster);
+  wipeAndSwitchBack(cluster);
+  cluster.command(({ settings }) => Object.assign(settings, { principal: "secured" }));
+  cluster.listSets = () => [];
+  returnCopyHost(cluster);
+  t.deepEqual([hasCopy(cluster), cluster.instances()], [true, []]);
+});
+
 test("21.12: neither an incomplete page, nor one that has a successor, nor the answer to another request shows that a copy is empty", (t) => {
   const cluster = withUnreportedCopy();
   loseWriter(cluster);
