@@ -29,6 +29,8 @@ export class HostPathsWorkload implements BuiltInWorkload {
   #crowdedHost: string | undefined;
   /** The writer's task at its latest update. Its successor may wait for that task's host. */
   #updatedTask: string | undefined;
+  /** The same holds for each further task, until the update has finished. */
+  #isUpdating: boolean = false;
 
   constructor(framework: Instances<Services>, cluster: SimCluster, plan: HostPathsPlan) {
     this.framework = framework;
@@ -43,6 +45,8 @@ export class HostPathsWorkload implements BuiltInWorkload {
   }
 
   poll(isHealed: boolean): void {
+    const hasStarted = this.#isUpdating && this.#lastStartOf(WRITER)?.task !== this.#updatedTask;
+    if (hasStarted && this.framework.newest.active?.queries.service(WRITER)?.status === "running") this.#isUpdating = false;
     if (isHealed) for (const id of [WRITER, FILES]) this.#repair(id);
   }
 
@@ -57,7 +61,7 @@ export class HostPathsWorkload implements BuiltInWorkload {
   #give({ name, target }: HostPathCommand): void {
     const id = TARGETS[target % TARGETS.length]!;
     const { newest } = this.framework;
-    if (id === WRITER && name === "update") this.#updatedTask = this.#lastStartOf(id)?.task;
+    if (id === WRITER && name === "update") [this.#updatedTask, this.#isUpdating] = [this.#lastStartOf(id)?.task, true];
     if (name === "update") this.#apply(id);
     else if (name === "kill") newest.request((services) => services.kill(services.queries.instances(id).map(({ taskId }) => taskId)));
     else if (name !== "crowd") newest.request((services) => services.scale(id, name === "resume" ? 1 : 0, FORCE));
@@ -102,7 +106,7 @@ export class HostPathsWorkload implements BuiltInWorkload {
       .flatMap((event) => (event.op === "commit" ? event.value.rows : []))
       .flatMap((row) => (row.table === "task" && row.task) || []);
     const writer = this.#lastStartOf(WRITER);
-    const updatedOn = writer !== undefined && writer.task === this.#updatedTask ? [writer.agent] : [];
+    const updatedOn = writer !== undefined && (this.#isUpdating || writer.task === this.#updatedTask) ? [writer.agent] : [];
     const instances = [WRITER, FILES].map((service) => ({
       service,
       isRunning: running.keys().some((task) => isTaskOf(service, task)),

@@ -267,7 +267,7 @@ export interface HomeRecord extends Pick<Location, "agentId" | "host"> {
   readonly since: number;
   /** Its owner lets the next instance start on any host. */
   readonly isReleased?: true | undefined;
-  /** An update has stopped its instance here, and no other has started since. */
+  /** An update has stopped its instance here, and no other has become available since. */
   readonly awaitsUpdate?: true | undefined;
   /** The home before this one. */
   readonly left?: Omit<LeftBehind, "at" | "message"> | undefined;

@@ -13,7 +13,7 @@ import { awaitsHolderData } from "../volumes/guests/guest-views.ts";
 import { holderOf, runningHolder, stopsFirst } from "../volumes/guests/holders.ts";
 import { wakeGuests } from "../volumes/guests/wake-guests.ts";
 import { dropEnded, endedAtCurrent, reviewEnded, staysEnded } from "../instances/ended.ts";
-import { endUpdatesOfDroppedIndexes } from "../instances/home-records.ts";
+import { endUpdatesAtHomes } from "../instances/home-records.ts";
 import { restartUnhealthy } from "../instances/health-restarts.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { isBehindCut, reviewCutOff } from "../instances/cut-off.ts";
@@ -86,7 +86,7 @@ function reviewExistingInstances(state: State, service: Service): void {
   reviewCoverage(state, service);
   reviewEnded(state, service);
   reviewMove(state, service);
-  endUpdatesOfDroppedIndexes(state, service);
+  endUpdatesAtHomes(state, service);
 }
 
 /** Copies, features and health checks can stop instances or delay launches, so they act before the plan is made. */

@@ -8,6 +8,7 @@ import { pastInstancesOf } from "../history/past-instances.ts";
 import { type HomeRecord, keys, type Location } from "../records.ts";
 import { firstIndexOf, tyingPaths } from "../rules/homes.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
+import { staysEnded } from "./ended.ts";
 import type { Instance } from "./instance-state.ts";
 import { isOutOfContact, isStaying } from "./lifecycle.ts";
 import { ownedOrphans } from "./orphan-traffic.ts";
@@ -47,15 +48,25 @@ export function keepHomeForUpdate(state: State, stopped: Instance): void {
   const { service, record } = stopped;
   const home = service.homes.get(record.index);
   if (home === undefined || home.agentId !== record.launch?.agentId || home.awaitsUpdate === true) return;
-  const isSucceeded = instancesAt(state, home).some((other) => other !== stopped && isStaying(other) && other.record.startedAt !== undefined);
-  if (!isSucceeded) saveHome(state, service, { ...home, awaitsUpdate: true });
+  if (!instancesAt(state, home).some((other) => other !== stopped && works(other))) saveHome(state, service, { ...home, awaitsUpdate: true });
 }
 
-/** An index that returns after scaling or a removal does not continue its update. */
-export function endUpdatesOfDroppedIndexes(state: State, service: Service): void {
-  for (const home of service.homes.values()) {
-    if (home.awaitsUpdate === true && !service.record.indexes.includes(home.index)) saveHome(state, service, { ...home, awaitsUpdate: undefined });
+/**
+ * An update is over when an instance of its index works, or has exited for good. A start is not enough, because the earlier version may have
+ * to return. An index that returns after scaling or a removal does not continue its update.
+ */
+export function endUpdatesAtHomes(state: State, service: Service): void {
+  const awaiting = [...service.homes.values().filter(({ awaitsUpdate }) => awaitsUpdate)];
+  if (awaiting.length === 0) return;
+  const unserved = new Set(service.record.indexes);
+  for (const instance of service.instances.values()) if (works(instance)) unserved.delete(instance.record.index);
+  for (const home of awaiting) {
+    if (!unserved.has(home.index) || staysEnded(service, home.index)) saveHome(state, service, { ...home, awaitsUpdate: undefined });
   }
+}
+
+function works(instance: Instance): boolean {
+  return isStaying(instance) && instance.isAvailable;
 }
 
 /** The launched instances of the home's index on its agent. */
@@ -101,7 +112,7 @@ function setHome(state: State, service: Service, { index, agentId, host, app, re
   const paths = reported ?? assumedPaths(app, old);
   const home: HomeRecord =
     old?.agentId === agentId
-      ? { ...old, host, paths, isReleased: undefined, awaitsUpdate: undefined }
+      ? { ...old, host, paths, isReleased: undefined }
       : { serviceId, owner: owner.principal, index, agentId, host, paths, since: state.now, left: old && leave(state, service, old, host) };
   if (!sameContent(home, old)) saveHome(state, service, home);
 }

@@ -5,7 +5,7 @@ import { SeenRoom } from "../../../../../src/frameworks/services/machine/tasks/f
 import { serviceProblems } from "../../../../../src/frameworks/services/problems.ts";
 import { TaskState } from "../../../../../src/sdk/index.ts";
 import { updateQuotaRequest } from "../../../../../src/sdk/operator/quota.ts";
-import { DATABASE, HomeCluster, LOGGER, MINUTE } from "./home-cluster.ts";
+import { DATABASE, HomeCluster, LOGGER, MINUTE, mounting } from "./home-cluster.ts";
 
 const SMALL = Array(3).fill({ resources: "cpus:2;mem:1024;disk:1000;ports:[31000-31100]" });
 const PORT = { requirePorts: true, portDefinitions: [{ port: 31005 }] };
@@ -177,9 +177,9 @@ test("I92: an instance that its update has stopped leaves a full host with `repl
 });
 
 test("I92: a finished update does not keep an instance that later finds its host full", (t) => {
-  for (const strategy of [STOP_FIRST, {}]) {
-    const cluster = HomeCluster.running({ ...LOGGER, ...strategy }, SMALL);
-    cluster.deploy({ ...LOGGER, ...strategy, cpus: 0.5, cmd: "new" });
+  for (const change of [STOP_FIRST, {}, { ...STOP_FIRST, ...mounting("/srv/logs:/logs:ro") }]) {
+    const cluster = HomeCluster.running(LOGGER, SMALL);
+    cluster.deploy({ ...LOGGER, ...change, cpus: 0.5, cmd: "new" });
     cluster.apply({ id: "filler", cpus: 1.8, constraints: [["hostname", "IS", cluster.home.hostname]] });
     // The backoff outlasts the time for which its room is kept.
     for (let i = 0; i < 20 && cluster.places("/filler").length === 0; i++) {
@@ -189,6 +189,17 @@ test("I92: a finished update does not keep an instance that later finds its host
     cluster.run(5 * MINUTE);
     t.deepEqual(cluster.places(), ["away"]);
   }
+});
+
+test("I90: the earlier version waits for its host if the smaller one has crashed there, and its room is taken", (t) => {
+  const cluster = HomeCluster.running({ ...LARGER, autoRollback: true }, SMALL);
+  cluster.apply({ id: "filler", cpus: 1, constraints: [["hostname", "IS", cluster.home.hostname]] });
+  cluster.deploy({ ...LARGER, autoRollback: true, cpus: 0.1, cmd: "crash" });
+  runWithReports(cluster, 5 * MINUTE);
+  t.deepEqual([cluster.places("/filler"), cluster.hasStrayed()], [["home"], false]);
+  scaleTo(cluster, 0, "/filler");
+  cluster.run(5 * MINUTE);
+  t.deepEqual(cluster.places(), ["home"]);
 });
 
 test("I92: a command and a release step leave a full host only if the instance is not there", (t) => {
