@@ -178,12 +178,13 @@ export class Endpoint {
 
   async #pulse(): Promise<void> {
     const startedAt = performance.now();
+    const idleBefore = performance.nodeTiming.idleTime;
     const appliedBefore = this.status?.appliedIndex ?? 0;
     const overdue = setInterval(() => this.#missedOne(), this.#pulseMs).unref();
     try {
       const status = await askStatus(this.etcd, callTimeout(ANSWER_MAX_MS));
       if (this.#closed) return;
-      this.roundTrips.add(performance.now() - startedAt);
+      this.roundTrips.add(performance.now() - startedAt, performance.nodeTiming.idleTime - idleBefore);
       this.#missed = 0;
       this.#failingSince = undefined;
       this.#checkProgress(status);

@@ -15,8 +15,17 @@ test("3.23 waits stay as they are on a LAN, grow with the round trip, and end wi
 
 test("3.23 slow polls lengthen the round trip only if the last five were all slow", (t) => {
   const trips = new RoundTrips();
-  const seen = [600, 300, 1, 150, 900, 160, 170, 180].map((ms) => (trips.add(ms), trips.ms));
+  const seen = [600, 300, 1, 150, 900, 160, 170, 180].map((ms) => (trips.add(ms, ms), trips.ms));
   t.deepEqual(seen, [undefined, undefined, 1, 1, 1, 1, 1, 150]);
+});
+
+test("3.23 the polls of a busy master can shorten its round trip, but not lengthen it", (t) => {
+  const trips = new RoundTrips();
+  const after = (ms: number, idleMs: number) => {
+    for (let poll = 0; poll < 5; poll += 1) trips.add(ms, idleMs);
+    return trips.ms;
+  };
+  t.deepEqual([after(90, 0), after(2, 0), after(150, 40), after(300, 0), after(80, 0)], [0, 2, 150, 150, 80]);
 });
 
 test("3.23 a distant member counts only if it leads etcd, or a majority needs it", (t) => {

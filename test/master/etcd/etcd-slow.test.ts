@@ -1,4 +1,5 @@
 /** A store that answers late is slow, not away: nothing is given up, reconnected or done twice because of it. */
+import { setImmediate } from "node:timers/promises";
 import test from "ava";
 import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
 import { limits } from "../../../src/core/model/bounds/limits.ts";
@@ -39,6 +40,19 @@ test.serial("3.23 a client measures its distance to etcd, and then sends a trans
     return copies === 1;
   });
   t.is((await loadAll(master.store)).headModRevision, master.head);
+});
+
+test.serial("3.23 a client that is too busy to read its answers does not take that for distance", async (t) => {
+  await using world = await EtcdWorld.open(cluster);
+  const { store } = await Master.join(world, "a");
+  await eventually("a short round trip", () => store.roundTripMs() > 0 && store.roundTripMs() < 20);
+  let longestMs = 0;
+  // This covers more than five polls.
+  for (const end = performance.now() + 6_000; performance.now() < end; await setImmediate()) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
+    longestMs = Math.max(longestMs, store.roundTripMs());
+  }
+  t.true(longestMs < 50, `${longestMs} ms`);
 });
 
 for (const latencyMs of [300, 800]) {

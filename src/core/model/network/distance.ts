@@ -40,8 +40,11 @@ export class RoundTrips {
     return this.#samples.length < 3 ? undefined : Math.min(...this.#samples);
   }
 
-  add(ms: number): void {
-    this.#samples = [...this.#samples, ms].slice(-RoundTrips.#SAMPLES);
+  /** `idleMs` is the part of `ms` in which this process had nothing to do. A busy process reads its response late, which is no distance. */
+  add(ms: number, idleMs: number): void {
+    const wasBusy = ms >= LAN_ROUND_TRIP_MS && idleMs < LAN_ROUND_TRIP_MS;
+    const sample = wasBusy ? Math.min(ms, this.ms ?? idleMs) : ms;
+    this.#samples = [...this.#samples, sample].slice(-RoundTrips.#SAMPLES);
   }
 }
 
