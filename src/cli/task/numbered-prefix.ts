@@ -14,6 +14,8 @@ import { queryFor } from "../search.ts";
 /** A counter rarely grows a thousandfold between two tasks that a user could confuse. */
 const MIN_OMITTED_DIGITS = 3;
 const PAGE_ROWS = 200;
+/** Each page examines up to 20,000 tasks. */
+const MAX_PAGES = 50;
 
 const idOf = ({ record }: TaskView): string => record?.info?.taskId?.value ?? "";
 
@@ -27,26 +29,29 @@ export async function readByPrefix<T>(
     return await read(id);
   } catch (error) {
     if (!(error instanceof MesarchError) || error.code !== "not_found" || !/\d$/.test(id)) throw error;
-    const tasks = await tasksWithPrefix(operator, id);
-    const live = tasks.filter(({ finished }) => !finished);
-    const [wholeId, other] = (live.length > 0 ? live : tasks).map(idOf);
-    // The task may exist, and only its log be missing.
-    if (wholeId === undefined || other !== undefined || tasks.some((task) => idOf(task) === id)) throw error;
-    if (!isSameSeries(id, wholeId) || wholeId.length - id.length < MIN_OMITTED_DIGITS) throw error;
+    // Scripts wait for a task to be gone, so a failed search must not change the exit code.
+    const wholeId = await findUniqueId(operator, id).catch(() => undefined);
+    if (wholeId === undefined || !isSameSeries(id, wholeId) || wholeId.length - id.length < MIN_OMITTED_DIGITS) throw error;
     note(printable(`no task has the id ${id}; this is ${wholeId}`));
     return await read(wholeId);
   }
 }
 
-async function tasksWithPrefix(operator: OperatorClient, prefix: string): Promise<TaskView[]> {
-  const tasks: TaskView[] = [];
+/** Live tasks count before finished ones. Returns undefined if the prefix is ambiguous or a whole id, or if the search is too long. */
+async function findUniqueId(operator: OperatorClient, prefix: string): Promise<string | undefined> {
+  const [live, finished] = [new Set<string>(), new Set<string>()];
   let after: string | undefined;
-  do {
+  for (let pages = 0; pages < MAX_PAGES; pages += 1) {
     const query = ListQuery.fromPartial({ ...queryFor(prefix, { isPrefix: true }), limit: PAGE_ROWS, after });
     const { answer } = await operator.call({ $case: "listTasks", value: { frameworkId: "", agentId: "", finished: true, limit: 0, query } });
-    const page = answer?.$case === "tasks" ? answer.value : undefined;
-    tasks.push(...(page?.tasks ?? []).filter((task) => idOf(task).startsWith(prefix)));
-    after = page?.next;
-  } while (after !== undefined);
-  return tasks;
+    if (answer?.$case !== "tasks") return undefined;
+    for (const task of answer.value.tasks) if (idOf(task).startsWith(prefix)) (task.finished ? finished : live).add(idOf(task));
+    // A task with this very id may exist, and only its log be missing.
+    if (live.size > 1 || live.has(prefix) || finished.has(prefix)) return undefined;
+    after = answer.value.next;
+    if (after !== undefined) continue;
+    const [wholeId, other] = live.size > 0 ? live : finished;
+    return other === undefined ? wholeId : undefined;
+  }
+  return undefined;
 }

@@ -36,3 +36,33 @@ test("the id of a task whose log is missing is no prefix of another", async (t) 
   const read = async (id) => Promise.reject(new MesarchError("not_found", `${id} has no log`));
   await t.throwsAsync(find("build-48", ["build-48291"], ["build-48"], read), { message: "build-48 has no log" });
 });
+
+test("several finished runs of one task id are not ambiguous", async (t) => {
+  t.is((await find("build-48", [], ["build-48291", "build-48291"]))[0], "build-48291");
+});
+
+/** Returns the number of pages that a search asked for, before the command failed as it does without a search. */
+async function countPages(t, tasksOnPage): Promise<number> {
+  let pages = 0;
+  async function call() {
+    const tasks = tasksOnPage((pages += 1)).map((value) => ({ record: { info: { taskId: { value } } }, finished: false }));
+    return { answer: { $case: "tasks", value: { tasks, next: pages < 1_000 ? "more" : undefined } } };
+  }
+  const read = async (id) => (id === "web-1" ? Promise.reject(new MesarchError("not_found", "no such task")) : id);
+  await t.throwsAsync(readByPrefix({ operator: { call }, note() {} }, "web-1", read), { code: "not_found" });
+  return pages;
+}
+
+test("a search ends at the second live match", async (t) => {
+  t.is(await countPages(t, (page) => [`web-1000${page}`]), 2);
+});
+
+test("a search that is too long finds nothing", async (t) => {
+  t.is(await countPages(t, (page) => (page === 1 ? ["web-1000"] : [])), 50);
+});
+
+test("a search that fails leaves the task not found", async (t) => {
+  await countPages(t, () => {
+    throw new MesarchError("timed_out", "no answer");
+  });
+});
