@@ -35,7 +35,9 @@ function checkStatus({ status, isStale }: ClusterFacts): readonly Finding[] {
   const security = status.overview?.warnings.filter(isAboutSecurity) ?? [];
   const problems = [...clusterProblems(status).map(clusterFinding), ...security.map(({ message, remedy }) => warning("cluster", message, remedy))];
   if (isStale) problems.unshift(failure("cluster", "no leader answers", "Check that a majority of etcd's members runs, and read the masters' logs."));
-  return orElse(problems, ok("cluster", `${status.leader} leads, and reports no warnings`));
+  // Stalls are no warning of the cluster, so its check keeps its result.
+  const isSound = problems.every(({ check }) => check === "stalls");
+  return isSound ? [ok("cluster", `${status.leader} leads, and reports no warnings`), ...problems] : problems;
 }
 
 function checkMasters({ status, masters, probes }: ClusterFacts): readonly Finding[] {

@@ -1,9 +1,11 @@
 import test from "ava";
 import { checkCluster } from "../../../src/cli/diagnostics/cluster-checks.ts";
 import { checkEtcdMembers } from "../../../src/cli/diagnostics/etcd-checks.ts";
+import { affectsExitCode } from "../../../src/cli/diagnostics/finding.ts";
 import { checkHost } from "../../../src/cli/diagnostics/host-checks.ts";
 import { redact } from "../../../src/cli/diagnostics/redact.ts";
 import { provenSkew } from "../../../src/sdk/operator/daemon-page.ts";
+import { Status } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 
 const [NOW, DAY, GIB] = [Date.UTC(2030, 0, 1), 86_400_000, 1024 ** 3];
 const SYNCS = "etcd_disk_wal_fsync_duration_seconds";
@@ -110,6 +112,14 @@ for (const [name, change, ...patterns] of [
 ]) {
   test(`doctor reports ${name}`, (t) => expectProblems(t, checkCluster(changed(cluster, change), NOW), ...patterns));
 }
+
+test("recurring stalls change neither doctor's exit code nor its check of the cluster", (t) => {
+  const stalling = Status.fromPartial({ leader: "m1", faults: { stalls: { count: 7, cause: "etcd", roundTripMs: 1 } } });
+  const findings = checkCluster(changed(cluster, { status: stalling }), NOW);
+  expectProblems(t, findings, /^warning stalls: .*7 times/);
+  t.false(findings.some(affectsExitCode));
+  t.is(findings.find(({ check }) => check === "cluster")?.status, "ok");
+});
 
 test("a slow response is not mistaken for clock skew", (t) => {
   t.deepEqual(
