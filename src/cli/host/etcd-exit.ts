@@ -5,6 +5,8 @@ import type { Supervisor } from "./supervisor.ts";
 
 /** After a fault in its database, etcd prints the stacks of all goroutines. */
 const LOG_LINES = 2_000;
+/** If etcd exits right after its long first lines, that many lines can exceed the limit of a program's output. */
+const FEWER_LOG_LINES = 200;
 const MAX_LENGTH = 500;
 const FALLBACK_LINES = 6;
 /** The first line of a crash of Go's runtime, or a fatal line of the logger that etcd 3.4 uses in places. */
@@ -13,7 +15,10 @@ const CRASH = /^(?:panic|fatal error): |^[\d/: .-]+ C \| /;
 export class EtcdExitError extends MesarchError {}
 
 export async function etcdExitError(supervisor: Supervisor): Promise<EtcdExitError> {
-  const log = await supervisor.logTail("etcd", LOG_LINES).catch(() => "");
+  const log = await supervisor
+    .logTail("etcd", LOG_LINES)
+    .catch(() => supervisor.logTail("etcd", FEWER_LOG_LINES))
+    .catch(() => "");
   const remedy = `See the log: ${supervisor.logCommand("etcd")}\nCorrect the cause, and then repeat the command.`;
   return new EtcdExitError("internal", `etcd keeps exiting. ${describeExit(log)}`, { remedy });
 }

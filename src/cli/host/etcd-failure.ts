@@ -4,7 +4,7 @@
  *   this member         the other members      the advice
  *   keeps exiting       have a quorum          its last error, and the commands that replace it
  *   keeps exiting       have none              its last error, and to start them first
- *   keeps exiting       do not exist           its last error, and the manual's restore
+ *   keeps exiting       are not known          its last error, and to join; the manual's restore if there are none
  *   has no quorum       any                    that of `outageAdvice`, about all members
  */
 import { command } from "../../core/model/problems/problem.ts";
@@ -19,6 +19,10 @@ import type { Host } from "./host.ts";
 import type { HostPaths } from "./layout.ts";
 
 const IF_CORRECTABLE = "If you can correct that cause, such as a full disk or an option, do so, and repeat the command.";
+/** The list of members may have been lost with the data. */
+const WITHOUT_OTHERS =
+  "and the cluster has other masters, repeat mesarch join --master here. This host knows of none. " +
+  "Only if there is none, see docs/recover/cluster-state.md, Restore after the loss of the quorum.";
 
 /** Returns the client URLs of the members that this host's master has last seen. */
 export async function knownMembers(paths: HostPaths): Promise<string[]> {
@@ -42,7 +46,7 @@ export async function explainEtcdFailure(host: Host, tls: EtcdTls, error: unknow
 
 async function exitRemedy(host: Host, tls: EtcdTls, others: readonly string[]): Promise<string> {
   const start = `See the log: ${host.supervisor.logCommand("etcd")}\n${IF_CORRECTABLE}\nIf the member's data is damaged,`;
-  if (others.length === 0) return `${start} no other member has it: see docs/recover/cluster-state.md, Restore after the loss of the quorum.`;
+  if (others.length === 0) return `${start} ${WITHOUT_OTHERS}`;
   try {
     using admin = await EtcdAdmin.connect({ endpoints: others, tls });
     // A member that has been removed needs only the join.
