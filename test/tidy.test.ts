@@ -7,7 +7,7 @@ import { orderFindings } from "../scripts/check/core-order.ts";
 import { runtimeCycles } from "../scripts/check/cycles.ts";
 import { layers } from "../scripts/check/layers.ts";
 import { anchorsIn, deadEnds, linksIn, pathsIn, unlinkedIn } from "../scripts/check/pages.ts";
-import { citedIn, readCitations, readRules, ruleIndex, ruleText, rulesIn } from "../scripts/check/rules-cited.ts";
+import { citedIn, readCitations, readRules, ruleText, rulesIn } from "../scripts/check/rules-cited.ts";
 import { cruiseTree, filesIn, read } from "../scripts/check/source.ts";
 import { codecImports, disabledTests, enumsIn, impurities, testTitles, unseededProperties } from "../scripts/check/tidy.ts";
 import { root } from "../scripts/install/tools.ts";
@@ -43,9 +43,13 @@ test("CI runs the test command that the README names", (t) => {
   t.regex(read(".ci/run"), new RegExp(`^stage tests ${command} --budget ".*" --allowed-skips .ci/allowed-skips --titles "\\$@"$`, "m"));
 });
 
-test("docs/protocol/README.md lists all rules", (t) => {
-  const listed = read("docs/protocol/README.md").split("\n").filter((line) => /^- \[\d/.test(line));
-  t.deepEqual(listed, ruleIndex(), "node scripts/check/rules-cited.ts --index prints the list as it should be");
+test("docs/protocol/README.md leads to the page of each rule", (t) => {
+  const rows = [...read("docs/protocol/README.md").matchAll(/^\| \[.+?\]\((.+?)\) \|.+\| (.+) \|$/gm)];
+  const listed = rows.flatMap(([, page, sections]) => {
+    const numbers = sections!.split(/, | to /).map((number) => Number.parseInt(number));
+    return rulesIn(read(`docs/protocol/${page}`)).filter((rule) => numbers.includes(Number.parseInt(rule)));
+  });
+  t.deepEqual(listed.toSorted(), readRules().toSorted());
 });
 
 test("the code map has a row for each layer", (t) => {

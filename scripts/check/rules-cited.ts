@@ -4,7 +4,7 @@
  *   (nothing)   each rule with the tests whose titles cite it
  *   RULE …      what a rule or an invariant says (6.2, I8), and the code and the tests that cite it
  *   --missing   the rules that no test cites
- *   --index     the list of all rules at the end of docs/protocol/README.md
+ *   --index     the title of each rule
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -33,9 +33,9 @@ export function ruleText(page: string, rule: string): string | undefined {
 }
 
 /** A line for each rule: where it is, and its title. */
-export function ruleIndex(): string[] {
+function ruleIndex(): string[] {
   const lines = readProtocol().flatMap(({ file, page }) =>
-    [...page.matchAll(/^<a id="(\d+\.\d+)"><\/a>\*\*(.+) \(\1\)\.\*\*/gm)].map(([, rule, title]) => ({ rule: rule!, line: `- [${rule}](${file}#${rule}) ${title}` })),
+    [...page.matchAll(/^<a id="(\d+\.\d+)"><\/a>\*\*(.+) \(\1\)\.\*\*/gm)].map(([, rule, title]) => ({ rule: rule!, line: `${rule!.padEnd(6)}${title}  [${file}]` })),
   );
   return lines.toSorted((a, b) => inOrder(a.rule, b.rule)).map(({ line }) => line);
 }
