@@ -123,3 +123,8 @@ test("no program that needs its libraries is also unpacked without them, which w
     [],
   );
 });
+
+test("each file of the guest's tests has a step", (t) => {
+  const files = globSync("test/guest/*.guest.ts", { cwd: root });
+  t.deepEqual(commandsOf("1.0.0", "--only", "guest").sort(), files.map((file) => `scripts/guest ${file}`).sort());
+});

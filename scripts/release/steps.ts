@@ -23,6 +23,15 @@ const UNUSED_PAGES = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "docs/i
 const ALLOWED_SKIPS = ["--allowed-skips", ".ci/allowed-skips"];
 const SERVICES = "frameworks/services/machine";
 const HAPROXY_SUITES = ["bookworm", "trixie", "unstable", "experimental"];
+const GUEST_SUITES = ["package", "systemd", "shop", "encryption"];
+const GUEST_PATHS = [
+  "scripts/package",
+  "src/agent/containers/cgroups",
+  "src/agent/containers/systemd",
+  "src/agent/networks/firewall*",
+  "src/cli/daemons/systemd-units.ts",
+  "test/guest",
+];
 
 const npm = (script: string, ...args: readonly (string | number)[]): Step["command"] => ["npm", "run", "--silent", script, "--", ...args.map(String)];
 const tests = (...args: readonly string[]): Step["command"] => ["scripts/test", ...args, ...ALLOWED_SKIPS, "--times", "test/times.tsv"];
@@ -107,18 +116,16 @@ export function otherSteps(bugs: string | undefined): Step[] {
       command: ["scripts/test", "--haproxy", suite],
       paths: ["src/ingress/haproxy"],
     })),
-    { name: "minimal", command: ["scripts/minimal-root"], paths: ["scripts/minimal-root", "scripts/setup", "scripts/install"] },
-    {
-      name: "guest",
-      command: ["scripts/guest"],
-      paths: [
-        "scripts/package",
-        "src/agent/containers/cgroups",
-        "src/agent/containers/systemd",
-        "src/agent/networks/firewall*",
-        "src/cli/daemons/systemd-units.ts",
-        "test/guest",
-      ],
-    },
+    // These two are split, because each would take over two hours as one step.
+    ...["user", "root"].map((account): Step => ({
+      name: `minimal-${account}`,
+      command: ["scripts/minimal-root", "--as", account],
+      paths: ["scripts/minimal-root", "scripts/setup", "scripts/install"],
+    })),
+    ...GUEST_SUITES.map((suite): Step => ({
+      name: `guest-${suite}`,
+      command: ["scripts/guest", `test/guest/${suite}.guest.ts`],
+      paths: GUEST_PATHS,
+    })),
   ];
 }
