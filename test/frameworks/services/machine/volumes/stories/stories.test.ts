@@ -468,3 +468,22 @@ test("I72 accepts an unrecorded copy only after a switch back during an inventor
     /^I72/,
   );
 });
+
+test("I65 accepts a start on earlier data only while the index is held for its plain volume", (t) => {
+  const steps = [
+    ["back up etcd", 0, 0],
+    ["wipe", 0, 12],
+    ["wipe", 0, 12],
+    ["switch copies off", 0, 12],
+    ["restore etcd", 0, 12],
+  ];
+  const story = { steps, applySeconds: 0 };
+  const marks = new Map();
+  t.is(play(story, marks), undefined);
+  t.true(marks.has("a held start on other data, while a notice names the plain volume with the newest"));
+
+  const hideNotices = (name, world) => name.startsWith("switch copies off") && (world.service = () => ({ notices: [] }));
+  t.is(play(story, undefined, hideNotices), "I65: an instance starts on other data without a request");
+  const showReady = (name, world) => name.startsWith("restore etcd") && (world.instances = () => [{ index: 0, isReady: true }]);
+  t.is(play(story, undefined, showReady), "I65: an instance gets traffic on other data without a request");
+});

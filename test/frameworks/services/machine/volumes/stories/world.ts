@@ -4,6 +4,7 @@ import { wantsCopy } from "../../../../../../src/frameworks/services/definitions
 import { BACKUP_SCRIPTS } from "../../../../../../src/frameworks/services/features/backups/backup-script.ts";
 import { isBackupTaskId } from "../../../../../../src/frameworks/services/machine/instances/task-ids.ts";
 import { currentVersion } from "../../../../../../src/frameworks/services/machine/state.ts";
+import type { Notice } from "../../../../../../src/frameworks/services/views.ts";
 import { TaskState } from "../../../../../../src/sdk/index.ts";
 import type { ScriptedAgent, SimulatedTask } from "../../../../kit/scripted-agent.ts";
 import { CopyCluster, instructionIn, MINUTE, SECOND } from "../copies/copy-cluster.ts";
@@ -44,6 +45,8 @@ interface IndexFacts {
   returnsTo?: ScriptedSet | undefined;
   /** The plain volumes that a notice had named when the user accepted the index's data without them (21.7). */
   leftBehind?: Volume[];
+  /** An instance has started on other data while the index was held. It must get no traffic until the user chooses (I65). */
+  awaitsChoice?: boolean;
 }
 
 export class World extends CopyCluster {
@@ -113,7 +116,8 @@ export class World extends CopyCluster {
 
   /** The user has chosen data for the index, or for all of them. */
   noteChoice(isForAll: boolean): void {
-    for (const facts of isForAll ? this.indexes : [this.indexes[this.index]!]) Object.assign(facts, { mayChangeLineage: true, forgotten: [] });
+    const chosen = isForAll ? this.indexes : [this.indexes[this.index]!];
+    for (const facts of chosen) Object.assign(facts, { mayChangeLineage: true, forgotten: [], awaitsChoice: false });
   }
 
   /** An index of which the backup knows no data gets empty volumes (I65). */
@@ -170,10 +174,14 @@ export class World extends CopyCluster {
     if (lineage !== undefined) this.#statedAfter.set(lineage, Math.max(0, ...generations));
   }
 
-  noteAcceptance(notices: readonly { code: string; message: string }[]): void {
-    const isNamed = ({ id }: Volume): boolean => notices.some(({ code, message }) => code === "volume_lost" && message.includes(` ${id} `));
+  noteAcceptance(notices: readonly Notice[]): void {
     const facts = this.indexes[this.index]!;
-    facts.leftBehind = [...(facts.leftBehind ?? []), ...this.volumes.filter((volume) => volume.set.state === undefined && isNamed(volume))];
+    facts.leftBehind = [...(facts.leftBehind ?? []), ...this.#plainVolumesHeldFor(notices)];
+  }
+
+  #plainVolumesHeldFor(notices: readonly Notice[]): Volume[] {
+    const isNamed = ({ id }: Volume): boolean => notices.some(({ code, message }) => code === "volume_lost" && message.includes(` ${id} `));
+    return this.volumes.filter((volume) => volume.set.state === undefined && isNamed(volume));
   }
 
   hasStatedLoss(lineage: string): boolean {
@@ -320,6 +328,7 @@ export class World extends CopyCluster {
       this.mark(isStated ? "a start after a stated loss" : "a start on older data, because the user had destroyed the newest");
     }
     if (task.env["MARATHON_APP_ID"] !== "/web") return;
+    const previous = facts.volume;
     facts.volume = this.setOf(task);
     if (lineage === facts.lineage) return;
     if (isConverted) {
@@ -330,10 +339,18 @@ export class World extends CopyCluster {
     if (this.#wasOvertaken(task, facts)) return this.mark("exemption from I65: a launch from before a wipe starts late");
     if (!facts.mayChangeLineage && this.#isErased(facts)) this.mark("exemption from I65: etcd and every disk with the data were set back");
     else if (facts.volume === facts.returnsTo) this.mark("a return from a plain volume to the one in the backup of etcd");
-    else if (!facts.mayChangeLineage) throw new Violation("I65", "an instance starts on other data without a request");
+    else if (!facts.mayChangeLineage) this.#requireHold(facts, previous);
     Object.assign(facts, { lineage, since: generation, returnsTo: undefined });
     const record = this.#records.get(indexOf(task));
     facts.mayChangeLineage = lineage !== (isPlain(lineage) ? `${PLAIN}${record?.token}-0` : record?.set?.lineage);
+  }
+
+  /** Without a request, an instance may start on other data only without traffic, while a notice names the plain volume with the newest. */
+  #requireHold(facts: IndexFacts, previous: ScriptedSet | undefined): void {
+    const isHeld = this.#plainVolumesHeldFor(this.service()?.notices ?? []).some(({ set }) => set === previous);
+    if (!isHeld) throw new Violation("I65", "an instance starts on other data without a request");
+    facts.awaitsChoice = true;
+    this.mark("a held start on other data, while a notice names the plain volume with the newest");
   }
 
   #precedes(earlier: string, later: string | undefined): boolean {
@@ -345,8 +362,9 @@ export class World extends CopyCluster {
 
   /** An empty volume gets no traffic beside earlier data. If that data appears later, the status must show it (21.14). */
   #checkTraffic(facts: IndexFacts, index: number): void {
-    if (facts.forgotten.length === 0 || !this.machine.isReconciled || !this.#records.has(index)) return;
+    if ((facts.forgotten.length === 0 && facts.awaitsChoice !== true) || !this.machine.isReconciled || !this.#records.has(index)) return;
     if (!this.instances().some((instance) => instance.index === index && instance.isReady)) return;
+    if (facts.awaitsChoice === true) throw new Violation("I65", "an instance gets traffic on other data without a request");
     const isFound = ({ id, agent }: Volume): boolean =>
       agent.isReachable && this.now >= (this.#returnedAt.get(agent) ?? 0) + 2 * SECOND && this.#volumes.some((each) => each.id === id);
     if (facts.forgotten.some(isFound)) {
