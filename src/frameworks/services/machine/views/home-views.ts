@@ -113,8 +113,9 @@ export function describeHomeWait(state: State, home: HomeRecord): string {
 /** For an instance that does not leave a home without room. */
 export function fullHomeAdvice(state: State, home: HomeRecord): string {
   const service = state.services.get(home.serviceId);
-  const canUndo = service !== undefined && staysForUpdate(service, home.index) && service.record.deployment?.rollbackTo !== undefined;
-  return canUndo ? `To undo the update, run mesarch service rollback ${home.serviceId}. ${releaseAdvice(home)}` : releaseAdvice(home);
+  if (service === undefined || !staysForUpdate(service, home.index)) return releaseAdvice(home);
+  const undo = service.record.deployment?.rollbackTo === undefined ? "" : `To undo the update, run mesarch service rollback ${home.serviceId}. `;
+  return `${undo}${releaseAdvice(home)} To allow that for every update, set hostPathPolicy: replace.`;
 }
 
 function releaseAdvice({ serviceId, index }: HomeRecord): string {

@@ -2,6 +2,7 @@ import test from "ava";
 import { agentSnapshot } from "../../../../../src/frameworks/common/waiting/snapshot.ts";
 import { scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { SeenRoom } from "../../../../../src/frameworks/services/machine/tasks/full-homes.ts";
+import { fullHomeAdvice } from "../../../../../src/frameworks/services/machine/views/home-views.ts";
 import { serviceProblems } from "../../../../../src/frameworks/services/problems.ts";
 import { TaskState } from "../../../../../src/sdk/index.ts";
 import { updateQuotaRequest } from "../../../../../src/sdk/operator/quota.ts";
@@ -158,6 +159,13 @@ for (const [lack, change, filler] of [
     t.deepEqual([cluster.places(), cluster.service().status], [["home"], "running"]);
   });
 }
+
+test("an update that waits for room on its host names the ways out", (t) => {
+  const cluster = outgrown();
+  runWithReports(cluster, MINUTE);
+  const advice = cluster.command((state) => fullHomeAdvice(state, state.services.get("/web").homes.get(0)));
+  t.regex(advice, /mesarch service rollback \/web\. .* mesarch data release \/web 0\. .* hostPathPolicy: replace\.$/);
+});
 
 test("I92: an instance that its update has stopped leaves a full host with `replace`, on request, or for any other reason", (t) => {
   t.deepEqual(outgrown({ hostPathPolicy: "replace" }).places(), ["away"]);
