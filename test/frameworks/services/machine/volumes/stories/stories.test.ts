@@ -450,23 +450,26 @@ test("I69: a service that is removed and restored keeps the writes of a moved in
   t.is(playSteps(...steps), undefined);
 });
 
-test("I72 accepts an unrecorded copy only after a switch back during an inventory", (t) => {
-  const steps = [
+test("I72 accepts an unrecorded copy only if a kept volume has returned during an inventory", (t) => {
+  const recovery = [
     ["switch off the writer", 0, 1],
     ["recover", 0, 0],
     ["wait half seconds", 2, 0],
-    ["back up etcd", 0, 0],
-    ["restore etcd", 0, 12],
-    ["remove", 0, 12],
-    ["restore the service", 10, 12],
   ];
-  const marks = new Map();
-  t.is(play({ steps }, marks), undefined);
-  t.true(marks.has("exemption from I72: a switch back during an inventory leaves a copy unrecorded"));
-  t.regex(
-    play({ steps }, undefined, (_, world) => (world.hasSwitchedBackEarly = false)),
-    /^I72/,
-  );
+  const standIn = [
+    ["switch off a copy", 0, 28],
+    ["wait half seconds", 4, 0],
+  ];
+  for (const start of [recovery, standIn]) {
+    const steps = [...start, ["back up etcd", 0, 0], ["restore etcd", 0, 12], ["remove", 0, 12], ["restore the service", 10, 12]];
+    const marks = new Map();
+    t.is(play({ steps }, marks), undefined);
+    t.true(marks.has("exemption from I72: a kept volume that returns during an inventory leaves a copy unrecorded"));
+    t.regex(
+      play({ steps }, undefined, (_, world) => (world.hasRestoredEarly = false)),
+      /^I72/,
+    );
+  }
 });
 
 test("I65 accepts a start on earlier data only while the index is held for its plain volume", (t) => {

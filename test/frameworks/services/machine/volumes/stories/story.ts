@@ -222,9 +222,9 @@ function finish({ world, user }: Scene, run: (name: string, act: () => unknown, 
   const isShown = (id: string) => (state) => state.copies.writers.has(id.slice(0, -2)) || state.volumes.releases.has(id.slice(0, -2));
   const hidden = world.volumes.filter(({ id, set }) => lineages.includes(set.state?.lineage) && !world.machine.command(world.now, isShown(id)));
   if (hidden.length === 0) return;
-  if (!world.hasSwitchedBackEarly || hidden.some(({ set }) => set.state!.role !== "copy"))
+  if (!world.hasRestoredEarly || hidden.some(({ set }) => set.state!.role !== "copy"))
     throw new Violation("I72", "a volume of the instance's data is neither used nor shown");
-  world.mark("exemption from I72: a switch back during an inventory leaves a copy unrecorded");
+  world.mark("exemption from I72: a kept volume that returns during an inventory leaves a copy unrecorded");
 }
 
 function restoreEtcd({ world, restore }: Scene): void {

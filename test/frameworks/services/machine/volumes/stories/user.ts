@@ -119,9 +119,9 @@ export class User {
   restoreRemoved(version: string | undefined): void {
     if (version === undefined) return;
     const kept = this.#kept(version);
-    const isEarly = this.#world.machine.command(this.#world.now, (state) => kept.some((each) => each.set?.replacedBy && !isVerified(state, each)));
+    const isEarly = this.#world.machine.command(this.#world.now, (state) => kept.some((each) => each.set && !isVerified(state, each)));
     this.#change((state) => volumeCommands.restore(state, "/web", version, {}), [], true);
-    this.#world.hasSwitchedBackEarly ||= isEarly;
+    this.#world.hasRestoredEarly ||= isEarly;
     for (const id of kept.flatMap(idsOf)) this.#world.requested.delete(id);
     for (const { set } of kept) if (set?.replacedBy !== undefined) this.#world.stateLoss(set.lineage);
   }

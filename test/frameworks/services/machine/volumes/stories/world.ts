@@ -66,8 +66,8 @@ export class World extends CopyCluster {
   backedUp: number | undefined;
   /** The user's latest definition asks for no copy. */
   areCopiesOff = false;
-  /** The user has asked for a replaced volume before the inventory had decided (21.7). */
-  hasSwitchedBackEarly = false;
+  /** The user has asked for a kept volume before the inventory had decided (21.7). */
+  hasRestoredEarly = false;
   /** How often each situation has occurred. */
   readonly marks: Map<string, number>;
   readonly #started = new Set<SimulatedTask>();
