@@ -190,7 +190,7 @@ test("I65: after a restore, a user may wipe the later data with which an invento
   };
   const restored = (): Story => acrossRestore(first(), (history) => writes(served(released(history), "w"), "a", "w"));
   const continued = (): Story => writes(restored(), "b", "copy of w");
-  t.is(verdictOn(served(released(continued(), 0, "copy of w"), "x"), "I65").outcome, "held");
+  t.is(verdictOn(served(released(continued(), 0, "copy of w"), "x").events, "I65").outcome, "held");
   rejected(t, served(continued(), "x"), "I65", /on volume x in place of v/);
   rejected(t, served(released(restored(), 0, "w"), "x"), "I65", /on volume x in place of v/);
 });
