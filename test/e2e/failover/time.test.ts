@@ -161,18 +161,18 @@ test.serial(
     const leader = await cluster.leader();
     const done: string[] = [];
 
-    const beforeDelay = leader.stderr.items.length;
-    store.delayAnswers(300);
-    for (let n = 0; n < 3; n += 1) done.push(...(await jobs(cluster, scheduler, 4)));
-    t.deepEqual(await flaws(cluster, scheduler, done), []);
-
+    // The long delay comes first, because a lasting one counts as distance, and the leader then waits longer (3.23).
     const since = leader.stderr.items.length;
     store.delayAnswers(900);
     const launched = jobs(cluster, scheduler, 4);
     // On a busy machine the leader may have stalled before, and then logs further stalls as a summary.
     await leader.logged(/^stalled: etcd does not answer|the leader was stalled repeatedly/, since);
     done.push(...(await launched));
-    await leader.logged("etcd answers again", beforeDelay);
+    await leader.logged("etcd answers again");
+    t.deepEqual(await flaws(cluster, scheduler, done), []);
+
+    store.delayAnswers(300);
+    for (let n = 0; n < 3; n += 1) done.push(...(await jobs(cluster, scheduler, 4)));
     t.deepEqual(await flaws(cluster, scheduler, done), []);
 
     store.delayAnswers(0);
