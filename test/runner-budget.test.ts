@@ -21,12 +21,15 @@ const recorded = atFixedSpeed(parseCosts(readFileSync(join(root, "test/times.tsv
 const planFor = (paths = [], commit = "0") => planRun(parseOptions(["--all", "--budget", "1"]), recorded, { commit, paths });
 const filesOf = (jobs) => jobs.flatMap(({ files }) => files);
 
-/** Makes the table independent of the speed of the machine that has recorded each group. */
+/** Makes the table independent of the speed of the machine that has recorded each group. A wait for a timeout is the same on any machine. */
 function atFixedSpeed(costs) {
   const scaled = new Map();
   for (const [tier, rows] of Map.groupBy(costs, ([file]) => (needsOnlyEtcd(file) ? "onlyEtcd" : "other"))) {
     const factor = TIER_SECONDS[tier] / totalCost(rows.map(([, cost]) => cost)).busySeconds;
-    for (const [file, { seconds, busySeconds }] of rows) scaled.set(file, { seconds: seconds * factor, busySeconds: busySeconds * factor });
+    for (const [file, { seconds, busySeconds }] of rows) {
+      const working = Math.min(seconds, busySeconds);
+      scaled.set(file, { seconds: seconds - working + working * factor, busySeconds: busySeconds * factor });
+    }
   }
   return scaled;
 }
@@ -75,6 +78,13 @@ test("a run uses most of its budget and ends within it, also on a machine of hal
     t.true(slow.started.length < usual.started.length);
   }
   t.deepEqual(simulate(jobs, 4).leftOut, []);
+});
+
+test("the same clusters are large, whatever the speed of the machine that recorded the table", (t) => {
+  const halved = new Map([...recorded].map(([file, { seconds, busySeconds }]) => [file, { seconds, busySeconds: busySeconds / 2 }]));
+  const largeBy = (costs) => filesOf(planRun(parseOptions(["test/e2e"]), costs).jobs.filter(({ isLarge }) => isLarge));
+  t.true(largeBy(recorded).includes("test/e2e/services/compose.test.ts"));
+  t.deepEqual(largeBy(halved), largeBy(recorded));
 });
 
 test("the gate runs even without any time, and has exactly the files of --gate", (t) => {

@@ -151,7 +151,7 @@ test("each file is in one job, clusters have their own process, and the shared p
   t.deepEqual(jobs.flatMap((job) => job.files).sort(), files);
   t.like(
     jobs.find((job) => job.files.includes("test/e2e/services/application.test.ts")),
-    { files: { length: 1 }, hasCluster: true },
+    { files: { length: 1 }, hasCluster: true, isLarge: true },
   );
   const costs = new Map(plan("test/core").files.map((file, index) => [file, { seconds: index % 10, busySeconds: 1 }]));
   const seconds = planRun(parseOptions(["test/core"]), costs).jobs.flatMap((job) => (job.files.length > 1 ? [job.cost.seconds] : []));
@@ -161,15 +161,16 @@ test("each file is in one job, clusters have their own process, and the shared p
 const job = (seconds: number, demand: number, hasCluster = false) => ({ files: [], cost: { seconds, busySeconds: seconds * demand }, hasCluster });
 
 test("the longest job that fits the cores starts next, and two cores run four jobs and three clusters, and a large cluster counts twice", (t) => {
-  const [long, idle, short] = [job(300, 1.2, true), job(100, 0.2, true), job(50, 0.9)];
+  const [long, idle, short] = [{ ...job(300, 1.2, true), isLarge: true }, job(100, 0.2, true), job(50, 0.9)];
+  const large = { ...job(600, 0.5, true), isLarge: true };
   const waiting = [short, idle, long];
   t.is(nextJob(waiting, [], 2), long);
   t.is(nextJob(waiting, [job(9, 2)], 2), idle);
   t.is(nextJob(waiting, [job(9, 3)], 2), undefined);
   t.is(nextJob(waiting, [idle, idle, idle], 2), short);
-  t.is(nextJob(waiting, [job(600, 0.5, true)], 2), idle);
-  t.is(nextJob(waiting, [job(600, 0.5, true), idle], 2), short);
-  t.is(nextJob(waiting, [job(600, 0.5, true), idle, job(9, 0.1)], 2), undefined);
+  t.is(nextJob(waiting, [large], 2), idle);
+  t.is(nextJob(waiting, [large, idle], 2), short);
+  t.is(nextJob(waiting, [large, idle, job(9, 0.1)], 2), undefined);
   const tooLarge = job(10, 5);
   t.is(nextJob([tooLarge], [], 1), tooLarge);
 });

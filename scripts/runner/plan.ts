@@ -15,6 +15,8 @@ const ISOLATED =
 const SHARED_SECONDS = 180;
 /** The first tier would fill only four such processes, and the last would run alone. So a short run has up to eight, of a minute or more. */
 const SHORT_RUN = { processes: 8, seconds: 60 };
+/** An application on several hosts takes this share of all processor time. Seconds would depend on the machine that recorded the table. */
+const LARGE_SHARE = 0.012;
 /** Applies to a file that is not in the table yet. */
 const DEFAULT_COST: Cost = { seconds: 1, busySeconds: 1 };
 /** The one suite of `scripts/interop` that a run of everything with a budget can choose. */
@@ -23,6 +25,7 @@ const DJANGO_JOB: Job = {
   args: ["--config", "interop.config.js", DJANGO_FILE],
   cost: { seconds: 180, busySeconds: 150 },
   hasCluster: true,
+  isLarge: true,
 };
 const NO_CHANGES: RecentChanges = { commit: "", paths: [] };
 const LINE_NUMBERS = /:[\d,-]+$/;
@@ -55,6 +58,7 @@ export interface Job {
   readonly args?: readonly string[];
   readonly cost: Cost;
   readonly hasCluster: boolean;
+  readonly isLarge?: boolean;
   /** It runs only if the budget has time for it. */
   readonly isOptional?: boolean;
 }
@@ -145,7 +149,8 @@ function jobsOf(files: readonly string[], costs: Costs): Job[] {
 export function jobOf(files: readonly string[], costs: Costs): Job {
   if (files[0] === DJANGO_FILE) return DJANGO_JOB;
   const cost = totalCost(files.map((file) => costs.get(file) ?? DEFAULT_COST));
-  return { files, cost, hasCluster: CLUSTERS.test(files[0]!), ...(isIsolated(files[0]!) && { args: files }) };
+  const isLarge = cost.busySeconds >= LARGE_SHARE * totalCost([...costs.values()]).busySeconds;
+  return { files, cost, isLarge, hasCluster: CLUSTERS.test(files[0]!), ...(isIsolated(files[0]!) && { args: files }) };
 }
 
 /** Cuts the sorted files into lists of about the same wall time. Neighbours stay together, because they use the same modules. */

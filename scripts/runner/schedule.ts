@@ -3,8 +3,6 @@ import type { Job } from "./plan.ts";
 
 /** A job's demand is an average, and it waits for part of its time. Without overbooking, the cores would often be idle. */
 const OVERBOOKING = 1.25;
-/** Applications on several hosts take this much processor time. */
-const LARGE_BUSY_SECONDS = 130;
 const MIN_IDLE_CORES = 0.3;
 
 /**
@@ -20,7 +18,7 @@ export function nextJob(waiting: readonly Job[], running: readonly Job[], cores:
   const fits = (job: Job): boolean => {
     const jobs = [...running, job];
     const clusters = jobs.filter(({ hasCluster }) => hasCluster);
-    const large = clusters.filter(({ cost }) => cost.busySeconds >= LARGE_BUSY_SECONDS);
+    const large = clusters.filter(({ isLarge }) => isLarge);
     const demand = jobs.reduce((sum, each) => sum + demandOf(each), 0);
     return demand <= cores * OVERBOOKING && jobs.length + large.length <= cores + 2 && clusters.length + large.length <= cores + 1;
   };
