@@ -48,6 +48,36 @@ test("scale ends when the instances are ready, although a canary is still observ
   t.like(world.service(), { counts: { ready: 4 }, canary: { state: "observing" } });
 });
 
+test("after scale, a canary that was still starting can be promoted", async (t) => {
+  const world = new World({ canary: {} });
+  const [send, healthyAt] = [world.report.bind(world), world.now + 20_000];
+  world.report = (task, status) => send(task, "healthy" in status ? { healthy: world.now >= healthyAt } : status);
+  world.release("good");
+  world.pass(1_000);
+  const starting = world.liveTasks().filter(({ info }) => info.command.value === "good");
+  const pass = world.pass.bind(world);
+  world.pass = (ms) => {
+    for (const task of starting) world.report(task, { healthy: true });
+    pass(ms);
+  };
+  const report = world.command((state) => scale(state, "/web", 2, { force: true }));
+  t.regex(await follow(world, report, { isScaling: true }), /run mesarch service promote/);
+  t.notThrows(() => world.promote());
+});
+
+test("scale waits until the surplus instances beside a canary have stopped", async (t) => {
+  const world = new World();
+  world.release("good");
+  world.pass(10_000);
+  const report = world.command((state) => scale(state, "/web", 2, { force: true }));
+  world.pass(4_000);
+  const view = world.service();
+  const stopping = [2, 1, 0];
+  const call = async () => ({ body: [{ ...view, counts: { ...view.counts, stopping: stopping.shift() } }] });
+  await followRollout({ call }, report, { waitMs: Infinity, signal: new AbortController().signal, note() {}, isScaling: true });
+  t.deepEqual(stopping, []);
+});
+
 test("apply reports that responses have become redirects, also if the first counts promote the canary", async (t) => {
   const world = new World({ canary: { seconds: 1 } });
   world.outcomesOf = ({ cmd, requests }) => ({ attempts: requests, responses: requests, redirects: cmd === "new" ? requests : 0 });

@@ -21,9 +21,13 @@ function describeShare(part: number, all: number): string {
   return `${part} of ${all}${all === 0 ? "" : ` (${((100 * part) / all).toFixed(1)}%)`}`;
 }
 
+export function hasReadyCanary({ canary, counts }: ServiceView): boolean {
+  return canary !== undefined && canary.state !== "starting" && counts.updated >= canary.instances;
+}
+
 /** Whether its canary is ready, and only a user can promote it. */
-export function awaitsPromotion({ app, canary, counts }: ServiceView): boolean {
-  return canary !== undefined && app.canary?.seconds === undefined && canary.state !== "starting" && counts.updated >= canary.instances;
+export function awaitsPromotion(view: ServiceView): boolean {
+  return hasReadyCanary(view) && view.app.canary?.seconds === undefined;
 }
 
 export function promotionLine({ id, runVersion }: ServiceView): string {

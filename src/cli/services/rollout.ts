@@ -11,7 +11,7 @@ import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { age } from "../output/render.ts";
 import { lastOutput, outputLines } from "../task/last-output.ts";
 import { restoreError } from "../data/backup-queries.ts";
-import { awaitsPromotion, countLines, promotionLine } from "./canary.ts";
+import { awaitsPromotion, countLines, hasReadyCanary, promotionLine } from "./canary.ts";
 import { hasEnded, rolloutError, stepLine } from "./release.ts";
 import { failureLine, noticeLine, progressOf, waitLine } from "./views.ts";
 
@@ -232,8 +232,8 @@ class Watch {
       return this.#action === "scale" && working >= view.app.instances;
     }
     if ((this.#version ??= runVersion) !== runVersion) throw new MesarchError("conflict", `${id} was changed again during its rollout`);
-    if (this.#isScaling && view.canary !== undefined && counts.ready >= view.desired) return true;
-    if (awaitsPromotion(view)) return !this.#isScaling;
+    if (awaitsPromotion(view)) return !this.#isScaling || counts.ready >= view.desired;
+    if (this.#isScaling && hasReadyCanary(view) && counts.ready >= view.desired && counts.stopping === 0) return true;
     if (rollout?.rollsBack === true) return false;
     if (counts.updated > this.#updated) this.#failures.clear();
     this.#updated = Math.max(this.#updated, counts.updated);
