@@ -28,6 +28,13 @@ test("3.23 the polls of a busy master can shorten its round trip, but not length
   t.deepEqual([after(90, 0), after(2, 0), after(150, 40), after(300, 0), after(80, 0)], [0, 2, 150, 150, 80]);
 });
 
+test("3.23 an occasional busy poll does not keep an outdated round trip", (t) => {
+  const trips = new RoundTrips();
+  for (let poll = 0; poll < 5; poll += 1) trips.add(2, 2);
+  for (let poll = 1; poll <= 6; poll += 1) trips.add(100, poll === 3 ? 0 : 100);
+  t.is(trips.ms, 100);
+});
+
 test("3.23 a distant member counts only if it leads etcd, or a majority needs it", (t) => {
   const of = (leader: number, ...trips) => roundTripToQuorum(trips.map((roundTripMs, index) => ({ roundTripMs, isLeader: index === leader })));
   t.deepEqual([of(0, 1, 2, 150), of(2, 1, 2, 150), of(0, 1, 150, 160), of(0, 1, undefined, 150), of(-1, undefined)], [2, 150, 150, 150, 0]);

@@ -43,7 +43,8 @@ export class RoundTrips {
   /** `idleMs` is the part of `ms` in which this process had nothing to do. A busy process reads its response late, which is no distance. */
   add(ms: number, idleMs: number): void {
     const wasBusy = ms >= LAN_ROUND_TRIP_MS && idleMs < LAN_ROUND_TRIP_MS;
-    const sample = wasBusy ? Math.min(ms, this.ms ?? idleMs) : ms;
+    if (wasBusy && ms >= (this.ms ?? Infinity)) return;
+    const sample = wasBusy && this.ms === undefined ? idleMs : ms;
     this.#samples = [...this.#samples, sample].slice(-RoundTrips.#SAMPLES);
   }
 }
