@@ -13,7 +13,7 @@ import { isWriter } from "./copies/copy-state.ts";
 import { hostOf } from "./inventory/found-sets.ts";
 import { inventoryAdvice } from "./inventory/gate.ts";
 import { whyNotAutomatic } from "./copies/leases.ts";
-import { isListedAsEmpty } from "./copies/listings.ts";
+import { hasOtherPrincipal, isListedAsEmpty } from "./copies/listings.ts";
 import { rollbackOf } from "./copies/rollbacks.ts";
 import type { CopyRecord, Reported, Transfer, TransferStage, Writer } from "./copies/set-records.ts";
 import {
@@ -194,9 +194,10 @@ function holdMessage(state: State, service: Service, writer: VolumeRecord): stri
 function unreportedAdvice(state: State, writer: Writer): string {
   const copy = writer.set.copies.find((each) => !isListedAsEmpty(state, writer, each));
   if (copy === undefined) return "Its copy has no snapshot";
-  const step = isVolumeAway(state, copy)
-    ? `${absenceOf(state, copy)}. Waiting for it loses nothing`
+  const unlisted = hasOtherPrincipal(state, writer)
+    ? "its agent cannot list it, because it was made under another principal, as before the cluster was secured"
     : "its agent has not listed it yet. If that lasts, check the disk of that host, or upgrade that agent";
+  const step = isVolumeAway(state, copy) ? `${absenceOf(state, copy)}. Waiting for it loses nothing` : unlisted;
   return `Its copy on ${copy.host} has not reported a snapshot. It may still have the data, but ${step}`;
 }
 

@@ -61,6 +61,11 @@ export function awaitsListing(state: State, writer: Writer, copy: CopyRecord): b
   return !copy.isConfirmed && isUnreported(copy) && (listingOf(state, writer, copy)?.attempts ?? 0) <= ATTEMPTS_OF_OLD_AGENT;
 }
 
+/** A framework gets its principal when the cluster is secured, but its earlier reservations do not. Agents then omit their sets. */
+export function hasOtherPrincipal(state: State, writer: Writer): boolean {
+  return (writer.principal ?? "") !== (state.settings.principal ?? "");
+}
+
 function needsListing(state: State, writer: Writer, copy: CopyRecord): boolean {
   const isInDoubt = isUnreported(copy) && (!copy.isConfirmed || writer.set.isGone === true);
   return isInDoubt && isVerified(state, writer) && !isListedAsEmpty(state, writer, copy);
@@ -79,8 +84,7 @@ function listingOf(state: State, { set }: Writer, { token }: CopyRecord): Listin
 function applyPage(state: State, writer: Writer, copy: CopyRecord, { id, address, sets, isIncomplete, next }: InventoryPage): void {
   const found = sets.find(({ volumeId }) => tokenOf(volumeId) === copy.token);
   if (found === undefined && next !== undefined) return requestPage(state, copy, id, next);
-  // A framework gets its principal when the cluster is secured, but its earlier reservations do not.
-  const mayBeOmitted = isIncomplete === true || (writer.principal ?? "") !== (state.settings.principal ?? "");
+  const mayBeOmitted = isIncomplete === true || hasOtherPrincipal(state, writer);
   // An agent may be unable to see the sets on a failed disk.
   if (isVolumeAway(state, copy) || (found === undefined ? mayBeOmitted : found.isUnreadable === true)) return;
   if (found !== undefined && (found.state.lineage !== writer.set.lineage || found.state.role !== "copy")) return;
