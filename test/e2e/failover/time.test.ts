@@ -168,7 +168,7 @@ test.serial(
     // On a busy machine the leader may have stalled before, and then logs further stalls as a summary.
     await leader.logged(/^stalled: etcd does not answer|the leader was stalled repeatedly/, since);
     done.push(...(await launched));
-    await leader.logged("etcd answers again");
+    await leader.logged(/etcd answers again|the leader was stalled repeatedly/, since);
     t.deepEqual(await flaws(cluster, scheduler, done), []);
 
     store.delayAnswers(300);
