@@ -63,6 +63,7 @@ export class LeaderTracker implements Disposable {
   readonly #listeners = new Set<(leader: Leader) => void>();
   /** Those who wait for a leader only as long as somebody may tell. */
   readonly #impatient = new Set<(refusal: MesarchError) => void>();
+  readonly #stateListeners = new Set<() => void>();
   #leader: Leader | undefined;
   /** The leader said so itself; hearsay may name an address that cannot be reached from here. */
   #firstHand = false;
@@ -154,6 +155,25 @@ export class LeaderTracker implements Disposable {
     }
   }
 
+  /** @internal Resolves once this master's stream works or is refused, or immediately if it is not watched. Rejects with the signal's reason. */
+  async heardFrom(address: string, signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    const watch = this.#watches.get(address);
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const check = (): void => {
+      if (watch === undefined || watch.isConnected || watch.refusal !== undefined) resolve();
+    };
+    const stopListening = onAbort(signal, () => reject(signal.reason));
+    this.#stateListeners.add(check);
+    check();
+    try {
+      await promise;
+    } finally {
+      this.#stateListeners.delete(check);
+      stopListening();
+    }
+  }
+
   /** Watches one more master, named by another one. Does nothing for known and too many addresses, and for what is none. */
   learn(address: string): void {
     if (parseHostPort(address) === undefined || this.#watches.has(address) || this.#watches.size >= this.#given.length + MAX_LEARNED) return;
@@ -219,6 +239,7 @@ export class LeaderTracker implements Disposable {
       onState: () => {
         this.#tellRefusal();
         this.#recall();
+        for (const listener of this.#stateListeners) listener();
       },
     });
     this.#watches.set(address, watch);

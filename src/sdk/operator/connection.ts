@@ -1,8 +1,8 @@
 /** The connection of `OperatorClient`: follows the leader, and retries calls across failovers until their timeout. */
-import { status, type ServiceError } from "@grpc/grpc-js";
+import { connectivityState, status, type ServiceError } from "@grpc/grpc-js";
 import { anySignal, onAbort, withDeadline } from "../../util/async/abort.ts";
 import { systemClock, type Clock } from "../../util/async/clock.ts";
-import { NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
+import { compareEpochs, NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { hostOf } from "../../core/model/network/host-port.ts";
 import { LEADER_KEY } from "../../core/model/metadata-keys.ts";
@@ -155,7 +155,7 @@ export class OperatorConnection implements Disposable {
     const from = await this.nextLeader(NO_EPOCH, options);
     const over = new AbortController();
     using either = anySignal([options.signal, over.signal]);
-    const sent = this.#call(from.address, order, { ...options, signal: either.signal }).then(
+    const sent = this.#sendOnce(from, order, { ...options, signal: either.signal }).then(
       () => {},
       (error: unknown) => {
         if (!(error instanceof MesarchError) || !["unavailable", "timed_out"].includes(error.code)) throw error;
@@ -170,6 +170,13 @@ export class OperatorConnection implements Disposable {
       over.abort();
       await Promise.allSettled([next, sent]);
     }
+  }
+
+  /** The command is not retried, so it waits for a connection. It is not sent if the leadership has ended meanwhile. */
+  async #sendOnce(leader: Leader, command: Request, options: CallOptions & { readonly signal: AbortSignal }): Promise<void> {
+    const isConnected = this.masters.to(leader.address).getConnectivityState(false) === connectivityState.READY;
+    if (!isConnected) await this.tracker.heardFrom(leader.address, options.signal);
+    if (compareEpochs(this.tracker.leader?.epoch ?? NO_EPOCH, leader.epoch) === 0) await this.#call(leader.address, command, options);
   }
 
   command(request: Request, options: CallOptions): Promise<string> {

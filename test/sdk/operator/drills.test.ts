@@ -19,6 +19,51 @@ test("a crash is ordered once, and done when the next leader speaks, though nobo
   t.deepEqual(old.operatorRequests.map(({ call }) => call?.$case), ["crashLeader"]);
 });
 
+test("a step-down waits for a connection to the leader that a standby has named", async (t) => {
+  await using old = await FakeMaster.start("m1");
+  await using next = await FakeMaster.start("m2");
+  old.lead(5);
+  next.follow(old);
+  old.onOperator = ({ call }) => {
+    if (call?.$case === "stepDown") next.lead(9);
+    return { $case: "done", value: { message: "" } };
+  };
+  next.onOperator = () => ({ $case: "masters", value: { masters: [] } });
+  old.kill();
+  using operator = new OperatorClient({ masters: next.address });
+  await operator.nextLeader();
+
+  const succession = operator.stepDown();
+  // This query goes to the standby only after the connection to the leader has failed.
+  await operator.masters({ allowStale: true });
+  await old.restart();
+
+  const { from, to } = await succession;
+  t.deepEqual([from.name, to.name], ["m1", "m2"]);
+  t.deepEqual(old.operatorRequests.map(({ call }) => call?.$case), ["stepDown"]);
+});
+
+test("a step-down that has waited for a connection does not end a later leadership", async (t) => {
+  await using master = await FakeMaster.start("m1");
+  await using standby = await FakeMaster.start("m2");
+  master.lead(5);
+  standby.follow(master);
+  for (const fake of [master, standby]) fake.onOperator = () => ({ $case: "masters", value: { masters: [] } });
+  master.kill();
+  using operator = new OperatorClient({ masters: standby.address });
+  await operator.nextLeader();
+
+  const succession = operator.stepDown();
+  await operator.masters({ allowStale: true });
+  master.lead(9);
+  await master.restart();
+
+  const { from, to } = await succession;
+  await operator.masters();
+  t.deepEqual([from.epoch.revision, to.epoch.revision], [5, 9]);
+  t.deepEqual(master.operatorRequests.map(({ call }) => call?.$case), ["listMasters"]);
+});
+
 test("a master that does not allow it refuses at once, and nobody waits for a successor", async (t) => {
   await using master = await FakeMaster.start("m1");
   master.lead(5);
