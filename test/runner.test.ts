@@ -158,6 +158,11 @@ test("each file is in one job, clusters have their own process, and the shared p
   t.true(seconds.length > 3 && Math.max(...seconds) - Math.min(...seconds) < 20, String(seconds));
 });
 
+test("a file that fakes a limit of its process does not share that process", (t) => {
+  const file = "test/ingress/haproxy/full.test.ts";
+  t.deepEqual(plan("test/ingress/haproxy").jobs.find((job) => job.files.includes(file))?.files, [file]);
+});
+
 const job = (seconds: number, demand: number, hasCluster = false) => ({ files: [], cost: { seconds, busySeconds: seconds * demand }, hasCluster });
 
 test("the longest job that fits the cores starts next, and two cores run four jobs and three clusters, and a large cluster counts twice", (t) => {

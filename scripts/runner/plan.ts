@@ -11,6 +11,8 @@ const CLUSTERS = /^test\/(drivers|e2e|hostile\/volume|interop|released|ui\/brows
 /** Other files that need their own process: they leave global state behind, measure CPU time, or modify the process. */
 const ISOLATED =
   /^test\/(api\/http\/browser\/session|chaos\/sim\/seeds|agent\/containers\/inheritance|core\/master\/short-steps|cost|sdk\/tracing|util\/net)/;
+/** Hiding /proc or replacing a member of `process` would affect the other files. AVA stores snapshots next to the file that it was given. */
+const ISOLATED_CODE = /^import ".*without-proc|^process\.[\w.]+ = |^ +t\.snapshot\(/m;
 /** A shared process gets files up to this wall time. Shorter processes would load and optimize the same modules more often. */
 const SHARED_SECONDS = 180;
 /** The first tier would fill only four such processes, and the last would run alone. So a short run has up to eight, of a minute or more. */
@@ -177,7 +179,6 @@ function findFiles(patterns: readonly string[]): string[] {
     .sort();
 }
 
-/** Hiding /proc affects the whole process. AVA stores snapshots next to the file that it was given. */
 function isIsolated(file: string): boolean {
-  return CLUSTERS.test(file) || ISOLATED.test(file) || /^import ".*without-proc|^ +t\.snapshot\(/m.test(readFileSync(join(root, file), "utf8"));
+  return CLUSTERS.test(file) || ISOLATED.test(file) || ISOLATED_CODE.test(readFileSync(join(root, file), "utf8"));
 }
