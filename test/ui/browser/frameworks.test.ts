@@ -268,6 +268,8 @@ inBrowser("a secret is set, and a service that uses it shows its logs and events
   await follow(tab, "‹ /talk");
   await follow(tab, "Usage");
   await page.getByRole("group", { name: "Memory" }).getByText("64 MiB reserved").waitFor();
+  // The use of the processor is a rate, so it needs one more sample.
+  await page.getByRole("group", { name: "CPU" }).waitFor();
   t.deepEqual(await page.locator(".metric h3").allInnerTexts(), ["CPU", "Memory", "Instances"]);
   await follow(tab, "Events");
   for (const [action, event] of [
