@@ -86,10 +86,15 @@ async function repair(t) {
   t.deepEqual(await tasksOf("bystander"), bystanders);
 }
 
+/** Packets then arrive with their real sizes. */
+async function disableOffloading(host) {
+  await host.provide("ip");
+  await host.sh("ip link set net0 gso_max_segs 1");
+}
+
 ava.before(async () => {
   if (AppCluster.missing) return;
-  // Without offloading, packets arrive with their real sizes.
-  cluster = await AppCluster.start({ hosts: 3, without: ["cron"], install: (host) => host.sh("ip link set net0 gso_max_segs 1") });
+  cluster = await AppCluster.start({ hosts: 3, without: ["cron"], install: disableOffloading });
   [h1, h2, h3] = cluster.hosts;
   await cluster.pushImage("site:1");
   await deploy("bystander", { everyHost: true });
