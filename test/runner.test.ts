@@ -142,6 +142,13 @@ test("the processor time of a command includes its children, and its exit code i
   t.true(parseCosts(readFileSync(table, "utf8")).get("spin").busySeconds >= 0.2);
 });
 
+test("a job that AVA ends without a failed test names the last test that ended", (t) => {
+  const results = new Results(() => {});
+  for (const line of ["ok 1 - a › first", "ok 2 - b › second"]) results.add(line);
+  results.finish(1);
+  t.like(results.failures, [{ title: 'AVA exited with code 1 after the test "b › second"' }]);
+});
+
 test("the table of costs adds up the lines of a file, and is sorted", (t) => {
   t.regex(formatCosts(parseCosts("# comment\t1\t1\nb\t1\t2\na\t0.5\t0\nb\t2\t0.25\n")), /^#.*\na\t0.5\t0.0\nb\t3.0\t2.3\n$/);
 });

@@ -33,6 +33,8 @@ export class Results {
   #isFailing = false;
   /** The title of the latest test if it passed. Its log follows, and may turn it into a skip. */
   #lastPassed: string | undefined;
+  /** If AVA itself fails, as it does at a timeout, only this title shows where a shared process was. */
+  #lastEnded: string | undefined;
 
   constructor(print: (line: string) => void, options: ResultOptions = {}) {
     this.#print = print;
@@ -44,6 +46,7 @@ export class Results {
     if (ownTitle === undefined) return this.#addDetail(line);
     const title = (this.#options.prefix ?? "") + ownTitle.replace(/^test › /, "");
     this.#isFailing = not !== undefined;
+    this.#lastEnded = title;
     this.#lastPassed = undefined;
     if (this.#isFailing) {
       this.#fail(title);
@@ -67,7 +70,7 @@ export class Results {
   finish(exitCode: number): void {
     const { prefix = "" } = this.#options;
     if (this.failures.length + this.passed + this.skips.length === 0) this.#fail(`${prefix}no test was found`);
-    if (this.failures.length === 0 && exitCode !== 0) this.#fail(`${prefix}AVA exited with code ${exitCode}`);
+    if (this.failures.length === 0 && exitCode !== 0) this.#fail(`${prefix}AVA exited with code ${exitCode} after the test "${this.#lastEnded}"`);
     const [first] = this.failures;
     if (first !== undefined && this.#output.length > 0) this.#print([`# the output of the job with "${first.title}":`, ...this.#output].join("\n"));
   }

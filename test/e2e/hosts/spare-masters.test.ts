@@ -4,11 +4,13 @@ import { isolatedHosts, Isolation } from "../../support/hosts/isolated-hosts.ts"
 import { eventually } from "../../support/time/eventually.ts";
 
 const ONLY_MASTER = "--without agent,services,cron,ingress";
+const COMPLETE = ["follower", "follower", "leader"];
 const step = test.serial.skipIf(Isolation.missing);
 
 let site, h1, h2, h3;
 
 const output = async (host, command) => JSON.parse((await host.run(`mesarch ${command} -o json`)).out);
+const states = async () => (await output(h1, "host members")).items.map(({ state }) => state).sort();
 const spareProblem = ({ problems }) => problems.find(({ subject }) => subject === "spare masters");
 
 test.before(async () => {
@@ -41,13 +43,21 @@ step("a host that has returned to an earlier state is told to join again, which 
   const host = follower.name === "h3" ? h3 : h2;
   const data = "/var/lib/mesarch/etcd";
   await host.sh(`mesarch host stop etcd && cp -a ${data}/member ${data}/image && mesarch setup`);
+  const restoreImage = async () => {
+    await host.sh(`mesarch host stop etcd && rm -r ${data}/member && cp -a ${data}/image ${data}/member`);
+    return host.run("mesarch setup");
+  };
   // The second time, the image has a member that was replaced.
   for (let round = 0; round < 2; round++) {
-    await host.sh(`mesarch host stop etcd && rm -r ${data}/member && cp -a ${data}/image ${data}/member`);
-    for (const command of ["setup", "host start etcd"])
-      t.regex((await host.run(`mesarch ${command}`)).err, /earlier state[^]*mesarch join \S+ --master/);
+    let setup = await restoreImage();
+    // After an election, or if entries arrive before the first heartbeat, the member catches up instead of exiting.
+    if (round === 0 && setup.code === 0) {
+      t.deepEqual(await states(), COMPLETE);
+      setup = await restoreImage();
+    }
+    for (const { err } of [setup, await host.run("mesarch host start etcd")]) t.regex(err, /earlier state[^]*mesarch join \S+ --master/);
     await host.sh(`mesarch join ${h1.address} --master --token ${await h1.sh("mesarch token create master")}`);
-    t.deepEqual((await output(h1, "host members")).items.map(({ state }) => state).sort(), ["follower", "follower", "leader"]);
+    t.deepEqual(await states(), COMPLETE);
   }
   t.regex(await host.sh("mesarch host start etcd 2>&1"), /etcd is running/);
 });

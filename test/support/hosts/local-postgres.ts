@@ -30,7 +30,8 @@ export class LocalPostgres implements AsyncDisposable {
   /** Runs a script that may use PostgreSQL's programs, and returns its output. */
   async run(script: string, signal?: AbortSignal): Promise<string> {
     const machine = process.arch === "x64" ? "x86_64" : "aarch64";
-    const libraries = PROGRAMS?.startsWith(UNPACKED) === true ? { LD_LIBRARY_PATH: `${UNPACKED}/usr/lib/${machine}-linux-gnu` } : {};
+    const folders = ["lib", "usr/lib"].map((folder) => `${UNPACKED}/${folder}/${machine}-linux-gnu`);
+    const libraries = PROGRAMS?.startsWith(UNPACKED) === true ? { LD_LIBRARY_PATH: folders.join(":") } : {};
     const env = { PATH: `${PROGRAMS}:/usr/bin:/bin`, PGHOST: this.#directory, PGUSER: "postgres", ...libraries };
     const args = [`--reuid=${LocalPostgres.uid}`, `--regid=${LocalPostgres.uid}`, "--clear-groups", "sh", "-ec", script];
     return (await runProgram("setpriv", args, { timeoutMs: TIMEOUT_MS, cwd: this.#directory, env, signal })).stdout.trim();

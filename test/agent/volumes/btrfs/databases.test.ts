@@ -66,7 +66,8 @@ test.serial.skipIf(Databases.missing)("each snapshot of a busy PostgreSQL recove
     t.teardown(() => load.abort());
     server.run("while psql -c checkpoint; do sleep 0.2; done > /dev/null & pgbench -n -c 2 -T 600", load.signal).catch(() => {});
     for (const id of IDS) {
-      committed.push(Number(await server.run(`until [ $(${COUNT}) -gt ${(committed.at(-1) ?? 0) + 50} ]; do sleep 0.1; done; ${COUNT}`)));
+      const wanted = (committed.at(-1) ?? 0) + 50;
+      committed.push(Number(await server.run(`rows=0; until [ $rows -gt ${wanted} ]; do sleep 0.1; rows=$(${COUNT}); done; echo $rows`)));
       await writer.store.takeSnapshot(DATA, id);
     }
     load.abort();
