@@ -63,7 +63,7 @@ export class LeaderTracker implements Disposable {
   readonly #listeners = new Set<(leader: Leader) => void>();
   /** Those who wait for a leader only as long as somebody may tell. */
   readonly #impatient = new Set<(refusal: MesarchError) => void>();
-  readonly #stateListeners = new Set<() => void>();
+  readonly #stateListeners = new Set<(address: string) => void>();
   #leader: Leader | undefined;
   /** The leader said so itself; hearsay may name an address that cannot be reached from here. */
   #firstHand = false;
@@ -155,17 +155,20 @@ export class LeaderTracker implements Disposable {
     }
   }
 
-  /** @internal Resolves once this master's stream works or is refused, or immediately if it is not watched. Rejects with the signal's reason. */
-  async heardFrom(address: string, signal: AbortSignal): Promise<void> {
+  /**
+   * @internal Resolves once `isConnected` holds. That is checked now, and after each item or failure of this master's stream.
+   * Resolves immediately if this master is not watched. Rejects with the signal's reason.
+   */
+  async untilConnected(address: string, isConnected: () => boolean, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    const watch = this.#watches.get(address);
+    if (!this.#watches.has(address)) return;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const check = (): void => {
-      if (watch === undefined || watch.isConnected || watch.refusal !== undefined) resolve();
+    const check = (changed: string): void => {
+      if (changed === address && isConnected()) resolve();
     };
     const stopListening = onAbort(signal, () => reject(signal.reason));
     this.#stateListeners.add(check);
-    check();
+    check(address);
     try {
       await promise;
     } finally {
@@ -239,7 +242,7 @@ export class LeaderTracker implements Disposable {
       onState: () => {
         this.#tellRefusal();
         this.#recall();
-        for (const listener of this.#stateListeners) listener();
+        for (const listener of this.#stateListeners) listener(address);
       },
     });
     this.#watches.set(address, watch);

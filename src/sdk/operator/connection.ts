@@ -174,8 +174,8 @@ export class OperatorConnection implements Disposable {
 
   /** The command is not retried, so it waits for a connection. It is not sent if the leadership has ended meanwhile. */
   async #sendOnce(leader: Leader, command: Request, options: CallOptions & { readonly signal: AbortSignal }): Promise<void> {
-    const isConnected = this.masters.to(leader.address).getConnectivityState(false) === connectivityState.READY;
-    if (!isConnected) await this.tracker.heardFrom(leader.address, options.signal);
+    const channel = this.masters.to(leader.address);
+    await this.tracker.untilConnected(leader.address, () => channel.getConnectivityState(false) === connectivityState.READY, options.signal);
     if (compareEpochs(this.tracker.leader?.epoch ?? NO_EPOCH, leader.epoch) === 0) await this.#call(leader.address, command, options);
   }
 

@@ -43,6 +43,26 @@ test("a step-down waits for a connection to the leader that a standby has named"
   t.deepEqual(old.operatorRequests.map(({ call }) => call?.$case), ["stepDown"]);
 });
 
+for (const code of ["RESOURCE_EXHAUSTED", "UNAVAILABLE", "PERMISSION_DENIED"] as const) {
+  test(`a step-down reaches a leader whose watch stream fails with ${code}`, async (t) => {
+    await using old = await FakeMaster.start("m1");
+    await using next = await FakeMaster.start("m2");
+    old.lead(5);
+    next.follow(old);
+    old.watchError = status[code];
+    old.onOperator = () => {
+      next.lead(9);
+      return { $case: "done", value: { message: "" } };
+    };
+    using operator = new OperatorClient({ masters: next.address });
+
+    const { from, to } = await operator.stepDown();
+
+    t.deepEqual([from.name, to.name], ["m1", "m2"]);
+    t.deepEqual(old.operatorRequests.map(({ call }) => call?.$case), ["stepDown"]);
+  });
+}
+
 test("a step-down that has waited for a connection does not end a later leadership", async (t) => {
   await using master = await FakeMaster.start("m1");
   await using standby = await FakeMaster.start("m2");

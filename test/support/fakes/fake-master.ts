@@ -93,6 +93,8 @@ export class FakeMaster implements AsyncDisposable {
   onOperator: OperatorHandler = () => ({ refuse: status.UNIMPLEMENTED, details: "not in the script" });
   /** Makes a token; throws an error with a code of gRPC to refuse. */
   onToken: () => string = () => "token";
+  /** The gRPC status with which new watch streams fail. */
+  watchError: status | undefined;
   #server = new Server();
   #port = 0;
   #view: LeaderView;
@@ -193,6 +195,7 @@ export class FakeMaster implements AsyncDisposable {
 
   #onWatch(stream: ServerWritableStream<WatchRequest, LeaderView>): void {
     stream.on("error", () => {});
+    if (this.watchError !== undefined) return void stream.emit("error", { code: this.watchError, details: "refused by the test" });
     stream.on("cancelled", () => this.#watchers.delete(stream));
     this.#watchers.add(stream);
     stream.write(this.#view);
