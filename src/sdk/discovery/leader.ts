@@ -156,15 +156,15 @@ export class LeaderTracker implements Disposable {
   }
 
   /**
-   * @internal Resolves once `isConnected` holds. That is checked now, and after each item or failure of this master's stream.
+   * @internal Resolves once `isUsable` holds. That is checked now, and after each item or failure of this master's stream.
    * Resolves immediately if this master is not watched. Rejects with the signal's reason.
    */
-  async untilConnected(address: string, isConnected: () => boolean, signal: AbortSignal): Promise<void> {
+  async untilUsable(address: string, isUsable: () => boolean, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     if (!this.#watches.has(address)) return;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const check = (changed: string): void => {
-      if (changed === address && isConnected()) resolve();
+      if (changed === address && isUsable()) resolve();
     };
     const stopListening = onAbort(signal, () => reject(signal.reason));
     this.#stateListeners.add(check);

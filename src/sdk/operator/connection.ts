@@ -31,6 +31,8 @@ const ATTEMPT_MS = 5_000;
 const MAX_ATTEMPT_MS = 40_000;
 /** After a handover, the former leader's last responses may arrive just after the announcement of its successor. */
 const LAST_RESPONSE_MS = 250;
+/** A channel is idle after the master has closed its connection, and the next call opens a new one. */
+const USABLE_STATES: ReadonlySet<connectivityState> = new Set([connectivityState.READY, connectivityState.IDLE]);
 
 type Ask<T> = (address: string, signal: AbortSignal, timeoutMs: number) => Promise<T>;
 
@@ -172,10 +174,10 @@ export class OperatorConnection implements Disposable {
     }
   }
 
-  /** The command is not retried, so it waits for a connection. It is not sent if the leadership has ended meanwhile. */
+  /** The command is not retried, so it waits for a connection. It is not sent once the client knows that the leadership has ended. */
   async #sendOnce(leader: Leader, command: Request, options: CallOptions & { readonly signal: AbortSignal }): Promise<void> {
     const channel = this.masters.to(leader.address);
-    await this.tracker.untilConnected(leader.address, () => channel.getConnectivityState(false) === connectivityState.READY, options.signal);
+    await this.tracker.untilUsable(leader.address, () => USABLE_STATES.has(channel.getConnectivityState(false)), options.signal);
     if (compareEpochs(this.tracker.leader?.epoch ?? NO_EPOCH, leader.epoch) === 0) await this.#call(leader.address, command, options);
   }
 

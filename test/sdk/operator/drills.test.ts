@@ -49,7 +49,7 @@ for (const code of ["RESOURCE_EXHAUSTED", "UNAVAILABLE", "PERMISSION_DENIED"] as
     await using next = await FakeMaster.start("m2");
     old.lead(5);
     next.follow(old);
-    old.watchError = status[code];
+    old.onWatch = () => status[code];
     old.onOperator = () => {
       next.lead(9);
       return { $case: "done", value: { message: "" } };
@@ -62,6 +62,21 @@ for (const code of ["RESOURCE_EXHAUSTED", "UNAVAILABLE", "PERMISSION_DENIED"] as
     t.deepEqual(old.operatorRequests.map(({ call }) => call?.$case), ["stepDown"]);
   });
 }
+
+test("a step-down reports the error of a leader that refuses every call and closes the connection", async (t) => {
+  await using master = await FakeMaster.start("m1");
+  await using standby = await FakeMaster.start("m2");
+  master.lead(5);
+  standby.follow(master);
+  master.onWatch = () => {
+    master.drain();
+    return status.RESOURCE_EXHAUSTED;
+  };
+  master.onOperator = () => ({ refuse: status.RESOURCE_EXHAUSTED, details: "too many connections" });
+  using operator = new OperatorClient({ masters: standby.address });
+
+  await t.throwsAsync(operator.stepDown(), { code: "exhausted", message: /too many connections/ });
+});
 
 test("a step-down that has waited for a connection does not end a later leadership", async (t) => {
   await using master = await FakeMaster.start("m1");

@@ -93,8 +93,8 @@ export class FakeMaster implements AsyncDisposable {
   onOperator: OperatorHandler = () => ({ refuse: status.UNIMPLEMENTED, details: "not in the script" });
   /** Makes a token; throws an error with a code of gRPC to refuse. */
   onToken: () => string = () => "token";
-  /** The gRPC status with which new watch streams fail. */
-  watchError: status | undefined;
+  /** Returns the gRPC status with which a new watch stream fails, if any. */
+  onWatch: () => status | undefined = () => undefined;
   #server = new Server();
   #port = 0;
   #view: LeaderView;
@@ -152,6 +152,11 @@ export class FakeMaster implements AsyncDisposable {
     this.#server.forceShutdown();
   }
 
+  /** Sends GOAWAY on every connection. Open calls continue, and new connections are accepted. */
+  drain(): void {
+    this.#server.drain(this.address, 60_000);
+  }
+
   lead(revision: number, generation = 1): void {
     this.#view = { ...this.#view, leading: true, leader: this.name, leaderAddress: this.address, epoch: { generation, revision } };
     this.#announce();
@@ -195,7 +200,8 @@ export class FakeMaster implements AsyncDisposable {
 
   #onWatch(stream: ServerWritableStream<WatchRequest, LeaderView>): void {
     stream.on("error", () => {});
-    if (this.watchError !== undefined) return void stream.emit("error", { code: this.watchError, details: "refused by the test" });
+    const code = this.onWatch();
+    if (code !== undefined) return void stream.emit("error", { code, details: "refused by the test" });
     stream.on("cancelled", () => this.#watchers.delete(stream));
     this.#watchers.add(stream);
     stream.write(this.#view);
