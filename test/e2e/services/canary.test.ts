@@ -174,6 +174,15 @@ async function takeOver(): Promise<void> {
   await active.process.logged("this instance is active");
 }
 
+/** After a verdict, the rollout stops instances too. */
+function killUnlessEnded(pid: number): void {
+  try {
+    process.kill(pid, "SIGKILL");
+  } catch (error) {
+    if (error.code !== "ESRCH") throw error;
+  }
+}
+
 /** A new host takes the place of each one that has an instance of the new versions. */
 async function loseHosts(ids: readonly string[]): Promise<void> {
   const { tasks } = await cluster.operator.tasks({});
@@ -183,7 +192,7 @@ async function loseHosts(ids: readonly string[]): Promise<void> {
   for (const { id, record } of await cluster.operator.agents()) {
     if (!lost.has(id)) continue;
     await cluster.kill(cluster.agents.find(({ address }) => address === record.address));
-    for (const { agentId, pid } of running) if (agentId === id && pid !== undefined) process.kill(pid, "SIGKILL");
+    for (const { agentId, pid } of running) if (agentId === id && pid !== undefined) killUnlessEnded(pid);
     const added = cluster.agent(await prepareAgent(), (await freePorts(1))[0]);
     cluster.agents.push(added);
     await cluster.startDaemons([added]);
