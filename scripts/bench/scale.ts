@@ -18,7 +18,8 @@ import { AGENTS_PER_PRINCIPAL } from "./kit/simulated.ts";
 import { AFFECTED_TASKS, type TaskEvent, TaskEvents } from "./kit/task-events.ts";
 import { TASKS_PER_AGENT } from "./processes/preloaded.ts";
 
-const AGENTS = 50_000;
+/** With 50,000, the masters, etcd and the agents can exhaust a machine of 24 GiB. */
+const AGENTS = 40_000;
 const SECURED_AGENTS = 10_000;
 const LAUNCHES_PER_SECOND = 20;
 /** One round of pings. */
