@@ -218,13 +218,14 @@ test("switched-off tests are found", (t) => {
   t.deepEqual(disabledTests("a.ts", conditions), ["1: test.skipIf", "1: test.skipIf", "1: test.runIf"]);
 });
 
-test("property tests without a seed are found", (t) => {
-  const found = (text: string) => unseededProperties("a.ts", `import fc from "fast-check"; ${text}`);
-  t.deepEqual(found("fc.assert(p, runs(5)); fc.assert(p, { ...runs(5), verbose: true }); fc.sample(a, { numRuns: 5, seed: 1 });"), []);
-  t.deepEqual(found("fc.assert(fc.property(a, f));"), ["1: fc.assert has no seed; pass runs(n)"]);
-  t.deepEqual(found("fc.check(p, { numRuns: 5 });"), ["1: fc.check has no seed; pass runs(n)"]);
+test("property tests without a seed or an await are found", (t) => {
+  const found = (text: string) => unseededProperties("a.ts", `import * as fc from "fast-check"; ${text}`);
+  t.deepEqual(found("await fc.assert(p, runs(5)); await fc.assert(p, { ...runs(5), verbose: true }); fc.sample(a, { numRuns: 5, seed: 1 });"), []);
+  t.deepEqual(found("await fc.assert(fc.property(a, f));"), ["1: fc.assert has no seed; pass runs(n)"]);
+  t.deepEqual(found("await t.notThrowsAsync(fc.assert(p, runs(5)));"), []);
+  t.deepEqual(found("t.notThrows(() => fc.assert(p, runs(5)));"), ["1: await fc.assert, or the test ends first"]);
   t.deepEqual(found("fc.sample(a, 5);"), ["1: fc.sample has no seed; pass runs(n)"]);
-  t.deepEqual(unseededProperties("a.ts", 'import { assert } from "fast-check"; assert(p);'), ["1: import fast-check as fc"]);
+  t.deepEqual(unseededProperties("a.ts", 'import { assert } from "fast-check"; assert(p);'), ['1: import fast-check with "* as fc"']);
 });
 
 test("rules and what cites them are told from other numbers", (t) => {

@@ -33,7 +33,7 @@ const command = {
   packages: "external",
   platform: "node",
   format: "esm",
-  target: "node24",
+  target: "node26",
   // Node supports `using` natively. The code that esbuild generates for it leaks an error from one loop iteration into the next.
   supported: { using: true },
   // Source maps are read when MESARCH_DEBUG enables stack traces.
@@ -75,7 +75,7 @@ const workers = {
   packages: "external",
   platform: "node",
   format: "esm",
-  target: "node24",
+  target: "node26",
   supported: { using: true },
   logLevel: "warning",
 };

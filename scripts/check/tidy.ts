@@ -109,7 +109,7 @@ export function disabledTests(file: string, text: string): Finding[] {
   return found;
 }
 
-/** Calls of fast-check that would draw other values in every run. Their last argument must be `runs(n)` or an object with a `seed`. */
+/** Calls of fast-check that are not awaited, or would draw other values in every run. Their last argument must be `runs(n)` or an object with a `seed`. */
 export function unseededProperties(file: string, text: string): Finding[] {
   if (!text.includes('"fast-check"')) return [];
   const source = parse(file, text);
@@ -118,14 +118,20 @@ export function unseededProperties(file: string, text: string): Finding[] {
     // Calls are recognized by the name `fc`, so any other form of import would hide them.
     if (ts.isImportDeclaration(node) && node.moduleSpecifier.getText(source) === '"fast-check"') {
       const clause = node.importClause;
-      if (clause?.phaseModifier !== ts.SyntaxKind.TypeKeyword && clause?.getText(source) !== "fc") {
-        found.push(`${lineOf(source, node)}: import fast-check as fc`);
+      if (clause?.phaseModifier !== ts.SyntaxKind.TypeKeyword && clause?.getText(source) !== "* as fc") {
+        found.push(`${lineOf(source, node)}: import fast-check with "* as fc"`);
       }
     }
-    if (!ts.isCallExpression(node) || !/^fc\.(assert|check|sample|statistics)$/.test(node.expression.getText(source))) return;
+    if (!ts.isCallExpression(node) || !/^fc\.(assert|sample|statistics)$/.test(node.expression.getText(source))) return;
     if (!setsSeed(node.arguments.at(-1))) found.push(`${lineOf(source, node)}: ${node.expression.getText(source)} has no seed; pass runs(n)`);
+    if (node.expression.getText(source) === "fc.assert" && !isAwaited(node))
+      found.push(`${lineOf(source, node)}: await fc.assert, or the test ends first`);
   });
   return found;
+}
+
+function isAwaited({ parent }: ts.Node): boolean {
+  return ts.isAwaitExpression(parent) || (ts.isCallExpression(parent) && ts.isAwaitExpression(parent.parent));
 }
 
 function setsSeed(parameters: ts.Expression | undefined): boolean {

@@ -8,6 +8,6 @@ root=.tools/arm64
 [ ! -d $root ] || exit 0
 echo "setup: unpacking Debian for arm64" >&2
 rm -rf $root.part
-mmdebstrap --quiet --variant=extract --architectures=arm64 --skip=check/qemu --include='?essential' --include=libstdc++6,etcd-server \
+mmdebstrap --quiet --variant=extract --architectures=arm64 --skip=check/qemu --include='?essential' --include=libatomic1,libstdc++6,etcd-server \
   bookworm $root.part ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"}
 mv $root.part $root

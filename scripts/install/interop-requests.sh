@@ -8,5 +8,5 @@ echo "setup: installing OpenTelemetry's HTTP instrumentation" >&2
 rm -rf $folder
 mkdir -p $folder
 npm install --silent --ignore-scripts --no-audit --no-fund --prefix $folder \
-  @opentelemetry/api@1.10.0 @opentelemetry/sdk-node@0.302.0 @opentelemetry/instrumentation-http@0.302.0 >&2
+  @opentelemetry/api@1.10.0 @opentelemetry/sdk-node@0.303.0 @opentelemetry/instrumentation-http@0.303.0 >&2
 touch $folder/.complete

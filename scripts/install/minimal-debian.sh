@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds an archive of a minimal Debian 12 with git and an account named "user", and prints its path.
+# Builds an archive of a minimal Debian 12 with git, Node's libraries and an account named "user", and prints its path.
 # Needs root and mmdebstrap. Packages come from Debian's default mirror, or from $DEBIAN_MIRROR.
 set -eu
 cd "$(dirname "$0")/../.."
@@ -11,7 +11,7 @@ if [ ! -f "$archive" ]; then
   rm -f .tools/minimal-debian-*
   # In a private namespace, an interrupted build leaves no mounts behind.
   # shellcheck disable=SC2016
-  unshare --mount --propagation private mmdebstrap --variant=minbase --include=git,ca-certificates --format=tar \
+  unshare --mount --propagation private mmdebstrap --variant=minbase --include=git,ca-certificates,libatomic1 --format=tar \
     --customize-hook='chroot "$1" useradd --create-home --uid 1000 user' \
     bookworm "$archive.partial" ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"} >&2
   mv "$archive.partial" "$archive"

@@ -20,13 +20,10 @@ export function hostArchitecture(): Architecture {
 
 /** Returns a directory with `bin/node` and `LICENSE`, of the version that runs this program. */
 export function nodeRelease(root: string, architecture: Architecture): string {
-  if (architecture !== hostArchitecture()) return downloadedNode(root, architecture);
   const own = join(dirname(process.execPath), "..");
   // The Node of a distribution is linked against its libraries, and has no licence file in this place.
-  if (!existsSync(join(own, "LICENSE"))) {
-    throw new Error(`${process.execPath} is not part of a Node release archive. Unpack one from nodejs.org, and put its bin folder first on PATH`);
-  }
-  return own;
+  const isRelease = existsSync(join(own, "LICENSE"));
+  return isRelease && architecture === hostArchitecture() ? own : downloadedNode(root, architecture);
 }
 
 /** It is the npm package from which `scripts/setup` takes a checkout's own Node. It stays in `.tools` for the next build. */

@@ -19,7 +19,7 @@ const RELEASE = "trixie";
 const UID = 10_001;
 const HOME = "/var/lib/mesarch";
 /** The agent fetches URIs with curl. etcd and HAProxy are included so that a cluster needs no other image. */
-const PACKAGES = "libstdc++6,ca-certificates,curl,unzip,etcd-server,haproxy";
+const PACKAGES = "libatomic1,libstdc++6,ca-certificates,curl,unzip,etcd-server,haproxy";
 const OCI = "application/vnd.oci.image";
 
 /** Writes Debian's root file system as a tar archive. */

@@ -20,7 +20,7 @@ export function buildNpm(root: string, output: string): string {
     );
     const env = withTools("package");
     execFileSync("publint", ["--strict", file], { env, stdio: ["ignore", 2, 2] });
-    // The package has only ES modules, which Node 24 can also `require`.
+    // The package has only ES modules, which Node can also `require`.
     execFileSync("attw", ["--profile=esm-only", "--no-definitely-typed", file], { env, stdio: ["ignore", 2, 2] });
     return file;
   } finally {

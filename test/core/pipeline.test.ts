@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Pipeline } from "../../src/core/pipeline.ts";
 import { runs } from "../support/property-runs.ts";
 
@@ -82,12 +82,12 @@ test("3.7 clear gives up what is not durable, in flight or not", (t) => {
   t.is(p.next(), undefined);
 });
 
-test("D2 property: messages come out once, in order, and never before the rows of their step and of all before it", (t) => {
+test("D2 property: messages come out once, in order, and never before the rows of their step and of all before it", async (t) => {
   const step = fc.record({
     atoms: fc.array(fc.array(fc.record({ key: fc.constantFrom("a", "b", "c", "d", "e"), value: fc.nat() }), { minLength: 1, maxLength: 3 }), { maxLength: 4 }),
     messages: fc.nat({ max: 2 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(step, fc.constant("settle" as const)), { maxLength: 60 }), (script) => {
       const p = pipeline(4, 60);
       const pushed: { rowsBefore: number; message: string }[] = [];

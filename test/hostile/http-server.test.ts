@@ -1,5 +1,5 @@
 /** Malformed and abusive HTTP requests. Each gets a response, and the master keeps working. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import test from "ava";
 import { limits } from "../../src/core/model/bounds/limits.ts";
 import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
@@ -39,7 +39,7 @@ test("random, truncated and corrupted bodies are rejected", async (t) => {
     const garbage = fc.uint8Array().map((bytes) => Buffer.from(bytes));
     // Each body either names an unknown framework or is not a valid call.
     await fc.assert(
-      fc.asyncProperty(fc.oneof(changes, cut, garbage), async (body) => (await send(rig, form, body)) === 400),
+      fc.property(fc.oneof(changes, cut, garbage), async (body) => (await send(rig, form, body)) === 400),
       runs(100),
     );
   }

@@ -1,5 +1,5 @@
 /** Traffic of broken and hostile clients, under any identity. Each program resolves when the master has processed all of its input. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { AgentBatch } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { AccessMap, addressList, mapLines, userList } from "../../src/ingress/access-lists.ts";
 import { runs } from "../support/property-runs.ts";
 
@@ -11,7 +11,7 @@ test("a range becomes the width of its addresses and their common bits", (t) => 
 
 test("the map has the lists of the previous and the next routes at every moment, and does not grow for ever", async (t) => {
   const steps = fc.array(fc.record({ kept: fc.nat(200), added: fc.nat(60) }), { maxLength: 30, size: "max" });
-  const property = fc.asyncProperty(steps, async (changes) => {
+  const property = fc.property(steps, async (changes) => {
     let [visible, next, current, count] = [new Set(), new Set(), [], 0];
     function assertVisible(lists) {
       if (!lists.flatMap(mapLines).every((line) => visible.has(line))) throw new Error("a list is missing");

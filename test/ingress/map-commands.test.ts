@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { commandsBetween } from "../../src/ingress/haproxy/commands.ts";
 import { newLayout, planFor } from "../../src/ingress/plan.ts";
 import { allowValue } from "../../src/ingress/route-maps.ts";
@@ -28,7 +28,7 @@ function openBackend({ hosts, routes }): string | undefined {
   return value.includes(allowValue(["10.0.0.1"])) ? undefined : /slot-\d+/.exec(value)?.[0];
 }
 
-test("a request for a protected route reaches no new backend unchecked, at any moment of a change", (t) => {
+test("a request for a protected route reaches no new backend unchecked, at any moment of a change", async (t) => {
   const property = fc.property(choices, choices, (first, second) => {
     const before = planFor(tableOf(first), newLayout(tableOf(first), new Set(), []));
     const after = planFor(tableOf(second), before);
@@ -42,5 +42,5 @@ test("a request for a protected route reaches no new backend unchecked, at any m
       if (!allowed.includes(openBackend(maps))) throw new Error(`open after ${line}`);
     }
   });
-  t.notThrows(() => fc.assert(property, runs(2_000)));
+  await t.notThrowsAsync(fc.assert(property, runs(2_000)));
 });

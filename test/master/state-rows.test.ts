@@ -1,6 +1,6 @@
 /** Rule 4.6 and the conversion to format 4 (13.1), from a leader's steps through the store to a standby and a load. */
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { MemoryStoreServer } from "../../chaos/twins/memory-store-server.ts";
 import { renderSnapshot } from "../../src/cli/snapshot/summary.ts";
 import { adopt } from "../../src/core/master/agents/settlement/adopt.ts";
@@ -282,7 +282,7 @@ function act({ state, tables }: Scenario, tx: Tx, { kind, launch, variant }: Act
   }
 }
 
-test("4.6 property: a standby and a load both have the leader's tasks and history, and no row is orphaned", (t) => {
+test("4.6 property: a standby and a load both have the leader's tasks and history, and no row is orphaned", async (t) => {
   const property = fc.property(
     fc.boolean(),
     fc.integer({ min: 4, max: 30 }),
@@ -306,5 +306,5 @@ test("4.6 property: a standby and a load both have the leader's tasks and histor
       check();
     },
   );
-  fc.assert(property, { ...runs(300), includeErrorInReport: true });
+  await fc.assert(property, { ...runs(300), includeErrorInReport: true });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const [SURROGATES, COUNT] = [0xd800, 0x800];
 const point = (most: number): fc.Arbitrary<number> => fc.nat(most - COUNT).map((n) => (n < SURROGATES ? n : n + COUNT));

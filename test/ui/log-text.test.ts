@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { BLOCK_LENGTH, LogText, matchingLines, MAX_BLOCKS, visibleName, visibleText, withoutColours } from "../../src/ui/pages/task/log-text.ts";
 import { runs } from "../support/property-runs.ts";
 
@@ -12,9 +12,9 @@ test("escape sequences, control characters and direction overrides are shown as 
   t.is(withoutColours(visibleText("\x1b[1;31mred\x1b[0m \x1b[2J")), "red ^[[2J");
 });
 
-test("the text is the same however its bytes are split into chunks, and however those overlap", (t) => {
+test("the text is the same however its bytes are split into chunks, and however those overlap", async (t) => {
   const pieces = fc.array(fc.constantFrom(bytes("é"), bytes("😀"), bytes("\r"), bytes("\n"), bytes("a"), Uint8Array.of(0xff), Uint8Array.of(0xf0)));
-  const property = fc.property(pieces, fc.infiniteStream(fc.tuple(fc.nat(4), fc.nat(4))), (parts, cuts) => {
+  const property = fc.property(pieces, fc.iterator(fc.tuple(fc.nat(4), fc.nat(4)), { minLength: Infinity }), (parts, cuts) => {
     const data = Buffer.concat(parts);
     const log = new LogText();
     for (let at = 0; at < data.length;) {
@@ -26,7 +26,7 @@ test("the text is the same however its bytes are split into chunks, and however 
     log.flush();
     t.is(shown(log), visibleText(new TextDecoder().decode(data)));
   });
-  fc.assert(property, runs(200));
+  await fc.assert(property, runs(200));
 });
 
 test("a gap, a rotation and an emptied log are marked", (t) => {

@@ -1,7 +1,7 @@
 /** Large messages are decoded incrementally, with the same results as from the generated code. */
 import { isDeepStrictEqual } from "node:util";
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { CountingReader } from "../../src/wire/counting-reader.ts";
 import { Call } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { messages } from "../../src/wire/gen/mesos/v1/schema.ts";
@@ -23,8 +23,8 @@ function outcome(read: () => unknown): unknown {
 
 const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 });
 
-test("13.8 the incremental decoder accepts and rejects the same input as the generated code", (t) => {
-  fc.assert(
+test("13.8 the incremental decoder accepts and rejects the same input as the generated code", async (t) => {
+  await fc.assert(
     fc.property(fc.constantFrom(...types), fc.gen(), damage, (type, draw, changes) => {
       const bytes = type.encode(anyMessage(type.$type, draw)).finish();
       for (const [position, byte] of changes) bytes[position % (bytes.length || 1)] = byte;

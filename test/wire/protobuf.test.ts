@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { PeerHeartbeat } from "../../src/wire/gen/mesarch/v1/peers.ts";
 import { ContainerID, TaskID, TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Reader } from "../../src/wire/protobuf/reader.ts";
@@ -59,8 +59,8 @@ function write(writer, steps) {
   return writer;
 }
 
-test("the writer produces the same bytes as an independent one, and rejects the same values", (t) => {
-  fc.assert(
+test("the writer produces the same bytes as an independent one, and rejects the same values", async (t) => {
+  await fc.assert(
     fc.property(writes, (steps) => {
       const [own, other] = [new Writer(), new BinaryWriter()].map((writer) => outcome(() => write(writer, steps).finish()));
       assert.deepEqual(own, other);
@@ -99,10 +99,10 @@ const equivalents = {
   int64Text: (reader) => String(reader.int64()),
 };
 
-test("the reader returns the same values as an independent one, and rejects the same input", (t) => {
+test("the reader returns the same values as an independent one, and rejects the same input", async (t) => {
   const methods = ["uint32", "int32", "bool", "uint64", "int64", "double", "bytes", "string", ...Object.keys(equivalents)];
   const reads = [...methods.map((method) => [method]), ...[0, 1, 2, 3, 4, 5, 6, 7].map((wireType) => ["skip", wireType])];
-  fc.assert(
+  await fc.assert(
     fc.property(inputs, (bytes) => {
       // The input is a view, so a read beyond its ends would find other bytes.
       const view = Uint8Array.of(1, ...bytes, 1, 1, 1, 1, 1, 1, 1, 1).subarray(1, 1 + bytes.length);
@@ -128,8 +128,8 @@ test("groups may be nested 100 levels deep, and must end with their own field nu
   t.throws(() => new Reader(Uint8Array.of(0x0b, 0x14, 0x0c)).skip(3), { message: /end of a group/ });
 });
 
-test("every message encodes to the same bytes with either writer, and decodes to its value", (t) => {
-  fc.assert(
+test("every message encodes to the same bytes with either writer, and decodes to its value", async (t) => {
+  await fc.assert(
     fc.property(fc.constantFrom(...codecs.filter(({ $type }) => !$type.endsWith("Entry"))), fc.gen(), (type, draw) => {
       const message = anyMessage(type.$type, draw);
       const bytes = type.encode(message).finish();

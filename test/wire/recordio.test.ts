@@ -1,6 +1,6 @@
 /** RecordIO: round trips with arbitrary chunk boundaries, and size limits. */
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeRecord, RecordDecoder, RecordError } from "../../src/wire/recordio.ts";
 import { runs } from "../support/property-runs.ts";
 
@@ -14,10 +14,10 @@ test("a record is its length, a line feed and its bytes", (t) => {
   t.is(text(encodeRecord("")), "0\n");
 });
 
-test("records survive a round trip with any chunk boundaries", (t) => {
+test("records survive a round trip with any chunk boundaries", async (t) => {
   const bodies = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 });
-  const sizes = fc.infiniteStream(fc.integer({ min: 1, max: 12 }));
-  fc.assert(
+  const sizes = fc.iterator(fc.integer({ min: 1, max: 12 }), { minLength: Infinity });
+  await fc.assert(
     fc.property(bodies, sizes, (records, chunks) => {
       const bytes = Buffer.concat(records.map(encodeRecord));
       const decoder = new RecordDecoder(40);

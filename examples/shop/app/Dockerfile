@@ -1,4 +1,4 @@
-FROM node:24-alpine3.22
+FROM node:26-alpine3.22
 RUN apk add --no-cache curl postgresql17-client
 COPY . /app
 USER nobody

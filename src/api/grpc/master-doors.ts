@@ -141,7 +141,7 @@ function addServices(server: Server, options: MasterDoorOptions): void {
   options.peers.serve(server);
 }
 
-type AnyServerStream = Parameters<typeof endOnLostAccess>[0] & { on(event: string, listener: (...args: never[]) => void): unknown };
+type AnyServerStream = Parameters<typeof endOnLostAccess>[0] & { on(event: string, listener: () => void): unknown };
 
 /** Counts the stream's client as connected, for the replacement of a CA (1.10). */
 type Follow = (stream: AnyServerStream & { getPeer(): string }) => HolderStream | undefined;

@@ -93,7 +93,7 @@ export async function openSecurePort(options: SecurePortOptions): Promise<Secure
   const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 20_000 }, (socket) => {
     unauthenticated.add(socket);
     socket.on("error", () => {});
-    socket.once("data", (first) => {
+    socket.once("data", (first: Buffer) => {
       socket.pause();
       socket.unshift(first);
       const cancel = handshakes.add(socket.remoteAddress ?? "", () => begin(socket, first));

@@ -86,7 +86,7 @@ export class HttpPipeline implements Disposable {
     let problem: Error | undefined;
     socket.once(tls === undefined ? "connect" : "secureConnect", () => (isReady = true));
     startIdleTimeout(socket, this.#idleTimeoutMs, () => this.#sent > 0 && socket.destroy(new Error("nothing was said")));
-    socket.on("data", (part) => this.#onData(socket, part));
+    socket.on("data", (part: Buffer) => this.#onData(socket, part));
     socket.on("error", (error) => (problem = isReady ? error : Object.assign(error, { syscall: "connect" })));
     socket.once("close", () => {
       if (this.#socket !== socket) return;

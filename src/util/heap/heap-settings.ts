@@ -3,8 +3,8 @@ import type { Activity } from "./activity.ts";
 
 const MIB = 2 ** 20;
 
-/** V8 does not keep its flags stable, and prints an error for an unknown one. These were measured with the V8 of Node 24. */
-const MEASURED_V8_MAJOR = "13";
+/** V8 does not keep its flags stable, and prints an error for an unknown one. These were measured with the V8 of Node 24 and 26. */
+const MEASURED_V8_MAJORS: readonly number[] = [13, 14];
 
 /** The live heap of a master without tasks, and what a small task adds to it. An instance of a service adds twice as much. */
 const BASE_BYTES = 50 * MIB;
@@ -109,7 +109,7 @@ export function heapFlags(
   cores: number = Infinity,
 ): (heap: HeapState) => string[] {
   const given = new Set(nodeOptions.map(optionName));
-  const isMeasured = v8Version.split(".")[0] === MEASURED_V8_MAJOR;
+  const isMeasured = MEASURED_V8_MAJORS.includes(Number.parseInt(v8Version, 10));
   const limitsThreads = profile === "master" && cores < V8_THREADS;
   const wanted = limitsThreads ? [...SETTINGS[profile], ONE_COLLECTOR_THREAD] : SETTINGS[profile];
   const settings = wanted.filter(({ overriddenBy }) => isMeasured && !overriddenBy.some((name) => given.has(name)));

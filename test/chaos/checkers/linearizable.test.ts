@@ -1,6 +1,6 @@
 /** The search itself, on small registers: by example, and against trying all orders. */
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { linearizable, type Model, type Operation } from "../../../chaos/checkers/linearizable.ts";
 import { runs } from "../../support/property-runs.ts";
 
@@ -53,13 +53,13 @@ test("thousands of readings in a row are no trouble", (t) => {
   t.is(verdict(put(1, 0, 1), ...many), "yes");
 });
 
-test("the search agrees with trying all orders", (t) => {
+test("the search agrees with trying all orders", async (t) => {
   const operation = fc
     .record({ value: fc.integer({ min: 0, max: 2 }), isPut: fc.boolean(), start: fc.nat(12), length: fc.nat(6), lost: fc.boolean() })
     .map(({ value, isPut, start, length, lost }): Operation<Step> => {
       return { start, end: lost && isPut ? Infinity : start + length, value: isPut ? { put: value } : { got: value } };
     });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 6 }), (operations) => {
       t.is(linearizable(register, operations).verdict === "yes", someOrder(0, operations));
     }),

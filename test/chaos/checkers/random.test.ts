@@ -1,6 +1,6 @@
 /** All checkers on histories at random: none complains of a correct one, and most lies about one are seen by some. */
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { check, combined } from "../../../chaos/checkers/index.ts";
 import { mutated, type Mutation, randomHistory } from "../random-history.ts";
@@ -34,8 +34,8 @@ const TELLING = [
  */
 const SEEN: Readonly<Record<Mutation, number>> = { drop: 0.35, duplicate: 0.25, swap: 0.25, epoch: 0.9 };
 
-test("a correct history is accepted", (t) => {
-  fc.assert(
+test("a correct history is accepted", async (t) => {
+  await fc.assert(
     fc.property(seeds, fc.integer({ min: 1, max: 80 }), (seed, steps) => {
       t.deepEqual(violated(randomHistory(seededRandom(seed), steps), options), []);
     }),

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bashReply, parseBashLine } from "../../../src/cli/completion/bash-words.ts";
 import { expectedAfter } from "../../../src/cli/completion/expected.ts";
 import { defineProgram, runCli } from "../../../src/cli/program.ts";

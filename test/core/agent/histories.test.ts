@@ -1,6 +1,6 @@
 /** Random histories of one agent: orders, ends, crashes, reboots and new leaders in any order. */
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { stateName } from "../../../src/core/model/task-state.ts";
 import type { RunState } from "../../../src/core/interfaces/containers.ts";
 import type { TaskUpdate } from "../../../src/wire/gen/mesarch/v1/agents.ts";
@@ -177,7 +177,7 @@ const event = fc.oneof(
   }),
 );
 
-test("whatever happens: at most one process a launch, each update told one way, and everything ends and is forgotten", (t) => {
+test("whatever happens: at most one process a launch, each update told one way, and everything ends and is forgotten", async (t) => {
   const property = fc.property(fc.array(event, { maxLength: 60 }), (events) => {
     const history = new History();
     history.lead();
@@ -188,7 +188,7 @@ test("whatever happens: at most one process a launch, each update told one way, 
     if (tasks.size > 0) throw new Error(`still held: ${[...tasks.keys()].join(", ")}`);
     if (digest.count !== 0 || !used.isEmpty) throw new Error("something is left in the books");
   });
-  t.notThrows(() => fc.assert(property, runs(400)));
+  await t.notThrowsAsync(fc.assert(property, runs(400)));
 });
 
 /** Every process ends, and everything said is acknowledged. */

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Allocator } from "../../../src/core/allocator/allocator.ts";
 import type { Allocation, AllocatorFramework } from "../../../src/core/allocator/settings.ts";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
@@ -168,8 +168,8 @@ class Master {
 
 const steps = fc.array(step, { maxLength: 60 });
 
-test("property I14, I16: the books agree after every step, and no agent is ever offered beyond its total", (t) => {
-  fc.assert(
+test("property I14, I16: the books agree after every step, and no agent is ever offered beyond its total", async (t) => {
+  await fc.assert(
     fc.property(steps, (all) => {
       const master = new Master();
       for (const each of all) {
@@ -193,8 +193,8 @@ test("property I14, I16: the books agree after every step, and no agent is ever 
   );
 });
 
-test("property: a pass leaves nothing that it could have offered", (t) => {
-  fc.assert(
+test("property: a pass leaves nothing that it could have offered", async (t) => {
+  await fc.assert(
     fc.property(steps, (all) => {
       const master = new Master();
       for (const each of all) {
@@ -212,8 +212,8 @@ test("property: a pass leaves nothing that it could have offered", (t) => {
   );
 });
 
-test("property: the same calls give the same offers", (t) => {
-  fc.assert(
+test("property: the same calls give the same offers", async (t) => {
+  await fc.assert(
     fc.property(steps, (all) => {
       const [one, two] = [new Master(), new Master()];
       for (const master of [one, two]) {
@@ -228,8 +228,8 @@ test("property: the same calls give the same offers", (t) => {
   );
 });
 
-test("property: when all has ended nothing is left in the books", (t) => {
-  fc.assert(
+test("property: when all has ended nothing is left in the books", async (t) => {
+  await fc.assert(
     fc.property(steps, (all) => {
       const master = new Master();
       for (const each of all) {

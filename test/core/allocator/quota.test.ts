@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Allocator } from "../../../src/core/allocator/allocator.ts";
 import type { Allocation } from "../../../src/core/allocator/settings.ts";
 import { type Quota, type Quotas, quotasError } from "../../../src/core/model/offers/quota.ts";
@@ -165,7 +165,7 @@ function unmetBelow(parent: string, quotas: Quotas, held: readonly Allocation[])
   return children.reduce((sum, role) => sum + unmet(role), 0);
 }
 
-test("16.3, I42 no offer exceeds a limit or deepens a lack of headroom, and nothing that quota allows stays unoffered", (t) => {
+test("16.3, I42 no offer exceeds a limit or deepens a lack of headroom, and nothing that quota allows stays unoffered", async (t) => {
   const step = fc.oneof(
     { weight: 8, arbitrary: fc.record({ kind: fc.constantFrom("launch", "decline", "end", "suppress", "revive"), pick: fc.nat() }) },
     fc.record({ kind: fc.constant("quota" as const), quotas: quotaSets }),
@@ -222,5 +222,5 @@ test("16.3, I42 no offer exceeds a limit or deepens a lack of headroom, and noth
       }
     },
   );
-  fc.assert(property, runs(200));
+  await fc.assert(property, runs(200));
 });

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { admitReceiver, admitSeal, admitWrite } from "../../../src/core/copies/admission.ts";
 import { needsAcknowledgement, renewalIntervalMs, renewedUntil } from "../../../src/core/copies/lease.ts";
 import { expendableAfterFailure, expendableOf, MAX_REPLACED, surplusOf, thinned, withReplaced } from "../../../src/core/copies/retention.ts";
@@ -65,22 +65,22 @@ test("the table of admissions for a writer (21.2)", (t) => {
   }
 });
 
-test("no instruction lowers a generation or changes a lineage, and only a copy receives (21.2, 21.3, 21.5)", (t) => {
+test("no instruction lowers a generation or changes a lineage, and only a copy receives (21.2, 21.3, 21.5)", async (t) => {
   const property = fc.property(anySet, anyExpected, fc.constantFrom(undefined, "latest"), (set, expected, from) => {
     const fits = expected.lineage === "l" && expected.generation >= 5;
     if (admitWrite(set, { ...expected, from }).kind !== "refuse") t.true(fits && (set.state.role === "writer" || expected.generation > 5));
     t.is(admitReceiver(set, expected) === undefined, fits && set.state.role === "copy");
     t.is(admitSeal(set, expected) === undefined, fits && (set.state.role === "sealed" || expected.generation > 5));
   });
-  fc.assert(property, runs(300));
+  await fc.assert(property, runs(300));
 });
 
-test("only the writer of the requested generation takes a snapshot, and hands over only while idle (21.3, 21.4)", (t) => {
+test("only the writer of the requested generation takes a snapshot, and hands over only while idle (21.3, 21.4)", async (t) => {
   const property = fc.property(anySet, anyExpected, fc.constantFrom("round", "handover"), fc.boolean(), (set, expected, purpose, isInUse) => {
     const isWriter = set.state.role === "writer" && expected.lineage === "l" && expected.generation === 5;
     t.is(serviceFor(set, requestOf({ ...expected, purpose }), isInUse).kind, isWriter && !(purpose === "handover" && isInUse) ? purpose : "refuse");
   });
-  fc.assert(property, runs(300));
+  await fc.assert(property, runs(300));
 });
 
 test("a copy refuses an offer of another lineage or generation, or one older than its own (21.3)", (t) => {
@@ -91,7 +91,7 @@ test("a copy refuses an offer of another lineage or generation, or one older tha
     t.is(refusal, "refuse");
 });
 
-test("pruning keeps what is replaced, common, newest or sealed, and does nothing a second time (21.3)", (t) => {
+test("pruning keeps what is replaced, common, newest or sealed, and does nothing a second time (21.3)", async (t) => {
   const property = fc.property(anySet, fc.nat(200 * HOUR), (set, wall) => {
     const { role, replaced, followers } = set.state;
     const surplus = surplusOf(set, wall);
@@ -100,10 +100,10 @@ test("pruning keeps what is replaced, common, newest or sealed, and does nothing
     const rest = { ...set, snapshots: set.snapshots.filter((id) => !surplus.includes(id)) };
     if (new Set(set.snapshots.map((id) => id[0])).size === 1) t.deepEqual(surplusOf(rest, wall), []);
   });
-  fc.assert(property, runs(300));
+  await fc.assert(property, runs(300));
 });
 
-test("thinning after each round keeps the same snapshots as thinning once, within the bound (21.3)", (t) => {
+test("thinning after each round keeps the same snapshots as thinning once, within the bound (21.3)", async (t) => {
   const property = fc.property(fc.uniqueArray(fc.nat(100 * HOUR), { maxLength: 80 }), anyKeep, (times, keep) => {
     const all = times.map((time) => snapshotId(5, time)).sort(compareSnapshots);
     const prune = (history: string[]): string[] => history.filter((id) => !surplusOf(setOf({ role: "copy", keep }, history), 0).includes(id));
@@ -113,10 +113,10 @@ test("thinning after each round keeps the same snapshots as thinning once, withi
     );
     t.true(thinned(all, keep).size <= keep.hourly + keep.daily);
   });
-  fc.assert(property, runs(50));
+  await fc.assert(property, runs(50));
 });
 
-test("a full writer gives up everything, replaced data last; a copy never its newest; a sealed set nothing (21.3)", (t) => {
+test("a full writer gives up everything, replaced data last; a copy never its newest; a sealed set nothing (21.3)", async (t) => {
   const property = fc.property(anySet, (set) => {
     const history = historyOf(set);
     const order = expendableOf(set, FULL);
@@ -127,7 +127,7 @@ test("a full writer gives up everything, replaced data last; a copy never its ne
     t.false(expendableAfterFailure(set).includes(history.at(-1)!));
     t.is(expendableAfterFailure(set).length > 0, history.length > 1);
   });
-  fc.assert(property, runs(300));
+  await fc.assert(property, runs(300));
 });
 
 test("followers and replaced snapshots are bounded, and the most recent stay (21.3)", (t) => {
@@ -140,25 +140,25 @@ test("followers and replaced snapshots are bounded, and the most recent stay (21
   t.deepEqual([state.replaced!.length, state.replaced!.at(-1)], [MAX_REPLACED, "5-9"]);
 });
 
-test("a new snapshot has a valid id after all others, whatever the clock shows (21.3)", (t) => {
+test("a new snapshot has a valid id after all others, whatever the clock shows (21.3)", async (t) => {
   const property = fc.property(anySet, fc.array(anyId), fc.nat(100 * HOUR), (set, others, wall) => {
     const id = nextSnapshotId(set, wall, [...others, "5-9999999999999999"]);
     t.true(isSnapshotId(id) && [...set.snapshots, ...others].every((other) => compareSnapshots(other, id) < 0));
   });
-  fc.assert(property, runs(300));
+  await fc.assert(property, runs(300));
 });
 
-test("a lease ends one length after the latest answered message, and a renewing copy needs no acknowledgement (21.6)", (t) => {
+test("a lease ends one length after the latest answered message, and a renewing copy needs no acknowledgement (21.6)", async (t) => {
   const property = fc.property(fc.integer({ min: 1_000, max: HOUR }), fc.array(fc.nat(), { minLength: 1 }), (lengthMs, sent) => {
     const until = sent.reduce((end, sentAt) => renewedUntil({ lengthMs, until: end }, sentAt), -Infinity);
     t.is(until, Math.max(...sent) + lengthMs);
     t.false(needsAcknowledgement({ lengthMs, until }, Math.max(...sent) + 2 * renewalIntervalMs({ lengthMs })));
     t.true(needsAcknowledgement({ lengthMs, until }, until - lengthMs / 2));
   });
-  fc.assert(property, runs(300));
+  await fc.assert(property, runs(300));
 });
 
-test("an instruction with any field replaced is read or refused, and arbitrary text is no report (21.9)", (t) => {
+test("an instruction with any field replaced is read or refused, and arbitrary text is no report (21.9)", async (t) => {
   const labelled = (value: string) => ({ labels: { labels: [{ key: COPY_LABEL, value }] } });
   const valid = { action: "follow", lineage: "l", generation: 1, source: requestOf().source, everySeconds: 60, keep: { hourly: 1, daily: 1 } };
   t.deepEqual<unknown, unknown>(instructionOf(labelled(JSON.stringify(valid))), { ok: true, value: valid });
@@ -167,7 +167,7 @@ test("an instruction with any field replaced is read or refused, and arbitrary t
     for (const value of [undefined, null, -1, "../x", [], {}, "constructor/"])
       t.false(instructionOf(labelled(JSON.stringify({ ...valid, [name]: value })))!.ok, name);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.json(), fc.string()), (text) => !instructionOf(labelled(text))!.ok && reportIn(labelled(text)) === undefined),
     runs(300),
   );

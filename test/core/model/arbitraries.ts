@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
 import type { ResourceEntry } from "../../../src/core/model/resources/resource-entries.ts";
 import { coalesce } from "../../../src/core/model/resources/ranges.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Digest } from "../../../src/core/model/digest.ts";
 import { runs } from "../../support/property-runs.ts";
 
@@ -17,8 +17,8 @@ test("carries run through all words and off the end", (t) => {
   t.false(digest.equals(new Digest()), "the count tells them apart");
 });
 
-test("property: the sum is that of big numbers modulo 2^128", (t) => {
-  fc.assert(
+test("property: the sum is that of big numbers modulo 2^128", async (t) => {
+  await fc.assert(
     fc.property(ids, (all) => {
       const sum = all.reduce((total, id) => BigInt.asUintN(128, total + BigInt(`0x${id}`)), 0n);
       t.is(Digest.of(all).sumText, sum.toString(16).padStart(32, "0"));
@@ -27,9 +27,9 @@ test("property: the sum is that of big numbers modulo 2^128", (t) => {
   );
 });
 
-test("property: order of adding and removing does not matter", (t) => {
-  fc.assert(
-    fc.property(ids, ids, fc.infiniteStream(fc.boolean()), (kept, dropped, coin) => {
+test("property: order of adding and removing does not matter", async (t) => {
+  await fc.assert(
+    fc.property(ids, ids, fc.iterator(fc.boolean(), { minLength: Infinity }), (kept, dropped, coin) => {
       const digest = new Digest();
       const pending = dropped.slice();
       for (const id of pending) digest.add(id);

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type StateSource,
   isTerminal,
@@ -72,8 +72,8 @@ test("a master does not make up what only an agent can know", (t) => {
   t.false(mayFollow(TaskState.TASK_RUNNING, TaskState.TASK_STAGING, "master"));
 });
 
-test("property: nothing but an echo follows an end, save a master's LOST", (t) => {
-  fc.assert(
+test("property: nothing but an echo follows an end, save a master's LOST", async (t) => {
+  await fc.assert(
     fc.property(anyState, anyState, anySource, (previous, next, source) => {
       if (isTerminal(previous) && previous !== TaskState.TASK_LOST) {
         t.is(mayFollow(previous, next, source), next === previous);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
 import type { Change } from "../../../src/core/registry/change.ts";
 import { isConsumptionCounted } from "../../../src/core/registry/recount-consumption.ts";
@@ -74,7 +74,7 @@ function derived(tables: Tables): unknown {
   return [agents, frameworks, Object.values(tables.states).map(entries), entries(tables.used), tables.tasks.idsAfter("", 10)];
 }
 
-test("3.12 after any changes and rollbacks, the indexes equal those of tables that loaded the same rows", (t) => {
+test("3.12 after any changes and rollbacks, the indexes equal those of tables that loaded the same rows", async (t) => {
   const property = fc.property(fc.array(action, { minLength: 10, maxLength: 40 }), (actions) => {
     const tables = new Tables();
     const undo: Change[] = [];
@@ -88,5 +88,5 @@ test("3.12 after any changes and rollbacks, the indexes equal those of tables th
       assert(isConsumptionCounted(tables));
     }
   });
-  t.notThrows(() => fc.assert(property, runs(50)));
+  await t.notThrowsAsync(fc.assert(property, runs(50)));
 });

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { SortedIds } from "../../../src/core/registry/sorted-ids.ts";
 import { operationsOf } from "../../support/operations.ts";
@@ -8,8 +8,8 @@ import { runs } from "../../support/property-runs.ts";
 const change = fc.tuple(fc.boolean(), fc.nat(3_000));
 const changes = fc.array(change, { maxLength: 4_000, size: "max" });
 
-test("property: pages match a full sort by rank and id, after any additions and deletions and with equal ranks", (t) => {
-  fc.assert(
+test("property: pages match a full sort by rank and id, after any additions and deletions and with equal ranks", async (t) => {
+  await fc.assert(
     fc.property(changes, fc.constantFrom(1, 2, 50, 3_001), fc.nat(3_000), (all, ranks, from) => {
       const [ids, known] = [new SortedIds(), new Map<string, number>()];
       for (const [adds, n] of all) {

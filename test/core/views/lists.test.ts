@@ -1,6 +1,6 @@
 /** Search, filters, sorting and paging of tasks, agents and frameworks. */
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Tables } from "../../../src/core/registry/tables.ts";
 import { MAX_EXAMINED } from "../../../src/core/views/lists/scan.ts";
 import { search } from "../../../src/core/views/lists/search.ts";
@@ -121,7 +121,7 @@ test("an unknown sort, state or cursor is refused", (t) => {
   }
 });
 
-test("pages list each task once and in order, while other tasks come and go", (t) => {
+test("pages list each task once and in order, while other tasks come and go", async (t) => {
   const rows = fc.array(fc.record({ name: fc.constantFrom("a", "b", "c"), launchedAt: fc.nat(3) }), { maxLength: 40 });
   const queries = fc.record({ sort: fc.constantFrom("launched", "name"), descending: fc.boolean(), limit: fc.integer({ min: 1, max: 7 }) });
   const property = fc.property(rows, queries, (tasks, query) => {
@@ -138,7 +138,7 @@ test("pages list each task once and in order, while other tasks come and go", (t
     const sorted = all.toSorted((a, b) => (a.value < b.value ? -1 : Number(a.value > b.value))).map(({ id }) => id);
     t.deepEqual(listed, query.descending ? sorted.toReversed() : sorted);
   });
-  fc.assert(property, runs(200));
+  await fc.assert(property, runs(200));
 });
 
 test("13.9 a call examines no more rows in a larger cluster, and a search continues where it stopped", (t) => {

@@ -1,7 +1,7 @@
 /** New expressions follow vixie cron, and stored ones keep their times. */
 import test from "ava";
 import { Cron, CronPattern } from "croner";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Calendar } from "../../../src/frameworks/cron/schedules/calendar.ts";
 import { checkNewSchedule, scheduleOf } from "../../../src/frameworks/cron/schedules/schedule.ts";
 import { runs } from "../../support/property-runs.ts";
@@ -87,7 +87,7 @@ test("a stored job gets a warning about daylight saving only in a named time zon
   t.regex(cluster.machine.view("a").warning, /daylight saving/);
 });
 
-test("the original rules give the same times as the library's own search", (t) => {
+test("the original rules give the same times as the library's own search", async (t) => {
   const field = (choices) => fc.array(fc.constantFrom(...choices.split(" ")), { minLength: 1, maxLength: 2 }).map((items) => items.join(","));
   const time = field("* 0 7 23 */5 3-20/4 2/9");
   const weekday = fc.tuple(fc.constantFrom("", "", "+"), field("* ? 0 7 */2 MON-FRI FRI-SUN 5L 1#1 3#5 6#L 1-3#2")).map((parts) => parts.join(""));
@@ -96,7 +96,7 @@ test("the original rules give the same times as the library's own search", (t) =
     const [text, after] = [parts.join(" "), START + seconds * 1_000];
     t.is(scheduleOf(text, undefined, 0)(after), new Cron(text, { utcOffset: 0, sloppyRanges: true }).nextRun(new Date(after))?.getTime(), text);
   });
-  fc.assert(property, runs(100));
+  await fc.assert(property, runs(100));
 });
 
 test("the search for an expression that never matches examines each kind of month once", (t) => {

@@ -1,6 +1,6 @@
 /** The decisions of cron, in virtual time. */
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { remove, runNow, setPaused } from "../../../src/frameworks/cron/machine/commands.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import { runs } from "../../support/property-runs.ts";
@@ -251,7 +251,7 @@ const policies = fc.record({
   retries: fc.nat(2),
 });
 
-test("through takeovers at every point, each attempt starts at most once, and each due time is recorded as run, missed or unknown", (t) => {
+test("through takeovers at every point, each attempt starts at most once, and each due time is recorded as run, missed or unknown", async (t) => {
   const PERIOD = 10_000;
   const steps = fc.array(fc.tuple(fault, fc.nat(15_000)), { minLength: 10, maxLength: 40 });
   const property = fc.property(policies, steps, fc.boolean(), (policy, faults: any, hasRestores) => {
@@ -294,7 +294,7 @@ test("through takeovers at every point, each attempt starts at most once, and ea
     t.true(children <= own.length);
     if (!hasRestores) t.true(children <= successes && children >= Math.min(1, successes));
   });
-  fc.assert(property, runs(60));
+  await fc.assert(property, runs(60));
 });
 
 test("a job that could only fail at launch is refused, unless its task is already stored", (t) => {

@@ -1,6 +1,6 @@
 /** Due times, with the skipped and the repeated hour of daylight saving. */
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { lastDueTimes, scheduleOf } from "../../../src/frameworks/cron/schedules/schedule.ts";
 import { runs } from "../../support/property-runs.ts";
 
@@ -35,7 +35,7 @@ for (const [title, text, zone, after, expected] of cases) {
   });
 }
 
-test("the next due time does not depend on when it is asked for, and bisection finds the same times as iteration", (t) => {
+test("the next due time does not depend on when it is asked for, and bisection finds the same times as iteration", async (t) => {
   const texts = fc.constantFrom(
     "*/20 * * * *",
     "*/20 1-3 * * *",
@@ -53,5 +53,5 @@ test("the next due time does not depend on when it is asked for, and bisection f
     t.is(schedule(from + span), next);
     t.deepEqual(lastDueTimes(schedule, from, from + span, count), count === 0 ? [] : all.slice(-count));
   });
-  fc.assert(property, runs(100));
+  await fc.assert(property, runs(100));
 });

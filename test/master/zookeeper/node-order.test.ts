@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compareEpochs, type Epoch, NO_EPOCH } from "../../../src/util/base/epoch.ts";
 import { epochOf, type Leader, type Member, memberId, numbered, nextAction } from "../../../src/master/zookeeper/node-order.ts";
 import { runs } from "../../support/property-runs.ts";
@@ -116,7 +116,7 @@ const events = fc.array(
   { maxLength: 60, size: "max" },
 );
 
-test("in any interleaving, the newest leader ends up first and an older one never replaces it", (t) => {
+test("in any interleaving, the newest leader ends up first and an older one never replaces it", async (t) => {
   const property = fc.property(events, (history) => {
     const world = new World();
     for (const { kind, master: index } of history) {
@@ -142,5 +142,5 @@ test("in any interleaving, the newest leader ends up first and an older one neve
     const { master: owner, epoch: newest } = world.leaders[0]!;
     assert.partialDeepStrictEqual(world.nodes[0], { epoch: newest, owner });
   });
-  t.notThrows(() => fc.assert(property, runs(500)));
+  await t.notThrowsAsync(fc.assert(property, runs(500)));
 });

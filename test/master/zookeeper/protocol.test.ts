@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { framed, Frames, JuteReader, JuteWriter, Malformed, MAX_FRAME_BYTES } from "../../../src/master/zookeeper/jute.ts";
 import {
   type Call,
@@ -15,7 +15,7 @@ import { runs } from "../../support/property-runs.ts";
 
 const bytes = (maxLength: number) => fc.uint8Array({ maxLength, size: "max" }).map((array) => Buffer.from(array));
 
-test("messages are recovered from a stream regardless of chunk boundaries", (t) => {
+test("messages are recovered from a stream regardless of chunk boundaries", async (t) => {
   const property = fc.property(
     fc.array(bytes(60), { maxLength: 12 }),
     fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }),
@@ -31,7 +31,7 @@ test("messages are recovered from a stream regardless of chunk boundaries", (t) 
       return Buffer.concat(found.map(framed)).equals(stream);
     },
   );
-  t.notThrows(() => fc.assert(property, runs(100)));
+  await t.notThrowsAsync(fc.assert(property, runs(100)));
 });
 
 test("invalid message lengths are rejected before the body is buffered", (t) => {
@@ -39,7 +39,7 @@ test("invalid message lengths are rejected before the body is buffered", (t) => 
     t.throws(() => [...new Frames().push(new JuteWriter().int(length).end())], { instanceOf: Malformed });
 });
 
-test("values survive a round trip through the writer and the reader", (t) => {
+test("values survive a round trip through the writer and the reader", async (t) => {
   const values = fc.record({
     int: fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 }),
     long: fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
@@ -50,7 +50,7 @@ test("values survive a round trip through the writer and the reader", (t) => {
     const reader = new JuteReader(new JuteWriter().int(int).long(long).text(text).bool(bool).end());
     return reader.int() === int && reader.long() === long && reader.text() === text && reader.bool() === bool && reader.remaining === 0;
   });
-  t.notThrows(() => fc.assert(property, runs(100)));
+  await t.notThrowsAsync(fc.assert(property, runs(100)));
 });
 
 const calls: readonly Call<unknown>[] = [getChildren("/a"), getNode("/a"), create("member", "/a/b_", "{}", "open"), remove(["/a", "/b"])];
@@ -60,7 +60,7 @@ const plausible = fc
   .array(fc.oneof(fc.integer({ min: -3, max: 9 }), fc.integer()), { maxLength: 40 })
   .map((ints) => ints.reduce((writer, int) => writer.int(int | 0), new JuteWriter()).end());
 
-test("any reply is either decoded or rejected with a protocol error, without reading past its end", (t) => {
+test("any reply is either decoded or rejected with a protocol error, without reading past its end", async (t) => {
   const property = fc.property(fc.oneof(bytes(200), plausible), (message) => {
     for (const read of [
       readConnectResponse,
@@ -78,7 +78,7 @@ test("any reply is either decoded or rejected with a protocol error, without rea
       }
     }
   });
-  t.notThrows(() => fc.assert(property, runs(3_000)));
+  await t.notThrowsAsync(fc.assert(property, runs(3_000)));
 });
 
 test("an empty list with a huge declared length is rejected immediately", (t) => {

@@ -1,7 +1,7 @@
 /** Runs a framework with stored state against a model of the cluster, through random faults. */
 import assert from "node:assert/strict";
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   amounts,
   type DesiredTask,
@@ -198,7 +198,7 @@ const ORDINARY = ["add", "offer", "progress", "receive", "flush", "apply"] as co
 const RARE = ["kill", "repeat", "fail", "failover", "takeover", "redeliver", "tick", "settle"] as const;
 const actions = fc.array(fc.tuple(fc.constantFrom(...ORDINARY, ...ORDINARY, ...ORDINARY, ...RARE), fc.nat(50)), { maxLength: 200, size: "max" });
 
-test("10.3 through lost calls, failovers and takeovers, each task starts at most once and its stored outcome is true", (t) => {
+test("10.3 through lost calls, failovers and takeovers, each task starts at most once and its stored outcome is true", async (t) => {
   const outcomes = new Set<TaskOutcome>();
   const property = fc.property(actions, (steps) => {
     const world = new World();
@@ -222,6 +222,6 @@ test("10.3 through lost calls, failovers and takeovers, each task starts at most
     assert.deepEqual([world.tracker.size, world.offers.size, world.tracker.take(world.now).wakeAt], [0, 0, undefined]);
     for (const { unacknowledged } of world.tasks.values()) assert.equal(unacknowledged.length, 0);
   });
-  fc.assert(property, runs(300));
+  await fc.assert(property, runs(300));
   t.deepEqual([...outcomes].toSorted(), ["finished", "killed", "never_started", "unknown"]);
 });

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type DesiredTask, type Spread, TaskTracker, zoneOf } from "../../../src/sdk/index.ts";
 import { superlinearCost } from "../../support/growth.ts";
 import { runs } from "../../support/property-runs.ts";
@@ -167,7 +167,7 @@ test("a malformed spread is rejected", (t) => {
     t.throws(() => new TaskTracker().add(desired("t", { spread })), { code: "invalid" });
 });
 
-test("all tasks that fit start, and none could move to a less crowded zone or host with room", (t) => {
+test("all tasks that fit start, and none could move to a less crowded zone or host with room", async (t) => {
   const agents = fc.array(fc.tuple(fc.constantFrom("a", "b", "c"), fc.nat(15)), { minLength: 1, maxLength: 8 });
   const property = fc.property(agents, fc.array(fc.nat(20), { maxLength: 4 }), (layout, sizes) => {
     const source = new OfferSource(Object.fromEntries(layout.map(([zone, free], index) => [zone + index, free])));
@@ -183,7 +183,7 @@ test("all tasks that fit start, and none could move to a less crowded zone or ho
       return counts.every((_, from) => withRoom.every((to) => gap(from, to) <= 1));
     });
   });
-  t.notThrows(() => fc.assert(property, runs(100)));
+  await t.notThrowsAsync(fc.assert(property, runs(100)));
 });
 
 test("the cost does not grow with the square of offers and tasks", (t) => {

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { Fifo } from "../../../src/util/async/fifo.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
@@ -21,7 +21,7 @@ class Turn {
   }
 }
 
-test("a fifo behaves like an array", (t) => {
+test("a fifo behaves like an array", async (t) => {
   const operation = fc.oneof(
     fc.record({ kind: fc.constant("push" as const), item: fc.integer() }),
     fc.record({ kind: fc.constant("take" as const), max: fc.nat(5) }),
@@ -29,7 +29,7 @@ test("a fifo behaves like an array", (t) => {
     fc.record({ kind: fc.constant("unshift" as const), item: fc.integer() }),
     fc.record({ kind: fc.constant("clear" as const) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
       const fifo = new Fifo<number>();
       const model: number[] = [];

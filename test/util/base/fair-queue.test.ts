@@ -1,11 +1,11 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FairQueue } from "../../../src/util/base/fair-queue.ts";
 import { runs } from "../../support/property-runs.ts";
 
 const operation = fc.record({ kind: fc.constantFrom("add", "add", "delete", "take"), party: fc.constantFrom("a", "b", "c"), item: fc.nat(5) });
 
-test("parties take turns and keep their order, however additions, deletions and takes are interleaved", (t) => {
+test("parties take turns and keep their order, however additions, deletions and takes are interleaved", async (t) => {
   const property = fc.property(fc.array(operation, { maxLength: 200, size: "max" }), (operations) => {
     const queue = new FairQueue<string>();
     let model: { party: string; items: string[] }[] = [];
@@ -27,5 +27,5 @@ test("parties take turns and keep their order, however additions, deletions and 
       model = model.filter(({ items }) => items.length > 0);
     }
   });
-  fc.assert(property, runs(100));
+  await fc.assert(property, runs(100));
 });

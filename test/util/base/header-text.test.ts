@@ -1,14 +1,14 @@
 import { Metadata } from "@grpc/grpc-js";
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodableText, fromHeaderText, toHeaderText } from "../../../src/util/base/header-text.ts";
 import { anyString } from "../../support/any-string.ts";
 import { runs } from "../../support/property-runs.ts";
 
 const anyText = fc.oneof(anyString(), fc.array(fc.nat(0xffff)).map((units) => String.fromCharCode(...units)));
 
-test("2.18 any text goes into a header, and comes out of it", (t) => {
-  fc.assert(
+test("2.18 any text goes into a header, and comes out of it", async (t) => {
+  await fc.assert(
     fc.property(anyText, (text) => {
       new Metadata().set("a", toHeaderText(text));
       encodeURI(encodableText(text));

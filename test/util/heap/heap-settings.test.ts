@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import { heapFlags } from "../../../src/util/heap/heap-settings.ts";
 
 const MIB = 2 ** 20;
-const V8 = "13.6.233.17-node.37";
+const V8 = "14.6.202.34-node.59";
 const EMPTY = { survivedBytes: 0, tasks: 0, semiSpaceBytes: MIB, activity: "busy" };
 const [GROWTH, SEMI_SPACE, EXTERNAL] = ["--heap-growing-percent", "--semi-space-growth-factor", "--external-memory-accounted-in-global-limit"];
 
@@ -61,7 +61,7 @@ test("a master with fewer than four cores collects in one thread, unless the ope
 });
 
 test("another major version of V8 keeps its defaults", (t) => {
-  t.deepEqual(heapFlags("master", "14.1.146.11-node.13", [])(EMPTY), []);
+  t.deepEqual(heapFlags("master", "15.1.146.11-node.13", [])(EMPTY), []);
 });
 
 /** Allocates 100 MB that survive, a little in each turn of the event loop, and prints the largest semi-space in MiB. */

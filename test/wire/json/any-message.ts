@@ -1,5 +1,5 @@
 /** Generates arbitrary messages of any type from the schema. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as duration from "../../../src/wire/gen/google/protobuf/duration.ts";
 import * as agent from "../../../src/wire/gen/mesos/v1/agent/agent.ts";
 import * as allocator from "../../../src/wire/gen/mesos/v1/allocator/allocator.ts";

@@ -1,5 +1,5 @@
 /** Random corruption of strings. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { anyString } from "../../support/any-string.ts";
 
 /** Random edits, each of which replaces up to two characters with one other character. */

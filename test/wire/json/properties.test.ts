@@ -1,6 +1,6 @@
 /** Property tests of the Mesos JSON codec, with arbitrary messages and inputs. */
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isPrintable } from "../../../src/util/base/printable.ts";
 import { sameContent } from "../../../src/util/base/same-content.ts";
 import { Call } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
@@ -25,8 +25,8 @@ test("the schema has the fields of all generated messages, by their keys", (t) =
 
 const types = codecs.filter(({ $type }) => $type in messages);
 
-test("any message survives a JSON round trip and then encodes to the same protobuf", (t) => {
-  fc.assert(
+test("any message survives a JSON round trip and then encodes to the same protobuf", async (t) => {
+  await fc.assert(
     fc.property(fc.constantFrom(...types), fc.gen(), (type, draw) => {
       const message = anyMessage(type.$type, draw);
       const text = encodeJson(type, message);
@@ -43,8 +43,8 @@ test("any message survives a JSON round trip and then encodes to the same protob
   t.pass();
 });
 
-test("corrupted JSON is either decoded or rejected with a short, printable error", (t) => {
-  fc.assert(
+test("corrupted JSON is either decoded or rejected with a short, printable error", async (t) => {
+  await fc.assert(
     fc.property(fc.constantFrom(...types), fc.gen(), edits, (type, draw, changes) => {
       const text = edited(encodeJson(type, anyMessage(type.$type, draw, 2)), changes);
       try {
@@ -59,7 +59,7 @@ test("corrupted JSON is either decoded or rejected with a short, printable error
   t.pass();
 });
 
-test("the parser accepts the same syntax as JSON.parse", (t) => {
+test("the parser accepts the same syntax as JSON.parse", async (t) => {
   const isJson = (text: string): boolean => {
     try {
       // Mesos rejects unpaired surrogates.
@@ -76,7 +76,7 @@ test("the parser accepts the same syntax as JSON.parse", (t) => {
       return false;
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json({ maxDepth: 3 }), edits, (json, changes) => {
       const text = edited(json, changes);
       // Compare the whole document, because an edit may close the outer object early.

@@ -1,7 +1,7 @@
 /** Long inputs are decoded incrementally, with the same results as in a single pass. */
 import { isDeepStrictEqual } from "node:util";
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { JsonInput } from "../../../src/wire/json/input.ts";
 import { decodeJson, encodeJson, JsonError } from "../../../src/wire/json/index.ts";
 import { messageSteps } from "../../../src/wire/json/steps.ts";
@@ -63,8 +63,8 @@ const outcome = (read: () => unknown): unknown => {
   }
 };
 
-test("13.8 incremental and single-pass decoding give the same result or error for any input", (t) => {
-  fc.assert(
+test("13.8 incremental and single-pass decoding give the same result or error for any input", async (t) => {
+  await fc.assert(
     fc.property(fc.constantFrom(...types), fc.gen(), fc.option(edits), (type, draw, changes) => {
       const text = edited(encodeJson(type, anyMessage(type.$type, draw)), changes ?? []);
       const inSteps = outcome(() => {

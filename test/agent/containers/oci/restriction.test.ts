@@ -1,6 +1,6 @@
 /** Generates arbitrary containers for a restricted framework, and checks the runtime's configuration against the grant (6.10). */
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { asContainer } from "../../../../src/agent/runs/run-container.ts";
 import { configurationOf } from "../../../../src/agent/containers/oci/configuration.ts";
 import { checkGrant, withoutImageDevices } from "../../../../src/agent/containers/oci/restriction.ts";
@@ -144,7 +144,7 @@ function assertWithin(t, { process, linux, mounts, hasImage, restricted }, { all
   }
 }
 
-test("6.10: whatever the master accepts from a restricted framework stays within what the operator allowed", (t) => {
+test("6.10: whatever the master accepts from a restricted framework stays within what the operator allowed", async (t) => {
   let [started, refused] = [0, 0];
   const launcher = { caller: { kind: "framework", principal: "ads", users: ["nobody", "web"] }, owner: "ads", frameworkUser: "nobody" };
   const property = fc.property(containers, allowances, rarely(one(...USERS)), (given, allowance, user) => {
@@ -159,11 +159,11 @@ test("6.10: whatever the master accepts from a restricted framework stays within
     t.regex(configuration.user, /^(?:nobody|web)(?::|$)/);
     assertWithin(t, configuration, allowance);
   });
-  fc.assert(property, runs(3_000));
+  await fc.assert(property, runs(3_000));
   t.true(started > 200 && refused > 200, `${started} started, ${refused} refused`);
 });
 
-test("6.10: the agent holds a container to its grant even if the master did not check it", (t) => {
+test("6.10: the agent holds a container to its grant even if the master did not check it", async (t) => {
   let started = 0;
   const property = fc.property(containers, allowances, (given, allowance) => {
     const [privileges] = readTaskPrivileges({ grants: [allowance] }).value.values();
@@ -173,6 +173,6 @@ test("6.10: the agent holds a container to its grant even if the master did not 
     started += 1;
     assertWithin(t, configuration, allowance);
   });
-  fc.assert(property, runs(3_000));
+  await fc.assert(property, runs(3_000));
   t.true(started > 200, `${started} started`);
 });

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { agentTotal } from "../../../../src/core/master/operations/request.ts";
 import { Resources } from "../../../../src/core/model/resources/resources.ts";
 import { volumeKey, volumeSpecOf } from "../../../../src/core/model/volumes/volume-spec.ts";
@@ -142,9 +142,9 @@ const action = fc.tuple(
   fc.noBias(fc.nat(2 ** 16)),
 );
 
-test("I39, I40, I41 after any operations, crashes, restarts and restores, leader, registry, agent and disk agree", (t) => {
+test("I39, I40, I41 after any operations, crashes, restarts and restores, leader, registry, agent and disk agree", async (t) => {
   const seen = new Map<string, number>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 80, size: "max" }), (actions) => {
       const world = new World();
       const { s, agent, framework } = world.cluster;

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Tx } from "../../../../src/core/master/step/tx.ts";
 import { Pipeline } from "../../../../src/core/pipeline.ts";
 import type { Change } from "../../../../src/core/registry/change.ts";
@@ -47,10 +47,10 @@ test("3.9 an atom that cannot be encoded, or that no batch holds, fails and is r
   t.deepEqual([tables.weights.size, tables.leaders.size], [0, 0]);
 });
 
-test("3.10 property: a batch has exactly the rows that the store sees changing", (t) => {
+test("3.10 property: a batch has exactly the rows that the store sees changing", async (t) => {
   const change = fc.tuple(fc.constantFrom("a", "b", "c"), fc.option(fc.nat(3), { nil: undefined }));
   const step = fc.array(fc.array(change, { minLength: 1, maxLength: 3 }), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 10 }), fc.array(fc.boolean(), { minLength: 10, maxLength: 10 }), (steps, sends) => {
       const tables = new Tables();
       const pipeline = new Pipeline<EncodedWrite, never>({ rows: 4, bytes: 1_000 }, keyOfWrite, effectOfWrite);

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { limits } from "../../../../src/core/model/bounds/limits.ts";
 import { storeLimits } from "../../../../src/core/model/bounds/store-limits.ts";
@@ -64,10 +64,10 @@ test("18.2 sequence numbers begin again in each term, and versions keep rising",
   t.is(b.get("k"), "b");
 });
 
-test("18.2 the pages of a list contain exactly the keys with the prefix, in order, and none of another store", (t) => {
+test("18.2 the pages of a list contain exactly the keys with the prefix, in order, and none of another store", async (t) => {
   const text = (minLength: number): fc.Arbitrary<string> =>
     fc.string({ unit: fc.constantFrom("a", "b", "/", "\uffff", "😀"), minLength, maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(text(1), { maxLength: 40 }), text(0), fc.integer({ min: 1, max: 5 }), (keys, prefix, limit) => {
       const s = new Scenario();
       const stores = ["a", "b", "c"].map((name) => new InstanceDouble(s, name, { info: { name } }));

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { readPattern } from "../../../../src/core/model/patterns/pattern.ts";
 import { runs } from "../../../support/property-runs.ts";
 
@@ -76,8 +76,8 @@ const { shared } = fc.letrec<{ shared: string }>((tie) => ({
   ),
 }));
 
-test("matching agrees with JavaScript's RegExp on the syntax that both share", (t) => {
+test("matching agrees with JavaScript's RegExp on the syntax that both share", async (t) => {
   const texts = fc.stringMatching(/^[ab1\n-]{0,6}$/);
   const same = fc.property(shared, texts, (pattern, text) => matches(pattern, text) === new RegExp(`^(?:${pattern})$`).test(text));
-  t.notThrows(() => fc.assert(same, runs(2_000)));
+  await t.notThrowsAsync(fc.assert(same, runs(2_000)));
 });

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { conversionOf, inverseOf } from "../../../../src/core/model/resources/conversions.ts";
 import { type ResourceEntry, isVolume, withValue, withoutVolume } from "../../../../src/core/model/resources/resource-entries.ts";
 import { isDynamicallyReserved } from "../../../../src/core/model/resources/resource-traits.ts";
@@ -30,7 +30,7 @@ function operationsOn(entry: ResourceEntry, kind: number, number: number): [Offe
   return [reserve(target), unreserve(target)];
 }
 
-test("every conversion preserves quantities, and another operation undoes it", (t) => {
+test("every conversion preserves quantities, and another operation undoes it", async (t) => {
   const applied = new Set<number | undefined>();
   const steps = fc.array(fc.tuple(fc.nat(), fc.nat(2), fc.integer({ min: 1, max: 6 })), { minLength: 20, maxLength: 60 });
   const property = fc.property(steps, (choices) => {
@@ -52,7 +52,7 @@ test("every conversion preserves quantities, and another operation undoes it", (
     for (const reservations of ["role", "refined", "both"] as const)
       t.deepEqual(valueOf(Resources.fromMesos(total.toMesos({ reservations }))), total);
   });
-  fc.assert(property, runs(100));
+  await fc.assert(property, runs(100));
   t.is(applied.size, 6);
 });
 

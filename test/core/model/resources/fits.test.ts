@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { assign, remainderAfter, timesFitting } from "../../../../src/core/model/resources/fits.ts";
 import { Resources } from "../../../../src/core/model/resources/resources.ts";
 import { runs } from "../../../support/property-runs.ts";
@@ -30,7 +30,7 @@ test("a shared volume stays available, but must be there", (t) => {
   t.is(remainderAfter(parsed("cpus:1"), shared), undefined);
 });
 
-test("the SDK's count is the number of assigned tasks that the master accepts", (t) => {
+test("the SDK's count is the number of assigned tasks that the master accepts", async (t) => {
   const exacts = fc.subarray([...SPECIAL, parsed("cpus(a):1")], { maxLength: 2 }).map((parts) => Resources.sum(parts));
   const plains = fc.constantFrom("cpus:0.5", "cpus:2;disk:1", "cpus:1;ports:[2-3]", "disk:2.5").map(parsed);
   const property = fc.property(fc.subarray([...SPECIAL, ...GENERAL], { minLength: 6 }), exacts, plains, (parts, exact, plain) => {
@@ -47,5 +47,5 @@ test("the SDK's count is the number of assigned tasks that the master accepts", 
     const times = timesFitting(offered, exact, plain);
     t.deepEqual([accepts(times), accepts(times + 1)], [true, false]);
   });
-  fc.assert(property, runs(300));
+  await fc.assert(property, runs(300));
 });

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Ranges, coalesce, countOf, differenceOf, includesRanges, pairsOf, rangesMeet, unionOf } from "../../../../src/core/model/resources/ranges.ts";
 import { runs } from "../../../support/property-runs.ts";
 
@@ -23,8 +23,8 @@ test("touching ranges are coalesced", (t) => {
   t.deepEqual(pairsOf(coalesce([3, 3, 1, 1])), [1, 1, 3, 3]);
 });
 
-test("property: operations agree with sets of numbers", (t) => {
-  fc.assert(
+test("property: operations agree with sets of numbers", async (t) => {
+  await fc.assert(
     fc.property(someRanges, someRanges, (a, b) => {
       const [inA, inB] = [members(a), members(b)];
       t.deepEqual(members(unionOf(a, b)), new Set([...inA, ...inB].sort((x, y) => x - y)));
@@ -37,8 +37,8 @@ test("property: operations agree with sets of numbers", (t) => {
   );
 });
 
-test("property: results are coalesced, so equal sets are equal lists", (t) => {
-  fc.assert(
+test("property: results are coalesced, so equal sets are equal lists", async (t) => {
+  await fc.assert(
     fc.property(someRanges, someRanges, (a, b) => {
       for (const result of [unionOf(a, b), differenceOf(a, b)]) t.deepEqual(pairsOf(result), pairsOf(coalesce(pairsOf(result))));
     }),

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Resources } from "../../../../src/core/model/resources/resources.ts";
 import { allocationRoleOf } from "../../../../src/core/model/resources/mesos-resources.ts";
 import { type Resource, Resource_ReservationInfo_Type, Value_Type } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
@@ -147,8 +147,8 @@ test("reservations never merge and never stand in for one another", (t) => {
   t.false(parsed("cpus:4").equals(parsed("cpus(a):4")));
 });
 
-test("property: adding is commutative, and associative", (t) => {
-  fc.assert(
+test("property: adding is commutative, and associative", async (t) => {
+  await fc.assert(
     fc.property(someResources, someResources, someResources, (a, b, c) => {
       t.true(a.add(b).equals(b.add(a)));
       t.true(a.add(b).add(c).equals(a.add(b.add(c))));
@@ -158,8 +158,8 @@ test("property: adding is commutative, and associative", (t) => {
   t.pass();
 });
 
-test("property: what was added can be taken away again, unless a range or set had it already", (t) => {
-  fc.assert(
+test("property: what was added can be taken away again, unless a range or set had it already", async (t) => {
+  await fc.assert(
     fc.property(someResources, someResources, (a, b) => {
       t.true(a.add(b).contains(b));
       if (!a.meets(b)) t.is(a.add(b).subtract(b)?.toString(), a.toString());
@@ -168,8 +168,8 @@ test("property: what was added can be taken away again, unless a range or set ha
   );
 });
 
-test("property: subtract succeeds exactly when contained, and the rest makes it whole", (t) => {
-  fc.assert(
+test("property: subtract succeeds exactly when contained, and the rest makes it whole", async (t) => {
+  await fc.assert(
     fc.property(someResources, someResources, (a, b) => {
       const rest = a.subtract(b);
       t.is(rest !== undefined, a.contains(b));
@@ -182,8 +182,8 @@ test("property: subtract succeeds exactly when contained, and the rest makes it 
   );
 });
 
-test("property: text and Mesos forms read back as the same value", (t) => {
-  fc.assert(
+test("property: text and Mesos forms read back as the same value", async (t) => {
+  await fc.assert(
     fc.property(someResources, (a) => {
       t.true(parsed(a.toString()).equals(a));
       for (const reservations of ["role", "refined"] as const) {

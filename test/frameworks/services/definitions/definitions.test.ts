@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Resources } from "../../../../src/core/model/resources/resources.ts";
 import { taskError } from "../../../../src/core/validation/task.ts";
 import { describeProblem, DocumentError, documentOf } from "../../../../src/frameworks/common/documents/document.ts";
@@ -250,7 +250,7 @@ function replaced(json: unknown, way: readonly number[], value: unknown): unknow
   return Object.assign(Array.isArray(json) ? [...json] : { ...json }, { [key]: replaced((json as Record<string, unknown>)[key], rest, value) });
 }
 
-test("with any value in any place, a definition is either refused or usable", (t) => {
+test("with any value in any place, a definition is either refused or usable", async (t) => {
   const complete = Object.values(samples).flatMap((fields) => [{ id: "web", cmd: "serve", mem: 32, ...fields }, writeApp(app(fields))]);
   const values = fc.oneof(fc.jsonValue({ maxDepth: 2 }), fc.constantFrom(0, 1, 80, "", " ", "host", "MESOS", [], {}, [{}], null, true, "__proto__"));
   const property = fc.property(fc.constantFrom(...complete), fc.array(fc.nat(100), { minLength: 1, maxLength: 5 }), values, (json, way, value) => {
@@ -262,5 +262,5 @@ test("with any value in any place, a definition is either refused or usable", (t
     }
     return apps.every(isUsable);
   });
-  t.notThrows(() => fc.assert(property, { ...runs(2_000), includeErrorInReport: true }));
+  await t.notThrowsAsync(fc.assert(property, { ...runs(2_000), includeErrorInReport: true }));
 });

@@ -1,7 +1,7 @@
 /** Random commands and faults, with the framework crashing between any two of its writes and calls. */
 import assert from "node:assert/strict";
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { apply as applyDefinitions } from "../../../../src/frameworks/services/machine/commands/apply.ts";
 import * as commands from "../../../../src/frameworks/services/machine/commands/commands.ts";
 import { capacityOf } from "../../../../src/frameworks/services/machine/rules/rollout.ts";
@@ -109,7 +109,7 @@ function watchVolumes(cluster: SimulatedCluster): void {
   };
 }
 
-test("after any commands and faults, exactly the defined instances run, and removing them leaves nothing", (t) => {
+test("after any commands and faults, exactly the defined instances run, and removing them leaves nothing", async (t) => {
   const property = fc.property(fc.array(actions, { minLength: 15, maxLength: 60, size: "max" }), strategies, (list, strategy) => {
     const cluster = new SimulatedCluster(AGENTS);
     watchVolumes(cluster);
@@ -151,10 +151,10 @@ test("after any commands and faults, exactly the defined instances run, and remo
       "a reservation was forgotten",
     );
   });
-  t.notThrows(() => fc.assert(property, { ...runs(60), includeErrorInReport: true }));
+  await t.notThrowsAsync(fc.assert(property, { ...runs(60), includeErrorInReport: true }));
 });
 
-test("an update stays within its capacities through takeovers and failovers, whether or not the new version works", (t) => {
+test("an update stays within its capacities through takeovers and failovers, whether or not the new version works", async (t) => {
   const scenarios = fc.record({
     serviceId: id,
     instances: fc.integer({ min: 1, max: AGENTS }),
@@ -184,5 +184,5 @@ test("an update stays within its capacities through takeovers and failovers, whe
     cluster.run(80_000);
     assert.equal(cluster.service(serviceId).status, cmd === "b" ? "running" : "deploying");
   });
-  t.notThrows(() => fc.assert(property, { ...runs(100), includeErrorInReport: true }));
+  await t.notThrowsAsync(fc.assert(property, { ...runs(100), includeErrorInReport: true }));
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "ava";
 import { drainingReport } from "../../../../../src/frameworks/routing/draining.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { HOST_ADDRESS_LABEL } from "../../../../../src/core/model/labels.ts";
 import { remove, scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { stopInstance } from "../../../../../src/frameworks/services/machine/instances/instances.ts";
@@ -186,7 +186,7 @@ test("a reader that has missed a compacted deletion gets a snapshot", (t) => {
   t.false(reader.page().startsSnapshot);
 });
 
-test("through interrupted commands, changes add up to the snapshot, a route has one service, and a host has one owner", (t) => {
+test("through interrupted commands, changes add up to the snapshot, a route has one service, and a host has one owner", async (t) => {
   const route = fc.record({
     host: fc.constantFrom("a.example", "b.example"),
     path: fc.constantFrom("/", "/x"),
@@ -221,7 +221,7 @@ test("through interrupted commands, changes add up to the snapshot, a route has 
       }
     }
   });
-  t.notThrows(() => fc.assert(property, runs(15)));
+  await t.notThrowsAsync(fc.assert(property, runs(15)));
 });
 
 test("a route that an interrupted command left in two services stays with the older one, until the command is repeated", (t) => {

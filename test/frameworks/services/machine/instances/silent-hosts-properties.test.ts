@@ -1,7 +1,7 @@
 /** Hosts go silent and return at random, between commands, takeovers and failovers. */
 import assert from "node:assert/strict";
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { runs } from "../../../../support/property-runs.ts";
 import { SilentCluster } from "../../silent-cluster.ts";
 
@@ -58,7 +58,7 @@ function play(service, list: [string, number][], check: (cluster: SilentCluster)
   assert(!cluster.store.keys().some((key) => key.startsWith("silent/")));
 }
 
-test("silence alone never stops the last instance of an index, and never doubles one without over capacity", (t) => {
+test("silence alone never stops the last instance of an index, and never doubles one without over capacity", async (t) => {
   const property = fc.property(services, steps(FAULTS), (service, list) =>
     play(service, list, (cluster) => {
       const wanted = cluster.instances().filter(({ startedAt, stopReason }) => startedAt !== undefined && stopReason === undefined);
@@ -67,12 +67,12 @@ test("silence alone never stops the last instance of an index, and never doubles
       if (service.upgradeStrategy.maximumOverCapacity === 0) assert.equal(cluster.tasks.size, service.instances);
     }),
   );
-  t.notThrows(() => fc.assert(property, { ...runs(25), includeErrorInReport: true }));
+  await t.notThrowsAsync(fc.assert(property, { ...runs(25), includeErrorInReport: true }));
 });
 
-test("updates, scaling and drains during silence end with exactly the defined instances", (t) => {
+test("updates, scaling and drains during silence end with exactly the defined instances", async (t) => {
   const property = fc.property(services, steps([...FAULTS, "update", "scale", "drain", "unreachable"]), (service, list) =>
     play(service, list, () => {}),
   );
-  t.notThrows(() => fc.assert(property, { ...runs(25), includeErrorInReport: true }));
+  await t.notThrowsAsync(fc.assert(property, { ...runs(25), includeErrorInReport: true }));
 });

@@ -1,5 +1,5 @@
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as commands from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { MAX_MOVES } from "../../../../../src/frameworks/services/machine/placement/rebalance.ts";
 import { TaskState } from "../../../../../src/sdk/index.ts";
@@ -337,9 +337,9 @@ test("many services move a few at a time, and the framework then sleeps", (t) =>
   t.is(cluster.machine.take(cluster.now).wakeAt, undefined);
 });
 
-test("moves end with even zones, and with even hosts in each zone", (t) => {
+test("moves end with even zones, and with even hosts in each zone", async (t) => {
   const zones = fc.array(fc.constantFrom("a", "b", "c"), { minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(zones, fc.integer({ min: 2, max: 7 }), fc.boolean(), (joining, instances, isGrouped) => {
       const traits = (zone: string) => (isGrouped ? { attributes: { rack: zone } } : inZone(zone));
       const fields = { instances, minReadySeconds: 0, constraints: isGrouped ? [["rack", "GROUP_BY"]] : [] };

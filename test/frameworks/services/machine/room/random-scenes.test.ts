@@ -1,6 +1,6 @@
 /** Random services beside a database that needs room. `TightCluster` checks their ready instances at every step. */
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { runs } from "../../../../support/property-runs.ts";
 import { MINUTE, SECOND } from "../volumes/copies/copy-cluster.ts";
 import { AUTOMATIC, TightCluster } from "./tight-cluster.ts";
@@ -21,7 +21,7 @@ const scene = fc.record({
 });
 
 test("I86: making way respects minimums, owners and priorities, comes to an end, and succeeds where the forecast predicts it", async (t) => {
-  const property = fc.asyncProperty(scene, async ({ services, further, act, takeoverAt }) => {
+  const property = fc.property(scene, async ({ services, further, act, takeoverAt }) => {
     const untouched: string[] = [];
     const prepare = (cluster: TightCluster) => {
       for (const [position, { instances, share, principal, priority, maxUnavailable, maxSurge }] of services.entries()) {

@@ -1,7 +1,7 @@
 /** The bytes of DNS responses. */
 import test from "ava";
 import dns from "dns-packet";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { resolve } from "../../../../../../src/frameworks/services/features/names/dns/answers.ts";
 import { respond } from "../../../../../../src/frameworks/services/features/names/dns/messages.ts";
 import { runs } from "../../../../../support/property-runs.ts";
@@ -92,7 +92,7 @@ test("the question is returned byte for byte, and a dot inside a label separates
 test("a damaged query gets a valid response within the size limit, or none", async (t) => {
   const valid = query("n50.svc.test", "SRV", { additionals: [EDNS] });
   const damage = fc.array(fc.tuple(fc.nat(valid.length - 1), fc.nat(255)), { maxLength: 3 });
-  const property = fc.asyncProperty(damage, async (changes) => {
+  const property = fc.property(damage, async (changes) => {
     const message = Buffer.from(valid);
     for (const [offset, value] of changes) message[offset] = value;
     return ((await send(message))?.bytes.length ?? 0) <= 1_232;

@@ -1,7 +1,7 @@
 /** Tests random sequences of requests and faults. The cluster itself asserts that there are never two writers. */
 import assert from "node:assert/strict";
 import test from "ava";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as commands from "../../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { MesarchError } from "../../../../../../src/sdk/index.ts";
 import { runs } from "../../../../../support/property-runs.ts";
@@ -26,7 +26,7 @@ const steps = fc.array(fc.tuple(fc.constantFrom(...Object.keys(ACTIONS)), fc.nat
   maxLength: 14,
 });
 
-test("after any faults the instance runs with one current copy, and only a recovery has lost writes", (t) => {
+test("after any faults the instance runs with one current copy, and only a recovery has lost writes", async (t) => {
   const property = fc.property(steps, fc.constantFrom("wait", "recover"), (sequence, onHostLoss) => {
     const cluster = CopyCluster.running({ durability: { everySeconds: 10, onHostLoss, ...(onHostLoss === "recover" && { leaseSeconds: 6 }) } });
     for (const [name, choice, ms] of sequence) {
@@ -51,5 +51,5 @@ test("after any faults the instance runs with one current copy, and only a recov
     };
     assert.deepEqual(found, { ready: 1, copies: ["current"], hasAllWrites: true, volumes: 2, memory: 512 + 32, unsealed: 0 });
   });
-  t.notThrows(() => fc.assert(property, runs(30)));
+  await t.notThrowsAsync(fc.assert(property, runs(30)));
 });
