@@ -28,7 +28,7 @@ export async function garbledCalls(way: Way): Promise<void> {
     }),
   );
   const open: RawScheduler[] = [];
-  for (const sample of fc.sample(bytes, { numRuns: 200, seed: 42 })) {
+  for (const sample of await fc.sample(bytes, { numRuns: 200, seed: 42 })) {
     const hostile = new RawScheduler(way, "hostile");
     if (sample.length % 2 === 0) hostile.subscribe();
     hostile.raw(sample);
@@ -109,7 +109,7 @@ export async function garbledReports(way: Way): Promise<void> {
       }),
   );
   const open: RawAgent[] = [];
-  for (const sample of fc.sample(bytes, { numRuns: 200, seed: 43 })) {
+  for (const sample of await fc.sample(bytes, { numRuns: 200, seed: 43 })) {
     const hostile = new RawAgent(way, `h${open.length}`);
     hostile.greet();
     hostile.raw(sample);

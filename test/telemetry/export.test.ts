@@ -163,19 +163,25 @@ test.serial("a variable that a package cannot use is named", async (t) => {
     );
 });
 
-for (const [what, variables] of [
-  ["endpoint", { OTEL_EXPORTER_OTLP_ENDPOINT: "::" }],
-  ["headers", { OTEL_EXPORTER_OTLP_ENDPOINT: "http://127.0.0.1:1", OTEL_EXPORTER_OTLP_HEADERS: "key=s%00ecret" }],
-] as const) {
-  test.serial(`variables that gRPC does not take keep nobody from starting, and are not repeated: ${what}`, async (t) => {
-    const { telemetry, log } = await start({ ...variables, OTEL_EXPORTER_OTLP_PROTOCOL: "grpc", OTEL_LOGS_EXPORTER: "otlp" });
-    t.false(telemetry.enabled);
-    await telemetry[Symbol.asyncDispose]();
-    const said = log.lines.map(({ message }) => message).join("\n");
-    for (const signal of ["traces", "metrics", "logs"]) t.regex(said, new RegExp(`^${signal} are not exported over grpc: `, "m"));
-    t.notRegex(said, /ecret/);
-  });
-}
+const OVER_GRPC = { OTEL_EXPORTER_OTLP_PROTOCOL: "grpc", OTEL_LOGS_EXPORTER: "otlp" };
+
+test.serial("an endpoint that gRPC does not accept is reported, and does not prevent the start", async (t) => {
+  const { telemetry, log } = await start({ ...OVER_GRPC, OTEL_EXPORTER_OTLP_ENDPOINT: "::" });
+  t.false(telemetry.enabled);
+  await telemetry[Symbol.asyncDispose]();
+  const said = log.lines.map(({ message }) => message).join("\n");
+  for (const signal of ["traces", "metrics", "logs"]) t.regex(said, new RegExp(`^${signal} are not exported over grpc: `, "m"));
+});
+
+test.serial("a header that gRPC does not accept is left out, and reported without its value", async (t) => {
+  const variables = { OTEL_EXPORTER_OTLP_ENDPOINT: "http://127.0.0.1:1", OTEL_EXPORTER_OTLP_HEADERS: "key=s%00ecret" };
+  const { telemetry, log } = await start({ ...OVER_GRPC, ...variables });
+  t.true(telemetry.enabled);
+  await telemetry[Symbol.asyncDispose]();
+  const said = JSON.stringify(log.lines);
+  t.regex(said, /ignoring header 'key'/);
+  t.notRegex(said, /ecret/);
+});
 
 test.serial("Prometheus finds the same page at a port of its own, if that is asked for", async (t) => {
   const [port] = await freePorts(1);

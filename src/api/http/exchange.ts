@@ -17,6 +17,7 @@ import { charge, readBody } from "./body.ts";
 import type { Connections } from "./connections.ts";
 import { headerValue } from "./headers.ts";
 import { RecordStream } from "./record-stream.ts";
+import { writeChunk } from "./write-chunk.ts";
 import { HttpError, shareExceeded } from "./http-error.ts";
 import { readTarget, type Target } from "./target.ts";
 import { RequestTurn } from "./request-turn.ts";
@@ -245,7 +246,7 @@ export class Exchange {
     response.writeHead(200, { "Transfer-Encoding": "chunked", ...headers }).flushHeaders();
     for await (const part of parts) {
       if (this.#hasEnded) return;
-      if (!response.write(part)) await this.#drained(Infinity);
+      if (!writeChunk(response, part)) await this.#drained(Infinity);
     }
     response.end();
   }

@@ -3,17 +3,15 @@ import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { Outbox } from "../../util/async/outbox.ts";
 import { limits } from "../../core/model/bounds/limits.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
+import { type ChunkedResponse, writeChunk } from "./write-chunk.ts";
 
 /** The part of `ServerResponse` that a stream needs. */
-interface Writable {
-  write(chunk: Uint8Array): boolean;
+interface Writable extends ChunkedResponse {
   /** Writes between `cork` and `uncork` form one chunk. */
   cork(): void;
   uncork(): void;
   end(): unknown;
   destroy(): unknown;
-  /** Null while earlier responses on the connection are still being sent. */
-  readonly socket: { destroySoon(): void } | null;
   on(event: "drain", callback: () => void): unknown;
   once(event: "close", callback: () => void): unknown;
 }
@@ -40,7 +38,7 @@ export class RecordStream {
             for (const piece of pieces.slice(0, -1)) writable.write(piece);
             if (pieces.length > 1) writable.uncork();
             // Write the last piece separately, because corked writes do not report backpressure.
-            canWrite = writable.write(pieces.at(-1)!);
+            canWrite = writeChunk(writable, pieces.at(-1)!);
           }
           return canWrite;
         },

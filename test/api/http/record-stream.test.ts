@@ -12,7 +12,7 @@ const LAST_CHUNK = "\r\n0\r\n\r\n";
 const RECORDS = 300;
 
 for (const ending of ["close", "abort"] as const) {
-  test(`${ending} delivers all queued records, and ${ending === "close" ? "sends" : "omits"} the last chunk`, async (t) => {
+  test(`${ending} delivers each queued record as one chunk, and ${ending === "close" ? "sends" : "omits"} the last chunk`, async (t) => {
     const handle = (exchange: Exchange): void => {
       const stream = exchange.records({}, () => {});
       for (let i = 0; i < RECORDS; i++) stream.send(Buffer.from(`<${i}>`.padEnd(1_000)));
@@ -28,6 +28,7 @@ for (const ending of ["close", "abort"] as const) {
       text.match(/<.*?>/g),
       Array.from({ length: RECORDS }, (_, i) => `<${i}>`),
     );
+    t.is(text.match(/\r\n3e8\r\n</g)?.length, RECORDS);
     t.is(text.endsWith(LAST_CHUNK), ending === "close");
   });
 }

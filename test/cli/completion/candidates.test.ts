@@ -79,8 +79,8 @@ test("a cluster that cannot be reached gives no candidates and no error", async 
   t.deepEqual(await candidates("task kill --masters 127.0.0.1:1 --timeout 50ms "), ["0", "values"]);
 });
 
-test("bash reads a reply back as the value, in every kind of quotation", (t) => {
-  const values = fc.sample(fc.string({ unit: fc.constantFrom(..."ab '\"\\$`!*;&|<>(){}[]~#=é".split("")), minLength: 1 }), runs(200));
+test("bash reads a reply back as the value, in every kind of quotation", async (t) => {
+  const values = await fc.sample(fc.string({ unit: fc.constantFrom(..."ab '\"\\$`!*;&|<>(){}[]~#=é".split("")), minLength: 1 }), runs(200));
   const words = values.flatMap((value) =>
     ["", "'", '"'].map((quote) => {
       const reply = bashReply(parseBashLine(`mesarch ${quote}x`), "x", `x${value}`);

@@ -4,6 +4,7 @@
  */
 import { sameBytes } from "../../../util/base/same-content.ts";
 import { fromMilliseconds } from "../../model/duration.ts";
+import { MAX_ID_BYTES } from "../../model/ids.ts";
 import type { ExecutorMessage } from "../../../wire/gen/mesarch/v1/agents.ts";
 import { type Call, type Event, Event_Type as EventType } from "../../../wire/gen/mesos/v1/executor/executor.ts";
 import { type TaskStatus, TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
@@ -44,8 +45,9 @@ export function subscribed(state: AgentState, step: Step, { connection, call }: 
   run.connection = connection;
   run.listenedOnce = true;
   state.connections.set(connection, run);
-  // Only known ids enter the set: many long strings of one length would collide in it.
-  const has = new Set(call.subscribe?.unacknowledgedTasks.map(({ taskId }) => taskId?.value).filter((id) => run.members.has(id ?? "")));
+  const has = new Set(
+    call.subscribe?.unacknowledgedTasks.filter(({ taskId }) => memberOf(run, taskId) !== undefined).map(({ taskId }) => taskId?.value),
+  );
   for (const status of updates.concat(rest)) if (isOfEarlierTask(run, status)) has.delete(status.taskId?.value);
   for (const [taskId, task] of run.members) task.given = has.has(taskId) || latestUpdate(task) !== undefined;
   const { framework, task } = executor.accepted;
@@ -73,7 +75,7 @@ function storeRepeated(state: AgentState, step: Step, run: Run, first: readonly 
   for (const status of first) storeUpdate(state, step, run, status);
   // The executor has these tasks, so they must not be sent to it again meanwhile.
   for (const status of rest) {
-    const task = run.members.get(status.taskId?.value ?? "");
+    const task = memberOf(run, status.taskId);
     if (task !== undefined && !outdated.has(status)) task.given = true;
   }
   if (rest.length > 0) scheduleReplay(state, step, { run, statuses: rest, next: 0, outdated, deferred: [] });
@@ -248,7 +250,7 @@ export function sendShutdown(step: Step, run: Run): boolean {
 
 /** Stores an update and then acknowledges it. A duplicate, or an update of an ended task, is only acknowledged. */
 function storeUpdate(state: AgentState, step: Step, run: Run, status: TaskStatus): void {
-  const task = run.members.get(status.taskId?.value ?? "");
+  const task = memberOf(run, status.taskId);
   const uuid = status.uuid ?? new Uint8Array();
   const isKnown = task?.heard.some((known) => sameBytes(known, uuid)) === true || isOfEarlierTask(run, status);
   if (task !== undefined && !task.ended && !isKnown) {
@@ -259,8 +261,14 @@ function storeUpdate(state: AgentState, step: Step, run: Run, status: TaskStatus
 }
 
 /** Whether this is a stored update of an earlier task with the same id. An id may be reused (10.3) before the executor gets the acknowledgement. */
-function isOfEarlierTask({ members, executor }: Run, { taskId, uuid }: TaskStatus): boolean {
-  return members.get(taskId?.value ?? "")?.given === false && executor!.heard.some((known) => sameBytes(uuid, known));
+function isOfEarlierTask(run: Run, { taskId, uuid }: TaskStatus): boolean {
+  return memberOf(run, taskId)?.given === false && run.executor!.heard.some((known) => sameBytes(uuid, known));
+}
+
+/** An id that is too long to be valid is not looked up, because many of them would take quadratic time (13.7). */
+function memberOf({ members }: Run, taskId: TaskStatus["taskId"]): AgentTask | undefined {
+  const id = taskId?.value ?? "";
+  return id.length > MAX_ID_BYTES ? undefined : members.get(id);
 }
 
 function sendKill(step: Step, run: Run, task: AgentTask): void {
