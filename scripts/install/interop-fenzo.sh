@@ -10,7 +10,7 @@ echo "setup: fetching Fenzo" >&2
 for artifact in com.netflix.fenzo:fenzo-core:1.0.1 org.apache.mesos:mesos:0.21.0 com.google.protobuf:protobuf-java:2.5.0 \
   org.slf4j:slf4j-api:1.7.10 com.fasterxml.jackson.core:jackson-databind:2.4.5 com.fasterxml.jackson.core:jackson-core:2.4.5 \
   com.fasterxml.jackson.core:jackson-annotations:2.4.0; do
-  mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy \
+  mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
     "-Dartifact=$artifact" "-DoutputDirectory=$PWD/$folder" >&2 </dev/null || exit 0
 done
 touch $folder/.complete

@@ -6,8 +6,7 @@ scripts/install/test-tools.sh programs
 list=examples/patroni/image/requirements.txt
 target=.tools/patroni
 if cmp -s $list $target/.made-from || [ ! -x /usr/bin/python3.11 ]; then exit 0; fi
-# The packages have compiled parts, so pip must run on the same version.
-python3 --version | grep -qF ' 3.11.' || exit 0
 rm -rf $target
-python3 -m pip install --quiet --disable-pip-version-check --requirement $list --target $target >&2
+# The packages have compiled parts, so pip must run on the image's version.
+python3 -m pip --python /usr/bin/python3.11 install --quiet --disable-pip-version-check --requirement $list --target $target >&2
 cp $list $target/.made-from

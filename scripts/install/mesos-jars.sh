@@ -11,7 +11,7 @@ fetch() {
   mkdir -p "$jars"
   partial=$(mktemp -d "$jars/partial.XXXXXX")
   limit=$(command -v timeout >/dev/null && echo "timeout 180" || true)
-  if $limit mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy \
+  if $limit mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
     "-Dartifact=$1" "-DoutputDirectory=$partial" >&2 </dev/null; then
     mv "$partial/$name" "$jars/$name"
   fi

@@ -165,3 +165,30 @@ test("13.7 every decoder of calls refuses an overlong map key and an overlong ma
     t.throws(() => decode(key!.grow(subscribe(), 70_000)), { message: /a map key is longer than 4096 characters/ });
   }
 });
+
+test("13.7 overlong roles, resource names and ids of operations and inverse offers are refused", (t) => {
+  const long = "a".repeat(limits.nameLength + 1);
+  const launchWith = (change: object) => (rig: MasterRig) => {
+    const task = smallTask(rig.agent.id);
+    return accept(rig, launch({ ...task, resources: [{ ...task.resources[0], ...change }] }));
+  };
+  const calls = [
+    launchWith({ name: long }),
+    launchWith({ allocationInfo: { role: long } }),
+    simple({ type: CallType.REVIVE, revive: { roles: [long] } }),
+    simple({ type: CallType.SUPPRESS, suppress: { roles: [long] } }),
+    simple({ type: CallType.DECLINE_INVERSE_OFFERS, declineInverseOffers: { inverseOfferIds: [{ value: long }] } }),
+    simple({ type: CallType.ACKNOWLEDGE_OPERATION_STATUS, acknowledgeOperationStatus: { operationId: { value: long } } }),
+  ];
+  for (const make of calls) t.regex(handled(make).replies.join(), /^400 .* is longer than 4096 characters$/);
+});
+
+test("13.7 long unknown names of an enum take linear time", (t) => {
+  let first = 0;
+  const cost = superlinearCost(1_000, (count) => {
+    const capabilities = Array.from({ length: count }, () => ({ type: String((first += 1)).padStart(17_000, "a") }));
+    const text = JSON.stringify({ subscribe: { framework_info: { user: "u", name: "n", capabilities } } });
+    return () => decodeJson(Call, text);
+  });
+  t.is(cost, undefined);
+});

@@ -169,8 +169,8 @@ test.serial("an endpoint that gRPC does not accept is reported, and does not pre
   const { telemetry, log } = await start({ ...OVER_GRPC, OTEL_EXPORTER_OTLP_ENDPOINT: "::" });
   t.false(telemetry.enabled);
   await telemetry[Symbol.asyncDispose]();
-  const said = log.lines.map(({ message }) => message).join("\n");
-  for (const signal of ["traces", "metrics", "logs"]) t.regex(said, new RegExp(`^${signal} are not exported over grpc: `, "m"));
+  const logged = log.lines.map(({ message }) => message).join("\n");
+  for (const signal of ["traces", "metrics", "logs"]) t.regex(logged, new RegExp(`^${signal} are not exported over grpc: `, "m"));
 });
 
 test.serial("a header that gRPC does not accept is left out, and reported without its value", async (t) => {
@@ -178,9 +178,9 @@ test.serial("a header that gRPC does not accept is left out, and reported withou
   const { telemetry, log } = await start({ ...OVER_GRPC, ...variables });
   t.true(telemetry.enabled);
   await telemetry[Symbol.asyncDispose]();
-  const said = JSON.stringify(log.lines);
-  t.regex(said, /ignoring header 'key'/);
-  t.notRegex(said, /ecret/);
+  const logged = JSON.stringify(log.lines);
+  t.regex(logged, /ignoring header 'key'/);
+  t.notRegex(logged, /ecret/);
 });
 
 test.serial("Prometheus finds the same page at a port of its own, if that is asked for", async (t) => {

@@ -2,6 +2,7 @@
  * A stream of the scheduler service: calls with numbers of the client's, their replies, and the events of the subscription
  * that it may have. It knows no gRPC itself, so that the same protocol also runs over simulated connections.
  */
+import { limits } from "../../core/model/bounds/limits.ts";
 import type { Answer, EventSink, OpenSubscription, SchedulerSessions } from "../master/scheduler-sessions.ts";
 import type { EdgeCaller } from "../../core/model/access/caller.ts";
 import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
@@ -77,7 +78,9 @@ export class SchedulerStream {
     retain?: () => () => void,
   ): string | undefined {
     const own = this.#subscription?.id;
-    if (closing === true) this.#answer(number, this.#schedulers.closeExplicitly(named.subscription ?? own, this.#caller));
+    if ((named.subscription?.length ?? 0) > limits.nameLength)
+      this.#answer(number, this.#schedulers.refusal(400, "the id of the subscription is too long"));
+    else if (closing === true) this.#answer(number, this.#schedulers.closeExplicitly(named.subscription ?? own, this.#caller));
     else if (heartbeat === true) this.#schedulers.heartbeat(own);
     else if (call === undefined && store === undefined) this.#answer(number, this.#schedulers.refusal(400, "the message carries no call"));
     else if (call?.type !== Call_Type.SUBSCRIBE) {

@@ -14,6 +14,7 @@ import type { Policy } from "../../core/authorization/policy.ts";
 import { type EdgeCaller, plainCaller } from "../../core/model/access/caller.ts";
 import { isPublicKey } from "../../core/model/network/cluster-network.ts";
 import { limits } from "../../core/model/bounds/limits.ts";
+import { agentMessageHasLongName } from "../../core/validation/long-names.ts";
 import { acceptOrigin } from "../call-traces.ts";
 import type { AgentMessage, LeftoverTasks, Greeting, MasterBatch, MasterList, MasterMessage } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { ServiceDns, ServicesInstances } from "../../wire/gen/mesarch/v1/service_dns.ts";
@@ -260,6 +261,7 @@ export class AgentSessions {
     if (body.$case === "knock") return this.#knocked(stream, body.value.hasNews);
     // Words of another session, or to a master that no longer leads, are nobody's.
     if (this.#leadership === undefined || this.#bySession.get(message.session) !== stream) return;
+    if (agentMessageHasLongName(body)) return this.#close(stream, `an id or a name is longer than ${limits.nameLength} characters`);
     if (body.$case === "report" && isGreeted(stream)) this.#queue?.beforeReport(stream, body.value);
     if (body.$case === "heldPart") {
       const bytes = stream.uncounted;

@@ -57,9 +57,9 @@ export class SharedParts {
 
   /** Returns an equal string that other rows have too. */
   string(value: string): string {
+    if (value.length > NAME_SIZE) return value;
     const known = this.#strings.get(value);
     if (known !== undefined) return known;
-    if (value.length > NAME_SIZE) return value;
     this.#makeRoom(value);
     this.#strings.set(value, value);
     return value;

@@ -2,6 +2,7 @@
 import { limits } from "../model/bounds/limits.ts";
 import { type Call, Call_Type as CallType } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { subscribeCallError } from "./framework.ts";
+import { callHasLongId, callHasLongRoleOrResource } from "./long-names.ts";
 
 const UUID_BYTES = 16;
 
@@ -62,23 +63,10 @@ function lengthError(call: Call): string | undefined {
   return long === undefined ? undefined : `'${long[0]}' has ${long[1]} entries; at most ${long[2]} are allowed`;
 }
 
-/** Replies, events and traces quote these ids. A task that is launched is refused by itself instead. */
 function nameLengthError(call: Call): string | undefined {
-  const { frameworkId, accept, decline, kill, shutdown, acknowledge, message, reconcile, reconcileOperations } = call;
-  const isLong = (id: { readonly value?: string | undefined } | undefined): boolean => (id?.value?.length ?? 0) > limits.nameLength;
-  const hasLongId = (part: NamedIds | undefined): boolean =>
-    isLong(part?.taskId) || isLong(part?.agentId) || isLong(part?.executorId) || isLong(part?.operationId);
-  const found =
-    isLong(frameworkId) ||
-    [accept, decline].some((part) => part?.offerIds.some(isLong)) ||
-    accept?.operations.some(({ id }) => isLong(id)) ||
-    [kill, shutdown, acknowledge, message].some(hasLongId) ||
-    reconcile?.tasks.some((task) => hasLongId(task) || isLong(task.origin?.offerId) || isLong(task.origin?.frameworkId)) ||
-    reconcileOperations?.operations.some(hasLongId);
-  return found ? `An ID is longer than ${limits.nameLength} characters` : undefined;
+  if (callHasLongId(call)) return `An ID is longer than ${limits.nameLength} characters`;
+  return callHasLongRoleOrResource(call) ? `The name of a role or a resource is longer than ${limits.nameLength} characters` : undefined;
 }
-
-type NamedIds = Partial<Record<"taskId" | "agentId" | "executorId" | "operationId", { readonly value?: string | undefined } | undefined>>;
 
 function requiredFieldError(call: Call): string | undefined {
   const { frameworkId, kill, shutdown, acknowledge, acknowledgeOperationStatus, message, updateFramework } = call;

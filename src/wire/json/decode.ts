@@ -1,5 +1,5 @@
 /** JSON decoders for messages. Each is built from the fields of its type on first use, and cached. */
-import { mapEntryError } from "./map-bounds.ts";
+import { mapEntryError, MAX_KEY_LENGTH } from "./map-bounds.ts";
 import { JsonError, within } from "./error.ts";
 import { JsonInput } from "./input.ts";
 import { Names } from "./names.ts";
@@ -42,7 +42,11 @@ export function readerOf(type: string): Read {
 
 function enumReader(type: string): Read | undefined {
   const numbers = enumOf(type);
-  return numbers && ((input) => numbers.get(input.text()));
+  if (numbers === undefined) return undefined;
+  return (input) => {
+    const name = input.text();
+    return name.length > MAX_KEY_LENGTH ? undefined : numbers.get(name);
+  };
 }
 
 function messageReader(type: string): Read {

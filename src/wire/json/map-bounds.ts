@@ -1,4 +1,4 @@
-/** V8 hashes a string of more than 16,383 characters by its length alone, so inserting many such keys would take quadratic time. */
+/** V8 hashes a string of more than 16,383 characters by its length alone, so looking up many such keys would take quadratic time. */
 export const MAX_KEY_LENGTH = 4_096;
 /** The entries of a map are later listed in one step. The largest useful map has one entry for each role of a framework. */
 export const MAX_MAP_ENTRIES = 50_000;

@@ -22,5 +22,5 @@ const SHORT_NAMES: ReadonlyMap<string, string> = new Map([
  */
 export function dockerParameterName(key: string | undefined): string {
   const name = (key ?? "").replace(/^-+/, "");
-  return SHORT_NAMES.get(name) ?? name;
+  return name.length === 1 ? (SHORT_NAMES.get(name) ?? name) : name;
 }
