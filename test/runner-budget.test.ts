@@ -17,7 +17,8 @@ const CORES = 2;
 const BUDGET_SECONDS = 41 * 60;
 /** The processor time of the files that need only Node and etcd, and of the others, at the speed 1. */
 const TIER_SECONDS = { onlyEtcd: 1_090, other: 6_550 };
-const recorded = atFixedSpeed(parseCosts(readFileSync(join(root, "test/times.tsv"), "utf8")));
+const table = parseCosts(readFileSync(join(root, "test/times.tsv"), "utf8"));
+const recorded = atFixedSpeed(table);
 const planFor = (paths = [], commit = "0") => planRun(parseOptions(["--all", "--budget", "1"]), recorded, { commit, paths });
 const filesOf = (jobs) => jobs.flatMap(({ files }) => files);
 
@@ -149,4 +150,15 @@ test("the shards have each file once, and about the same processor time", (t) =>
   t.true(Math.max(...seconds) - Math.min(...seconds) < 10, String(seconds));
   for (const shard of ["0/3", "4/3", "2"]) t.throws(() => parseOptions(["--shard", shard]), { message: /--shard needs K\/N/ });
   t.throws(() => parseOptions(["--shard", "1/2", "--match", "*"]), { message: /cannot be combined/ });
+});
+
+// This test belongs to the first tier, because the release check runs the second one with a table that is only half renewed.
+test("the first tier stays quick: it has a bounded share of the gate's recorded times", (t) => {
+  // A share does not depend on the speed of the machine that has recorded the table. A file without a row counts as one second.
+  const [first, gate] = [[], ["--gate"]].map((args) => planRun(parseOptions(args), table));
+  for (const [time, limit] of Object.entries({ busySeconds: 0.28, seconds: 0.28 })) {
+    const [own, all] = [first, gate].map(({ jobs }) => totalCost(jobs.map(({ cost }) => cost))[time]);
+    const costliest = first.files.toSorted((a, b) => (table.get(b)?.[time] ?? 0) - (table.get(a)?.[time] ?? 0)).slice(0, 10);
+    t.true(own / all < limit, `${time}: ${own} of ${all}. Move files to scripts/runner/slow-gate-files.ts. The costliest:\n${costliest.join("\n")}`);
+  }
 });

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { root } from "../scripts/install/tools.ts";
-import { formatCosts, parseCosts, totalCost } from "../scripts/runner/costs.ts";
+import { formatCosts, parseCosts } from "../scripts/runner/costs.ts";
 import { parseOptions, planRun } from "../scripts/runner/plan.ts";
 import { Results, totals } from "../scripts/runner/results.ts";
 import { nextJob, runScheduled } from "../scripts/runner/schedule.ts";
@@ -50,16 +50,6 @@ test("the first tier and the gate report how many files they left out, and which
   t.regex(describeLeftOut(first).join("\n"), new RegExp(`^This was the first tier. It left out ${first.length} test files:\n${inGate}\n${others}`));
   t.regex(describeLeftOut(gate).join("\n"), new RegExp(`^This was the gate. It left out ${gate.length} test files:\n${others}`));
   t.deepEqual(describeLeftOut(plan("test/core").leftOut), []);
-});
-
-test("the first tier stays quick: it has a bounded share of the gate's recorded times", (t) => {
-  // A share does not depend on the speed of the machine that has recorded the table. A file without a row counts as one second.
-  const [first, gate] = [plan(), plan("--gate")];
-  for (const [time, limit] of Object.entries({ busySeconds: 0.28, seconds: 0.28 })) {
-    const [own, all] = [first, gate].map(({ jobs }) => totalCost(jobs.map(({ cost }) => cost))[time]);
-    const costliest = first.files.toSorted((a, b) => (recorded.get(b)?.[time] ?? 0) - (recorded.get(a)?.[time] ?? 0)).slice(0, 10);
-    t.true(own / all < limit, `${time}: ${own} of ${all}. Move files to scripts/runner/slow-gate-files.ts. The costliest:\n${costliest.join("\n")}`);
-  }
 });
 
 test("file arguments select from both tiers, and bring the tools that they need", (t) => {
