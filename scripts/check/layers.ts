@@ -102,7 +102,7 @@ export const layers: readonly Layer[] = [
 
   { path: "util/net", imports: ["util/base", "util/async", "core/model"] },
   { path: "wire", imports: [...PURE, "util/async", "wire/protobuf"] },
-  { path: "telemetry", imports: ["util/base", "util/async", "util/net", "wire/protobuf"] },
+  { path: "telemetry", imports: ["util/base", "util/async", "util/net", "wire/protobuf", "wire"] },
   { path: "security", imports: [...ADAPTER, "core/authorization"] },
 
   // The services name the inputs and outputs of the machines, but none of their handlers.

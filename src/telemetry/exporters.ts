@@ -4,6 +4,7 @@ import type { LogRecordExporter } from "@opentelemetry/sdk-logs";
 import type { PushMetricExporter } from "@opentelemetry/sdk-metrics";
 import type { SpanExporter } from "@opentelemetry/sdk-trace";
 import { errorChain } from "../util/base/errors.ts";
+import { acceptingIps } from "../wire/grpc-internals.ts";
 import { CollectorConnection, type ConnectionOptions } from "./collector-connection.ts";
 import type { Exporter } from "./configuration.ts";
 import type { BatchExporter } from "./exporter-internals.ts";
@@ -19,25 +20,31 @@ interface Options {
 type Exporters<T> = { readonly [E in Pushed]: (options: Options) => Promise<T> };
 
 export const spanExporters: Exporters<SpanExporter> = {
-  grpc: async (options) => new (await import("@opentelemetry/exporter-trace-otlp-grpc")).OTLPTraceExporter(options),
+  grpc: async (options) => new (await import("@opentelemetry/exporter-trace-otlp-grpc")).OTLPTraceExporter(await forGrpc("TRACES", options)),
   "http/protobuf": async (options) => new (await import("@opentelemetry/exporter-trace-otlp-proto")).OTLPTraceExporter(options),
   "http/json": async (options) => new (await import("@opentelemetry/exporter-trace-otlp-http")).OTLPTraceExporter(options),
   console: async () => new (await import("@opentelemetry/sdk-trace")).ConsoleSpanExporter(),
 };
 
 export const metricExporters: Exporters<PushMetricExporter> = {
-  grpc: async (options) => new (await import("@opentelemetry/exporter-metrics-otlp-grpc")).OTLPMetricExporter(options),
+  grpc: async (options) => new (await import("@opentelemetry/exporter-metrics-otlp-grpc")).OTLPMetricExporter(await forGrpc("METRICS", options)),
   "http/protobuf": async (options) => new (await import("@opentelemetry/exporter-metrics-otlp-proto")).OTLPMetricExporter(options),
   "http/json": async (options) => new (await import("@opentelemetry/exporter-metrics-otlp-http")).OTLPMetricExporter(options),
   console: async () => new (await import("@opentelemetry/sdk-metrics")).ConsoleMetricExporter(),
 };
 
 export const logExporters: Exporters<LogRecordExporter> = {
-  grpc: async (options) => new (await import("@opentelemetry/exporter-logs-otlp-grpc")).OTLPLogExporter(options),
+  grpc: async (options) => new (await import("@opentelemetry/exporter-logs-otlp-grpc")).OTLPLogExporter(await forGrpc("LOGS", options)),
   "http/protobuf": async (options) => new (await import("@opentelemetry/exporter-logs-otlp-proto")).OTLPLogExporter(options),
   "http/json": async (options) => new (await import("@opentelemetry/exporter-logs-otlp-http")).OTLPLogExporter(options),
   console: async () => new (await import("@opentelemetry/sdk-logs")).ConsoleLogRecordExporter(),
 };
+
+/** Adds the credentials that the exporter would read from the environment, made to work with a collector's IP address. */
+async function forGrpc(signal: string, options: Options): Promise<Options & { credentials: ReturnType<typeof acceptingIps> }> {
+  const { convertLegacyOtlpGrpcOptions } = await import("@opentelemetry/otlp-grpc-exporter-base");
+  return { ...options, credentials: acceptingIps(convertLegacyOtlpGrpcOptions({}, signal).credentials()) };
+}
 
 export interface SignalOptions<Batch> extends Omit<ConnectionOptions<Batch>, "protocol" | "create"> {
   readonly names: readonly Exporter[];

@@ -306,5 +306,5 @@ test("4.6 property: a standby and a load both have the leader's tasks and histor
       check();
     },
   );
-  await fc.assert(property, { ...runs(300), includeErrorInReport: true });
+  await fc.assert(property, runs(300));
 });

@@ -262,5 +262,5 @@ test("with any value in any place, a definition is either refused or usable", as
     }
     return apps.every(isUsable);
   });
-  await t.notThrowsAsync(fc.assert(property, { ...runs(2_000), includeErrorInReport: true }));
+  await t.notThrowsAsync(fc.assert(property, runs(2_000)));
 });

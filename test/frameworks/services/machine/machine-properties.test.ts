@@ -151,7 +151,7 @@ test("after any commands and faults, exactly the defined instances run, and remo
       "a reservation was forgotten",
     );
   });
-  await t.notThrowsAsync(fc.assert(property, { ...runs(60), includeErrorInReport: true }));
+  await t.notThrowsAsync(fc.assert(property, runs(60)));
 });
 
 test("an update stays within its capacities through takeovers and failovers, whether or not the new version works", async (t) => {
@@ -184,5 +184,5 @@ test("an update stays within its capacities through takeovers and failovers, whe
     cluster.run(80_000);
     assert.equal(cluster.service(serviceId).status, cmd === "b" ? "running" : "deploying");
   });
-  await t.notThrowsAsync(fc.assert(property, { ...runs(100), includeErrorInReport: true }));
+  await t.notThrowsAsync(fc.assert(property, runs(100)));
 });

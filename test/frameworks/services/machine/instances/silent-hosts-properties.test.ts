@@ -67,12 +67,12 @@ test("silence alone never stops the last instance of an index, and never doubles
       if (service.upgradeStrategy.maximumOverCapacity === 0) assert.equal(cluster.tasks.size, service.instances);
     }),
   );
-  await t.notThrowsAsync(fc.assert(property, { ...runs(25), includeErrorInReport: true }));
+  await t.notThrowsAsync(fc.assert(property, runs(25)));
 });
 
 test("updates, scaling and drains during silence end with exactly the defined instances", async (t) => {
   const property = fc.property(services, steps([...FAULTS, "update", "scale", "drain", "unreachable"]), (service, list) =>
     play(service, list, () => {}),
   );
-  await t.notThrowsAsync(fc.assert(property, { ...runs(25), includeErrorInReport: true }));
+  await t.notThrowsAsync(fc.assert(property, runs(25)));
 });
