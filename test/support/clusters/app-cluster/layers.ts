@@ -18,7 +18,10 @@ export function programLayer(...programs: readonly string[]): string {
       program=$(PATH='${UNPACKED}/usr/bin:${UNPACKED}/usr/sbin':$PATH command -v "$name")
       cp -L "$program" usr/bin
       for library in $(LD_LIBRARY_PATH='${UNPACKED}/${LIBRARIES}:${UNPACKED}/usr/${LIBRARIES}' ldd "$program" | grep -o '/[^ ]*'); do
-        install -D "$library" ".\${library#'${UNPACKED}'}"
+        path=\${library#'${UNPACKED}'}
+        # The image has no ld.so.cache, so only the standard directories are searched.
+        case $path in /lib* | /usr/lib*) ;; *) path=/usr/${LIBRARIES}/\${path##*/} ;; esac
+        install -D "$library" ".$path"
       done
     done`;
 }
