@@ -100,7 +100,22 @@ function framework(cluster, port, ids) {
   scheduler.logger.transports.console.silent = true;
   // The scheduler recovers from errors by itself.
   scheduler.on("error", () => {});
+  const subscribe = scheduler.subscribe.bind(scheduler);
+  scheduler.subscribe = () => {
+    subscribe();
+    scheduler.httpRequest.prependListener("response", separateRecords);
+  };
   return scheduler;
+}
+
+/** `mesos-framework` needs one `data` event for each chunk, as in Node 24. The client of Node 26 merges the chunks that it reads together. */
+function separateRecords(response) {
+  const emit = response.emit.bind(response);
+  response.emit = (event, ...args) => {
+    if (event !== "data") return emit(event, ...args);
+    for (const record of String(args[0]).split(/(?<=\})(?=\d+\n)/)) emit(event, record);
+    return true;
+  };
 }
 
 /** Tracks the cluster state with the npm package `@dcos/mesos-client`, and subscribes again whenever the stream ends. */
