@@ -167,7 +167,7 @@ test("13.7 every decoder of calls refuses an overlong map key and an overlong ma
 });
 
 test("13.7 overlong roles, resource names and ids of operations and inverse offers are refused", (t) => {
-  const long = "a".repeat(limits.nameLength + 1);
+  const long = "a".repeat(limits.hashedLength + 1);
   const launchWith = (change: object) => (rig: MasterRig) => {
     const task = smallTask(rig.agent.id);
     return accept(rig, launch({ ...task, resources: [{ ...task.resources[0], ...change }] }));
@@ -180,7 +180,8 @@ test("13.7 overlong roles, resource names and ids of operations and inverse offe
     simple({ type: CallType.DECLINE_INVERSE_OFFERS, declineInverseOffers: { inverseOfferIds: [{ value: long }] } }),
     simple({ type: CallType.ACKNOWLEDGE_OPERATION_STATUS, acknowledgeOperationStatus: { operationId: { value: long } } }),
   ];
-  for (const make of calls) t.regex(handled(make).replies.join(), /^400 .* is longer than 4096 characters$/);
+  for (const make of calls) t.regex(handled(make).replies.join(), /^400 .* is longer than 16383 characters$/);
+  t.regex(handled(simple({ type: CallType.REVIVE, revive: { roles: [long.slice(1)] } })).replies.join(), /^202/);
 });
 
 test("13.7 long unknown names of an enum take linear time", (t) => {

@@ -78,7 +78,7 @@ export class SchedulerStream {
     retain?: () => () => void,
   ): string | undefined {
     const own = this.#subscription?.id;
-    if ((named.subscription?.length ?? 0) > limits.nameLength)
+    if ((named.subscription?.length ?? 0) > limits.hashedLength)
       this.#answer(number, this.#schedulers.refusal(400, "the id of the subscription is too long"));
     else if (closing === true) this.#answer(number, this.#schedulers.closeExplicitly(named.subscription ?? own, this.#caller));
     else if (heartbeat === true) this.#schedulers.heartbeat(own);

@@ -261,7 +261,7 @@ export class AgentSessions {
     if (body.$case === "knock") return this.#knocked(stream, body.value.hasNews);
     // Words of another session, or to a master that no longer leads, are nobody's.
     if (this.#leadership === undefined || this.#bySession.get(message.session) !== stream) return;
-    if (agentMessageHasLongName(body)) return this.#close(stream, `an id or a name is longer than ${limits.nameLength} characters`);
+    if (agentMessageHasLongName(body)) return this.#close(stream, `an id or a name is longer than ${limits.hashedLength} characters`);
     if (body.$case === "report" && isGreeted(stream)) this.#queue?.beforeReport(stream, body.value);
     if (body.$case === "heldPart") {
       const bytes = stream.uncounted;

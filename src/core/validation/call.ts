@@ -2,7 +2,7 @@
 import { limits } from "../model/bounds/limits.ts";
 import { type Call, Call_Type as CallType } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { subscribeCallError } from "./framework.ts";
-import { callHasLongId, callHasLongRoleOrResource } from "./long-names.ts";
+import { callHasLongId, callHasLongName } from "./long-names.ts";
 
 const UUID_BYTES = 16;
 
@@ -65,7 +65,7 @@ function lengthError(call: Call): string | undefined {
 
 function nameLengthError(call: Call): string | undefined {
   if (callHasLongId(call)) return `An ID is longer than ${limits.nameLength} characters`;
-  return callHasLongRoleOrResource(call) ? `The name of a role or a resource is longer than ${limits.nameLength} characters` : undefined;
+  return callHasLongName(call) ? `An ID, a role or a resource name is longer than ${limits.hashedLength} characters` : undefined;
 }
 
 function requiredFieldError(call: Call): string | undefined {

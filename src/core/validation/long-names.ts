@@ -1,7 +1,4 @@
-/**
- * Finds overlong ids and names in a message, before anything looks them up (13.7). V8 hashes a string of more than 16,383 characters
- * by its length alone, so looking up many of them takes quadratic time. Replies, events and traces also quote them.
- */
+/** Finds overlong ids and names in a message, before anything looks them up (13.7). */
 import type { AgentMessage, HeldTask } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { Offer_Operation, Resource, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Call } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
@@ -10,22 +7,26 @@ import { limits } from "../model/bounds/limits.ts";
 type Id = { readonly value?: string | undefined } | undefined;
 type NamedIds = Partial<Record<"taskId" | "agentId" | "executorId" | "operationId", Id>>;
 
-/** The id of a task that is launched does not count, because that task is refused by itself. */
+/** Replies, events and traces quote these ids. The id of a task that is launched does not count, because that task is refused by itself. */
 export function callHasLongId(call: Call): boolean {
-  const { frameworkId, accept, decline, acceptInverseOffers, declineInverseOffers, reconcile, reconcileOperations } = call;
+  const { frameworkId, accept, decline, reconcile, reconcileOperations } = call;
   return (
     isLongId(frameworkId) ||
     [accept, decline].some((part) => part?.offerIds.some(isLongId)) ||
-    [acceptInverseOffers, declineInverseOffers].some((part) => part?.inverseOfferIds.some(isLongId)) ||
     accept?.operations.some(({ id }) => isLongId(id)) === true ||
-    [call.kill, call.shutdown, call.acknowledge, call.acknowledgeOperationStatus, call.message].some(hasLongId) ||
+    [call.kill, call.shutdown, call.acknowledge, call.message].some(hasLongId) ||
     reconcile?.tasks.some((task) => hasLongId(task) || isLongId(task.origin?.offerId) || isLongId(task.origin?.frameworkId)) === true ||
     reconcileOperations?.operations.some(hasLongId) === true
   );
 }
 
-export function callHasLongRoleOrResource({ revive, suppress, accept }: Call): boolean {
-  return [revive, suppress].some((part) => part?.roles.some(isLongName)) || accept?.operations.some(operationHasLongName) === true;
+export function callHasLongName(call: Call): boolean {
+  return (
+    [call.revive, call.suppress].some((part) => part?.roles.some(isLongName)) ||
+    [call.acceptInverseOffers, call.declineInverseOffers].some((part) => part?.inverseOfferIds.some(({ value }) => isLongName(value))) ||
+    isLongName(call.acknowledgeOperationStatus?.operationId?.value) ||
+    call.accept?.operations.some(operationHasLongName) === true
+  );
 }
 
 export function agentMessageHasLongName(body: NonNullable<AgentMessage["body"]>): boolean {
@@ -48,11 +49,11 @@ export function agentMessageHasLongName(body: NonNullable<AgentMessage["body"]>)
 }
 
 function isLongName(name: string | undefined): boolean {
-  return (name?.length ?? 0) > limits.nameLength;
+  return (name?.length ?? 0) > limits.hashedLength;
 }
 
 function isLongId(id: Id): boolean {
-  return isLongName(id?.value);
+  return (id?.value?.length ?? 0) > limits.nameLength;
 }
 
 function hasLongId(part: NamedIds | undefined): boolean {

@@ -279,7 +279,7 @@ test("19.6 an agent gets the sources before its confirmation, and again after a 
 });
 
 test("13.7 an overlong id from an agent closes its stream, and does not reach the leader", (t) => {
-  const id = "a".repeat(limits.nameLength + 1);
+  const id = "a".repeat(limits.hashedLength + 1);
   const others = [{ launchIds: [id] }, { launchId: id }, { frameworkId: id }, { uuid: id }];
   const bodies = ["forgotten", "update", "frameworkMessage", "operationFinished"].map(($case, i) => ({ $case, value: others[i] }));
   for (const body of [part(id), report(id), ...bodies]) {
@@ -288,7 +288,7 @@ test("13.7 an overlong id from an agent closes its stream, and does not reach th
     agents.begin(access);
     say(greeting);
     say(body, inputs.find(({ kind }) => kind === "agentOpened").session);
-    t.deepEqual(closed, ["an id or a name is longer than 4096 characters"], body.$case);
+    t.deepEqual(closed, ["an id or a name is longer than 16383 characters"], body.$case);
     t.deepEqual(
       inputs.map(({ kind }) => kind),
       ["agentOpened", "agentClosed"],
@@ -304,7 +304,7 @@ test("13.7 a call that names an overlong subscription is refused", (t) => {
   const items: SchedulerItem[] = [];
   const stream = new SchedulerStream(schedulers, { send: (item) => void items.push(item), close: () => {} }, ANONYMOUS);
   const call = Call.fromPartial({ type: Call_Type.REVIVE });
-  void stream.calls([{ number: 1, call, subscription: "a".repeat(limits.nameLength + 1), traceparent: "" }]);
+  void stream.calls([{ number: 1, call, subscription: "a".repeat(limits.hashedLength + 1), traceparent: "" }]);
   t.deepEqual(inputs, []);
   t.like(items, [{ item: { value: { number: 1, code: 400 } } }]);
 });

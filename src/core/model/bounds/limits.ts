@@ -14,8 +14,10 @@ export const limits = Object.freeze({
   secrets: 256,
   /** Fields and list entries of a task, a task group, a FrameworkInfo, a status or a launched container. Each is processed in one step. */
   infoElements: 100_000,
-  /** Characters of an id, a role or a resource name in a message. No valid one comes close. */
+  /** Characters of an id that a call only refers to. No valid one comes close. */
   nameLength: 4_096,
+  /** Characters of any other name that is looked up. V8 hashes a longer string by its length alone, so many would take quadratic time. */
+  hashedLength: 16_383,
   /** Characters of the message in a status that a master makes: it may quote the task, once for each task of a group. */
   statusMessageLength: 4_096,
   /** Principals that trusted frameworks act for, and the row of each: 40 MiB at most, and about 2 MiB in practice. */
