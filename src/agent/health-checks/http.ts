@@ -42,8 +42,7 @@ async function get(url: URL, connect: Connector, signal: AbortSignal): Promise<I
   const port = Number(url.port || (isTls ? 443 : 80));
   const { stream, substitute } = await connect(hostname!, port, signal);
   // The certificate of a server on this host proves nothing, and rarely matches the host name.
-  // Node's default ciphers lack DHE, and a task that offers nothing else would be killed as unhealthy.
-  const tls = { socket: stream, rejectUnauthorized: false, ciphers: "HIGH:!aNULL", ...(isIP(hostname!) === 0 && { servername: hostname! }) };
+  const tls = { socket: stream, rejectUnauthorized: false, ...(isIP(hostname!) === 0 && { servername: hostname! }) };
   const host = substitute === undefined ? url.host : hostPort(substitute, port);
   const request = requestPlain({
     createConnection: () => (isTls ? connectTls(tls) : stream),

@@ -1,4 +1,3 @@
-import { execFileSync } from "node:child_process";
 import test, { type ExecutionContext } from "ava";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -76,16 +75,6 @@ test("Mesos 8.6: an HTTPS check accepts any certificate", async (t) => {
   const port = await listening(
     t,
     createTlsServer({ cert, key }, (_request, response) => void response.writeHead(200).end()),
-  );
-  t.deepEqual(await probe(`https://127.0.0.1:${port}/`), { kind: "answered", code: 200 });
-});
-
-test("an HTTPS check accepts a server that offers only DHE ciphers", async (t) => {
-  const pem = execFileSync("openssl", "req -x509 -newkey rsa:2048 -nodes -subj /CN=task -keyout -".split(" "), { stdio: "pipe" });
-  const tls = { cert: pem, key: pem, maxVersion: "TLSv1.2", ciphers: "DHE-RSA-AES128-GCM-SHA256", dhparam: "auto" } as const;
-  const port = await listening(
-    t,
-    createTlsServer(tls, (_request, response) => void response.writeHead(200).end()),
   );
   t.deepEqual(await probe(`https://127.0.0.1:${port}/`), { kind: "answered", code: 200 });
 });
