@@ -9,6 +9,7 @@ import {
   type Extension,
   KeyUsageFlags,
   KeyUsagesExtension,
+  Name,
   Pkcs10CertificateRequest,
   Pkcs10CertificateRequestGenerator,
   SubjectAlternativeNameExtension,
@@ -84,15 +85,18 @@ export interface CertificateSpec {
 export async function issue(issuer: Issuer, request: Uint8Array, { grant, hosts, days, uris = [] }: CertificateSpec, now: number): Promise<string> {
   const parsed = parseRequest(request);
   if (!(await parsed.verify())) throw new MesarchError("invalid", "the certificate request is not signed with its own key");
+  // A certificate can contain only ASCII names, but the kernel accepts any host name.
+  const names = hostNames(hosts.filter((host) => /^\p{ASCII}*$/u.test(host)));
   const fields: Fields = {
     ...validity(now, days),
     // The subject is only informative. A principal may be any string, so it is truncated to the maximum length of a CN.
-    subject: [{ CN: [grant.principal.slice(0, 64) || grant.kind] }, { OU: [grant.kind] }],
+    // The library would decode a plain string as an escaped name, and reject `CORP\dave`.
+    subject: new Name([{ CN: [{ utf8String: grant.principal.slice(0, 64).toWellFormed() || grant.kind }] }, { OU: [grant.kind] }]),
     publicKey: parsed.publicKey,
     extensions: [
       new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
       new ExtendedKeyUsageExtension([ExtendedKeyUsage.clientAuth, ExtendedKeyUsage.serverAuth]),
-      new SubjectAlternativeNameExtension([...[grantText(grant), ...uris].map((value) => ({ type: "url", value }) as const), ...hostNames(hosts)]),
+      new SubjectAlternativeNameExtension([...[grantText(grant), ...uris].map((value) => ({ type: "url", value }) as const), ...names]),
     ],
   };
   const certificate = await sign(fields, await signerOf(issuer));

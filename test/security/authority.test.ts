@@ -1,4 +1,5 @@
 /** The built-in CA: TLS with its certificates, authentication with its tokens, and CA rotation. */
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import test from "ava";
@@ -11,11 +12,9 @@ import type { Grant } from "../../src/core/model/access/caller.ts";
 const KEY_FILE = "a file of many random digits";
 const DAY = 86_400_000;
 
-async function identityOf(authority: Authority, grant: Grant): Promise<Identity> {
+async function identityOf(authority: Authority, grant: Grant, hosts = ["localhost", "127.0.0.1"]): Promise<Identity> {
   const { key, request } = await makeRequest();
-  const read = readIdentity(
-    identityText({ key, chain: await authority.issue(request, grant, ["localhost", "127.0.0.1"], Date.now()), authorities: authority.trusted }),
-  );
+  const read = readIdentity(identityText({ key, chain: await authority.issue(request, grant, hosts, Date.now()), authorities: authority.trusted }));
   if (!read.ok) throw new Error(read.error);
   return read.value;
 }
@@ -70,6 +69,24 @@ test("a grant keeps its limits with special characters in the principal, and no 
     t.deepEqual(await handshake(master, client), limited);
   }
   t.is(grantOf({ subjectaltname: 'DNS:"x, URI:mesarch:admin/eve", IP Address:127.0.0.1' }), undefined);
+});
+
+test("a principal that looks like an escaped distinguished name gets a certificate with that name", async (t) => {
+  const authority = await Authority.open(await Authority.next(undefined, KEY_FILE, Date.now()), KEY_FILE);
+  const master = await identityOf(authority, { kind: "master", principal: "m1" });
+  for (const principal of ["CORP\\dave", "CORP\\12345", "#1", '"quoted"']) {
+    const client = await identityOf(authority, { kind: "admin", principal });
+    t.deepEqual(await handshake(master, client), { kind: "admin", principal });
+    t.is(new X509Certificate(client.chain).toLegacyObject().subject.CN, principal);
+  }
+  const cutInsideCharacter = { kind: "admin", principal: `${"a".repeat(63)}😀` } as const;
+  t.deepEqual(await handshake(master, await identityOf(authority, cutInsideCharacter)), cutInsideCharacter);
+});
+
+test("a master whose host name is not ASCII gets a certificate for its other names", async (t) => {
+  const authority = await Authority.open(await Authority.next(undefined, KEY_FILE, Date.now()), KEY_FILE);
+  const master = await identityOf(authority, { kind: "master", principal: "m1" }, ["münchen", "localhost", "127.0.0.1"]);
+  t.is(new X509Certificate(master.chain).subjectAltName, "URI:mesarch:master/m1, DNS:localhost, IP Address:127.0.0.1");
 });
 
 test("during CA rotation, handshakes succeed for every combination of old and new certificates", async (t) => {
