@@ -1,5 +1,6 @@
 #!/bin/sh
 # Installs Cassandra's Python driver into .tools. The tests report whatever is missing afterwards.
+# The driver has no build for Python 3.15 yet, so .python-version names 3.14.
 set -u
 cd "$(dirname "$0")/../.." || exit
 folder=.tools/cassandra-driver

@@ -7,11 +7,10 @@ import { type OperatorClient, TaskState } from "../../src/sdk/index.ts";
 import { securedCluster } from "../drivers/secured-cluster.ts";
 import { ownCluster } from "../e2e/own-cluster.ts";
 import { eventually } from "../support/time/eventually.ts";
-import { hasProgram } from "../support/hosts/host-programs.ts";
 import type { Member, ProcessCluster } from "../support/clusters/process-cluster.ts";
 import { startServices } from "../support/clusters/web-service.ts";
 import { ClientProgram } from "./client-program.ts";
-import { missingPrerequisites, Java } from "./host.ts";
+import { missingPrerequisites, Java, Python } from "./host.ts";
 
 const root = join(import.meta.dirname, "../..");
 const DRIVER = join(root, "drivers/java/target/mesarch-mesos-driver.jar");
@@ -26,7 +25,7 @@ const STEP_TIMEOUT_MS = 8 * 60_000;
 const TEST_TIMEOUT_MS = 30 * 60_000;
 
 const JVM_FLAGS = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC";
-const ENV = { SPARK_HOME, SPARK_LOCAL_IP: "127.0.0.1" };
+const ENV = { SPARK_HOME, SPARK_LOCAL_IP: "127.0.0.1", PYSPARK_PYTHON: Python.program };
 const SETTINGS = {
   "spark.driver.extraClassPath": DRIVER,
   "spark.driver.extraJavaOptions": JVM_FLAGS,
@@ -43,7 +42,8 @@ const FINE_GRAINED = { "spark.mesos.coarse": false, "spark.executor.extraClassPa
 
 class Spark {
   static readonly missing = missingPrerequisites("Spark", {
-    "install Java 8, 11 or 17, and Python 3": Java.isInstalled && hasProgram("python3"),
+    "install Java 8, 11 or 17": /version "(1\.8|11|17)\b/.test(Java.version),
+    [`install Python 3.8 to 3.11 as ${Python.program}`]: /^Python 3\.(8|9|10|11)\./.test(Python.version),
     "run scripts/interop where a JDK, Maven and pip are installed": existsSync(DRIVER) && existsSync(join(SPARK_HOME, "../.complete")),
   });
 }
@@ -187,6 +187,7 @@ test.serial.skipIf(Spark.missing)("Spark's dispatcher runs a job in cluster mode
     "spark.master.rest.enabled": true,
     "spark.mesos.executor.home": join(root, "examples/spark-cluster-mode"),
     "spark.mesos.driverEnv.SPARK_HOME": SPARK_HOME,
+    "spark.mesos.driverEnv.PYSPARK_PYTHON": Python.program,
     "spark.mesos.driverEnv.SPARK_LOCAL_IP": "127.0.0.1",
   };
   await runJobs(t, site, { master: `mesos://127.0.0.1:${port}`, jobs: ["sum-crash", "words-hang", "sum-stepdown"], settings });
