@@ -3,7 +3,10 @@ instances: 3
 role: "@ROLE@"
 # Cassandra lets only one new node join at a time.
 startOrder: SEQUENTIAL
-cmd: exec java @jvm.options $MEMORY_OPTIONS $JVM_OPTIONS -Dcassandra.config="file://$PWD/cassandra.yaml" -cp 'lib/*' org.apache.cassandra.service.CassandraDaemon
+# Cassandra 5.0 does not start on Java 25, which may be the agent's default.
+cmd: |
+  for jdk in /usr/lib/jvm/*-17-*; do PATH=$jdk/bin:$PATH; done
+  exec java @jvm.options $MEMORY_OPTIONS $JVM_OPTIONS -Dcassandra.config="file://$PWD/cassandra.yaml" -cp 'lib/*' org.apache.cassandra.service.CassandraDaemon
 fetch: ["@ARCHIVE@"]
 cpus: 1
 mem: 1024
