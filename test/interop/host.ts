@@ -12,9 +12,9 @@ function succeeds(program: string, ...args: readonly string[]): boolean {
   return spawnSync(program, args, { stdio: "ignore", env: { ...process.env, ...Python.env } }).status === 0;
 }
 
-/** Returns what a program prints about its version, or an empty string if it is missing. */
-function versionOf(program: string, flag: string): string {
-  return spawnSync(program, [flag], { encoding: "utf8" }).output?.join("") ?? "";
+/** Returns both outputs of a command, or an empty string if its program is missing. */
+function outputOf(program: string, ...args: readonly string[]): string {
+  return spawnSync(program, args, { encoding: "utf8" }).output?.join("") ?? "";
 }
 
 /** Returns the reason for a skip, if there is one. Each key of `needs` is the remedy for one prerequisite. */
@@ -26,7 +26,7 @@ export function missingPrerequisites(client: string, needs: Readonly<Record<stri
 /** Debian's Python, with its own packages and those in .tools. */
 export class Python {
   static readonly program = "/usr/bin/python3";
-  static readonly version = versionOf(Python.program, "--version");
+  static readonly version = outputOf(Python.program, "--version");
   static readonly env = { PYTHONPATH: [join(tools, "clients/python"), join(tools, "usr/lib/python3/dist-packages")].join(":") };
   static readonly executor = Python.command(join(import.meta.dirname, "frameworks/executor.py"));
 
@@ -52,7 +52,9 @@ export class Jaeger {
 
 export class Java {
   static readonly isInstalled = succeeds("java", "-version");
-  static readonly version = versionOf("java", "-version");
+  static readonly #settings = outputOf("java", "-XshowSettings:properties", "-version");
+  static readonly version = /java\.specification\.version = (.+)/.exec(Java.#settings)?.[1] ?? "";
+  static readonly home = /java\.home = (.+)/.exec(Java.#settings)?.[1];
   static readonly hasClients = existsSync(join(tools, "clients/java/.made-from"));
   /** Runs a source file. */
   static readonly command = ["java", "-cp", join(tools, "clients/java/*")];

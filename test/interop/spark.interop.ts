@@ -1,5 +1,5 @@
 /** Unmodified Spark runs on the Java driver, and its jobs continue while leaders fail. */
-import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
@@ -25,7 +25,7 @@ const STEP_TIMEOUT_MS = 8 * 60_000;
 const TEST_TIMEOUT_MS = 30 * 60_000;
 
 const JVM_FLAGS = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC";
-const ENV = { SPARK_HOME, SPARK_LOCAL_IP: "127.0.0.1", PYSPARK_PYTHON: Python.program };
+const ENV = { SPARK_HOME, SPARK_LOCAL_IP: "127.0.0.1" };
 const SETTINGS = {
   "spark.driver.extraClassPath": DRIVER,
   "spark.driver.extraJavaOptions": JVM_FLAGS,
@@ -42,11 +42,18 @@ const FINE_GRAINED = { "spark.mesos.coarse": false, "spark.executor.extraClassPa
 
 class Spark {
   static readonly missing = missingPrerequisites("Spark", {
-    "install Java 8, 11 or 17": /version "(1\.8|11|17)\b/.test(Java.version),
+    "install Java 8, 11 or 17": ["1.8", "11", "17"].includes(Java.version),
     [`install Python 3.8 to 3.11 as ${Python.program}`]: /^Python 3\.(8|9|10|11)\./.test(Python.version),
     "run scripts/interop where a JDK, Maven and pip are installed": existsSync(DRIVER) && existsSync(join(SPARK_HOME, "../.complete")),
   });
 }
+
+// Executors do not inherit the driver's PATH, and the host's default runtimes may be too new.
+test.before(() => {
+  if (Spark.missing !== undefined) return;
+  mkdirSync(join(SPARK_HOME, "conf"), { recursive: true });
+  writeFileSync(join(SPARK_HOME, "conf/spark-env.sh"), `JAVA_HOME=${Java.home}\nPYSPARK_PYTHON=${Python.program}\n`);
+});
 
 interface Site {
   readonly cluster: ProcessCluster;
@@ -187,7 +194,6 @@ test.serial.skipIf(Spark.missing)("Spark's dispatcher runs a job in cluster mode
     "spark.master.rest.enabled": true,
     "spark.mesos.executor.home": join(root, "examples/spark-cluster-mode"),
     "spark.mesos.driverEnv.SPARK_HOME": SPARK_HOME,
-    "spark.mesos.driverEnv.PYSPARK_PYTHON": Python.program,
     "spark.mesos.driverEnv.SPARK_LOCAL_IP": "127.0.0.1",
   };
   await runJobs(t, site, { master: `mesos://127.0.0.1:${port}`, jobs: ["sum-crash", "words-hang", "sum-stepdown"], settings });
