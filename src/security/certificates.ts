@@ -85,7 +85,7 @@ export interface CertificateSpec {
 export async function issue(issuer: Issuer, request: Uint8Array, { grant, hosts, days, uris = [] }: CertificateSpec, now: number): Promise<string> {
   const parsed = parseRequest(request);
   if (!(await parsed.verify())) throw new MesarchError("invalid", "the certificate request is not signed with its own key");
-  // A certificate can contain only ASCII names, but the kernel accepts any host name.
+  // A DNS name in a certificate must be ASCII, but the kernel accepts any host name.
   const names = hostNames(hosts.filter((host) => /^\p{ASCII}*$/u.test(host)));
   const fields: Fields = {
     ...validity(now, days),
