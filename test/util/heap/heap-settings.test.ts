@@ -64,24 +64,29 @@ test("another major version of V8 keeps its defaults", (t) => {
   t.deepEqual(heapFlags("master", "15.1.146.11-node.13", [])(EMPTY), []);
 });
 
-/** Allocates 100 MB that survive, a little in each turn of the event loop, and prints the largest semi-space in MiB. */
+/**
+ * Allocates 100 MB that survive, a little in each turn of the event loop, and prints the largest semi-space in MiB that a collection left.
+ * On a busy machine, V8 adds pages beyond that size until the next collection.
+ */
 const ALLOCATE = `
   import { getHeapSpaceStatistics } from "node:v8";
   import { tuneHeap } from "${new URL("../../../src/util/heap/tune-heap.ts", import.meta.url).href}";
   tuneHeap("master");
   const live = [];
-  let largest = 0;
+  let [largest, used] = [0, 0];
   for (let turn = 0; turn < 400; turn += 1) {
     for (let i = 0; i < 256; i += 1) live.push(new Array(128).fill(i));
     await new Promise(setImmediate);
     const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
-    largest = Math.max(largest, young.space_used_size + young.space_available_size);
+    if (young.space_used_size < used) largest = Math.max(largest, young.space_used_size + young.space_available_size);
+    used = young.space_used_size;
   }
   process.stdout.write(String(Math.round(largest / 2 ** 20)));
 `;
 
 test("V8 accepts the flags at run time, and keeps its semi-space within the limit", async (t) => {
-  const args = ["--no-warnings", "--input-type=module", "--eval", ALLOCATE];
+  // With pretenuring, the arrays would bypass the semi-space, which would then stay small without any tuning.
+  const args = ["--no-warnings", "--no-allocation-site-pretenuring", "--input-type=module", "--eval", ALLOCATE];
   const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { env: { ...process.env, NODE_OPTIONS: "" } });
   t.is(stderr, "");
   const isTuned = heapFlags("master", process.versions.v8, [])(EMPTY).length > 0;
