@@ -8,7 +8,7 @@ const WIDTH = 110;
 /** Their defaults are those of the host that builds the package. */
 const NAMED_LIKE_HOST = new Set(["name", "hostname"]);
 
-/** A copy of the example must not start a daemon that is open to everyone. */
+/** A copy of the example starts a secured daemon. */
 const ACTIVE: Readonly<Record<Daemon, Readonly<Record<string, string>>>> = {
   master: { requireSecurity: "true", authorityKey: "/etc/mesarch/authority.key" },
   agent: { requireSecurity: "true", joinToken: "/etc/mesarch/agent.token" },

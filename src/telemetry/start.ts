@@ -1,7 +1,7 @@
 import { cleanText } from "../util/base/clean-text.ts";
 import { errorChain } from "../util/base/errors.ts";
 import { trustHostAuthorities } from "../util/net/host-trust.ts";
-import { endpointOf, type Exporter, isForeign, mayUseTls, NO_LIMIT_MS, readConfiguration } from "./configuration.ts";
+import { endpointOf, type Exporter, isForeign, mayUseTls, NO_LIMIT_MS, readConfiguration, type TelemetryConfiguration } from "./configuration.ts";
 import { ExportFailures, SIGNALS } from "./export-failures.ts";
 import { type ProcessAttributes, Identity } from "./identity.ts";
 import { agentMetrics, daemonMetrics, frameworkEventNames, frameworkMetrics, ingressMetrics, masterMetrics } from "./metrics/instruments.ts";
@@ -16,6 +16,8 @@ import type { Telemetry } from "./telemetry.ts";
 export interface TelemetryOptions extends Omit<ProcessAttributes, "service"> {
   readonly role: keyof typeof metricsOf;
   readonly log: Logger;
+  /** Whether the port for Prometheus may be on this address. If not, it is on loopback. Default: on any. */
+  readonly mayListenOn?: (host: string) => boolean;
 }
 
 const ofFrameworks = { ...frameworkMetrics, problems: masterMetrics.problems };
@@ -25,7 +27,7 @@ const metricsOf = { master: masterMetrics, agent: agentMetrics, services: ofFram
  * Measures, and exports what the process's OTEL_* variables ask for (see configuration.ts). Without any, OpenTelemetry
  * is not even loaded. Once per process: the exporters read the process's own environment, and report their errors globally.
  */
-export async function startTelemetry({ role, log, ...facts }: TelemetryOptions): Promise<Telemetry> {
+export async function startTelemetry({ role, log, mayListenOn = () => true, ...facts }: TelemetryOptions): Promise<Telemetry> {
   const identity = new Identity({ ...facts, service: `mesarch-${role}` }, role === "master" || role === "agent");
   const metrics = new Metrics([...Object.values(metricsOf[role]), ...Object.values(daemonMetrics)]);
   observeRuntime(metrics.instruments);
@@ -41,11 +43,18 @@ export async function startTelemetry({ role, log, ...facts }: TelemetryOptions):
   tidy(process.env);
   await obeyFile(process.env, log, failures);
   normalizeForExporters(process.env);
-  const configuration = readConfiguration(process.env);
+  const configuration = withAllowedHost(readConfiguration(process.env), mayListenOn);
   for (const [signal, cause] of configuration.failures) failures.set(signal, cause);
   const telemetry = await startExporters({ configuration, identity, metrics: metrics.all, measured, failures, log });
   for (const warning of configuration.warnings) log.warn(warning);
   return telemetry;
+}
+
+function withAllowedHost(configuration: TelemetryConfiguration, mayListenOn: (host: string) => boolean): TelemetryConfiguration {
+  const { metrics, prometheus, warnings } = configuration;
+  if (!metrics.includes("prometheus") || mayListenOn(prometheus.host)) return configuration;
+  const warning = `metrics are served on 127.0.0.1 instead of ${prometheus.host}, because this daemon has no certificate: use mesarch setup, or add --no-require-security`;
+  return { ...configuration, prometheus: { ...prometheus, host: "127.0.0.1" }, warnings: [...warnings, warning] };
 }
 
 /** Without the blanks, line ends and quotes that files of variables leave around values: the exporters would take them for a part. */

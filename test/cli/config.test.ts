@@ -20,8 +20,8 @@ test("config validate says what a file means to whom", async (t) => {
   const master = await validate(t, "name: 007\nagent-ping-timeout: 1m30s\nlog-level: WARNING\n");
   t.is(master.code, 0);
   t.regex(master.out, /^mesarch master:\n {2}name = 007\n {2}agent-ping-timeout = 90s\n {2}log-level = warn\n {2}defaults for the \d+ other options\n$/);
-  const shared = await validate(t, "name: m1\nresources: { mem: 8GiB }\netcd: { endpoints: 'https://e1:2379', ca: /nowhere/ca.pem }\n");
-  t.regex(shared.out, /^mesarch master:\n[^]*on this host: etcd-ca: \/nowhere\/ca\.pem[^]*^mesarch agent:\n {2}resources = mem:8192\n/m);
+  const shared = await validate(t, "name: m1\nip: 127.0.0.1\nresources: { mem: 8GiB }\netcd: { endpoints: 'https://e1:2379', ca: /nowhere/ca.pem }\n");
+  t.regex(shared.out, /^mesarch master:\n[^]*on this host: etcd-ca: \/nowhere\/ca\.pem[^]*^mesarch agent:\n {2}ip = 127.0.0.1\n {2}resources = mem:8192\n/m);
 });
 
 test("config validate lists all that is wrong, once, and ends with 64", async (t) => {
@@ -50,17 +50,17 @@ test("config validate notes each missing file of an agent", async (t) => {
   for (const option of options) t.regex(out, new RegExp(`on this host: ${option}: /nowhere/file cannot be read`));
 });
 test("one file can configure all four daemons", async (t) => {
-  const content = "name: m1\nmasters: [m1:6050]\nwork-dir: /tmp\ndns-port: 53\nlaunch-rate: 5\n";
+  const content = "name: m1\nmasters: [m1:6050]\nwork-dir: /tmp\ndns-port: 53\nlaunch-rate: 5\nrequire-security: false\n";
   const { code, out, err } = await validate(t, content);
   t.is(code, 0, err);
   t.deepEqual(out.match(/^mesarch .*/gm), ["mesarch master:", "mesarch agent:", "mesarch service serve:", "mesarch cron serve:"]);
-  t.regex(out, /^mesarch service serve:\n {2}masters = m1:6050\n {2}dns-port = 53\n/m);
+  t.regex(out, /^mesarch service serve:\n {2}masters = m1:6050\n {2}require-security = false\n {2}dns-port = 53\n/m);
 });
 
 test("config validate checks the options of the frameworks, and only if the file has one of their own", async (t) => {
   const headings = async (content: string) => (await validate(t, content)).out.match(/^mesarch .*/gm);
-  t.deepEqual(await headings("masters: [m1:6050]\napi-port: 80\n"), ["mesarch service serve:", "mesarch cron serve:"]);
-  t.deepEqual(await headings("masters: [m1:6050]\n"), ["mesarch agent:"]);
+  t.deepEqual(await headings("masters: [localhost]\napi-port: 80\n"), ["mesarch service serve:", "mesarch cron serve:"]);
+  t.deepEqual(await headings("masters: [localhost]\n"), ["mesarch agent:"]);
   const wrong = await validate(t, "launch-rate: 0\ntoken: /etc/token\n");
   t.is(wrong.code, 64);
   t.regex(wrong.err, /launch-rate: 0 is not between[^]*token needs identity/);

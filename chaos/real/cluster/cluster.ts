@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { agentFlags, masterFlags } from "../../../src/cli/dev/daemon-flags.ts";
+import { agentFlags, masterFlags, OPEN } from "../../../src/cli/dev/daemon-flags.ts";
 import { findEtcd } from "../../../src/cli/dev/etcd-binary.ts";
 import type { FrameworkOrder, FrameworkPlan, FrameworkState } from "../actors/framework.ts";
 import type { HerdPlan, HerdSize, HerdState } from "../actors/herd.ts";
@@ -218,7 +218,7 @@ export class Cluster {
         const own = [...masterFlags(node, network.port(node, "grpc"), network.host(node), options.servesHttp ? network.port(node, "http") : 0), `--etcd-endpoints=${this.etcd.endpoints.join(",")}`];
         const { masterCommand, watchedEnv } = this.#programOf(node);
         const recording = { ...watchedEnv, CHAOS_HISTORY: join(options.histories, `master-${node}`), CHAOS_ACTOR: `master/${node}` };
-        return commandLine([...network.enter(node), ...masterCommand, ...own, ...more], { ...nodeEnv, ...this.#clockEnv(node, fakeTime), ...recording });
+        return commandLine([...network.enter(node), ...masterCommand, ...own, OPEN, ...more], { ...nodeEnv, ...this.#clockEnv(node, fakeTime), ...recording });
       },
       onFailure: (how) => onFailure(daemon.name, how),
     });
@@ -231,7 +231,7 @@ export class Cluster {
     const own = { ...nodeEnv, ...this.#clockEnv(node, fakeTime), CHAOS_HISTORY: join(histories, `agent-${node}`), CHAOS_ACTOR: `agent/${node}` };
     const agent = () => {
       const { watchedCommand, watchedEnv } = this.#programOf(node);
-      return { command: [...watchedCommand, ...flags, ...more], env: { ...own, ...watchedEnv } };
+      return { command: [...watchedCommand, ...flags, OPEN, ...more], env: { ...own, ...watchedEnv } };
     };
     return new AgentHost({ node, enter: network.enter(node), agent, belongings, logs, onFailure, ...hosts });
   }

@@ -22,6 +22,7 @@ import { taskRow } from "../output/tasks.ts";
 import { noteDataLoss } from "../resources/data-loss.ts";
 import { agentsMatching } from "../search.ts";
 import { withListenAddress } from "../daemons/listen-address.ts";
+import { withExposure } from "../security/daemon-exposure.ts";
 
 /** Loaded only to run one: the client commands start without it. */
 const daemon = () => import("../daemons/run-agent.ts");
@@ -33,7 +34,7 @@ export const define: Define = (command, io) => {
     .addHelpText("after", "\nSIGTERM and SIGINT stop the agent. Its tasks keep running, and the agent finds them again when it is restarted.\nSIGHUP reopens --log-file and --audit-log, for log rotation, and reloads certificates, passwords, keys and ACLs immediately.")
     .action(async () => {
       leaveFirstPlace();
-      const compiled = await compileOptions(command, agentOptions, io, checkAgent, sources);
+      const compiled = withExposure("agent", await compileOptions(command, agentOptions, io, checkAgent, sources));
       refuseUnlikely(compiled.values, io);
       if (showConfig(command, agentOptions, compiled, io)) return;
       const { workDir, logFile, auditLog } = compiled.values;

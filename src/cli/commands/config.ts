@@ -21,6 +21,8 @@ import { loadExternalAuth, type ExternalAuthOptions } from "../security/external
 import { loadJsonOption } from "../daemons/json-option.ts";
 import { loadPolicy, type PolicyOptions } from "../security/load-policy.ts";
 import { loadTlsFiles, type TlsFileOptions } from "../security/tls-files.ts";
+import { exposureProblems } from "../security/daemon-exposure.ts";
+import type { DaemonKind } from "../security/exposure.ts";
 import { defineFromMesos } from "../from-mesos/command.ts";
 import { configFile } from "../options.ts";
 import type { ReloadContext } from "../daemons/watch-files.ts";
@@ -161,7 +163,7 @@ async function meaning(name: string, file: ConfigFile): Promise<string> {
   }
   const compiled = compile(options, { file, fromFiles }, check);
   const { json = [], files = [] } = Object.groupBy(readings(compiled.values), ([given]) => (given?.startsWith("{") === true ? "json" : "files"));
-  const wrong = await troubleWith(json);
+  const wrong = [...exposureProblems(name as DaemonKind, compiled as never), ...(await troubleWith(json))];
   if (wrong.length > 0) throw new ConfigError(wrong);
   const lines = describe(options, compiled);
   const given = lines.filter((_, i) => compiled.origins[Object.keys(options)[i]!] !== "default").map((line) => line.replace(/ {2}# file .*$/, ""));

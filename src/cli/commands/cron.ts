@@ -29,6 +29,7 @@ import { addOptions, compileOptions, repeatable, showConfig } from "../options.t
 import { type LogFlags, printChosenLog, selectionOf, selectionOptions, withStreamOptions, withTimestampsOption } from "../task/print-logs.ts";
 import { noteReasons } from "../workload-health.ts";
 import { withListenAddress } from "../daemons/listen-address.ts";
+import { withExposure } from "../security/daemon-exposure.ts";
 
 const JOBS = "/mesarch/v1/jobs";
 const MAX_FILE_BYTES = 1024 * 1024;
@@ -206,7 +207,7 @@ function defineServe(command: Command, io: Io): void {
   addOptions(command, cronOptions, sources)
     .addHelpText("after", "\nSIGTERM and SIGINT hand over to a standby and stop the process. Running tasks continue.")
     .action(async () => {
-      const compiled = await compileOptions(command, cronOptions, io, checkFramework, sources);
+      const compiled = withExposure("cron", await compileOptions(command, cronOptions, io, checkFramework, sources));
       if (showConfig(command, cronOptions, compiled, io)) return;
       const { logFile, auditLog, launchRate, maxJobsPerPrincipal, unreachableTimeout: unreachableTimeoutMs } = compiled.values;
       await refuseUnwritable({ files: { "log-file": logFile, "audit-log": auditLog } });

@@ -5,6 +5,7 @@ import { waitWhileClone } from "../daemons/clone-guard.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { daemonSignals } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
+import { withExposure } from "../security/daemon-exposure.ts";
 
 const sources = { file: true };
 
@@ -12,7 +13,7 @@ export const define: Define = (command, io) => {
   addOptions(command, ingressOptions, sources)
     .addHelpText("after", "\nSIGTERM and SIGINT stop the daemon. HAProxy keeps serving the last routes until mesarch ingress stop.")
     .action(async () => {
-      const compiled = await compileOptions(command, ingressOptions, io, checkIngress, sources);
+      const compiled = withExposure("ingress", await compileOptions(command, ingressOptions, io, checkIngress, sources));
       if (showConfig(command, ingressOptions, compiled, io)) return;
       const { stateDir, logFile } = compiled.values;
       await refuseUnwritable({ directories: { "state-dir": stateDir }, files: { "log-file": logFile } });

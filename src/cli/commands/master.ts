@@ -8,6 +8,7 @@ import { waitWhileClone } from "../daemons/clone-guard.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { masters } from "../output/views.ts";
 import { withListenAddress } from "../daemons/listen-address.ts";
+import { withExposure } from "../security/daemon-exposure.ts";
 
 /** Loaded only to run one: the client commands start without it. */
 const daemon = () => import("../daemons/run-master.ts");
@@ -18,7 +19,7 @@ export const define: Define = (command, io) => {
   addOptions(command, masterOptions, sources)
     .addHelpText("after", "\nSIGTERM and SIGINT hand leadership over and stop the process. Tasks are not affected.\nSIGHUP reopens --log-file and --audit-log, for log rotation, and reloads certificates, passwords, keys and ACLs immediately.")
     .action(async () => {
-      const compiled = await compileOptions(command, masterOptions, io, checkMaster, sources);
+      const compiled = withExposure("master", await compileOptions(command, masterOptions, io, checkMaster, sources));
       if (showConfig(command, masterOptions, compiled, io)) return;
       await refuseUnwritable({ files: { "log-file": compiled.values.logFile, "audit-log": compiled.values.auditLog } });
       using signals = daemonSignals(io);

@@ -46,6 +46,7 @@ import { type LogFlags, selectionOf, selectionOptions, withTimestampsOption } fr
 import { noteReasons } from "../workload-health.ts";
 import { printable } from "../../util/base/printable.ts";
 import { withListenAddress } from "../daemons/listen-address.ts";
+import { withExposure } from "../security/daemon-exposure.ts";
 
 const YES_HELP = "do not ask before removing a service that has volumes";
 const RELATED_HELP = `
@@ -330,7 +331,7 @@ function defineServe(command: Command, io: Io): void {
   addOptions(command, servicesOptions, sources)
     .addHelpText("after", "\nSIGTERM and SIGINT hand over to a standby and stop the process. Services keep running.")
     .action(async () => {
-      const compiled = await compileOptions(command, servicesOptions, io, checkFramework, sources);
+      const compiled = withExposure("services", await compileOptions(command, servicesOptions, io, checkFramework, sources));
       if (showConfig(command, servicesOptions, compiled, io)) return;
       const { logFile, auditLog, dnsPort: port, dnsDomains: domains, volumeRetention: volumeRetentionMs } = compiled.values;
       await refuseUnwritable({ files: { "log-file": logFile, "audit-log": auditLog } });

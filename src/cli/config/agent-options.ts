@@ -35,7 +35,7 @@ export const agentOptions = {
     default: "/var/lib/mesarch/agent",
     group: identity,
   }),
-  ip: text({ doc: "Address to listen on; 0.0.0.0: all interfaces", default: "0.0.0.0", check: checkHost, placeholder: "address", group: identity }),
+  ip: text({ doc: "Address to listen on; 0.0.0.0: all interfaces. Without a certificate or --no-require-security, the default is 127.0.0.1", default: "0.0.0.0", check: checkHost, placeholder: "address", group: identity }),
   hostname: text({ doc: "Name of this host in offers", default: hostName(), group: identity }),
   advertiseHost: text({
     doc: "Host or address by which masters and frameworks reach this agent and its tasks; default: ip, or this host's first non-local address when ip is 0.0.0.0",

@@ -171,13 +171,13 @@ export function bytes<S extends Spec & Range & { readonly default?: string }>(sp
   return option<number, S>("bytes", spec, "size", read, formatBytes);
 }
 
-export function onOff<S extends Spec & { readonly default: boolean }>(spec: S): Option<boolean> {
+export function onOff<S extends Spec & { readonly default?: boolean }>(spec: S): Option<Maybe<boolean, S>> {
   return option<boolean, S>("switch", spec, "", (raw) =>
     readText<boolean>(raw, (given) => {
       const value = switchOf(given);
       return value === undefined ? { problem: `"${given}" must be true or false` } : { value };
     }),
-  ) as Option<boolean>;
+  );
 }
 
 /**

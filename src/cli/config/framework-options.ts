@@ -3,6 +3,7 @@ import { checkHost } from "./addresses.ts";
 import { connectionOptions } from "./client-options.ts";
 import { logOptions } from "./daemon-options.ts";
 import { fromHome, path, text, type Values } from "./declare.ts";
+import { requireSecurityOption } from "./security-options.ts";
 
 export const NETWORK_GROUP = "Identity and network";
 const group = NETWORK_GROUP;
@@ -10,7 +11,13 @@ const group = NETWORK_GROUP;
 /** Each framework adds the port of its API as `apiPort`. */
 export const frameworkOptions = {
   masters: { ...connectionOptions.masters, group },
-  ip: text({ doc: "Address to listen on; 0.0.0.0: all interfaces", default: "0.0.0.0", check: checkHost, placeholder: "address", group }),
+  ip: text({
+    doc: "Address to listen on; 0.0.0.0: all interfaces. Without a certificate or --no-require-security, the default is 127.0.0.1",
+    default: "0.0.0.0",
+    check: checkHost,
+    placeholder: "address",
+    group,
+  }),
   advertiseHost: text({
     doc: "Host or address by which clients reach this instance; default: ip, or this host's first non-local address when ip is 0.0.0.0",
     check: checkHost,
@@ -27,6 +34,7 @@ export const frameworkOptions = {
     show: (value) => (value.startsWith("/") ? value : "…"),
     group,
   }),
+  requireSecurity: { ...requireSecurityOption, group },
   telemetryNamespace: text({
     doc: "service.namespace of its telemetry, usually the cluster's id; setup and join set it in a new cluster",
     placeholder: "id",

@@ -13,6 +13,10 @@ export const ingressOptions = {
   masters: frameworkOptions.masters,
   identity: frameworkOptions.identity,
   token: frameworkOptions.token,
+  requireSecurity: {
+    ...frameworkOptions.requireSecurity,
+    doc: "Refuse to start without an identity; default: only if metrics-ip is not a loopback address. --no-require-security allows that",
+  },
   telemetryNamespace: frameworkOptions.telemetryNamespace,
   ip: text({ doc: "Address to listen on; two colons: all IPv4 and IPv6 addresses; 0.0.0.0: all IPv4 addresses", default: "::", ...address }),
   advertiseHost: frameworkOptions.advertiseHost,

@@ -18,7 +18,7 @@ const hour = 3_600_000;
 
 export const masterOptions = {
   name: text({ doc: "Name of this master, unique in the cluster", default: hostName(), check: checkName, group: identity }),
-  ip: text({ doc: "Address to listen on; 0.0.0.0: all interfaces", default: "0.0.0.0", check: checkHost, placeholder: "address", group: identity }),
+  ip: text({ doc: "Address to listen on; 0.0.0.0: all interfaces. Without a certificate or --no-require-security, the default is 127.0.0.1", default: "0.0.0.0", check: checkHost, placeholder: "address", group: identity }),
   advertiseHost: text({
     doc: "Host or address by which agents, frameworks and other masters reach this master; default: ip, or this host's first non-local address when ip is 0.0.0.0",
     check: checkHost,
@@ -216,7 +216,7 @@ function rolesGivenTwice(weights: readonly string[]): string[] {
 /** What contradicts in a master's configuration. */
 export function checkMaster(config: MasterConfig): string[] {
   const problems: string[] = [];
-  if (config.etcdCaKey !== undefined && (config.etcdCert === undefined || config.authorityKey === undefined || !config.requireSecurity)) {
+  if (config.etcdCaKey !== undefined && (config.etcdCert === undefined || config.authorityKey === undefined || config.requireSecurity === false)) {
     problems.push("etcd-ca-key requires etcd-cert, authority-key and require-security");
   }
   if (config.peerSilence < 2 * config.peerHeartbeat) {
@@ -239,7 +239,7 @@ export function checkMaster(config: MasterConfig): string[] {
   if (config.zkCert !== undefined && config.zkCa === undefined) problems.push("zk-cert requires zk-ca");
   problems.push(...rolesGivenTwice(config.weights).map((role) => `weights: role ${role} is given more than once`));
   problems.push(...checkEtcd(config), ...checkBackups(config), ...checkSecurity(config), ...checkCloud(config));
-  if (config.requireSecurity && config.authorityKey === undefined && config.tlsCert === undefined) {
+  if (config.requireSecurity === true && config.authorityKey === undefined && config.tlsCert === undefined) {
     problems.push("require-security needs authority-key, or tls-cert, tls-key and tls-ca");
   }
   if (config.previousAuthorityKey !== undefined && config.authorityKey === undefined) problems.push("previous-authority-key needs authority-key");

@@ -11,16 +11,22 @@ export interface MesosFlag {
 
 type FlagValues = Readonly<Record<string, string | undefined>>;
 
+interface Running {
+  /** Whom the daemon serves. Releases up to 0.9.0 do not report it. */
+  readonly exposure?: string;
+}
+
 /** Mesos has a separate authentication flag for each kind of endpoint. */
-function authenticated(endpoints: readonly string[], { requireSecurity }: { readonly requireSecurity: boolean }): FlagValues {
-  return Object.fromEntries(endpoints.map((endpoint) => [`authenticate_${endpoint}`, String(requireSecurity)]));
+function authenticated(endpoints: readonly string[], { requireSecurity }: { readonly requireSecurity: boolean | undefined }): FlagValues {
+  return Object.fromEntries(endpoints.map((endpoint) => [`authenticate_${endpoint}`, String(requireSecurity === true)]));
 }
 
 /** Returns the master's options, plus the Mesos flags that have an equivalent here. `port` is added later, once the HTTP port is bound. */
-export function mesosFlags(config: MasterConfig, env?: Environment): MesosFlag[] {
+export function mesosFlags(config: MasterConfig & Running, env?: Environment): MesosFlag[] {
   return sorted({
     ...ownFlags(masterOptions, config),
     ...authenticated(["agents", "frameworks", "http_frameworks", "http_readonly", "http_readwrite"], config),
+    exposure: config.exposure,
     hostname: config.advertiseHost,
     external_log_file: config.logFile,
     agent_ping_timeout: seconds(config.agentPingInterval),
@@ -36,10 +42,11 @@ export function mesosFlags(config: MasterConfig, env?: Environment): MesosFlag[]
 }
 
 /** Like `mesosFlags`, for an agent. */
-export function mesosAgentFlags(config: AgentConfig): MesosFlag[] {
+export function mesosAgentFlags(config: AgentConfig & Running): MesosFlag[] {
   return sorted({
     ...ownFlags(agentOptions, config),
     ...authenticated(["http_readonly", "http_readwrite"], config),
+    exposure: config.exposure,
     master: config.masters.join(","),
     external_log_file: config.logFile,
     containerizers: "mesos",

@@ -7,6 +7,11 @@ const group = "Security";
 
 const PASSWORDS = "File of principals and passwords for HTTP Basic authentication, in the JSON or plain text format of Apache Mesos";
 
+export const requireSecurityOption = onOff({
+  doc: "Reject connections without TLS and unauthenticated calls; default: on with a certificate, and without one the daemon serves only its own host. --no-require-security serves anyone who can reach it",
+  group,
+});
+
 /** These have an effect only together with jwt-keys. */
 const jwtOptions = {
   jwtKeysTokenFile: path({ doc: "File with a bearer token for the URL of jwt-keys, read again for each request", group }),
@@ -56,7 +61,7 @@ const serverOptions = {
   }),
   tlsKey: path({ doc: "PEM file with the private key of that certificate", group }),
   tlsCa: path({ doc: "PEM file with the CA certificates used to verify the certificates of peers and clients", group }),
-  requireSecurity: onOff({ doc: "Reject connections without TLS and unauthenticated calls", default: false, group }),
+  requireSecurity: requireSecurityOption,
 };
 
 export const masterSecurityOptions = {

@@ -4,8 +4,7 @@ import { ownAddressesOf } from "../../util/net/host-address.ts";
 interface Config {
   readonly ip: string;
   readonly advertiseHost: string | undefined;
-  readonly requireSecurity?: boolean;
-  readonly identity?: string | undefined;
+  readonly requireSecurity: boolean;
 }
 
 export interface ImpliedIpv6 {
@@ -19,9 +18,8 @@ export async function withListenAddress<C extends Config>(
 ): Promise<C & ImpliedIpv6> {
   if (origins.ip !== "default" || values.advertiseHost === undefined) return values;
   const addresses = await resolve(values.advertiseHost);
-  const isSecured = values.requireSecurity ?? values.identity !== undefined;
   const ipv6 = addresses.filter((address) => address.includes(":"));
   // Clients fall back to IPv4, and an open daemon may rely on a firewall that covers only that.
-  const needsIpv6 = ipv6.length > 0 && (isSecured || ipv6.length === addresses.length);
+  const needsIpv6 = ipv6.length > 0 && (values.requireSecurity || ipv6.length === addresses.length);
   return needsIpv6 ? { ...values, ip: "::", isIpv6Implied: true } : values;
 }

@@ -6,7 +6,7 @@ import { DuplicateAgentError, readRefusal, storeRefusal, takeReclaimRequest } fr
 import type { AgentConfig } from "../config/agent-options.ts";
 import { providerOf, watchPreemption, withInstanceMetadata } from "../cloud/cloud.ts";
 import { mesosAgentFlags } from "../config/mesos-flags.ts";
-import { agentSecurity } from "../security/agent-security.ts";
+import { agentSecurity, learnedMasters } from "../security/agent-security.ts";
 import { loadPolicy } from "../security/load-policy.ts";
 import { anySignal } from "../../util/async/abort.ts";
 import { Scope } from "../../util/async/scope.ts";
@@ -18,7 +18,9 @@ import { domainOf } from "../../core/model/domains.ts";
 import type { DaemonSignals } from "../io.ts";
 import { openAuditLog, logDenials } from "../../security/audit-log.ts";
 import { jwtWarning } from "../security/jwt-verifier.ts";
-import { reportExposure } from "../security/exposure.ts";
+import type { Exposed } from "../security/daemon-exposure.ts";
+import { isOpenToOthers, listenerRule } from "../security/exposure.ts";
+import { refuseOtherHosts, runOnSingleHost } from "../security/single-host.ts";
 import { givenDockerConfig } from "./given-docker-config.ts";
 import { advertisedAddress, ownAddressChange } from "./advertised-address.ts";
 import { advertisedIp } from "../../util/net/own-address.ts";
@@ -32,8 +34,16 @@ import { tuneHeap } from "../../util/heap/tune-heap.ts";
 import type { ImpliedIpv6 } from "./listen-address.ts";
 
 /** Resolves after a clean stop, or when the agent was marked gone. Otherwise rejects with an error for the operator. */
-export async function runAgent(
-  given: AgentConfig & ImpliedIpv6,
+export async function runAgent(config: AgentConfig & Exposed & ImpliedIpv6, signals: DaemonSignals, configFile?: string): Promise<void> {
+  if (config.isLoopbackImplied) await refuseOtherHosts("agent", learnedMasters(config.workDir));
+  // Other agents do not need the memory of these modules.
+  const read = async (signal: AbortSignal): Promise<string[]> =>
+    (await import("../security/cluster-addresses.ts")).addressesAtMasters(config.masters, signal);
+  return runOnSingleHost({ daemon: "agent", config, read }, signals, (checked) => serve(config, checked, configFile));
+}
+
+async function serve(
+  given: AgentConfig & Exposed & ImpliedIpv6,
   { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>,
   configFile?: string,
 ): Promise<void> {
@@ -51,10 +61,17 @@ export async function runAgent(
   const config = await withInstanceMetadata(given, { log, signal });
   const notifyReady = readinessNotifier(log);
   const instance = `${config.hostname}:${config.grpcPort}`;
-  await using telemetry = await startTelemetry({ role: "agent", version: version(), name: config.hostname, instance, log });
+  await using telemetry = await startTelemetry({
+    role: "agent",
+    version: version(),
+    name: config.hostname,
+    instance,
+    log,
+    mayListenOn: listenerRule(config),
+  });
   const reloadContext = { log, onHangup };
   using security = await agentSecurity(config, reloadContext);
-  reportExposure("agent", config, log, telemetry);
+  telemetry.instruments.open.observe((report) => report(isOpenToOthers(config) ? 1 : 0));
   // An upgrade does not repeat setup or join, and the agent is the only daemon that runs as root.
   if (isManaged("agent", configFile)) await enableMtuProbing(hostPaths("/"));
   const daemonPorts = { what: "the ports of this host's daemons", read: () => readDaemonPorts(hostPaths("/")) };

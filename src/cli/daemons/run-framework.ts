@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { delay } from "../../util/async/abort.ts";
 import { advertisedHost } from "../../util/net/own-address.ts";
-import { hostPort, isIp, isLoopback } from "../../core/model/network/host-port.ts";
+import { hostPort, isIp } from "../../core/model/network/host-port.ts";
 import type { HostOptions } from "../../frameworks/common/host.ts";
 import { logDenials, openAuditLog } from "../../security/audit-log.ts";
 import { loadIdentity } from "../../security/identity-file.ts";
@@ -13,6 +13,9 @@ import { createLogger, type Logger } from "../../telemetry/logs/logger.ts";
 import { startTelemetry } from "../../telemetry/start.ts";
 import type { FrameworkConfig } from "../config/framework-options.ts";
 import type { DaemonSignals } from "../io.ts";
+import type { Exposed } from "../security/daemon-exposure.ts";
+import { isOpenToOthers, listenerRule } from "../security/exposure.ts";
+import { runOnSingleHost } from "../security/single-host.ts";
 import { readToken } from "../security/join-token.ts";
 import { version } from "../version.ts";
 import { frameworkReporting } from "./framework-reporting.ts";
@@ -20,9 +23,21 @@ import { readinessNotifier } from "./systemd-notify.ts";
 import { tuneHeap } from "../../util/heap/tune-heap.ts";
 import type { ImpliedIpv6 } from "./listen-address.ts";
 
-export async function runFramework(
+export function runFramework(
   role: "services" | "cron",
-  config: FrameworkConfig & ImpliedIpv6,
+  config: FrameworkConfig & Exposed & ImpliedIpv6,
+  signals: DaemonSignals,
+  host: (options: HostOptions) => Promise<void>,
+): Promise<void> {
+  // Other instances do not need the memory of these modules.
+  const read = async (signal: AbortSignal): Promise<string[]> =>
+    (await import("../security/cluster-addresses.ts")).addressesAtMasters(config.masters, signal);
+  return runOnSingleHost({ daemon: role, config, read }, signals, (checked) => serve(role, config, checked, host));
+}
+
+async function serve(
+  role: "services" | "cron",
+  config: FrameworkConfig & Exposed & ImpliedIpv6,
   { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>,
   host: (options: HostOptions) => Promise<void>,
 ): Promise<void> {
@@ -37,13 +52,12 @@ export async function runFramework(
     ...(logFile !== undefined && { file: logFile, onRotation: onHangup }),
   });
   const onListening = readinessNotifier(log);
-  await using telemetry = await startTelemetry({ role, version: version(), name, instance: hostPort(advertiseHost, port), namespace, log });
-  const isOpen = identity === undefined && !isLoopback(ip);
-  telemetry.instruments.open.observe((report) => report(isOpen ? 1 : 0));
+  const instance = hostPort(advertiseHost, port);
+  await using telemetry = await startTelemetry({ role, version: version(), name, instance, namespace, log, mayListenOn: listenerRule(config) });
+  telemetry.instruments.open.observe((report) => report(isOpenToOthers(config) ? 1 : 0));
   telemetry.instruments.problems.observe((report) => {
     if (telemetry.exportFailure() !== undefined) report(1, { kind: "telemetry", subject: role, severity: "warning" });
   });
-  if (isOpen) log.warn(`anyone who can reach this API can run tasks: it listens on ${ip} without --identity`);
   await enrol(config, log, signal, "framework");
   if (signal.aborted) return;
   const audit = logDenials(log, auditLog === undefined ? undefined : openAuditLog(auditLog, log, onHangup), config.isIpv6Implied);
@@ -55,6 +69,7 @@ export async function runFramework(
     masters,
     mastersFile,
     identity,
+    requiresCredentials: config.requireSecurity,
     principal,
     ip,
     port,

@@ -21,6 +21,8 @@ import { Scope } from "../../util/async/scope.ts";
 import { ownAddresses } from "../../util/net/own-address.ts";
 import type { IngressConfig } from "../config/ingress-options.ts";
 import type { DaemonSignals } from "../io.ts";
+import type { Exposed } from "../security/daemon-exposure.ts";
+import { listenerRule } from "../security/exposure.ts";
 import { version } from "../version.ts";
 import { advertisedAddress } from "./advertised-address.ts";
 import { enrol } from "./run-framework.ts";
@@ -29,7 +31,7 @@ import { tuneHeap } from "../../util/heap/tune-heap.ts";
 
 const role = "ingress";
 
-export async function runIngress(config: IngressConfig, { signal, onHangup }: DaemonSignals): Promise<void> {
+export async function runIngress(config: IngressConfig & Exposed, { signal, onHangup }: DaemonSignals): Promise<void> {
   using _heap = tuneHeap("quiet");
   const { masters, identity, stateDir: directory, logFile, logLevel: level, metricsIp, metricsPort } = config;
   const name = hostname();
@@ -39,7 +41,8 @@ export async function runIngress(config: IngressConfig, { signal, onHangup }: Da
   const program = await findHaproxy(config.haproxy);
   await using _lock = await openDirectory(directory);
   const instance = hostPort(address.current, config.healthPort);
-  await using telemetry = await startTelemetry({ role, version: version(), name, instance, namespace: config.telemetryNamespace, log });
+  const mayListenOn = listenerRule(config);
+  await using telemetry = await startTelemetry({ role, version: version(), name, instance, namespace: config.telemetryNamespace, log, mayListenOn });
   if (metricsPort !== 0) serveMetrics({ host: metricsIp, port: metricsPort }, () => telemetry.metricsPage(), log);
   await enrol(config, log, signal, "viewer");
   if (signal.aborted) return;

@@ -31,7 +31,10 @@ import { loadPolicy } from "../security/load-policy.ts";
 import { openAuditLog, logDenials } from "../../security/audit-log.ts";
 import type { DaemonSignals } from "../io.ts";
 import { jwtWarning } from "../security/jwt-verifier.ts";
-import { reportExposure } from "../security/exposure.ts";
+import { addressesInEtcd } from "../security/cluster-addresses.ts";
+import type { Exposed } from "../security/daemon-exposure.ts";
+import { isOpenToOthers, listenerRule } from "../security/exposure.ts";
+import { runOnSingleHost } from "../security/single-host.ts";
 import { advertisedHost, advertisedIp } from "../../util/net/own-address.ts";
 import { watchFiles, type ReloadContext } from "./watch-files.ts";
 import { type MasterProcessOptions, startMaster } from "../../master/assembly/start-master.ts";
@@ -45,8 +48,13 @@ import type { ImpliedIpv6 } from "./listen-address.ts";
 const ETCD_CHECK_INTERVAL_MS = 1_000;
 
 /** Resolves after a clean stop. Otherwise rejects with an error for the operator. */
-export async function runMaster(
-  given: MasterConfig & ImpliedIpv6,
+export function runMaster(config: MasterConfig & Exposed & ImpliedIpv6, signals: DaemonSignals, configFile?: string): Promise<void> {
+  const read = (signal: AbortSignal): Promise<string[]> => addressesInEtcd(config, signal);
+  return runOnSingleHost({ daemon: "master", config, read }, signals, (checked) => serve(config, checked, configFile));
+}
+
+async function serve(
+  given: MasterConfig & Exposed & ImpliedIpv6,
   { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>,
   configFile?: string,
 ): Promise<void> {
@@ -59,8 +67,9 @@ export async function runMaster(
   });
   const config = await withInstanceMetadata(given, { log, signal });
   const notifyReady = readinessNotifier(log);
-  await using telemetry = await startTelemetry({ role: "master", version: version(), name: config.name, log });
-  const open = reportExposure("master", config, log, telemetry);
+  await using telemetry = await startTelemetry({ role: "master", version: version(), name: config.name, log, mayListenOn: listenerRule(config) });
+  const open = isOpenToOthers(config) ? "anyone who can reach the leader can control this cluster: it runs with --no-require-security" : undefined;
+  telemetry.instruments.open.observe((report) => report(open === undefined ? 0 : 1));
   if (config.requireSecurity && config.etcdCert === undefined)
     log.warn("this master connects to etcd without a client certificate: any process that reaches etcd, such as a task, can take over the cluster");
   const audit = logDenials(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup), given.isIpv6Implied);

@@ -10,6 +10,9 @@ import { LOOPBACK } from "./agent-hosts.ts";
  */
 export const BUSY_MACHINE_FLAGS: readonly string[] = ["--no-warm-up", "--peer-heartbeat=200ms", "--peer-silence=5s", "--lease-ttl=12s"];
 
+/** Makes credentials optional, also if the daemon inherits some from the environment, and allows any address. */
+export const OPEN = "--no-require-security";
+
 /** `http` is the HTTP port. The default, 0, disables the HTTP API. */
 export function masterFlags(name: string, port: number, host = LOOPBACK, http = 0): string[] {
   return ["master", `--name=${name}`, `--ip=${host}`, `--grpc-port=${port}`, `--http-port=${http}`];

@@ -10,7 +10,7 @@ import { replaceFileSync } from "../../util/files/replace-file.ts";
 import { Haproxy } from "../../ingress/haproxy/process.ts";
 import { type AgentHost, agentHosts, LOOPBACK } from "./agent-hosts.ts";
 import { share } from "./agent-share.ts";
-import { agentFlags, BUSY_MACHINE_FLAGS, masterFlags } from "./daemon-flags.ts";
+import { agentFlags, BUSY_MACHINE_FLAGS, masterFlags, OPEN } from "./daemon-flags.ts";
 import { type DevFramework, devFrameworks } from "./dev-frameworks.ts";
 import { devIngress, INGRESS } from "./dev-ingress.ts";
 import { EtcdCluster } from "./etcd-cluster.ts";
@@ -217,7 +217,7 @@ export class DevCluster {
     // Only tests scale timeouts.
     if (scaled(1) > 1) own.push(...BUSY_MACHINE_FLAGS);
     if (this.#options.zk !== undefined) own.push(`--zk=${this.#options.zk}`);
-    return [...own, `--etcd-endpoints=${this.#etcd.endpoints.join(",")}`, "--allow-drills"];
+    return [...own, `--etcd-endpoints=${this.#etcd.endpoints.join(",")}`, "--allow-drills", OPEN];
   }
 
   #agentHttpPort(index: number): number {
@@ -233,7 +233,7 @@ export class DevCluster {
     const ownPorts = [...this.#network.grpcPorts, ...this.#network.httpPorts, ...this.#etcd.ports];
     const resources = `--resources=${share(index, this.#options.agents, ownPorts, this.#options.taskPorts)}`;
     const own = agentFlags(hostname, agentPort(this.#options, index), this.masters, ip, this.#agentHttpPort(index));
-    return [...own, `--work-dir=${this.#workDirectory(index)}`, resources, "--allow-drills"];
+    return [...own, `--work-dir=${this.#workDirectory(index)}`, resources, "--allow-drills", OPEN];
   }
 
   /** For scripts that kill things: `processes.json` in the data directory says what runs, by name. */

@@ -1,6 +1,7 @@
 /** The ports and flags of the built-in frameworks in `mesarch dev`. */
 import { DEFAULT_MASTER_PORT } from "../../sdk/discovery/masters.ts";
 import { LOOPBACK } from "./agent-hosts.ts";
+import { OPEN } from "./daemon-flags.ts";
 import { freePorts, isFree } from "./free-ports.ts";
 
 export interface DevFramework {
@@ -26,7 +27,7 @@ export async function devFrameworks(masters: readonly string[], basePort: number
     const ports: number[] = [];
     for (const port of Object.values(usual)) ports.push(await usualOrFreePort(port, basePort, reserved));
     const flags = Object.keys(usual).map((flag, i) => `--${flag}=${ports[i]}`);
-    frameworks.push({ name, ports, args: [command, "serve", `--masters=${masters.join(",")}`, `--ip=${LOOPBACK}`, ...flags] });
+    frameworks.push({ name, ports, args: [command, "serve", `--masters=${masters.join(",")}`, `--ip=${LOOPBACK}`, OPEN, ...flags] });
   }
   return frameworks;
 }

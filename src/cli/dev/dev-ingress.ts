@@ -2,6 +2,7 @@
 import { findHaproxy } from "../../ingress/haproxy/program.ts";
 import type { MesarchError } from "../../util/base/errors.ts";
 import { LOOPBACK } from "./agent-hosts.ts";
+import { OPEN } from "./daemon-flags.ts";
 import type { DevOptions } from "./dev-cluster.ts";
 import { type DevFramework, usualOrFreePort } from "./dev-frameworks.ts";
 
@@ -23,6 +24,6 @@ export async function devIngress(
   const ports: number[] = [];
   for (const usual of Object.values(PORTS)) ports.push(await usualOrFreePort(usual, basePort, reserved));
   const flags = Object.keys(PORTS).map((flag, i) => `--${flag}=${ports[i]}`);
-  flags.push(`--reserved-ports=${reserved.join(",")}`);
+  flags.push(`--reserved-ports=${reserved.join(",")}`, OPEN);
   return { name: INGRESS, ports, args: ["ingress", `--masters=${masters.join(",")}`, `--ip=${LOOPBACK}`, `--haproxy=${program}`, ...flags] };
 }

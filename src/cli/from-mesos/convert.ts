@@ -3,7 +3,8 @@ import { agentOptions, checkAgent } from "../config/agent-options.ts";
 import { compile, ConfigError } from "../config/compile.ts";
 import { type Declarations, kebab, type Option } from "../config/declare.ts";
 import { checkMaster, masterOptions } from "../config/master-options.ts";
-import type { MesosSetting } from "./parse-settings.ts";
+import { exposureProblems } from "../security/daemon-exposure.ts";
+import { type MesosSetting, TLS_VARIABLES } from "./parse-settings.ts";
 import { currentName, type Daemon, type NoteKind, ruleFor } from "./rules.ts";
 
 export interface Note {
@@ -20,6 +21,8 @@ export interface Conversion {
 }
 
 const KINDS: readonly NoteKind[] = ["action", "unsupported", "unneeded"];
+const OPEN_SITE =
+  "require-security is false, so anyone who can reach this daemon can run commands, as with these flags in Mesos: see docs/cluster/security.md";
 const NEEDS_SHELL = /\$[\w{(]|`/;
 
 export function convert(daemon: Daemon, settings: readonly MesosSetting[]): Conversion {
@@ -37,9 +40,18 @@ export function convert(daemon: Daemon, settings: readonly MesosSetting[]): Conv
       else notes.push({ kind: "action", flag, text: `set ${name} yourself: ${read.problem}` });
     }
   }
+  if (isOpenSite(flags, options)) {
+    options["require-security"] = false;
+    notes.push({ kind: "action", flag: "", text: OPEN_SITE });
+  }
   if (daemon === "master") notes.push({ kind: "action", flag: "", text: "set etcd-endpoints, or let mesarch setup start etcd" });
   notes.push(...contradictions(daemon, options).map((text): Note => ({ kind: "action", flag: "", text })));
   return { options, notes: notes.toSorted((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind)) };
+}
+
+/** Mesos may authenticate by its TLS certificates alone, and an agent with a credential belongs to masters that require one. */
+function isOpenSite(flags: ReadonlyMap<string, string>, options: Conversion["options"]): boolean {
+  return options["require-security"] !== true && !flags.has(TLS_VARIABLES) && !flags.has("credential");
 }
 
 /** Flags override variables, and later settings override earlier ones. An empty value counts as not set. */
@@ -61,9 +73,8 @@ function contradictions(daemon: Daemon, options: Conversion["options"]): readonl
   const values = Object.fromEntries(Object.entries(options).filter(([, value]) => !String(value).startsWith("file://")));
   const sources = { file: { path: "converted", values } };
   try {
-    if (daemon === "master") compile(masterOptions, sources, checkMaster);
-    else compile(agentOptions, sources, checkAgent);
-    return [];
+    if (daemon === "master") return exposureProblems(daemon, compile(masterOptions, sources, checkMaster));
+    return exposureProblems(daemon, compile(agentOptions, sources, checkAgent));
   } catch (error) {
     if (error instanceof ConfigError) return error.problems;
     throw error;

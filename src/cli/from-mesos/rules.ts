@@ -47,7 +47,7 @@ const authentication: Rule = (value) =>
         options: { "require-security": "true" },
         note: ["action", "require-security applies to every API and needs TLS: see docs/cluster/security.md"],
       }
-    : { note: ["unneeded", "authentication is off by default"] };
+    : { note: ["unneeded", "require-security covers every API"] };
 
 function sharedRules(daemon: Daemon): Rules {
   return {

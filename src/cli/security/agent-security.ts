@@ -19,7 +19,7 @@ import { loadCertificates, loadJose } from "../../security/lazy-modules.ts";
 
 /** Returns undefined if neither TLS nor authentication is configured. Rejects with `ConfigError` if a file is unusable. */
 export async function agentSecurity(config: AgentConfig, reader: ReloadContext): Promise<AgentSecurity | undefined> {
-  const { requireSecurity: isRequired, workDir, masters } = config;
+  const { requireSecurity: isRequired = false, workDir, masters } = config;
   const configuredTls = await loadTlsFiles(config, reader);
   const external = await loadExternalAuth(config, reader);
   const { identity: path } = workPaths(workDir);

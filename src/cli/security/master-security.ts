@@ -25,7 +25,7 @@ const MIN_KEY_LENGTH = 32;
 
 /** Returns undefined if neither TLS nor authentication is configured. Rejects with `ConfigError` if a file is unusable. */
 export async function masterSecurity(config: MasterConfig, policy: Policy, reloadContext: ReloadContext): Promise<MasterSecurity | undefined> {
-  const { authorityKey, requireSecurity: isRequired, resetAuthority: mayReset, name: master } = config;
+  const { authorityKey, requireSecurity: isRequired = false, resetAuthority: mayReset, name: master } = config;
   const configuredTls = await loadTlsFiles(config, reloadContext);
   const external = await loadExternalAuth(config, reloadContext);
   if (external !== undefined) {

@@ -18,6 +18,7 @@ import {
 import type { ActiveFramework, AgentEndpoint, Framework, FrameworkContext, PeerEndpoint, Reporting } from "./framework.ts";
 import { json } from "./routes.ts";
 import { FAILURE_PAUSE_MS, runTerm } from "./run-term.ts";
+import { withoutAnonymous } from "./required-credentials.ts";
 import { standbyList } from "./standby-list.ts";
 import { isRead, Turns } from "./turns.ts";
 import { SnapshotCache } from "./waiting/snapshot.ts";
@@ -27,6 +28,8 @@ export interface HostOptions {
   /** Keeps the masters that this instance learns of for its next start. */
   readonly mastersFile?: string | undefined;
   readonly identity?: string | undefined;
+  /** Rejects callers without credentials, even while the masters accept them. */
+  readonly requiresCredentials?: boolean;
   /** The principal in `identity`, or empty. */
   readonly principal: string;
   readonly ip: string;
@@ -60,6 +63,7 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   const { log } = reporting;
   using operator = new OperatorClient({ masters, mastersFile, identity, log });
   const users = new Users({ operator, frameworkUser: FRAMEWORK_USER, acceptsDeployers: framework.acceptsDeployers });
+  const callers = options.requiresCredentials === true ? withoutAnonymous(users) : users;
   using origins = new MasterOrigins({ operator, isSecure: identity !== undefined });
   const turns = new Turns(systemClock);
   let instance: Campaign | undefined;
@@ -90,10 +94,10 @@ export async function hostFramework(framework: Framework, options: HostOptions):
     port: options.port,
     advertiseHost: options.advertiseHost,
     identity,
-    users,
+    users: callers,
     origins,
     features: framework.features,
-    agents: { users, hasPath: (path) => agentEndpoint(path) !== undefined },
+    agents: { users: callers, hasPath: (path) => agentEndpoint(path) !== undefined },
     handlePublic: (path, headers, query) => probeResponse(path, query, readiness) ?? publicResponse(path, headers, active),
     forwardTo: ({ path, isDetour }) => {
       const isStandby = active === undefined && instance?.activeAddress !== server.url;

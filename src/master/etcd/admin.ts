@@ -10,7 +10,7 @@ import type { Call } from "./client.ts";
 import { openEtcd } from "./endpoint.ts";
 import { grpcStreamOf, poolOf } from "./etcd3-internals.ts";
 import { isDenied, storeError } from "./faults.ts";
-import type { KeySpace } from "./keys.ts";
+import type { KeyRange, KeySpace } from "./keys.ts";
 import { loadRows } from "./load.ts";
 import type { EtcdOptions, EtcdTls } from "./options.ts";
 import { isWaitingMember, type MemberContact, outageAdvice } from "./outage-advice.ts";
@@ -19,6 +19,7 @@ import { callTimeout } from "../../wire/call-timeout.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
 
 const TIMEOUT_MS = 5_000;
+const PAGE_ROWS = 200;
 /** A snapshot that sends nothing for this long is cancelled. */
 const SNAPSHOT_IDLE_MS = 60_000;
 /** For calls that process the whole database, or wait for one that does. */
@@ -194,6 +195,17 @@ export class EtcdAdmin implements Disposable {
       () => true,
       (error: unknown) => !isDenied(error),
     );
+  }
+
+  /** Reads the values of a range in pages, which may be of different revisions. */
+  async values({ start, end }: KeyRange): Promise<Buffer[]> {
+    const values: Buffer[] = [];
+    for (let key = start; ;) {
+      const { kvs, more } = await this.#etcd.kv.range({ key, range_end: end, limit: PAGE_ROWS }, deadline());
+      values.push(...kvs.map(({ value }) => value));
+      if (!more) return values;
+      key = Buffer.concat([kvs.at(-1)!.key, Buffer.of(0)]);
+    }
   }
 
   /** Reads a registry in pages, all at the revision that it returns. It needs no permission beyond these keys. */

@@ -9,7 +9,6 @@ for (const [name, addresses, more, origin, expected] of [
   ["only IPv6", [V6], {}, "default", "::"],
   ["only IPv6, but --ip is set", [V6], {}, "flag --ip", "0.0.0.0"],
   ["both families, and it is secured", [V4, V6], { requireSecurity: true }, "default", "::"],
-  ["both families, and it has an identity", [V4, V6], { identity: "a.pem" }, "default", "::"],
   ["both families, and it is open", [V4, V6], { requireSecurity: false }, "default", "0.0.0.0"],
 ] as const) {
   test(`a daemon listens on ${expected} if its name leads to ${name}`, async (t) => {

@@ -63,6 +63,7 @@ test("the files of Mesos' packages become a configuration that the agent accepts
     "cgroups-limit-swap": true,
     attributes: "rack:r1",
     resources: "cpus:4;ports:[31000-32000]",
+    "require-security": false,
   });
   t.regex(
     err,
@@ -92,6 +93,7 @@ test("a master's command line and variables are converted, with old names and co
     "agent-ping-interval": "10secs",
     "agent-ping-timeout": "30s",
     acls: "/etc/acls.json",
+    "require-security": false,
   });
   t.like(notes, {
     quorum: "unneeded: all state is in etcd",
@@ -117,7 +119,7 @@ test("every value that names something which the old cluster still uses is conve
   for (const [daemon, flags] of Object.entries(shared)) {
     for (const [flag, value] of Object.entries(flags)) {
       const { options, notes } = await converted([daemon, "--", `--${flag}=${value}`]);
-      t.is(Object.keys(options).length, 1, flag);
+      t.is(Object.keys(options).length, 2, flag);
       t.regex(notes[flag], /^action: /, flag);
     }
   }
@@ -145,14 +147,29 @@ test("a cluster with authentication or TLS is never converted to an open one wit
   t.regex(notes["LIBPROCESS_SSL_*"], /^action: set tls-cert/);
 });
 
+test("only an open site gets the opt-out, with a note", async (t) => {
+  const open = await converted(["agent", "--", "--master=m1", "--no-authenticate_http_readwrite"]);
+  t.false(open.options["require-security"]);
+  t.regex(open.notes[""], /^action: require-security is false, so anyone/);
+  for (const [flags, env] of [
+    [["--credential=/etc/mesos/secret"], {}],
+    [[], { LIBPROCESS_SSL_ENABLED: "1" }],
+  ]) {
+    const { options, notes } = await converted(["agent", "--env", "--", "--master=m1", ...flags], env);
+    t.false("require-security" in options);
+    t.regex(notes[""], /^action: this agent has no certificate/);
+  }
+});
+
 test("a value that cannot be used is left out and reported, without a password", async (t) => {
   const root = await tree(t, {
     zk: "zk://user:secret@zk1:2181/mesos\n",
     default: "IP=$(hostname -i)\nMESOS_PORT=many\nMESOS_HOSTNAME=file:///etc/name\n",
   });
   const { options, notes } = await converted(["agent", join(root, "zk"), join(root, "default")]);
-  t.deepEqual(options, {});
+  t.deepEqual(options, { "require-security": false });
   t.deepEqual(notes, {
+    "": notes[""],
     master: "action: agents do not use ZooKeeper: list the masters' hosts in masters",
     ip: "action: set ip yourself: the value has a shell variable or command, which is not expanded",
     port: 'action: set http-port yourself: "many" is not a whole number',

@@ -89,7 +89,7 @@ test("a live cluster migrates to certificates without a failed call, and then re
   // Migrate the masters first. They then accept both plaintext and TLS.
   const key = join(cluster.directory, "authority.key");
   await outputOf(cluster, "authority", "key", key);
-  masterFlags!.push(`--authority-key=${key}`);
+  masterFlags!.push(`--authority-key=${key}`, "--no-require-security");
   await replaceMasters();
   const store = `--etcd-endpoints=${cluster.etcd.endpoints.join(",")}`;
   const token = await eventually("the CA", () => outputOf(cluster, "token", "create", "admin", "ann", `--authority-key=${key}`, store));
@@ -99,7 +99,7 @@ test("a live cluster migrates to certificates without a failed call, and then re
   // Then migrate the agents and the frameworks.
   const joining = join(cluster.directory, "join-token");
   await writeFile(joining, await outputOf(cluster, "token", "create", "agent", `--identity=${admin}`));
-  agentFlags!.push(`--join-token=${joining}`);
+  agentFlags!.push(`--join-token=${joining}`, "--no-require-security");
   await replaceAgent();
   const sandbox = join(cluster.agents[0]!.workDirectory, "sandboxes", runOfExecutor);
   await eventually("the executor has the CA certificates to verify its agent", () => readAuthorities(sandbox));
@@ -123,8 +123,7 @@ test("a live cluster migrates to certificates without a failed call, and then re
   const open = steady.calls;
   steady = { operator, calls: new SteadyCalls(operator) };
   await open.end();
-  masterFlags!.push("--require-security");
-  agentFlags!.push("--require-security");
+  for (const flags of [masterFlags!, agentFlags!]) flags.splice(flags.indexOf("--no-require-security"), 1);
   await replaceMasters();
   await replaceAgent();
   await steady.calls.end();
