@@ -94,6 +94,7 @@ const CAPABILITIES: Readonly<Record<Capability, Row>> = {
     message: `${OLD}, in which an instance does not stay with its host paths. ${REAPPLY}`,
   },
   canary: { since: "0.8.0", message: `${OLD}, which has no canary releases; nothing was changed` },
+  openRoutes: { since: "0.10.0", refused: /routes\[\d+\]\.(open): /, message: `${OLD}, in which a route cannot have %s; nothing was changed` },
   duplicateWrites: {
     since: "0.6.0",
     refused: /\]\.(allowDuplicateWrites): /,

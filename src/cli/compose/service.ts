@@ -1,7 +1,9 @@
 /** Translates one service of a Compose file into a definition. */
 import { DocumentError, documentOf, type DocumentNode, plainValueOf, type Problem } from "../../frameworks/common/documents/document.ts";
 import { Field } from "../../frameworks/common/documents/field.ts";
+import type { App } from "../../frameworks/services/definitions/app.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
+import { protectionGaps } from "../../frameworks/services/definitions/protection-gaps.ts";
 import { readApp } from "../../frameworks/services/definitions/read-app.ts";
 import type { Json } from "../../frameworks/services/definitions/write-app.ts";
 import { checkLaunchable } from "../../frameworks/services/launch/launchable.ts";
@@ -16,7 +18,7 @@ import { readParameters } from "./parameters.ts";
 import { readImage } from "./image.ts";
 import { readProcess } from "./process.ts";
 import { readPorts } from "./publish.ts";
-import { Keys } from "./report.ts";
+import { Keys, type Report } from "./report.ts";
 import { readResources } from "./resources.ts";
 import { readRestart } from "./restart.ts";
 import { chooseStableAddresses } from "./stable-addresses.ts";
@@ -136,7 +138,9 @@ function validate({ keys: { self }, project }: Draft, definition: DocumentNode):
       ? { ...problem, field: self.path, position: self.node.position, message: `in its translation, ${problem.field} ${problem.message}` }
       : { ...problem, field: `${self.path}.x-mesarch.${problem.field}` };
   try {
-    checkLaunchable(readApp(field, `/${project.name}`), () => new Uint8Array());
+    const app = readApp(field, `/${project.name}`);
+    refuseGaps(self, project.report, app);
+    checkLaunchable(app, () => new Uint8Array());
   } catch (error) {
     if (error instanceof DocumentError) project.report.errors.push(located(error.problem));
     else if (error instanceof MesarchError) project.report.refuse(self, error.message, error.remedy ?? "");
@@ -144,4 +148,13 @@ function validate({ keys: { self }, project }: Draft, definition: DocumentNode):
   }
   for (const warning of field.warnings)
     (warning.position === undefined || warning.isAdvice ? project.report.warnings : project.report.errors).push(located(warning));
+}
+
+/** Reports each gap at the key from which it comes. Only `outbound` has a source outside `x-mesarch`. */
+function refuseGaps(service: Field, report: Report, app: App): void {
+  for (const { field, route, message, remedy } of protectionGaps(app)) {
+    const source = fieldAt(service, `x-mesarch.${field}`);
+    if (source === undefined) report.refuse(fieldAt(service, "networks") ?? service, `internal: true ${message}`, remedy);
+    else report.refuse(route === undefined ? source : source.list(Infinity)[app.routes!.indexOf(route)]!, message, remedy);
+  }
 }

@@ -41,7 +41,10 @@ test("projects meet in a network under its name in Docker", (t) => {
 
 test("warnings name a cluster without isolation, short names across projects, and too many networks", (t) => {
   t.regex(translate(TIERS, { isIsolated: false }).warnings.join(), /networks: isolate nothing yet.*mesarch network isolate/);
-  t.regex(translate(`${TIERS}\nx-mesarch: { network: own }`, { isIsolated: true }).warnings.join(), /isolate nothing in a CNI network/);
+  t.regex(
+    translate("services: { a: { image: a } }\nnetworks: { b: }\nx-mesarch: { network: own }").warnings.join(),
+    /isolate nothing in a CNI network/,
+  );
   t.regex(translate("services: { a: { image: a } }\nnetworks: { b: { external: true } }").warnings.join(), /short names/);
   const names = Array.from({ length: 17 }, (_, i) => `n${i}`);
   const many = translate(`services: { a: { image: a, networks: [${names}] } }\nnetworks: { ${names.map((name) => `${name}: `)} }`);

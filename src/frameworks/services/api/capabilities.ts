@@ -3,6 +3,7 @@ export const CAPABILITIES = [
   ...["health", "events", "usage", "pastInstances", "notifications", "renewal", "images", "uploads", "backups", "copies", "durability"],
   ...["sharedVolumes", "networkAccess", "isolation", "stableAddresses", "autoscale", "restartPolicy", "routeFields"],
   ...["passthrough", "rewrites", "loopbackPorts", "dockerNames", "openFiles", "runVolumes", "duplicateWrites", "hostPaths", "canary"],
+  "openRoutes",
 ] as const;
 
 export type Capability = (typeof CAPABILITIES)[number];

@@ -174,10 +174,11 @@ function ofRoute(route: Route): Privileges {
 
 /** A stripped prefix reaches paths that other routes may protect. See protections.ts for the removal of a protection. */
 function ofRouteFeatures(route: Route, project: string): Privileges {
-  const { redirect, stripPrefix, basicAuth } = route;
+  const { redirect, stripPrefix, open, basicAuth } = route;
   return [
     ...(redirect === undefined ? [] : [`the redirect from ${routeKey(route)} to ${redirect}`]),
     ...(stripPrefix === undefined ? [] : [`stripPrefix for ${routeKey(route)}`]),
+    ...(open === undefined ? [] : [`open for ${routeKey(route)}`]),
     ...(basicAuth === undefined || isProjectSecret(project, basicAuth.secret) ? [] : [`the passwords in the secret ${secretName(basicAuth.secret)}`]),
   ];
 }

@@ -7,6 +7,7 @@ import type { App, Group } from "./app.ts";
 import { fieldAt } from "./field-paths.ts";
 import { isWithin, readDependencies, readId, resolveId, ROOT } from "./ids.ts";
 import { limits } from "./limits.ts";
+import { refuseProtectionGaps } from "./protection-gaps.ts";
 import { readApp } from "./read-app.ts";
 import { routesReaderFor } from "./read-routes.ts";
 import { type History, NO_HISTORY, readSavedApp, versionTime } from "./saved-app.ts";
@@ -131,6 +132,7 @@ class DefinitionsReader {
     if (current !== undefined && hasOnlyInstances(field)) this.scalings.add(current.id);
     const stored = history.versions[0]?.app;
     const app = earlier ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base, routesReaderFor(stored)));
+    if (earlier === undefined) refuseProtectionGaps(field, app, stored);
     this.#register(field, app.id, base);
     if (earlier === undefined && !field.has("instances")) this.uncounted.add(app.id);
     // A client that only edits a stored definition, such as an autoscaler, does not publish it by the labels that it already had.

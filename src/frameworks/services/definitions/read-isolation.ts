@@ -13,9 +13,11 @@ export function readIsolation(fields: Fields, app: Pick<App, "networks" | "conta
     allowFrom: fields.nonEmpty("allowFrom")?.list(limits.allowedClients).map(readClient),
     outbound: fields.get("outbound")?.boolean() === false ? false : undefined,
   };
-  const ineffective = hasOwnAddress(app) ? [] : Object.entries(isolation).filter(([, value]) => value !== undefined);
-  for (const [name] of ineffective) {
-    fields.get(name)!.warn("has no effect, because the service has no address of its own", "Remove it, or add networks: [{ name: cluster }].");
+  // protection-gaps.ts refuses the other two fields.
+  if (isolation.networkGroups !== undefined && !hasOwnAddress(app)) {
+    fields
+      .require("networkGroups")
+      .warn("has no effect, because the service has no address of its own", "Remove it, or add networks: [{ name: cluster }].");
   }
   return isolation;
 }

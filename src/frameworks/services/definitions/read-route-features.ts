@@ -11,7 +11,7 @@ export function readHttpFeatures(fields: Fields, { host, path }: Route): Route {
   const basicAuth = readBasicAuth(fields.get("basicAuth"));
   const redirect = fields.get("redirect");
   if (redirect !== undefined) {
-    for (const name of ["port", "portIndex", ...FORWARDING_FIELDS]) {
+    for (const name of ["port", "portIndex", "open", ...FORWARDING_FIELDS]) {
       fields.get(name)?.refuse("cannot be combined with redirect, which reaches no instance", "Remove one of them.");
     }
     return { basicAuth, redirect: readRedirect(redirect, host!) };

@@ -7,7 +7,7 @@ import { hasExternalGroup } from "./label-routes.ts";
 import { limits } from "./limits.ts";
 import { HTTP_FEATURES, readAllow, readHttpFeatures } from "./read-route-features.ts";
 import { refuseDuplicates } from "./read-values.ts";
-import { hasOwnAddress, HTTP_PORTS, normalizeHost, normalizePath, partsOf, PASSTHROUGH_REMEDY, portIndexOf, type Route, routeKey } from "./routes.ts";
+import { hasOwnAddress, HTTP_PORTS, normalizeHost, normalizePath, PASSTHROUGH_REMEDY, portIndexOf, type Route, routeKey } from "./routes.ts";
 
 type Networking = Pick<App, "networks" | "ports">;
 export type RoutesReader = (field: Field | undefined, app: Networking & Pick<App, "labels">) => Route[] | undefined;
@@ -51,27 +51,7 @@ export function readRoutes(field: Field | undefined, networking: Networking): Ro
     const other = entries[routes.findIndex((route) => route.host === host && route.tls !== "passthrough")];
     other?.refuse(`cannot share ${host} with a route that has tls: passthrough`, PASSTHROUGH_REMEDY);
   }
-  warnOfBypasses(entries, routes, networking);
   return routes;
-}
-
-/** The ingress sees only the server name of a TLS connection. Its requests may name any other host that the program serves. */
-function warnOfBypasses(entries: readonly Field[], routes: readonly Route[], networking: Networking): void {
-  if (routes.every(({ tls }) => tls !== "passthrough")) return;
-  const portOf = (part: Route): unknown => networking.ports[portIndexOf(networking, part)] ?? part.port;
-  const all = routes.map((route) => ({ route, allow: route.allow?.toSorted().join(), ports: new Set(partsOf(route).map(portOf)) }));
-  const forwarding = all.filter(({ route }) => route.host !== undefined && route.redirect === undefined);
-  for (const [index, { route, allow, ports }] of all.entries()) {
-    if (route.tls !== "passthrough") continue;
-    const bypassed = forwarding.find(
-      (other) => (other.route.basicAuth !== undefined || (other.allow ?? allow) !== allow) && !ports.isDisjointFrom(other.ports),
-    );
-    if (bypassed === undefined) continue;
-    entries[index]!.warn(
-      `lets its clients send requests for ${routeKey(bypassed.route)}, without the restrictions of that route, because both lead to the same port`,
-      "Serve the two on different ports, or let the program refuse a request whose host differs from the TLS server name.",
-    );
-  }
 }
 
 /** Earlier releases ignored `routes`, so a file may use the field for another tool. */
@@ -88,13 +68,14 @@ function resemblesRoute(node: DocumentNode): boolean {
 
 function readRoute(fields: Fields, networking: Networking): Route {
   // Ignoring a misspelled `path` or `tls` would expose more than the user intends.
-  const known = [...FIELDS, "httpPort", "allow", ...HTTP_FEATURES];
+  const known = [...FIELDS, "httpPort", "allow", "open", ...HTTP_FEATURES];
   fields.ignore(...known);
   for (const name of fields.unknownNames()) fields.get(name)?.refuse("is not a field of a route", `Use ${known.join(", ")}.`);
   const source = fields.get("publicPort") === undefined ? readHttpSource(fields) : readTcpSource(fields);
-  if (source.tls === "passthrough") return { ...source, ...readPassthrough(fields, networking) };
+  const open = fields.get("open")?.boolean() || undefined;
+  if (source.tls === "passthrough") return { ...source, ...readPassthrough(fields, networking), ...(open && { open }) };
   fields.get("httpPort")?.refuse("needs tls: passthrough", "Use port instead.");
-  const features = { allow: readAllow(fields.get("allow")), ...(source.host !== undefined && readHttpFeatures(fields, source)) };
+  const features = { allow: readAllow(fields.get("allow")), open, ...(source.host !== undefined && readHttpFeatures(fields, source)) };
   const given: Route = Object.fromEntries(Object.entries(features).filter(([, value]) => value !== undefined));
   return { ...source, ...(given.redirect === undefined && readTarget(fields, networking)), ...given };
 }

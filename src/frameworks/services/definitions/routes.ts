@@ -22,6 +22,8 @@ export interface Route {
   readonly allow?: readonly string[] | undefined;
   /** Like that of `tls`, it is a stored secret of the owner. It has the users and their passwords. */
   readonly basicAuth?: { readonly secret: string } | undefined;
+  /** The route is meant to reach content that another route of the service protects. See route-bypasses.ts. */
+  readonly open?: true | undefined;
   /** A host, or an origin with a scheme. Such a route leads to no port. */
   readonly redirect?: string | undefined;
   readonly stripPrefix?: true | undefined;
@@ -73,12 +75,13 @@ export function partKey(part: RoutePart): string {
 
 /** Describes what the route does besides forwarding. */
 export function featuresOf(route: Route): string[] {
-  const { tls, httpPort, allow, basicAuth, redirect, stripPrefix, sticky, protocol, allowDuplicateWrites } = route;
+  const { tls, httpPort, allow, basicAuth, open, redirect, stripPrefix, sticky, protocol, allowDuplicateWrites } = route;
   const features = [
     tls === "passthrough" ? "TLS passthrough" : undefined,
     httpPort ? `HTTP to port ${httpPort}` : undefined,
     allow && `allow ${allow.slice(0, 3).join(" ")}${allow.length > 3 ? ` and ${allow.length - 3} more` : ""}`,
     basicAuth && "basicAuth",
+    open && "open",
     redirect && `redirect to ${redirect}`,
     stripPrefix && "stripPrefix",
     sticky && "sticky",

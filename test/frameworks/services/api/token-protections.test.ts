@@ -76,6 +76,9 @@ const dbWith = (key: string, value: string) => {
   return { db: { ...app, container: { ...app.container, docker: { ...app.container.docker, parameters: [{ key, value }] } } } };
 };
 const queueWith = (fields: object) => ({ queue: { ...SHOP["queue"], ...fields } });
+/** `open` lets the route pass the checks of a definition, but a token still may not move it. */
+const OPEN_DOCS = { ...DOCS, open: true };
+const WITH_OPEN_DOCS = { docs: routed(OPEN_DOCS, METRICS) };
 const ONE_SERVICE = { web: routed(PUBLIC, ADMIN), admin: undefined };
 
 /** The owner applies `given`. The token applies each of `steps` on top of the one before, and only the last one is refused. */
@@ -108,14 +111,21 @@ const LOSSES: Record<string, { given?: Project; steps: Project[]; reason: RegExp
   "unpublishes a protected service, to publish it later": { steps: [{ docs: routed() }], reason: /docs would have no route with that/ },
   "adds a more specific path": { steps: [{ admin: routed(ADMIN, { host, path: "/admin/x", port: 80 }) }], reason: /does not have yet/ },
   "moves an open route to a protected service": {
-    steps: [{ admin: routed(ADMIN, DOCS), docs: routed(METRICS) }],
+    given: WITH_OPEN_DOCS,
+    steps: [{ admin: routed(ADMIN, OPEN_DOCS), docs: routed(METRICS) }],
     reason: /admin could also be reached through the route docs.example/,
   },
   "moves an open route to a renamed service": {
-    steps: [{ admin: undefined, app: routed(ADMIN, DOCS), docs: routed(METRICS) }],
+    given: WITH_OPEN_DOCS,
+    steps: [{ admin: undefined, app: routed(ADMIN, OPEN_DOCS), docs: routed(METRICS) }],
     reason: /app could also be reached through the route docs.example/,
   },
-  "points an open route at a protected port": { steps: [{ docs: routed({ ...DOCS, port: 9000 }, METRICS) }], reason: /through the route docs/ },
+  "points an open route at a protected port": {
+    given: WITH_OPEN_DOCS,
+    steps: [{ docs: routed({ ...OPEN_DOCS, port: 9000 }, METRICS) }],
+    reason: /through the route docs/,
+  },
+  "declares a route open": { steps: [WITH_OPEN_DOCS], reason: /does not have yet: open for docs.example/ },
   "moves a protected route off its port, to point an open route there": {
     steps: [{ docs: routed(DOCS, { ...METRICS, port: 1234 }) }],
     reason: /would leave its port, and the route docs.example could then be pointed there/,
@@ -136,7 +146,8 @@ const LOSSES: Record<string, { given?: Project; steps: Project[]; reason: RegExp
     reason: /a public port could then be pointed there/,
   },
   "makes a redirect forward to a protected port": {
-    steps: [{ docs: routed(METRICS, { host: WWW.host, port: 9000 }) }],
+    given: { docs: routed(METRICS, { ...WWW, path: "/a" }) },
+    steps: [{ docs: routed(METRICS, { host: WWW.host, path: "/a", port: 9000 }) }],
     reason: /through the route www/,
   },
   "moves a public port to a protected service": {

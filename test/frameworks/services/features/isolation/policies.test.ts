@@ -87,9 +87,9 @@ test("a field that could admit more than was meant is refused", (t) => {
   t.throws(() => contained("/db", { networkGroups: [] }), { message: /is empty/ });
 });
 
-test("the fields cause a warning on the host's network", (t) => {
-  const { warnings } = readDefinitions(documentOf({ id: "web", cmd: "serve", outbound: false, networkGroups: ["a"] }));
-  t.deepEqual(warnings.map(({ field }) => field).sort(), ["networkGroups", "outbound"]);
+test("networkGroups causes a warning on the host's network", (t) => {
+  const { warnings } = readDefinitions(documentOf({ id: "web", cmd: "serve", networkGroups: ["a"] }));
+  t.like(warnings, [{ field: "networkGroups" }]);
 });
 
 test("groups and clients outside a project are privileges", (t) => {

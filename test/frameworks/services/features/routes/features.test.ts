@@ -12,6 +12,7 @@ import { TableReader } from "./table-reader.ts";
 const APPLY = "PUT /mesarch/v1/services?force=true";
 const host = "shop.example";
 const basicAuth = { secret: "users" };
+const open = true;
 const allow = ["10.0.0.0/8", "2001:db8::/32"];
 const store = (cluster: SimulatedCluster, text: string) => cluster.command((state) => putSecret(state, "", "users", Buffer.from(text)));
 const namesOf = ({ httpRoutes, tcpPorts }) => [...httpRoutes.map((route) => route.host + route.path), ...tcpPorts];
@@ -30,6 +31,7 @@ test("an invalid feature is refused with its reason", async (t) => {
     [{ redirect: "other.example/path" }, /not a host to redirect to/],
     [{ redirect: `https://${host}` }, /own host/],
     [{ redirect: "other.example", sticky: true }, /cannot be combined with redirect/],
+    [{ redirect: "other.example", open }, /cannot be combined with redirect/],
     [{ stripPrefix: true }, /needs a path/],
     [{ rewriteResponses: false }, /needs stripPrefix/],
     [{ host: undefined, publicPort: 7000, allowDuplicateWrites: true }, /cannot be combined with publicPort/],
@@ -44,8 +46,8 @@ test("the features reach the table and the views, also after a takeover, and a c
   cluster.apply({});
   cluster.run(4_000);
   const routes = [
-    { host, path: "/api", stripPrefix: true, sticky: true, allow },
-    { host: "grpc.example", protocol: "grpc", allowDuplicateWrites: true },
+    { host, path: "/api", stripPrefix: true, sticky: true, allow, open: true },
+    { host: "grpc.example", protocol: "grpc", allowDuplicateWrites: true, open: true },
     { host: "www.shop.example", redirect: "Shop.example" },
     { publicPort: 7000, allow: "192.0.2.1" },
   ];
@@ -64,7 +66,7 @@ test("the features reach the table and the views, also after a takeover, and a c
   );
   t.deepEqual(
     cluster.service().routes.map(({ features }) => features.join(", ")),
-    ["allow 10.0.0.0/8 2001:db8::/32, stripPrefix, sticky", "grpc, allowDuplicateWrites", "redirect to shop.example", "allow 192.0.2.1"],
+    ["allow 10.0.0.0/8 2001:db8::/32, open, stripPrefix, sticky", "open, grpc, allowDuplicateWrites", "redirect to shop.example", "allow 192.0.2.1"],
   );
 });
 
@@ -123,8 +125,8 @@ test("an owner's routes with passwords are limited, and those of others are not 
   for (const principal of ["ads", "shop"]) t.like(deploy(principal, principal, 1).changes, [{ action: "start" }]);
 });
 
-const OPEN = [{ host }, { host, path: "/admin" }, { host, path: "/docs" }, { publicPort: 7000 }, { publicPort: 7001 }];
-const PROTECTED = OPEN.with(1, { host, path: "/admin", basicAuth }).with(3, { publicPort: 7000, allow });
+const OPEN = [{ host, open }, { host, path: "/admin" }, { host, path: "/docs" }, { publicPort: 7000 }, { publicPort: 7001, open }];
+const PROTECTED = OPEN.with(1, { host, path: "/admin", basicAuth }).with(3, { publicPort: 7000, allow, open });
 
 test("an ingress of release 0.3.0 finds no backend for a protected route, nor for the route above it", (t) => {
   const cluster = new SimulatedCluster();
@@ -187,7 +189,7 @@ test("a deploy token may tighten a protection, but not weaken one or add a redir
     [[{ ...admin, basicAuth: { secret: "shop/mine" } }], /weaken/],
     [[admin, { host, basicAuth }], /the passwords in the secret users/],
     [[admin, { host, redirect: "other.example" }], /the redirect from shop.example to other.example/],
-    [[admin, { host, path: "/api", stripPrefix: true }], /stripPrefix/],
+    [[admin, { ...admin, path: "/api", stripPrefix: true }], /stripPrefix/],
   ];
   for (const [routes, message] of refusals) t.regex((await call(APPLY, shop(...routes), "ci")).message, message);
   const moved = { id: "shop", apps: [idle("other", { routes: [{ host, path: "/admin" }] })] };

@@ -51,24 +51,6 @@ test("what cannot work on encrypted connections is refused", (t) => {
   t.throws(() => app({ routes: [{ host, tls }], autoscale: { min: 1, max: 2, requestsPerSecond: 5 } }), { message: /needs an HTTP route/ });
 });
 
-test("a route that leads to the program of a protected one with other restrictions gets a warning", (t) => {
-  const warnings = (own: object, other: object) => {
-    const field = new Field(
-      documentOf([
-        { ...ROUTE, port: 443, httpPort: 80, ...own },
-        { host: "admin.example", ...other },
-      ]),
-    );
-    readRoutes(field, { networks: [{ mode: "container" }], ports: [] });
-    return field.warnings.map(({ message }) => message).join();
-  };
-  t.regex(warnings({}, { tls, port: 443, allow }), /^lets its clients send requests for admin.example, without/);
-  t.regex(warnings({ allow }, { port: 80, allow, basicAuth: { secret: "users" } }), /admin.example/);
-  t.is(warnings({ allow }, { tls, port: 443, allow }), "");
-  t.is(warnings({}, { tls, port: 8443, allow }), "");
-  t.is(warnings({ allow }, { port: 80 }), "");
-});
-
 test("the route is the only one of its host, which needs a grant like any other", (t) => {
   const cluster = new SimulatedCluster(1);
   const deploy = (id: string, route: object, principal = "", isAdmin = true) =>
@@ -126,7 +108,7 @@ test("a deploy token can neither add passthrough or httpPort, nor point an open 
     new Set(privilegesOf(define(after), "/web")).difference(new Set(privilegesOf(define(before), "/web")));
   t.is(added({ host, tls: "auto" }, { host, tls }).size, 1);
   t.deepEqual([...added({ host, tls }, ROUTE)], [`httpPort for ${host}`]);
-  const [before, after] = ["other", "http"].map((port) => [define({ ...ROUTE, allow }, { host: "open.example", port })]);
+  const [before, after] = ["other", "http"].map((port) => [define({ ...ROUTE, allow }, { host: "open.example", port, open: true })]);
   t.regex(lostProtection({ before, after, otherRoutes: [], rollbackTargets: [] }), /could also be reached through the route open.example/);
 });
 
