@@ -12,12 +12,14 @@ import type { Readiness } from "../../core/model/readiness.ts";
 import { agentReadiness } from "../reporting/readiness.ts";
 import type { SpaceGuard } from "../space/space-guard.ts";
 import type { Images } from "../../core/interfaces/images.ts";
+import type { PrivatePorts } from "./open-private-ports.ts";
 
 /** Until the agent has recovered its state, every run counts as alive, so that nothing is removed or reported as complete. */
 export class AgentReference {
   agent: Agent | undefined;
   nested: NestedContainers | undefined;
   forwarder: Forwarder | undefined;
+  privatePorts: PrivatePorts | undefined;
   /** Undefined if this host cannot run containers. */
   networkProbe: NetworkProbe | undefined;
   images: Images | undefined;

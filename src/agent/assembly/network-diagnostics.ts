@@ -4,6 +4,8 @@ import { livingIn, type Run } from "../../core/agent/state.ts";
 import { CLUSTER_NETWORK, type ServicesPath } from "../../core/model/network/cluster-network.ts";
 import type { NetworkedTask, TaskConnections } from "../../core/model/network/network-connections.ts";
 import { BRIDGE } from "../../core/model/network/networks.ts";
+import type { OpenPortsReport } from "../../core/model/network/public-ports.ts";
+import { displayName } from "../../core/model/task-name.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { surveyConnections } from "../networks/connections/survey.ts";
 import type { Subject } from "../../core/interfaces/network-subjects.ts";
@@ -15,6 +17,7 @@ import type { ClusterNetwork } from "./open-cluster-network.ts";
 
 export interface NetworkDiagnostics {
   readonly connections: () => Promise<TaskConnections[]>;
+  readonly openPorts: () => Promise<OpenPortsReport>;
   readonly servicesPaths: () => Promise<ServicesPath[]>;
 }
 
@@ -29,7 +32,17 @@ export function networkDiagnostics({ paths, clock, agent, services }: Assembly, 
     });
     return surveyConnections(runs, member.range, () => clock.now());
   };
-  return { connections: shared(connections), servicesPaths: shared(() => testServicesPaths(services, clock)) };
+  const openPorts = async (): Promise<OpenPortsReport> => {
+    if (agent.agent === undefined) throw new MesarchError("unavailable", "this agent is still recovering its tasks; try again");
+    const { runs } = agent.agent.state;
+    const tasks = [...((await agent.privatePorts?.openPorts()) ?? [])].flatMap(([runId, ports]) => {
+      const { task, framework } = livingIn(runs.get(runId))[0]?.accepted ?? {};
+      if (task === undefined) return [];
+      return { name: displayName(task) || (task.executor?.executorId?.value ?? ""), framework: framework?.name ?? "", ports };
+    });
+    return { problem: await agent.privatePorts?.problem(), tasks };
+  };
+  return { connections: shared(connections), openPorts: shared(openPorts), servicesPaths: shared(() => testServicesPaths(services, clock)) };
 }
 
 /** Returns undefined unless the run is running, in a network that isolation applies to. */

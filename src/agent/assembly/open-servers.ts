@@ -23,6 +23,7 @@ import { identityCredentials } from "../../security/channel-credentials.ts";
 import type { ExecutorTokens } from "../../security/executor-tokens.ts";
 import { isTrustedAsAgent } from "../../security/trusted-as-agent.ts";
 import { PATHS_ENDPOINT, SERVICES_PATHS_ENDPOINT } from "../../core/model/network/cluster-network.ts";
+import { OPEN_PORTS_ENDPOINT } from "../../core/model/network/public-ports.ts";
 import { CONNECTIONS_ENDPOINT } from "../../core/model/network/network-connections.ts";
 import type { HostPort } from "../../core/model/network/host-port.ts";
 import type { PresentedCredentials } from "../../core/interfaces/server-security.ts";
@@ -89,6 +90,7 @@ export async function openHttpServers(
           [LINKS_ENDPOINT]: () => links.testAll(),
           [SERVICES_PATHS_ENDPOINT]: diagnostics.servicesPaths,
           [CONNECTIONS_ENDPOINT]: diagnostics.connections,
+          [OPEN_PORTS_ENDPOINT]: diagnostics.openPorts,
         },
       },
       testProbe: (caller, targets) => {

@@ -97,6 +97,7 @@ export async function openTaskHost(
         onSlowRuntime: () => launchHealth.suspectRuntime("slow"),
         onRuntimeFailure: () => launchHealth.suspectRuntime("failed"),
         failsAllContainers: () => launchHealth.runtimeFailure !== undefined,
+        closePorts: (runId) => agent.privatePorts?.close(runId),
         originOf: (runId) => agent.agent && originOf(agent.agent.state, runId),
         onProblem: (about, error) => log.warn(`${about}; trying again`, { error }),
       }),

@@ -120,7 +120,8 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const { snapshots, ...volumes } = await openVolumes(assembly, host, checkpoint);
   const forwarder = await openForwarder(assembly);
   reference.forwarder = forwarder;
-  const privatePorts = await openPrivatePorts(assembly, firewall);
+  const privatePorts = await openPrivatePorts(assembly, host, firewall);
+  reference.privatePorts = privatePorts;
   const masters = withHostAccess(openDialer(assembly, deps.dialer), privatePorts.receive, reference.clusterId);
   const dialer = withServicesInstances(withForwarder(masters, forwarder, reference.clusterId), services, reference.clusterId);
   const network = await openClusterNetwork(assembly, host, firewall);

@@ -21,7 +21,8 @@ export function startUsageReports(
     const task = state.tasks.get(runId);
     return task === undefined ? [] : mountsOf(task).flatMap(({ volume }) => volumes.usageOf(volume) ?? []);
   };
-  scope.run((signal) => reportUsage({ api: services, clock, agentId: agent.agentId, runningTasks, measure, volumesOf, onError }, signal));
+  const openPorts = agent.privatePorts?.openPorts ?? ((): undefined => undefined);
+  scope.run((signal) => reportUsage({ api: services, clock, agentId: agent.agentId, runningTasks, measure, volumesOf, openPorts, onError }, signal));
 }
 
 function runningTasksOfServices({ frameworks, tasks }: Readonly<AgentState>): Map<string, string> {

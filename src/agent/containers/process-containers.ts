@@ -86,6 +86,8 @@ export interface ProcessContainersOptions {
   readonly failsAllContainers?: () => boolean;
   /** Identifies a run for a later agent that finds it without this directory (8.20). */
   readonly originOf?: (runId: string) => RunOrigin | undefined;
+  /** Precedes the first process of a run on the host's network, when its control group and sandbox exist. A rejection fails the start. */
+  readonly closePorts?: (runId: string) => Promise<void> | undefined;
   /** Runs the monitors. Default: /bin/sh. */
   readonly shell?: string;
   /** Default: what the tools of this host turn out to do. */
@@ -239,6 +241,7 @@ export class ProcessContainers implements Containers, InnerCommands {
       const graceMs = this.#graceOf(runId);
       const launch = { ...command, hostMemoryBytes: this.#memory?.totalBytes };
       await prepareRun(runDirectory, launch, owner, this.tools, graceMs === undefined ? [] : [`grace ${secondsText(graceMs)}`]);
+      if (spec.within === undefined && spec.container?.network === undefined) await this.#options.closePorts?.(runId);
       await using files = await openRunFiles(spec, runDirectory, owner);
       signal?.throwIfAborted();
       if (files.attended !== undefined) this.streams.attend(runId, files.attended);

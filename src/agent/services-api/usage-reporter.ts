@@ -24,6 +24,8 @@ export interface UsageReporterOptions {
   readonly measure: (runIds: readonly string[]) => Promise<ReadonlyMap<string, RunUsage>>;
   /** Returns the last measurements of a run's volumes, without I/O. */
   readonly volumesOf?: (runId: string) => readonly VolumeUsage[];
+  /** Returns `TaskUsage.openPorts` by run id, without the runs that have none. */
+  readonly openPorts?: () => Promise<ReadonlyMap<string, readonly string[]> | undefined> | undefined;
   readonly onError: (error: unknown) => void;
 }
 
@@ -47,6 +49,7 @@ export async function reportUsage(options: UsageReporterOptions, signal: AbortSi
       const latest = readCpu(runs, clock.now());
       const earlier = recentReadings(readings, latest.at);
       readings = [...earlier, latest];
+      const openPorts = await options.openPorts?.()?.catch((error: unknown) => void options.onError(error));
       const tasks = Array.from(runs, ([runId, { memRssBytes }]): TaskUsage => {
         const volumes = options.volumesOf?.(runId) ?? [];
         return {
@@ -54,6 +57,7 @@ export async function reportUsage(options: UsageReporterOptions, signal: AbortSi
           cpus: averageCpus(runId, earlier, latest),
           memoryBytes: memRssBytes === undefined ? undefined : Number(memRssBytes),
           ...(volumes.length > 0 && { volumes }),
+          ...(openPorts !== undefined && { openPorts: openPorts.get(runId) ?? [] }),
         };
       });
       const body: TaskUsageReport = { agentId: options.agentId(), tasks };

@@ -7,6 +7,7 @@
 import { hash } from "node:crypto";
 import { parseHostPort } from "../../core/model/network/host-port.ts";
 import type { Clock } from "../../util/async/clock.ts";
+import { sameContent } from "../../util/base/same-content.ts";
 import type { MasterList } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { HostAccess } from "../../wire/gen/mesarch/v1/network.ts";
 
@@ -24,6 +25,8 @@ interface Setting {
   readonly whole: HostAccess;
   /** For an agent that has the same digest. */
   readonly short: HostAccess;
+  /** About the size of the public ports, which both have. */
+  readonly portsLength: number;
 }
 
 export interface HostAccessFeedDeps<Stream> {
@@ -83,7 +86,7 @@ export class HostAccessFeed<Stream> {
     this.#inputs = { stored, masters };
     const setting = settingOf(stored, masters);
     const previous = this.#current?.whole;
-    if (setting.whole.sources === previous?.sources && setting.whole.digest === previous.digest) return;
+    if (sameContent(setting.whole, previous)) return;
     this.#current = setting;
     if (this.#sent.size > 0) this.#sendTurn(this.#sent.entries(), setting);
   }
@@ -105,23 +108,23 @@ export class HostAccessFeed<Stream> {
     this.#cancel = clock.after(TURN_MS, () => this.#sendTurn(remaining, setting));
   }
 
-  /** Returns the length of the sources that it sent. */
+  /** Returns about how many bytes it sent. */
   #send(stream: Stream, setting: Setting): number {
     const { whole, short } = setting;
     const message = this.#digests.get(stream) === whole.digest ? short : whole;
     if (this.#digests.has(stream)) this.#digests.set(stream, whole.digest);
     this.#sent.set(stream, setting);
     this.#deps.send(stream, message);
-    return message.sources.length;
+    return message.sources.length + setting.portsLength;
   }
 }
 
 function settingOf(stored: HostAccess, list: MasterList | undefined): Setting {
-  if (!stored.isRestricted) return { whole: stored, short: stored };
+  if (!stored.isRestricted) return { whole: stored, short: stored, portsLength: 0 };
   const hosts = (list?.masters ?? []).flatMap(({ address }) => parseHostPort(address)?.host ?? []);
   const added = new Set(hosts.sort()).difference(new Set(stored.sources.split(" ")));
   const sources = [stored.sources, ...added].filter((part) => part !== "").join(" ");
-  const whole = { isRestricted: true, sources, digest: hash("sha256", stored.sources, "base64").slice(0, DIGEST_LENGTH) };
+  const whole = { ...stored, sources, digest: hash("sha256", stored.sources, "base64").slice(0, DIGEST_LENGTH) };
   const omittedLength = stored.sources.length;
-  return { whole, short: { ...whole, sources: sources.slice(omittedLength), omittedLength } };
+  return { whole, short: { ...whole, sources: sources.slice(omittedLength), omittedLength }, portsLength: JSON.stringify(stored.publicPorts)?.length ?? 0 };
 }

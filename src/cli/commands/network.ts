@@ -1,6 +1,8 @@
 /** `mesarch network`: manages the network that connects containers across hosts, and restricts access to ports. */
 import { DEFAULT_VXLAN_PORT, rangeError } from "../../core/model/network/cluster-network.ts";
 import { allowedError } from "../../core/model/network/host-access.ts";
+import { portsError } from "../../core/model/network/public-ports.ts";
+import { printable } from "../../util/base/printable.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { AgentNetwork } from "../../wire/gen/mesarch/v1/network.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
@@ -79,7 +81,41 @@ export const define: Define = (command, io) => {
   clientCommand(unrestrict).action(() =>
     withClient(unrestrict, io, async (client) => client.done("unrestrict", "network", await client.operator.unrestrictAccess())),
   );
+
+  const publish = command.command("publish").description("let every source reach ports of a framework's tasks; replaces its earlier ports");
+  clientCommand(publish)
+    .argument("<framework>", "the framework's name")
+    .argument("<ports...>", "ports on the host's network, such as 443, 53/udp or 8000-8099")
+    .option("--task <name>", "only for the tasks with this name")
+    .action((framework: string, ports: string[], flags: { task?: string }) =>
+      withClient(publish, io, (client) => publishPorts(client, framework, flags.task, ports)),
+    );
+
+  const unpublish = command.command("unpublish").description("make the ports that publish has opened private again");
+  clientCommand(unpublish)
+    .argument("<framework>", "the framework's name")
+    .option("--task <name>", "the name that publish was given")
+    .action((framework: string, flags: { task?: string }) => withClient(unpublish, io, (client) => unpublishPorts(client, framework, flags.task)));
 };
+
+async function publishPorts(client: Client, framework: string, taskName: string | undefined, given: readonly string[]): Promise<void> {
+  const ports = given.flatMap((each) => each.split(","));
+  const error = taskName === "" ? "--task needs a name" : portsError(ports);
+  if (error !== undefined) throw new UsageError(error);
+  await client.done("publish", "network", await client.operator.setPublicPorts({ framework, taskName, ports }));
+}
+
+/** Without `taskName`, it removes all entries of the framework. A misspelt name must not look like a closed port. */
+async function unpublishPorts(client: Client, framework: string, taskName: string | undefined): Promise<void> {
+  const all = (await client.operator.hostAccess())?.publicPorts?.entries ?? [];
+  const entries = all.filter((entry) => entry.framework === framework && entry.taskName === (taskName ?? entry.taskName));
+  if (entries.length === 0) {
+    throw new MesarchError("not_found", "no ports are published under this name", { remedy: "See the published ones: mesarch network list" });
+  }
+  const messages: string[] = [];
+  for (const entry of entries) messages.push(await client.operator.setPublicPorts({ ...entry, ports: [] }));
+  await client.done("unpublish", "network", messages.join("; "));
+}
 
 async function restrictAccess(client: Client, given: readonly string[] | undefined): Promise<void> {
   const sources = given?.flatMap((each) => each.split(",")).filter((source) => source !== "none");
@@ -95,6 +131,9 @@ async function listSubnets(client: Client): Promise<void> {
   else client.note(`range ${settings.range}, UDP port ${settings.port}, MTU ${settings.mtu || "automatic"}; ${describeProtection(settings)}`);
   const access = await client.operator.hostAccess();
   if (access?.isRestricted === true) client.note(`private ports accept only ${["the cluster's hosts", ...access.allowed].join(", ")}`);
+  for (const { framework, taskName, ports } of access?.publicPorts?.entries ?? []) {
+    client.note(printable(`public ports of the framework ${framework}${taskName === "" ? "" : `, task ${taskName}`}: ${ports.join(", ")}`));
+  }
   const agents = settings === undefined ? [] : await client.operator.agents();
   const present = agents.filter(({ record }) => record?.standing?.$case !== "goneAt");
   const rows = present.map(({ id, record, network }) => ({ agentId: id, hostname: record?.info?.hostname, ...network }));

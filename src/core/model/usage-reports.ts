@@ -27,6 +27,8 @@ export interface TaskUsage {
   readonly memoryBytes?: number | undefined;
   /** Those of its persistent volumes that have been measured. Releases up to 0.4.0 do not send it. */
   readonly volumes?: readonly VolumeUsage[] | undefined;
+  /** The ports, such as "80/tcp", that outsiders reach although they are not public (19.6). Undefined if the agent cannot see them. */
+  readonly openPorts?: readonly string[] | undefined;
 }
 
 export interface VolumeUsage {

@@ -157,7 +157,8 @@ export function read(tables: Tables, call: OperatorCall, { policy, caller }: Ask
       const { access, digest, omittedHosts } = tables.agents.accessList.current(tables.meta);
       const sources = call.value.knownDigest === digest ? undefined : access.sources;
       const allowed = tables.meta?.hostAccess?.allowed ?? [];
-      return { $case: "hostAccess", value: { isRestricted: access.isRestricted, allowed, sources, digest, omittedHosts } };
+      const publicPorts = tables.meta?.hostAccess?.publicPorts ?? { entries: [] };
+      return { $case: "hostAccess", value: { isRestricted: access.isRestricted, allowed, sources, digest, omittedHosts, publicPorts } };
     }
     case "listDrillReports":
       return refusal(denial(policy, caller, "viewDrillReports")) ?? { $case: "drillReports", value: { reports: storedReports(tables).map(({ json }) => json) } };

@@ -327,6 +327,24 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     return this.#setHostAccess(false, undefined, options);
   }
 
+  /**
+   * Makes ports such as `443` and `53/udp` public for the tasks of the framework with this name, or only for those named `taskName`.
+   * It replaces an earlier declaration with the same names, and an empty list removes that.
+   */
+  async setPublicPorts(
+    declaration: { readonly framework: string; readonly taskName?: string | undefined; readonly ports: readonly string[] },
+    options: CallOptions = {},
+  ): Promise<string> {
+    checkOptions("OperatorClient.setPublicPorts", options, keys.CALL);
+    const { framework, taskName = "", ports } = declaration;
+    const value = { framework, taskName, ports: [...stringsOf("ports", ports)] };
+    stringsOf("framework and taskName", [framework, taskName]);
+    if ((await this.hostAccess(pickOptions(optionsOf(options), keys.CALL)))?.publicPorts === undefined) {
+      throw new MesarchError("refused", "the leader runs an older version, which cannot store public ports", { remedy: "Upgrade all masters first." });
+    }
+    return this.connection.command({ $case: "setPublicPorts", value }, options);
+  }
+
   async #setHostAccess(isRestricted: boolean, allowed: string[] | undefined, options: CallOptions): Promise<string> {
     const current = await this.hostAccess(pickOptions(optionsOf(options), keys.CALL));
     if (current === undefined) {

@@ -2,7 +2,10 @@
 import type { PortRange } from "../../../src/core/model/network/private-ports.ts";
 import { Firewall } from "../../../src/agent/networks/firewall/firewall.ts";
 import { Forwarding } from "../../../src/agent/networks/firewall/forwarding.ts";
+import type { RunGroup } from "../../../src/agent/networks/firewall/group-filter.ts";
+import { hostMonitors } from "../../../src/agent/networks/host-monitors.ts";
 import { PortFilter } from "../../../src/agent/networks/firewall/port-filter.ts";
+import type { PortFacts } from "../../../src/agent/networks/firewall/private-port-rules.ts";
 import { type HostNetworks, openNetworks } from "../../../src/agent/networks/networks.ts";
 import type { JoinedNetworks, NetworkRequest } from "../../../src/core/interfaces/networks.ts";
 import { systemClock as clock } from "../../../src/util/async/clock.ts";
@@ -15,10 +18,10 @@ let filter: PortFilter;
 let networks: HostNetworks;
 
 /** A second call is like a restart of the agent. */
-export async function start(plugins: string): Promise<void> {
+export async function start(plugins: string, runIds: readonly string[] = []): Promise<void> {
   firewall = new Firewall();
   forwarding = new Forwarding(firewall);
-  filter = await PortFilter.open({ file: "/run/host-access", firewall, clock });
+  filter = await PortFilter.open({ file: "/run/host-access", firewall, clock, listRuns: async () => runIds });
   networks = openNetworks({ directory: "/run/networks", plugins, forwarding });
 }
 
@@ -32,9 +35,20 @@ export function allocate(privatePorts: readonly number[], publicPorts: readonly 
   return filter.update(async () => ({
     privatePorts: ranges(privatePorts),
     allocatedPorts: ranges([...privatePorts, ...publicPorts]),
+    tenantPorts: [],
+    groups: [],
     taskDevices: await forwarding.taskDevices(),
   }));
 }
+
+export async function closeGroups(groups: readonly RunGroup[], tenantPorts: PortFacts["tenantPorts"] = []): Promise<string | undefined> {
+  await filter.detectDamage(hostMonitors(clock, AbortSignal.abort()).nftables);
+  await filter.update(async () => ({ privatePorts: [], allocatedPorts: [], tenantPorts, groups, taskDevices: await forwarding.taskDevices() }));
+  return filter.groupProblem;
+}
+
+export const isClosed = (runId: string): boolean => filter.isClosed(runId);
+export const isEarlierRun = (runId: string): boolean => filter.isEarlierRun(runId);
 
 /** Does what the agent does periodically. */
 export async function repair(): Promise<void> {

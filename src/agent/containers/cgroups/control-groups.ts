@@ -31,6 +31,8 @@ const RUNTIME = "runtime";
 const SHARED = "shared-";
 /** Linux reserves major number 60 for local and experimental use. */
 const NO_DEVICE = { name: "", major: 60, minor: 0 };
+/** The greatest depth at which the root of a cgroup namespace is searched. */
+const MAX_NAMESPACE_DEPTH = 8;
 /** A script that moves its shell into the groups given as arguments. */
 const JOIN = 'for group; do echo 0 > "$group/cgroup.procs" || exit; done';
 
@@ -49,6 +51,13 @@ export interface RuntimeGroups {
 export interface ExecGroup {
   readonly directory: string;
   readonly name: string;
+}
+
+/** The group of version 2 that has all sockets of a run, in itself or in its descendants. */
+export interface SocketGroup {
+  readonly directory: string;
+  /** Its possible depths. Inside a cgroup namespace, older kernels count from the host's root, whose distance is unknown. */
+  readonly levels: readonly number[];
 }
 
 /** The limit of a group that contains all runs, such as a systemd slice or the agent's own container. */
@@ -226,6 +235,22 @@ export class ControlGroups {
 
   has(runId: string): boolean {
     return existsSync(join(this.#of(runId)[0]!.parent, runId));
+  }
+
+  get hasSocketGroups(): boolean {
+    return this.#hierarchies.some(isVersion2);
+  }
+
+  /** Returns undefined if the group does not exist. */
+  socketGroupOf(runId: string): SocketGroup | undefined {
+    const { mount, parent } = this.#of(runId).find(isVersion2) ?? {};
+    if (mount === undefined || parent === undefined) return undefined;
+    const directory = join(parent, runId);
+    if (!existsSync(directory)) return undefined;
+    const depth = relative(mount, directory).split("/").length;
+    // Only the host's root group lacks this file.
+    const length = existsSync(join(mount, "cgroup.type")) ? MAX_NAMESPACE_DEPTH + 1 : 1;
+    return { directory, levels: Array.from({ length }, (_, index) => depth + index) };
   }
 
   /** Changes the limits of an existing group. The kernel does not lower a memory limit below the current usage. */
@@ -443,6 +468,10 @@ async function writeLimit(file: string, value: number | string): Promise<void> {
   await writeFile(file, String(value), { flag: "r+" }).catch((error: NodeJS.ErrnoException) => {
     if (!["ENOENT", "ENODEV", "EBUSY"].includes(error.code ?? "")) throw error;
   });
+}
+
+function isVersion2({ isUnified, isHybrid }: Hierarchy): boolean {
+  return isUnified === true || isHybrid === true;
 }
 
 function inside(hierarchies: readonly Hierarchy[], name: string): Hierarchy[] {

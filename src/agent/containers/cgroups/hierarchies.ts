@@ -26,6 +26,8 @@ export interface Hierarchy {
   readonly mount: string;
   /** True for cgroup v2. */
   readonly isUnified?: true;
+  /** True for the cgroup v2 hierarchy that a host with version 1 mounts without controllers. */
+  readonly isHybrid?: true;
   readonly parent: string;
   /** Human-readable names of the limits that this hierarchy enforces. */
   readonly enforces: readonly string[];
@@ -263,7 +265,18 @@ async function openLegacy(root: string, name: string, others: readonly string[])
       },
     },
     ...others.flatMap((controller) => OPTIONAL_CONTROLLERS[controller]!(join(root, controller), name)),
+    ...(await openHybrid(join(root, "unified"), name)),
   ];
+}
+
+/** It has no limits. The firewall needs it, because a socket records only its group of version 2. */
+async function openHybrid(mount: string, name: string): Promise<Hierarchy[]> {
+  if (!isUnified(mount) || process.geteuid?.() !== 0) return [];
+  const parent = join(mount, name);
+  return mkdir(parent, { recursive: true }).then(
+    () => [{ mount, isHybrid: true, parent, enforces: [], limitFiles: () => [], usage: () => ({}) }],
+    () => [],
+  );
 }
 
 /** The kernel counts shared memory, such as a database's buffers, as page cache, although it cannot drop it. */

@@ -1,19 +1,26 @@
-/** Finds the TCP ports of the host on which each run listens, using `/proc`. */
+/** Finds the ports of the host on which each run listens, using `/proc`. */
 import { open, readdir, readlink } from "node:fs/promises";
 
 /** The state of a listening socket in /proc/net/tcp. */
 const TCP_LISTEN = "0A";
+/** The state of a socket without a peer in /proc/net/udp. */
+const UDP_UNCONNECTED = "07";
 const MAX_PROCESSES = 16;
 const MAX_DESCRIPTORS = 256;
 
 /** ::1, or an address in 127.0.0.0/8, in the table's notation on a little-endian host. */
-const LOOPBACK_ADDRESS = /^(?:0{24}01000000|[\dA-F]{6}7F):/;
+const LOOPBACK_ADDRESS = /^(?:0{24}01000000|(?:0{16}FFFF0000)?[\dA-F]{6}7F):/;
 
 type Socket = [inode: string, port: number, isLoopback: boolean];
 
 export class Listeners {
   /** Maps the inode of each listening socket at the last scan to the run that owns it, if any. */
   #owners = new Map<string, string | undefined>();
+  readonly #tables: readonly string[];
+
+  constructor(protocol: "tcp" | "udp" = "tcp") {
+    this.#tables = [protocol, `${protocol}6`];
+  }
 
   /**
    * Returns the listening ports by run, without the loopback sockets for which `isRelayed` holds. The descriptors of processes are
@@ -24,7 +31,7 @@ export class Listeners {
     processesIn: (runId: string) => readonly number[],
     isRelayed: (runId: string, port: number) => boolean = () => false,
   ): Promise<Map<string, number[]>> {
-    const sockets = new Map((await Promise.all(["tcp", "tcp6"].map(readTable))).flat().map((socket) => [socket[0], socket]));
+    const sockets = new Map((await Promise.all(this.#tables.map(readTable))).flat().map((socket) => [socket[0], socket]));
     if ([...sockets.keys()].some((inode) => !this.#owners.has(inode))) {
       this.#owners = new Map([...sockets.keys()].map((inode) => [inode, undefined]));
       for (const runId of runIds) {
@@ -53,24 +60,25 @@ export async function listenersOf(pids: readonly number[], maxDescriptors: numbe
   return sockets.filter(([inode]) => own.has(inode));
 }
 
-/** The kernel lists listening sockets first, so the connections of a busy host are not read. */
+/** The kernel lists listening TCP sockets first, so the connections of a busy host are not read. */
 async function readTable(name: string): Promise<Socket[]> {
   // A host may have no IPv6.
   await using file = await open(`/proc/self/net/${name}`).catch(() => undefined);
   const sockets: Socket[] = [];
+  const isTcp = name.startsWith("tcp");
   for await (const row of file?.readLines() ?? []) {
-    const [socket] = listening(row);
+    const [socket] = listening(row, isTcp ? TCP_LISTEN : UDP_UNCONNECTED);
     if (socket !== undefined) sockets.push(socket);
-    else if (!row.includes("local_address")) break;
+    else if (isTcp && !row.includes("local_address")) break;
   }
   return sockets;
 }
 
 /** Returns the listening sockets of a table in the format of /proc/net/tcp. */
-export function listening(table: string): Socket[] {
+export function listening(table: string, listeningState: string = TCP_LISTEN): Socket[] {
   return table.split("\n").flatMap((line) => {
     const [, local = "", , state, , , , , , inode = ""] = line.trim().split(/\s+/);
-    return state === TCP_LISTEN ? [[inode, parseInt(local.split(":")[1]!, 16), LOOPBACK_ADDRESS.test(local)] as Socket] : [];
+    return state === listeningState ? [[inode, parseInt(local.split(":")[1]!, 16), LOOPBACK_ADDRESS.test(local)] as Socket] : [];
   });
 }
 

@@ -7,6 +7,8 @@ export interface PortFacts {
   readonly privatePorts: readonly PortRange[];
   /** The private and the public ones. */
   readonly allocatedPorts: readonly PortRange[];
+  /** The public ports of tenants that are not allocated. */
+  readonly tenantPorts: readonly { readonly uid: number; readonly ports: readonly PortRange[] }[];
   /** The interfaces of this host's containers and of the tunnel, as patterns of iptables. */
   readonly taskDevices: readonly string[];
 }
@@ -42,7 +44,7 @@ export function sourceRules(prefix: string, sources: readonly string[]): Tables 
   return { mangle: [...entry(`${prefix}-FROM`, "-s"), ...entry(`${prefix}-TO`, "-d"), ...addresses] };
 }
 
-export function portRules(prefix: string, sourcePrefix: string, { privatePorts, allocatedPorts, taskDevices }: PortFacts): Tables {
+export function portRules(prefix: string, sourcePrefix: string, { privatePorts, allocatedPorts, tenantPorts, taskDevices }: PortFacts): Tables {
   const [input, output] = [`${prefix}-IN`, `${prefix}-OUT`];
   const trusted = ["lo", ...taskDevices];
   return {
@@ -51,10 +53,11 @@ export function portRules(prefix: string, sourcePrefix: string, { privatePorts, 
       `PREROUTING -m addrtype --dst-type LOCAL -m conntrack --ctdir ORIGINAL -j ${input}`,
       ...trusted.map((device) => `${input} -i ${device} -j RETURN`),
       ...portMatches("--dports", privatePorts.flatMap(withoutSsh)).map((match) => `${input} ${match} -g ${sourcePrefix}-FROM`),
-      // A tenant's task in the host's network may also listen on a port that it was not allocated.
+      // These also hold for a tenant's task that the rules of group-rules.ts do not cover.
       `OUTPUT -m owner --uid-owner ${TENANTS} -m conntrack --ctdir REPLY -j ${output}`,
       ...trusted.map((device) => `${output} -o ${device} -j RETURN`),
       ...portMatches("--sports", allocatedPorts).map((match) => `${output} ${match} -j RETURN`),
+      ...tenantPorts.flatMap(({ uid, ports }) => portMatches("--sports", ports).map((match) => `${output} ${match} -m owner --uid-owner ${uid} -j RETURN`)),
       `${output} -g ${sourcePrefix}-TO`,
     ],
   };

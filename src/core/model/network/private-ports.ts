@@ -1,6 +1,6 @@
 /** Which ports of a host only the cluster may reach while access is restricted (19.6). */
-import { DiscoveryInfo_Visibility as Visibility, type ExecutorInfo, type TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
-import { coalesce, differenceOf, pairsOf, type Ranges } from "../resources/ranges.ts";
+import { DiscoveryInfo_Visibility as Visibility, type ExecutorInfo, type Port, type TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
+import { coalesce, differenceOf, includesRanges, pairsOf, type Ranges } from "../resources/ranges.ts";
 
 export const PROTOCOLS = ["tcp", "udp"] as const;
 type Protocol = (typeof PROTOCOLS)[number];
@@ -13,18 +13,39 @@ export interface PortRange {
   readonly protocol?: Protocol;
 }
 
+const INVALID_PORTS = coalesce([0, 0, 65_536, Number.MAX_SAFE_INTEGER]);
+
 type PortOwner = Pick<TaskInfo | ExecutorInfo, "resources" | "discovery">;
 
 /**
  * Returns the ports that are allocated to the tasks or their executors, and that none of them declares public, in ascending order.
- * Pass the tasks of one executor together, because they share their ports.
+ * Pass the tasks of one executor together, because they share their ports. `declared` has further public ports.
  */
-export function privatePortsOf(tasks: readonly TaskInfo[]): PortRange[] {
+export function privatePortsOf(tasks: readonly TaskInfo[], declared: readonly PortRange[] = []): PortRange[] {
+  return withoutPorts(allocatedPortsOf(tasks), publicPortsOf(tasks, declared));
+}
+
+/** Returns `declared` and the ports that the tasks or their executors declare public, whether or not they are allocated. */
+export function publicPortsOf(tasks: readonly TaskInfo[], declared: readonly PortRange[]): PortRange[] {
   const owners = tasks.flatMap(ownersOf);
-  const [tcp = [], udp = []] = PROTOCOLS.map((protocol) => {
-    const publicPorts = coalesce(owners.flatMap((owner) => publicPairs(owner, protocol)));
-    return portRanges(differenceOf(allocatedToAll(owners), publicPorts));
+  const shared = allocatedToAll(owners);
+  return byProtocol((protocol) => {
+    const ports = coalesce([...owners.flatMap((owner) => publicPairs(owner, protocol, shared)), ...pairsFor(declared, protocol)]);
+    return differenceOf(ports, INVALID_PORTS);
   });
+}
+
+export function withoutPorts(ports: readonly PortRange[], removed: readonly PortRange[]): PortRange[] {
+  if (ports.length === 0) return [];
+  return byProtocol((protocol) => differenceOf(coalesce(pairsFor(ports, protocol)), coalesce(pairsFor(removed, protocol))));
+}
+
+function pairsFor(ports: readonly PortRange[], protocol: Protocol): number[] {
+  return ports.flatMap((range) => ((range.protocol ?? protocol) === protocol ? [range.begin, range.end] : []));
+}
+
+function byProtocol(rangesOf: (protocol: Protocol) => Ranges): PortRange[] {
+  const [tcp = [], udp = []] = PROTOCOLS.map((protocol) => portRanges(rangesOf(protocol)));
   if (JSON.stringify(tcp) === JSON.stringify(udp)) return tcp;
   const all = [...tcp.map((range): PortRange => ({ ...range, protocol: "tcp" })), ...udp.map((range): PortRange => ({ ...range, protocol: "udp" }))];
   return all.sort((a, b) => a.begin - b.begin);
@@ -54,13 +75,17 @@ function allocatedPorts({ resources }: PortOwner): Ranges {
 }
 
 /** A port's own visibility overrides that of its DiscoveryInfo. If a number is declared for both protocols, each has its own. */
-function publicPairs(owner: PortOwner, protocol: Protocol): readonly number[] {
+function publicPairs(owner: PortOwner, protocol: Protocol, allocated: Ranges): readonly number[] {
   const ports = owner.discovery?.ports?.ports ?? [];
   const ofProtocol = new Set(ports.filter((port) => port.protocol?.toLowerCase() === protocol).map(({ number }) => number));
-  const applicable = ports.filter((port) => port.protocol?.toLowerCase() === protocol || !ofProtocol.has(port.number));
+  // A port that is not allocated is never opened for the other protocol.
+  const coversBoth = ({ number = 0, protocol: named = "" }: Port): boolean =>
+    !PROTOCOLS.some((each) => each === named.toLowerCase()) || includesRanges(allocated, coalesce([number, number]));
+  const applicable = ports.filter((port) => port.protocol?.toLowerCase() === protocol || (!ofProtocol.has(port.number) && coversBoth(port)));
   const declared = applicable.filter(({ visibility }) => visibility !== undefined);
   const pairsWhere = (isPublic: boolean): number[] =>
     declared.filter(({ visibility }) => (visibility === Visibility.EXTERNAL) === isPublic).flatMap(({ number = 0 }) => [number, number]);
   if (owner.discovery?.visibility !== Visibility.EXTERNAL) return pairsWhere(true);
-  return [...pairsWhere(true), ...pairsOf(differenceOf(allocatedPorts(owner), coalesce(pairsWhere(false))))];
+  const inherited = coalesce([...pairsOf(allocatedPorts(owner)), ...applicable.flatMap(({ number = 0 }) => [number, number])]);
+  return [...pairsWhere(true), ...pairsOf(differenceOf(inherited, coalesce(pairsWhere(false))))];
 }

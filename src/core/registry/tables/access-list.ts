@@ -43,7 +43,7 @@ export class AccessList {
   }
 
   /** A host inside an allowed IPv4 range needs no entry, which keeps the list of a large cluster short. */
-  restrictedBy({ allowed, reported }: HostAccessRecord, networkRange: string | undefined): SourceList {
+  restrictedBy({ allowed, reported, publicPorts }: HostAccessRecord, networkRange: string | undefined): SourceList {
     const ranges = allowed.flatMap((text) => ipv4Range(text) ?? []);
     const sources = new Set(networkRange === undefined ? allowed : [...allowed, networkRange]);
     let omittedHosts = 0;
@@ -55,7 +55,7 @@ export class AccessList {
     for (const { host } of reported) add(host, parseAddress(host));
     for (const [host, { ipv4 }] of this.#hosts) add(host, ipv4);
     const text = [...sources].sort().join(" ");
-    return { access: { isRestricted: true, sources: text }, digest: digestOf(text), omittedHosts };
+    return { access: { isRestricted: true, sources: text, ...(publicPorts && { publicPorts }) }, digest: digestOf(text), omittedHosts };
   }
 
   #count(host: string, difference: number): void {

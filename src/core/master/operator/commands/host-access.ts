@@ -2,6 +2,7 @@
 import type { HostAccessRecord } from "../../../../wire/gen/mesarch/v1/network.ts";
 import { sameContent } from "../../../../util/base/same-content.ts";
 import { allowedError, isSource, MAX_ALLOWED, MAX_REPORTED_HOSTS } from "../../../model/network/host-access.ts";
+import { frameworkPortsError, MAX_FRAMEWORK_ENTRIES } from "../../../model/network/public-ports.ts";
 import { type MasterState, wallClock } from "../../state/state.ts";
 import type { Tx } from "../../step/tx.ts";
 import { type CommandEntry, done, refuse } from "../command.ts";
@@ -28,6 +29,25 @@ export const setHostAccess: CommandEntry<"setHostAccess"> = {
     if (!isRestricted) return done("the ports of tasks and the DNS of services accept every source");
     const sources = ["the cluster's hosts", ...record.allowed].join(", ");
     return done(`the private ports of tasks and the DNS of services accept only ${sources}`);
+  },
+};
+
+/** The entry is also stored while access is not restricted, so that restricting it cuts nothing off. */
+export const setPublicPorts: CommandEntry<"setPublicPorts"> = {
+  fromGrpc: ({ framework, taskName, ports }) => ({ framework, taskName, ports }),
+  permissions: () => [["restrictAccess"]],
+  run(state, tx, { framework, taskName, ports }) {
+    const error = frameworkPortsError({ framework, taskName, ports });
+    if (error !== undefined) return refuse("invalid", error);
+    const { hostAccess = NO_RECORD } = state.tables.meta!;
+    const others = (hostAccess.publicPorts?.entries ?? []).filter((entry) => entry.framework !== framework || entry.taskName !== taskName);
+    const entries = ports.length === 0 ? others : [...others, { framework, taskName, ports: [...new Set(ports)] }];
+    if (entries.length > MAX_FRAMEWORK_ENTRIES) {
+      return refuse("conflict", `the list of public ports is full, with ${MAX_FRAMEWORK_ENTRIES} entries; remove one, or declare ports for a whole framework`);
+    }
+    store(state, tx, { ...hostAccess, publicPorts: entries.length === 0 ? undefined : { entries } });
+    const tasks = `the tasks ${taskName === "" ? "" : `named ${JSON.stringify(taskName)} `}of the framework ${JSON.stringify(framework)}`;
+    return done(ports.length === 0 ? `the list of public ports has no entry for ${tasks}` : `${tasks} accept every source on ${ports.join(", ")}`);
   },
 };
 

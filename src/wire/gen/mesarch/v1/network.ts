@@ -168,6 +168,23 @@ export interface HostAccess {
     | undefined;
   /** Set if `sources` lacks that part, because the agent has it: its number of characters. */
   omittedLength?: number | undefined;
+  publicPorts?: FrameworkPortsList | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The ports that an operator has made public for the tasks of a framework. */
+export interface FrameworkPorts {
+  /** The framework's name. */
+  framework: string;
+  /** Empty: all of its tasks. */
+  taskName: string;
+  /** Such as "443/tcp" and "8000-8099/udp". */
+  ports: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface FrameworkPortsList {
+  entries: FrameworkPorts[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -176,6 +193,7 @@ export interface HostAccessRecord {
   /** The addresses and ranges that an admin has allowed in addition to the cluster's hosts. */
   allowed: string[];
   reported: ReportedHost[];
+  publicPorts?: FrameworkPortsList | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -217,6 +235,8 @@ export interface HostAccessView {
   digest: number;
   /** The number of hosts that do not fit into `sources`. */
   omittedHosts: number;
+  /** Releases up to 0.9.0 omit it. */
+  publicPorts?: FrameworkPortsList | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1064,7 +1084,13 @@ export const AgentNetwork: MessageFns<AgentNetwork> = {
 };
 
 function createBaseHostAccess(): HostAccess {
-  return { isRestricted: false, sources: "", digest: undefined, omittedLength: undefined };
+  return {
+    isRestricted: false,
+    sources: "",
+    digest: undefined,
+    omittedLength: undefined,
+    publicPorts: undefined,
+  };
 }
 
 export const HostAccess: MessageFns<HostAccess> = {
@@ -1080,6 +1106,9 @@ export const HostAccess: MessageFns<HostAccess> = {
     }
     if (message.omittedLength !== undefined) {
       writer.uint32(32).uint32(message.omittedLength);
+    }
+    if (message.publicPorts !== undefined) {
+      FrameworkPortsList.encode(message.publicPorts, writer.uint32(42).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1113,6 +1142,11 @@ export const HostAccess: MessageFns<HostAccess> = {
             message.omittedLength = reader.uint32();
             continue;
           }
+          case 5: {
+            if (tag !== 42) break;
+            message.publicPorts = FrameworkPortsList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1132,12 +1166,125 @@ export const HostAccess: MessageFns<HostAccess> = {
     message.sources = object.sources ?? "";
     message.digest = object.digest ?? undefined;
     message.omittedLength = object.omittedLength ?? undefined;
+    message.publicPorts = (object.publicPorts !== undefined && object.publicPorts !== null)
+      ? FrameworkPortsList.fromPartial(object.publicPorts)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseFrameworkPorts(): FrameworkPorts {
+  return { framework: "", taskName: "", ports: [] };
+}
+
+export const FrameworkPorts: MessageFns<FrameworkPorts> = {
+  encode(message: FrameworkPorts, writer: Writer = new Writer()): Writer {
+    if (message.framework !== "") {
+      writer.uint32(10).string(message.framework);
+    }
+    if (message.taskName !== "") {
+      writer.uint32(18).string(message.taskName);
+    }
+    for (const v of message.ports) {
+      writer.uint32(26).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): FrameworkPorts {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseFrameworkPorts();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.framework = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.taskName = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.ports = appended(message.ports, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<FrameworkPorts>): FrameworkPorts {
+    return FrameworkPorts.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FrameworkPorts>): FrameworkPorts {
+    const message = createBaseFrameworkPorts();
+    message.framework = object.framework ?? "";
+    message.taskName = object.taskName ?? "";
+    message.ports = object.ports?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseFrameworkPortsList(): FrameworkPortsList {
+  return { entries: [] };
+}
+
+export const FrameworkPortsList: MessageFns<FrameworkPortsList> = {
+  encode(message: FrameworkPortsList, writer: Writer = new Writer()): Writer {
+    for (const v of message.entries) {
+      FrameworkPorts.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): FrameworkPortsList {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseFrameworkPortsList();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.entries = appended(message.entries, FrameworkPorts.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<FrameworkPortsList>): FrameworkPortsList {
+    return FrameworkPortsList.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FrameworkPortsList>): FrameworkPortsList {
+    const message = createBaseFrameworkPortsList();
+    message.entries = object.entries?.map((e) => FrameworkPorts.fromPartial(e)) || [];
     return message;
   },
 };
 
 function createBaseHostAccessRecord(): HostAccessRecord {
-  return { isRestricted: false, allowed: [], reported: [] };
+  return { isRestricted: false, allowed: [], reported: [], publicPorts: undefined };
 }
 
 export const HostAccessRecord: MessageFns<HostAccessRecord> = {
@@ -1150,6 +1297,9 @@ export const HostAccessRecord: MessageFns<HostAccessRecord> = {
     }
     for (const v of message.reported) {
       ReportedHost.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.publicPorts !== undefined) {
+      FrameworkPortsList.encode(message.publicPorts, writer.uint32(34).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1178,6 +1328,11 @@ export const HostAccessRecord: MessageFns<HostAccessRecord> = {
             message.reported = appended(message.reported, ReportedHost.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 34) break;
+            message.publicPorts = FrameworkPortsList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1196,6 +1351,9 @@ export const HostAccessRecord: MessageFns<HostAccessRecord> = {
     message.isRestricted = object.isRestricted ?? false;
     message.allowed = object.allowed?.map((e) => e) || [];
     message.reported = object.reported?.map((e) => ReportedHost.fromPartial(e)) || [];
+    message.publicPorts = (object.publicPorts !== undefined && object.publicPorts !== null)
+      ? FrameworkPortsList.fromPartial(object.publicPorts)
+      : undefined;
     return message;
   },
 };
@@ -1412,7 +1570,14 @@ export const GetHostAccess: MessageFns<GetHostAccess> = {
 };
 
 function createBaseHostAccessView(): HostAccessView {
-  return { isRestricted: false, allowed: [], sources: undefined, digest: 0, omittedHosts: 0 };
+  return {
+    isRestricted: false,
+    allowed: [],
+    sources: undefined,
+    digest: 0,
+    omittedHosts: 0,
+    publicPorts: undefined,
+  };
 }
 
 export const HostAccessView: MessageFns<HostAccessView> = {
@@ -1431,6 +1596,9 @@ export const HostAccessView: MessageFns<HostAccessView> = {
     }
     if (message.omittedHosts !== 0) {
       writer.uint32(40).uint32(message.omittedHosts);
+    }
+    if (message.publicPorts !== undefined) {
+      FrameworkPortsList.encode(message.publicPorts, writer.uint32(50).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1469,6 +1637,11 @@ export const HostAccessView: MessageFns<HostAccessView> = {
             message.omittedHosts = reader.uint32();
             continue;
           }
+          case 6: {
+            if (tag !== 50) break;
+            message.publicPorts = FrameworkPortsList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1489,6 +1662,9 @@ export const HostAccessView: MessageFns<HostAccessView> = {
     message.sources = object.sources ?? undefined;
     message.digest = object.digest ?? 0;
     message.omittedHosts = object.omittedHosts ?? 0;
+    message.publicPorts = (object.publicPorts !== undefined && object.publicPorts !== null)
+      ? FrameworkPortsList.fromPartial(object.publicPorts)
+      : undefined;
     return message;
   },
 };

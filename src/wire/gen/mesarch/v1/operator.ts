@@ -39,6 +39,7 @@ import {
 } from "./maintenance.ts";
 import {
   AgentNetwork,
+  FrameworkPorts,
   GetHostAccess,
   HostAccessView,
   NetworkStatus,
@@ -112,6 +113,9 @@ export interface OperatorRequest {
     | { $case: "setHostAccess"; value: SetHostAccess }
     | { $case: "getHostAccess"; value: GetHostAccess }
     | { $case: "reportClusterHosts"; value: ReportClusterHosts }
+    | //
+    /** Replaces the entry of this framework and task name. Without ports, it removes the entry. */
+    { $case: "setPublicPorts"; value: FrameworkPorts }
     | { $case: "setRolePriority"; value: RolePriority }
     | { $case: "storeDrillReport"; value: StoreDrillReport }
     | { $case: "listDrillReports"; value: ListDrillReports }
@@ -1090,6 +1094,9 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "reportClusterHosts":
         ReportClusterHosts.encode(message.call.value, writer.uint32(1146).fork()).join();
         break;
+      case "setPublicPorts":
+        FrameworkPorts.encode(message.call.value, writer.uint32(1154).fork()).join();
+        break;
       case "setRolePriority":
         RolePriority.encode(message.call.value, writer.uint32(1282).fork()).join();
         break;
@@ -1342,6 +1349,11 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
           case 143: {
             if (tag !== 1146) break;
             message.call = { $case: "reportClusterHosts", value: ReportClusterHosts.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 144: {
+            if (tag !== 1154) break;
+            message.call = { $case: "setPublicPorts", value: FrameworkPorts.decode(reader, reader.uint32()) };
             continue;
           }
           case 160: {
@@ -1642,6 +1654,12 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "reportClusterHosts": {
         if (object.call?.value !== undefined && object.call?.value !== null) {
           message.call = { $case: "reportClusterHosts", value: ReportClusterHosts.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "setPublicPorts": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "setPublicPorts", value: FrameworkPorts.fromPartial(object.call.value) };
         }
         break;
       }
