@@ -1,4 +1,5 @@
 /** Guests are callers that the built-in CA does not know. They authenticate with a password or with a token of an external issuer. */
+import { containsHash } from "../util/base/password-hashes.ts";
 import { valueLines } from "../util/base/value-lines.ts";
 import { type Checked, refuse } from "../core/model/checked.ts";
 import type { Grant, Kind } from "../core/model/access/caller.ts";
@@ -26,6 +27,7 @@ export function readCredentials(value: unknown): Checked<ReadonlyMap<string, Cre
       const { principal, secret, ...fields } = entry.members(["principal", "secret", ...GUEST_MEMBERS]);
       const [name, password] = [principal?.text(), secret?.text()];
       if (!name) return entry.fail("principal is missing");
+      if (containsHash(password ?? "")) entry.fail("the secret is a hash, but this file needs the password itself");
       return { entry, name, secret: password || entry.fail("secret is missing"), grant: guest(name, fields) };
     });
     const known = new Map<string, Credential>();

@@ -43,6 +43,10 @@ test("an error in the credentials file gives its location and reveals no passwor
       }),
       "credentials[1]: an earlier entry has the same principal",
     ],
+    [
+      readCredentialLines("ads $$apr1$$Ab/d.123$$aFDDH.jC6nJWcz4oErcvS."),
+      "credentials[0]: the secret is a hash, but this file needs the password itself",
+    ],
     [readCredentials({ credential: [] }), 'there is no member "credential" (did you mean credentials?)'],
     [readCredentialLines("a b\nads my secret"), "line 2: must be a principal and its secret, separated by a space"],
   ];

@@ -1,6 +1,7 @@
 /** Turns the options of `mesarch notify add` into a request. The framework validates the values. */
 import { CHANNEL_KINDS, MAX_CA_BYTES } from "../../frameworks/services/features/notifications/channels/channel.ts";
 import { cleanText } from "../../util/base/clean-text.ts";
+import { decodeTextFile } from "../../util/base/decode-text-file.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { readInput } from "../input-file.ts";
 import type { Io } from "../io.ts";
@@ -19,12 +20,12 @@ export async function readChannelFlags(flags: ChannelFlags, io: Io): Promise<obj
   const urlFile = given === "-" || given.startsWith("@") ? given.replace(/^@/, "") : undefined;
   if ([urlFile, passwordFile, ca].filter((path) => path === "-").length > 1) throw new UsageError("only one value can come from standard input");
 
-  const read = async (path: string, maxBytes: number = MAX_SECRET_BYTES): Promise<string> => (await readInput(path, io, maxBytes)).toString();
+  const read = async (path: string, maxBytes: number = MAX_SECRET_BYTES): Promise<string> => decodeTextFile(await readInput(path, io, maxBytes));
   const url = cleanText(urlFile === undefined ? given : await read(urlFile));
   if (url === "") throw new UsageError("the URL is empty (was a variable not set?)");
   return {
     kind,
-    url: passwordFile === undefined ? url : withPassword(url, (await read(passwordFile)).replace(/\r?\n$/, "")),
+    url: passwordFile === undefined ? url : withPassword(url, (await read(passwordFile)).trimEnd()),
     to,
     from,
     ca: ca === undefined ? undefined : await read(ca, MAX_CA_BYTES),

@@ -52,8 +52,11 @@ export function viewsWithIngresses(state: State, serviceId: string): RouteView[]
 
 function passwordStatus(state: State, { principal, route: { basicAuth } }: Claim): Pick<RouteView, "problem"> {
   const users = basicAuth && usersOf(state, principal, basicAuth.secret);
-  if (users === undefined || users.ok) return {};
-  const message = `the route is closed, because the secret ${basicAuth!.secret} cannot be used: ${users.error}. ${PASSWORDS_REMEDY.slice(0, -1)}`;
+  if (users === undefined || (users.ok && users.ignored === undefined)) return {};
+  const effect = users.ok
+    ? `a user of the secret ${basicAuth!.secret} cannot log in: ${users.ignored}`
+    : `the route is closed, because the secret ${basicAuth!.secret} cannot be used: ${users.error}`;
+  const message = `${effect}. ${PASSWORDS_REMEDY.slice(0, -1)}`;
   return { problem: { code: "passwords_unusable", message } };
 }
 
