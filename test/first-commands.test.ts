@@ -15,7 +15,7 @@ function run(t, script, files) {
   const programs = {
     "scripts/mesarch": read("scripts/mesarch"),
     "scripts/setup": "#!/bin/sh\necho setup",
-    "node_modules/.bin/node": '#!/bin/sh\necho "own node ${1##*/} $2"',
+    "node_modules/.bin/node": '#!/bin/sh\necho "own node ${2##*/} $3"',
   };
   for (const [path, text] of Object.entries({ ...programs, ...files })) {
     mkdirSync(dirname(join(checkout, path)), { recursive: true });

@@ -75,7 +75,7 @@ async function set(order: RunOrder, report: string, belongings: Belongings): Pro
 
 function perform(main: string, { namespaces: plan }: Stage, belongings: Belongings, args: readonly string[]): Promise<number> {
   const enter = plan === undefined ? [] : namespaces(plan).enter(OBSERVER);
-  const [program, ...rest] = [...enter, process.execPath, "--disable-warning=ExperimentalWarning", main, ...args] as [string, ...string[]];
+  const [program, ...rest] = [...enter, process.execPath, "--disable-warning=ExperimentalWarning", "--", main, ...args] as [string, ...string[]];
   const env = {
     ...process.env,
     PATH: pathWithUnpackedTools(),

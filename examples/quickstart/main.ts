@@ -31,7 +31,7 @@ const { values } = parseArgs({
   },
 });
 const size = Number(values.size);
-const program = [process.execPath, ...process.execArgv, values.cli ?? join(values.checkout, "dist/src/cli/main.js")];
+const program = [process.execPath, ...process.execArgv, "--", values.cli ?? join(values.checkout, "dist/src/cli/main.js")];
 
 const started = performance.now();
 const say = (line: string): void => console.log(`${((performance.now() - started) / 1000).toFixed(1).padStart(6)} s  ${line}`);

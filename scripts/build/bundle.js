@@ -2,7 +2,7 @@
  * Bundles the `mesarch` command into a few files, because resolving and reading hundreds of modules took half of its startup time.
  * The library and the other modules stay as the compiler emitted them.
  */
-import { rmSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
 import { commitOf } from "./commit.ts";
@@ -44,6 +44,15 @@ const command = {
   logLevel: "warning",
 };
 await build(command);
+
+// This is npm's `bin`. Node needs `--` before the script, or it reads the file of an `--env-file` among the user's arguments. A first line
+// with `env -S` would fail with BusyBox, so the file starts as a shell script. To JavaScript, its second line is a string and a comment.
+const LAUNCHER = ["#!/bin/sh", '":" //; exec node -- "$0" "$@"'];
+const main = join(commands, "main.js");
+writeFileSync(main, [...LAUNCHER, readFileSync(main, "utf8")].join("\n"));
+const map = JSON.parse(readFileSync(`${main}.map`, "utf8"));
+// Each semicolon of a source map skips a line.
+writeFileSync(`${main}.map`, JSON.stringify({ ...map, mappings: ";".repeat(LAUNCHER.length) + map.mappings }));
 
 // The chaos harness patches modules of the daemons, so it is bundled with its own copy of the command. Sharing the chunks above
 // would split them further, and slow down every other command.

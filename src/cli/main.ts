@@ -1,4 +1,4 @@
-#!/usr/bin/env node
+// scripts/build/bundle.js adds the lines that make the built file executable.
 // Each disk that hangs holds a few threads, and an agent's journal needs one too. The pool gets its size at its first use.
 if (process.argv.includes("agent")) process.env["UV_THREADPOOL_SIZE"] ??= "16";
 // All else is imported after this: an older Node may not even get as far as running it.

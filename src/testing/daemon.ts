@@ -7,7 +7,7 @@ import type { ClusterDaemon } from "./launcher.ts";
 
 /** The command that runs a module of this package, from the sources or the build. `path` is relative to this folder. */
 export function nodeCommand(path: string): string[] {
-  return [process.execPath, "--disable-warning=ExperimentalWarning", join(import.meta.dirname, path + extname(import.meta.filename))];
+  return [process.execPath, "--disable-warning=ExperimentalWarning", "--", join(import.meta.dirname, path + extname(import.meta.filename))];
 }
 
 /** The settings, loaders and exporters of the test process must not affect the cluster. */

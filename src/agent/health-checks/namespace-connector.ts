@@ -49,7 +49,7 @@ const NODE_RELAY = `
 /** Commands that start a relay. The one for bash costs a sixth of the other, which serves hosts without bash. */
 export const RELAYS = {
   bash: ["bash", "--norc", "-c", BASH_RELAY, "relay"],
-  node: [process.execPath, "-e", NODE_RELAY],
+  node: [process.execPath, "-e", NODE_RELAY, "--"],
 } as const;
 
 const DIRECTORIES = SYSTEM_PATH.split(":");

@@ -60,7 +60,7 @@ function hasLocalAddress(address: string): boolean {
 
 /** False if the host's firewall drops the query, or the network has no route to the host. */
 export async function reachesForwarder(path: ForwarderPath, signal: AbortSignal, roundMs: number = ROUND_MS): Promise<boolean> {
-  const args = [`--net=${path.namespace}`, process.execPath, "--eval", PROBE, path.address, String(roundMs)];
+  const args = [`--net=${path.namespace}`, process.execPath, "--eval", PROBE, "--", path.address, String(roundMs)];
   const options = { timeoutMs: TOOL_TIMEOUT_MS, env: { PATH: searchPath() }, cwd: path.unboundDirectory, signal };
   return (await runProgram("nsenter", args, options)).stdout.startsWith("reached");
 }

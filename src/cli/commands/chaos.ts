@@ -46,7 +46,7 @@ export const define: Define = (command, io) => {
         throw new MesarchError("not_found", `the chaos harness is missing: there is no ${harness}`, { remedy: "Install or build mesarch again." });
       }
       // The harness runs the user's commands in INIT_CWD, which an enclosing npm script may have set to another directory.
-      process.execve!(process.execPath, [process.execPath, harness, ...givenOptions(command), ...command.args], {
+      process.execve!(process.execPath, [process.execPath, "--", harness, ...givenOptions(command), ...command.args], {
         ...io.env,
         INIT_CWD: process.cwd(),
       });

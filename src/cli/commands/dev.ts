@@ -20,6 +20,7 @@ import { stopSignal } from "../io.ts";
 import { addOptions, compileOptions } from "../options.ts";
 import { counted, table } from "../output/render.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
+import { ownCommand } from "../../util/programs/own-command.ts";
 
 const group = "Cluster";
 const MAX_AGENTS = 50;
@@ -68,7 +69,7 @@ export const define: Define = (command, io) => {
       const cluster = await DevCluster.start({
         ...values,
         dataDir: values.dataDir,
-        program: [process.execPath, ...process.execArgv, process.argv[1]!],
+        program: ownCommand(),
         env: io.env,
         note,
         onDeath: (name) => deaths.set(name, performance.now()),

@@ -13,6 +13,7 @@ import type { MasterConfig } from "../config/master-options.ts";
 import type { SavedSnapshot } from "../snapshot/backup-directory.ts";
 import { BackupSchedule } from "../snapshot/backup-schedule.ts";
 import { etcdAccess } from "./etcd-access.ts";
+import { ownCommand } from "../../util/programs/own-command.ts";
 
 const SAVE_TIMEOUT_MS = 3_600_000;
 
@@ -52,9 +53,9 @@ async function databaseBytes(config: EtcdConfig): Promise<number | undefined> {
 async function saveInChild(config: EtcdConfig, path: string, signal: AbortSignal): Promise<SavedSnapshot> {
   const keys = (Object.keys(etcdOptions) as (keyof EtcdConfig)[]).filter((key) => config[key] !== undefined);
   const flags = keys.map((key) => `--${kebab(key)}=${String(config[key])}`);
-  const args = [...process.execArgv, process.argv[1]!, "snapshot", "save", path, "--output=json", ...flags];
+  const [node, ...args] = [...ownCommand(), "snapshot", "save", path, "--output=json", ...flags];
   try {
-    const { stdout } = await runProgram(process.execPath, args, { timeoutMs: SAVE_TIMEOUT_MS, env: userEnvironment(), signal });
+    const { stdout } = await runProgram(node, args, { timeoutMs: SAVE_TIMEOUT_MS, env: userEnvironment(), signal });
     return JSON.parse(stdout) as SavedSnapshot;
   } catch (error) {
     const reason = failureReason(error);

@@ -21,5 +21,5 @@ export async function runHostCommand(program: string, args: readonly string[]): 
 /** The command line that starts mesarch. In the Debian package, only the wrapper keeps its path across upgrades. */
 export function ownProgram(): string[] {
   const packaged = process.env["MESARCH_PACKAGED_PROGRAM"];
-  return packaged ? [packaged] : [process.execPath, realpathSync(process.argv[1]!)];
+  return packaged ? [packaged] : [process.execPath, "--", realpathSync(process.argv[1]!)];
 }

@@ -34,7 +34,7 @@ const CONNECTOR = `
 export async function connectToTask({ user, network }: TaskContext, port: number, signal: AbortSignal): Promise<TaskChannel> {
   signal.throwIfAborted();
   const enter = network === undefined ? [] : ["nsenter", `--net=${network}`];
-  const { child, failure } = startHelper([...enter, ...HELPER_NODE, "-e", CONNECTOR, JSON.stringify({ port, user })], ["ipc"]);
+  const { child, failure } = startHelper([...enter, ...HELPER_NODE, "-e", CONNECTOR, "--", JSON.stringify({ port, user })], ["ipc"]);
   const { promise, resolve, reject } = Promise.withResolvers<TaskChannel>();
   child.once("message", (code, socket) => {
     if (socket instanceof Socket) resolve(channelOf(socket, port, signal));

@@ -115,7 +115,7 @@ const RELAY = `
  */
 export function relayLines(directory: string, relay: LoopbackRelay, { uid, gid }: UserIds, isRestricted: boolean): string[] {
   const pipe = quote(join(directory, "relay"));
-  const command = [...HELPER_NODE, "-e", RELAY, JSON.stringify({ ...relay, user: { uid, gid }, isRestricted })].map(quote).join(" ");
+  const command = [...HELPER_NODE, "-e", RELAY, "--", JSON.stringify({ ...relay, user: { uid, gid }, isRestricted })].map(quote).join(" ");
   const supervise = `exec > /dev/null; wait $! || { echo "mesarch: the relay of the loopback ports has died" >&8; kill -KILL $$; }`;
   return [
     `rm -f ${pipe} && mkfifo -m 600 ${pipe} && exec 7<> ${pipe}`,

@@ -49,7 +49,7 @@ const SEND_PROBES = `
 /** Returns the targets that a container in this network namespace reaches. */
 export async function reachedFrom(namespace: string, targets: readonly string[]): Promise<string[]> {
   if (targets.length === 0) return [];
-  const output = await runTool(["nsenter", `--net=${namespace}`, process.execPath, "--eval", SEND_PROBES, ...targets.slice(0, MAX_PATHS)]);
+  const output = await runTool(["nsenter", `--net=${namespace}`, process.execPath, "--eval", SEND_PROBES, "--", ...targets.slice(0, MAX_PATHS)]);
   return output.split("\n").filter(Boolean);
 }
 

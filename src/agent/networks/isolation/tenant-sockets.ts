@@ -214,7 +214,7 @@ class SocketHelper {
     const { tenant, index, rules } = this.#options;
     const uid = ((await hasAllIds()) ? HELPER_IDS.first : FIRST_SPARE_ID) + index;
     this.#hold = await rules.holdUser(uid, tenant);
-    const { child, failure } = startHelper([...HELPER_NODE, "-e", HELPER, String(uid)], ["ipc"]);
+    const { child, failure } = startHelper([...HELPER_NODE, "-e", HELPER, "--", String(uid)], ["ipc"]);
     child.on("message", (reply: Reply, socket) => this.#receive(reply, socket));
     void failure.then((reason = "it has ended") => {
       this.end();
