@@ -11,6 +11,7 @@ import { homeBugs } from "./tests/homes.ts";
 import { idBugs } from "./tests/ids.ts";
 import { machineBugs } from "./tests/machines.ts";
 import { roomBugs } from "./tests/room.ts";
+import { secretBugs } from "./tests/secrets.ts";
 import { taskOutputBugs } from "./tests/task-output.ts";
 import { traceBugs } from "./tests/traces.ts";
 
@@ -24,6 +25,6 @@ export const LISTS: Readonly<Record<string, readonly KnownBug[]>> = {
   stories: storyBugs.map(byStories),
   room: [...roomBugs, ...homeBugs].map(byTest),
   clocks: clockBugs.map(byTest),
-  machines: [...machineBugs, ...taskOutputBugs, ...idBugs, ...traceBugs].map(byTest),
+  machines: [...machineBugs, ...taskOutputBugs, ...idBugs, ...secretBugs, ...traceBugs].map(byTest),
   real: [...clusterBugs, ...frameworkBugs, ...userFrameworkBugs].map(byRealRun),
 };

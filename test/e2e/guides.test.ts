@@ -114,6 +114,8 @@ guide("apps/secrets.md", async (page) => {
   await page.run("mesarch secret list", /^db\/password .* \/api$/m);
   await page.run("mesarch service restart shop", /1\/1 ready/, { values: { shop: "api" } });
   await page.run("mesarch secret list", /^db\/password .* -$/m, { soon: true });
+  await host.sh("mesarch secret set api/key < password.txt");
+  await page.run("mesarch secret remove api/key", /api\/key is removed/);
 });
 
 guide("apps/cron.md", async (page) => {

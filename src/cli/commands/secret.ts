@@ -23,22 +23,27 @@ const secrets: Kind<SecretView> = {
 export const define: Define = (command, io) => {
   const set = command
     .command("set <name> [file]")
-    .description("store a secret from a file or standard input; one final line break of the input is dropped");
+    .description("store a secret from a file or standard input; one final line break of the input is dropped")
+    .option("--allow-empty", "let an empty value replace the stored one")
+    .option("--allow-bare-certificate", "let a single certificate replace a route's chain that has an intermediate");
   clientCommand(set).action((name: string, file: string = "-") =>
     withClient(set, io, async (client) => {
       const given = await readInput(file, io, MAX_SECRET_BYTES);
       const body = file === "-" ? Buffer.from(given.toString("latin1").replace(/\r?\n$/, ""), "latin1") : given;
-      const reply = await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?details=true`, body });
+      const allowed = ["allowEmpty", "allowBareCertificate"].filter((option) => set.getOptionValue(option) === true);
+      const query = ["details", ...allowed].map((parameter) => `${parameter}=true`).join("&");
+      const reply = await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?${query}`, body });
       await reportStored(client, name, (reply || {}) as Partial<StoredSecret>);
       await noteInvalidCertificates(client, name, body);
     }),
   );
   const list = command.command("list").alias("ls").description("list your secrets, when they changed, and the services that run with an old value");
   clientCommand(list).action(() => withClient(list, io, listSecrets));
-  const remove = command.command("remove <name>").alias("rm").description("remove a secret");
+  const remove = command.command("remove <name>").alias("rm").description("remove a secret that no service or job uses");
+  remove.option("--force", "remove it although it is in use");
   clientCommand(remove).action((name: string) =>
     withClient(remove, io, async (client) => {
-      await call(client, { method: "DELETE", path: pathOf("secrets", name) });
+      await call(client, { method: "DELETE", path: pathOf("secrets", name) + (remove.getOptionValue("force") === true ? "?force=true" : "") });
       await client.done("remove", name, `secret ${name} is removed`);
     }),
   );

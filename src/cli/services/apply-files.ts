@@ -106,8 +106,10 @@ async function prepareCompose(
   };
   if (secrets.size === 0) return common;
   const storeSecrets = async (): Promise<void> => {
+    // If one is refused, none is stored.
+    for (const [name, body] of secrets) await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?dryRun=true`, body });
     for (const [name, body] of secrets) {
-      await call(client, { method: "PUT", path: pathOf("secrets", name), body });
+      await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?release=true`, body });
       client.note(`secret ${name} is stored`);
     }
   };

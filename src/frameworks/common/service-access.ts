@@ -6,6 +6,8 @@ export const NETWORK_ACCESS_PATH = "/mesarch/v1/network-access";
 /** A request for secrets must have this header. Browsers do not let a page set one that begins with `Sec-`. */
 export const CLIENT_HEADER = "sec-mesarch-client";
 export const MAX_JOB_SECRETS = 64;
+/** An endpoint of cron. It lists the names of the jobs of `owner` that use `secret`. */
+export const SECRET_USERS_PATH = "/mesarch/v1/secret-users";
 
 export interface AccessRequest {
   /** The principal that owns the job. */

@@ -15,10 +15,11 @@ export async function hostCron(options: HostOptions, settings: Partial<Settings>
   const { masters, mastersFile, identity } = options;
   using operator = new OperatorClient({ masters, mastersFile, identity });
   const services = new ApiClient({ name: "services", operator, identity });
-  await hostFramework(cronFramework(settings, accessReader(operator, identity), services), options);
+  await hostFramework(cronFramework(settings, accessReader(operator, identity), services, operator), options);
 }
 
-function cronFramework(settings: Partial<Settings>, readAccess: ReadAccess, services: ApiClient): Framework {
+function cronFramework(settings: Partial<Settings>, readAccess: ReadAccess, services: ApiClient, operator: OperatorClient): Framework {
+  const servicesPrincipal = async (): Promise<string> => (await operator.findFramework("services")).principal;
   // The first use of a time zone loads its data, which would otherwise block a step.
   scheduleOf("0 3 * * *", "Europe/Berlin", 0)(0);
   return {
@@ -32,7 +33,7 @@ function cronFramework(settings: Partial<Settings>, readAccess: ReadAccess, serv
         done: cron.done,
         counts: () => cron.counts(),
         measure: () => measureJobs(cron),
-        handle: (request) => handleRequest({ cron, url, log, readAccess, cluster, exportFailure }, request),
+        handle: (request) => handleRequest({ cron, url, log, readAccess, servicesPrincipal, cluster, exportFailure }, request),
       };
     },
   };

@@ -19,7 +19,7 @@ import { ServicesMachine } from "./machine/machine.ts";
 import { killOneOff, type OneOffRequest, renewOneOff, startOneOff } from "./machine/tasks/one-offs.ts";
 import type { Queries } from "./machine/views/queries.ts";
 import { CANARY_FORMAT, RECORD_FORMAT } from "./machine/records.ts";
-import { putSecret, removeSecret } from "./machine/secrets/secrets.ts";
+import { putSecret, type PutSecretOptions, removeSecret, type RemoveSecretOptions } from "./machine/secrets/secrets.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { State } from "./machine/state.ts";
 import { describeOrphan } from "./machine/instances/orphans.ts";
@@ -271,12 +271,12 @@ export class Services {
   }
 
   /** Only services and jobs that `principal` owns can use the secret. Resolves with whether its value has changed. */
-  putSecret(principal: string, name: string, value: Uint8Array): Promise<boolean> {
-    return this.#command((state) => putSecret(state, principal, name, value), true);
+  putSecret(principal: string, name: string, value: Uint8Array, options: PutSecretOptions = {}): Promise<boolean> {
+    return this.#command((state) => putSecret(state, principal, name, value, options), true);
   }
 
-  removeSecret(principal: string, name: string): Promise<void> {
-    return this.#command((state) => removeSecret(state, principal, name));
+  removeSecret(principal: string, name: string, options: RemoveSecretOptions = {}): Promise<void> {
+    return this.#command((state) => removeSecret(state, principal, name, options));
   }
 
   /** Calls the listener with each event once its cause is stored. Returns a function that ends the subscription. */

@@ -22,6 +22,8 @@ export interface ApiContext {
   readonly log: Pick<Log, "warn">;
   readonly cluster: SnapshotCache;
   readonly readAccess: ReadAccess;
+  /** Asks the masters which principal they trust as the services framework. */
+  readonly servicesPrincipal: () => Promise<string>;
   readonly exportFailure?: () => string | undefined;
 }
 

@@ -5,8 +5,9 @@ import type { ApiContext } from "./access.ts";
 import { chronosRoutes } from "./chronos.ts";
 import { nativeRoutes } from "./native.ts";
 import { pageRoutes } from "./pages.ts";
+import { secretUserRoutes } from "./secret-users.ts";
 
-const routes: Routes<ApiContext> = { ...nativeRoutes, ...pageRoutes, ...chronosRoutes };
+const routes: Routes<ApiContext> = { ...nativeRoutes, ...pageRoutes, ...secretUserRoutes, ...chronosRoutes };
 
 export function handleRequest(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   return dispatch(routes, context, request);

@@ -49,6 +49,8 @@ export interface ApiContext {
   readonly readOutput?: (taskId: string, stream: OutputStream) => Promise<string>;
   /** Asks the masters which principal they trust as the cron framework, if any. */
   readonly cronPrincipal: () => Promise<string | undefined>;
+  /** Asks the cron framework, if there is one. Rejects if it does not answer. */
+  readonly jobsUsingSecret?: (owner: string, name: string) => Promise<readonly string[]>;
 }
 
 /** A service that the caller may view. */

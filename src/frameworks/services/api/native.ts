@@ -16,7 +16,7 @@ import { explainServices, forecast, unopenedPortWarnings } from "./explain.ts";
 import { servicesWithin } from "./hidden-names.ts";
 import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag } from "./requests.ts";
-import { listSecrets, storeSecret } from "./secrets.ts";
+import { listSecrets, removeSecret, storeSecret } from "./secrets.ts";
 import { compareSizes } from "./volume-sizes.ts";
 import { volumeRoutes } from "./volumes.ts";
 
@@ -95,10 +95,9 @@ export const nativeRoutes: Routes<ApiContext> = {
     await request.user.require("change", { owner: { principal } });
     return storeSecret(context, request, principal, name);
   },
-  "DELETE /mesarch/v1/secrets/*": async ({ services }, { user }, name) => {
-    await user.require("change", { owner: { principal: user.principal } });
-    await services.removeSecret(user.principal, name);
-    return { status: 204 };
+  "DELETE /mesarch/v1/secrets/*": async (context, request, name) => {
+    await request.user.require("change", { owner: { principal: request.user.principal } });
+    return removeSecret(context, request, name);
   },
 };
 

@@ -1,4 +1,4 @@
-/** Lists and stores an owner's secrets. With `details=true`, the responses have `SecretView`s. Releases up to 0.3.0 ignore that parameter. */
+/** Lists, stores and removes an owner's secrets. With `details=true`, the responses have `SecretView`s. Releases up to 0.3.0 ignore that parameter. */
 import type { ApiRequest, ApiResponse, User } from "../../../sdk/index.ts";
 import { json, jsonList } from "../../common/routes.ts";
 import { inTurns } from "../../common/turns.ts";
@@ -26,10 +26,24 @@ export async function listSecrets(context: ApiContext, request: ApiRequest, owne
 
 export async function storeSecret(context: ApiContext, request: ApiRequest, owner: string, name: string): Promise<ApiResponse> {
   const wantsDetails = flag(request, "details");
-  const isChanged = await context.services.putSecret(owner, name, request.body);
+  const isChanged = await context.services.putSecret(owner, name, request.body, {
+    allowsEmpty: flag(request, "allowEmpty"),
+    allowsBareCertificate: flag(request, "allowBareCertificate"),
+    isRelease: flag(request, "release"),
+    dryRun: flag(request, "dryRun"),
+  });
   if (!wantsDetails) return { status: 204 };
   const [view] = await viewsOf(context, request.user, owner, [secretName(name)]);
   return json({ ...view!, isChanged } satisfies StoredSecret);
+}
+
+export async function removeSecret({ services, jobsUsingSecret }: ApiContext, request: ApiRequest, name: string): Promise<ApiResponse> {
+  const { principal } = request.user;
+  const force = flag(request, "force");
+  const exists = services.queries.secretNames(principal).includes(secretName(name));
+  const jobs = force || !exists ? [] : await jobsUsingSecret?.(principal, secretName(name));
+  await services.removeSecret(principal, name, { force, jobs });
+  return { status: 204 };
 }
 
 async function viewsOf(context: ApiContext, user: User, owner: string, names: readonly string[]): Promise<SecretView[]> {

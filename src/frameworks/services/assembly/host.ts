@@ -41,6 +41,7 @@ import { exportSpans } from "../features/traces/exporter.ts";
 import { UsageStore } from "../features/usage/usage-store.ts";
 import { ClockWatch } from "./clock-watch.ts";
 import { followHomes } from "./follow-homes.ts";
+import { jobsUsingSecret } from "./jobs-using-secret.ts";
 import { followLinks } from "./follow-links.ts";
 
 export interface ServicesHostOptions {
@@ -70,6 +71,7 @@ export async function hostServices(options: HostOptions, settings: ServicesHostO
   );
   const discovery = new Discovery((name) => active.get<NameEntry>(`/mesarch/v1/discovery/${name}`));
   const peers = new ApiClient({ name: servicesInfo.name, operator, identity, timeoutMs: 2 * POLL_MS });
+  const cron = new ApiClient({ name: "cron", operator, identity, timeoutMs: LOOKUP_TIMEOUT_MS });
   const fetchAnswers = async (cursor: string, signal: AbortSignal): Promise<AnswerPage> => {
     using deadline = withDeadline(signal, ANSWERS_POLL_MS + LOOKUP_TIMEOUT_MS);
     const { body } = await peers.call({ path: `${ANSWERS_PATH}?after=${cursor}&wait=true`, reusesConnection: true, signal: deadline.signal });
@@ -113,7 +115,7 @@ export async function hostServices(options: HostOptions, settings: ServicesHostO
     options.onListening?.(url);
   };
   const onTakeover = (url: string): void => active.followTakeover(url, options.principal);
-  const framework = servicesFramework(discovery, current, operator, images, usage, settings);
+  const framework = servicesFramework(discovery, current, operator, images, usage, settings, cron);
   const announcement = port === 0 ? undefined : { [DNS_SERVER_LABEL]: [hostPort(options.advertiseHost, port), ...domains].join(" ") };
   await hostFramework({ ...framework, labels: { ...framework.labels, ...announcement } }, { ...options, onListening, onTakeover });
 }
@@ -125,6 +127,7 @@ export function servicesFramework(
   images: ImageStore,
   usageStore: UsageStore,
   { port: dnsPort, domains, volumeRetentionMs }: ServicesHostOptions,
+  cron: ApiClient,
 ): Framework {
   const clockWatch = new ClockWatch(systemClock);
   return {
@@ -189,6 +192,8 @@ export function servicesFramework(
         readOutput: (taskId: string, stream: OutputStream) => readOutputEnd(operator, taskId, stream),
         isIsolated: () => isNetworkIsolated(operator),
         cronPrincipal: async (): Promise<string | undefined> => (await findCron(operator))?.principal,
+        jobsUsingSecret: async (owner: string, name: string): Promise<string[]> =>
+          (await findCron(operator)) === undefined ? [] : jobsUsingSecret(cron, owner, name),
       };
       return {
         done: services.done,

@@ -45,6 +45,7 @@ export interface SecretChange {
   readonly name: string;
   /** Undefined for a removal. */
   readonly value: Uint8Array | undefined;
+  readonly allowsBareCertificate?: boolean | undefined;
 }
 
 export interface ChangeOrigin {
@@ -61,7 +62,7 @@ interface ChangeHooks {
   check(change: Proposed): void;
   /** Returns fields to store with the deployment. The service's record is still the old one. */
   deploymentFields(state: State, service: Service, change: Proposed, by: ChangeOrigin): Partial<DeploymentPart>;
-  /** Throws to refuse the change. Its result is called when the state has the new value, and before that is stored. */
+  /** Throws to refuse the change, and changes no state. Its result is called when the state has the new value, and before that is stored. */
   prepareSecret(state: State, change: SecretChange): () => void;
   secretChanged(state: State, key: string): void;
   /** The routes of all services on this host name, for the checks of deploy tokens. */

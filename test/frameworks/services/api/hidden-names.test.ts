@@ -16,7 +16,7 @@ for (const [route, body, code] of [
     const app = idle("/pay/private-group/private", { user: "private", dependencies: ["/ads"], secrets: { key: { source: "private" } } });
     await succeed("PUT /mesarch/v1/secrets/private", "value", "private");
     await succeed("POST /v2/apps", app, "private");
-    await succeed("DELETE /mesarch/v1/secrets/private", undefined, "private");
+    await succeed("DELETE /mesarch/v1/secrets/private?force=true", undefined, "private");
     const error = await call(route, body, "eve");
     t.like(error, { code });
     t.notRegex(JSON.stringify(error), /private/);

@@ -63,7 +63,7 @@ test("a value that an earlier release has stored has no time, and removed secret
   t.deepEqual(await list(), { name: "shop/key", changedAt: null, outdatedServices: null });
   t.like(await set("by an earlier release"), { isChanged: false, changedAt: null });
   t.deepEqual((await set("second")).outdatedServices, ["/other", "/shop/web"]);
-  cluster.command((state) => removeSecret(state, "admin", "shop/key"));
+  cluster.command((state) => removeSecret(state, "admin", "shop/key", { force: true }));
   t.false([...cluster.store.keys()].some((key) => key.includes("shop/key")));
 });
 

@@ -70,7 +70,7 @@ test("removing everything frees all capacity and service ports, and leaves nothi
     t.throws(() => cluster.apply({ instances: 0 }), { message: /at most 4 services/ });
     t.throws(() => cluster.command((state) => putSecret(state, "", "more", new Uint8Array(1))), { code: "exhausted" });
     cluster.command((state) => commands.remove(state, "/shop", { force: true }));
-    cluster.command((state) => removeSecret(state, "", "key"));
+    cluster.command((state) => removeSecret(state, "", "key", { force: true }));
     cluster.run(90_000);
   }
   const state = cluster.command((all) => all);

@@ -632,7 +632,7 @@ test("a service can use only the secrets of its owner", (t) => {
   cluster.run(SECOND);
   t.deepEqual(cluster.liveTasks()[0]!.info.command!.environment!.variables.at(-1)!.secret!.value!.data, value);
 
-  cluster.command((state) => removeSecret(state, "team/alice", "/db/password"));
+  cluster.command((state) => removeSecret(state, "team/alice", "/db/password", { force: true }));
   cluster.crash(cluster.liveTasks()[0]!);
   cluster.run(5 * SECOND);
   t.regex(cluster.service().lastFailure!.message, /no secret named/);

@@ -16,7 +16,7 @@ import { repeatedCallWarnings } from "./machine/repeated-calls.ts";
 import { acmeCounts, routeViews } from "./machine/route-views.ts";
 import type { AcmeRecord, CertificateRecord, GrantRecord, IngressesRecord, OrderBudgetRecord, StandbyRecord } from "./machine/routing-records.ts";
 import { RoutingState } from "./machine/routing-state.ts";
-import { requireCertificate } from "./machine/secret-certificates.ts";
+import { requireCertificate, requireChain } from "./machine/secret-certificates.ts";
 import { keepIfNeeded, rememberStandby, reviewStandbys, servedCertificate } from "./machine/standbys.ts";
 import { loadTraceKey, publishLostHosts, TRACING_PREFIX } from "./machine/tracing.ts";
 
@@ -103,17 +103,20 @@ export const routes: Feature = {
   counts: (state) => Object.entries(acmeCounts(state)).map(([stage, count]) => ["certificate", stage, count]),
 };
 
-function prepareSecret(state: State, { principal, name, value }: SecretChange): () => void {
+function prepareSecret(state: State, { principal, name, value, allowsBareCertificate }: SecretChange): () => void {
   const { hostsBySecret, log } = state.of(RoutingState);
   const hosts = [...hostsBySecret.get(keys.secret(principal, name))];
   for (const host of hosts) {
     if (value !== undefined) requireCertificate(name, value, host);
     else throw new MesarchError("conflict", `the secret is the certificate of ${host}`, { remedy: "Change or remove that route first." });
   }
+  const stored = state.secrets.get(principal)?.get(name);
+  if (value !== undefined && hosts.length > 0 && (stored === undefined || Buffer.compare(stored, value) !== 0))
+    requireChain(name, value, allowsBareCertificate === true ? undefined : stored);
   if (value !== undefined && holdsPasswords(state, principal, name)) requirePasswords(name, value);
-  for (const host of hosts) log.record("certificates", host);
   const previous = hosts.map((host) => [host, servedCertificate(state, host)] as const);
   return () => {
+    for (const host of hosts) log.record("certificates", host);
     for (const [host, certificate] of previous) keepIfNeeded(state, host, certificate);
   };
 }

@@ -10,6 +10,7 @@ import { stopAbandonedDependents } from "../rollout/rollout-failures.ts";
 import { progressAfterScaling } from "../rollout/rollout-progress.ts";
 import { isHalted, rulesFor } from "../rules/rollout-rules.ts";
 import { dropWaitingStep } from "../rollout/step-launches.ts";
+import { returnPreviousSecrets } from "../secrets/released-secrets.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
 import { Usage } from "../usage.ts";
 import { recordEvent } from "../history/history.ts";
@@ -58,6 +59,7 @@ export function change(state: State, request: Request, options: ChangeOptions): 
     else state.put(record.owner.principal, keys.group(id), record);
   }
   stopAbandonedDependents(state, proposal.changes);
+  returnPreviousSecrets(state, proposal.changes);
   const deploymentId = state.newId();
   // A large change takes several writes. With dependencies first, no prefix of them starts a service too early.
   for (const proposed of proposal.changes)

@@ -1,4 +1,5 @@
 /** Brings the instances of one service one step closer to its definition. */
+import { confirmReleasedSecrets } from "../secrets/released-secrets.ts";
 import { isStateful } from "../../definitions/app.ts";
 import { deleteService } from "../changes/catalog.ts";
 import { wakeHolderForImages } from "../volumes/copies/copy-images.ts";
@@ -110,6 +111,7 @@ function stopAndLaunch(state: State, service: Service): boolean {
 
 function finishRollout(state: State, service: Service): void {
   leaveDeployment(state, service, "succeeded");
+  confirmReleasedSecrets(state, service);
   // `leaveDeployment` changes the record only in memory. This stores it.
   updateService(state, service, {});
   recordEvent(state, service, { kind: "rollout", message: "the rollout has finished" });
@@ -331,5 +333,6 @@ function remove(state: State, service: Service): void {
   transferVolumes(state, service);
   if (service.instances.size > 0) return;
   leaveDeployment(state, service, "succeeded");
+  confirmReleasedSecrets(state, service);
   deleteService(state, service);
 }

@@ -18,19 +18,41 @@ export interface SecretHistory {
   readonly name: string;
   /** Oldest first. */
   readonly values: readonly { readonly digest: string; readonly since: number }[];
+  readonly previous?: PreviousValue | undefined;
+}
+
+/** The value that a release has replaced, until that release has worked; see released-secrets.ts. */
+export interface PreviousValue {
+  readonly base64: string;
+  /** The time of the newest version of any service when the value was replaced. */
+  readonly lastVersionAt: number;
 }
 
 const MAX_VALUES = 3;
 
-export function recordSecretChange(state: State, principal: string, name: string, value: Uint8Array): void {
+export function recordSecretChange(state: State, principal: string, name: string, value: Uint8Array, previous?: PreviousValue): void {
   const key = keys.secretHistory(principal, name);
   const earlier = state.secretHistories.get(key)?.values ?? [];
   // Launches are ordered by these times, so they rise even after a clock was set back.
   state.lastSecretAt = Math.max(state.now, state.lastSecretAt + 1);
-  const history = { principal, name, values: [...earlier, { digest: digestOf(value), since: state.lastSecretAt }].slice(-MAX_VALUES) };
+  const values = [...earlier, { digest: digestOf(value), since: state.lastSecretAt }].slice(-MAX_VALUES);
+  storeHistory(state, { principal, name, values, previous });
+}
+
+export function previousValueOf(state: State, principal: string, name: string): PreviousValue | undefined {
+  return state.secretHistories.get(keys.secretHistory(principal, name))?.previous;
+}
+
+export function forgetPreviousValue(state: State, principal: string, name: string): void {
+  const history = state.secretHistories.get(keys.secretHistory(principal, name));
+  if (history?.previous !== undefined) storeHistory(state, { ...history, previous: undefined });
+}
+
+function storeHistory(state: State, history: SecretHistory): void {
+  const key = keys.secretHistory(history.principal, history.name);
   state.secretHistories.set(key, history);
   // A weak password could be guessed from its digest.
-  state.put(principal, key, history, { secret: true });
+  state.put(history.principal, key, history, { secret: true });
 }
 
 export function deleteSecretHistory(state: State, principal: string, name: string): void {

@@ -14,7 +14,8 @@ const host = "shop.example";
 const basicAuth = { secret: "users" };
 const open = true;
 const allow = ["10.0.0.0/8", "2001:db8::/32"];
-const store = (cluster: SimulatedCluster, text: string) => cluster.command((state) => putSecret(state, "", "users", Buffer.from(text)));
+const store = (cluster: SimulatedCluster, text: string) =>
+  cluster.command((state) => putSecret(state, "", "users", Buffer.from(text), { allowsEmpty: true }));
 const namesOf = ({ httpRoutes, tcpPorts }) => [...httpRoutes.map((route) => route.host + route.path), ...tcpPorts];
 
 test("an invalid feature is refused with its reason", async (t) => {
@@ -109,7 +110,7 @@ test("a route follows its secret, and is closed without a usable one", (t) => {
   for (const text of ["hidden", "ann:", "", tooMany]) t.throws(() => store(cluster, text), { message: /^(?!.*hidden).*cannot hold the passwords/ });
   store(cluster, "ann:other");
   t.notDeepEqual(route().users, users);
-  cluster.command((state) => removeSecret(state, "", "users"));
+  cluster.command((state) => removeSecret(state, "", "users", { force: true }));
   t.deepEqual([route().allow, route().users], [[], undefined]);
 });
 

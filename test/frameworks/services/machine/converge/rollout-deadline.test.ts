@@ -91,7 +91,7 @@ test("a rollback that is impossible leaves the rollout stopped, with the reason"
   const cluster = new SimulatedCluster(2);
   cluster.command((state) => putSecret(state, "", "key", Buffer.from("s3")));
   deploy(cluster, web("v1", { secrets: { key: { source: "key" } } }));
-  cluster.command((state) => removeSecret(state, "", "key"));
+  cluster.command((state) => removeSecret(state, "", "key", { force: true }));
   deploy(cluster, web("sick", ROLLBACK));
   t.regex(cluster.service().rollout.failure.message, /cannot be rolled back: there is no secret/);
 });

@@ -161,7 +161,7 @@ test("a step whose secret was removed fails with that reason", (t) => {
   const cluster = new SimulatedCluster(0);
   cluster.command((state) => putSecret(state, "", "key", Buffer.from("s3")));
   cluster.apply(web({ secret: "key" }, "exit 0", { secrets: { key: { source: "key" } } }));
-  cluster.command((state) => removeSecret(state, "", "key"));
+  cluster.command((state) => removeSecret(state, "", "key", { force: true }));
   cluster.addAgent();
   cluster.run(2_000);
   t.regex(cluster.service().rollout.failure.message, /no secret named "key"/);

@@ -7,6 +7,8 @@ import type { Certificate } from "../../../../routing/table.ts";
 export interface ParsedCertificate {
   readonly certificate: Certificate;
   readonly leaf: X509Certificate;
+  /** It begins with the leaf. */
+  readonly chain: readonly X509Certificate[];
 }
 
 const MAX_CHAIN_LENGTH = 8;
@@ -29,7 +31,7 @@ export function parseCertificate(pem: string): Checked<ParsedCertificate> {
     if (!leaf.checkPrivateKey(key)) return refuse("the key does not belong to the first certificate");
     if (!chain.every(isStrong)) return refuse("its certificates need ECDSA keys or RSA keys of 2048 to 8192 bits, and SHA-256 or better");
     const certificate = { chain: chain.map((each) => each.toString()).join(""), key: key.export({ type: "pkcs8", format: "pem" }).toString() };
-    return accept({ certificate, leaf });
+    return accept({ certificate, leaf, chain });
   } catch {
     return refuse("it is damaged, or its key has a passphrase");
   }

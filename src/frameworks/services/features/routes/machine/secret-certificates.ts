@@ -4,6 +4,7 @@ import { MesarchError } from "../../../../../sdk/index.ts";
 import { memoized } from "../../../../../util/base/memoized.ts";
 import { keys, secretName } from "../../../machine/records.ts";
 import type { State } from "../../../machine/state.ts";
+import { requireIntermediate, requireIssuer } from "./chains.ts";
 import { coversHost, parseCertificate, type ParsedCertificate } from "./pem.ts";
 
 const parseSecret = memoized((value: Uint8Array) => parseCertificate(new TextDecoder().decode(value)));
@@ -23,6 +24,16 @@ export function requireCertificate(source: string, value: Uint8Array, host: stri
   throw new MesarchError("invalid", `the secret ${JSON.stringify(source)} cannot be the certificate of ${host}: ${parsed.error}`, {
     remedy: "Store the chain and its key together: cat fullchain.pem privkey.pem | mesarch secret set NAME",
   });
+}
+
+/** `value` has passed `requireCertificate`. Without `replaced`, a single certificate is accepted. */
+export function requireChain(source: string, value: Uint8Array, replaced?: Uint8Array): void {
+  const chainOf = (each: Uint8Array | undefined): ParsedCertificate["chain"] => {
+    const parsed = each && parseSecret(each);
+    return parsed?.ok === true ? parsed.value.chain : [];
+  };
+  requireIssuer(source, chainOf(value));
+  requireIntermediate(source, chainOf(value), chainOf(replaced));
 }
 
 function certificateFor(value: Uint8Array, host: string): Checked<ParsedCertificate> {

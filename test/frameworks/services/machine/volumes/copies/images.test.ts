@@ -102,7 +102,7 @@ test("21.10: after a failed pull, only a drain that stops the instance anyway mo
 
 test("21.10: a move does not stop an instance whose secret was removed, and the copy continues", (t) => {
   const cluster = withCredentials();
-  cluster.command((state) => removeSecret(state, "", "login"));
+  cluster.command((state) => removeSecret(state, "", "login", { force: true }));
   cluster.move();
   cluster.run(40 * SECOND);
   t.regex(cluster.view().transfer!.message!, /^\/web could not start again: there is no secret named "login"/);
