@@ -238,7 +238,7 @@ guide("cluster/maintenance.md", async (page) => {
   const hosts = { values: { HOST: "127.0.0.1", host7: "127.0.0.1", host8: "127.0.0.2" } };
   saveService("id: web\ninstances: 3\ncpus: 0.1\ncmd: sleep infinity");
   await sh("mesarch service apply web.yaml");
-  await page.run("mesarch agent drain HOST --safe", /is drained/, hosts);
+  await page.run("mesarch agent drain HOST", /is drained/, hosts);
   await page.run("mesarch agent activate HOST", /is offered again/, hosts);
   await page.run("mesarch status", /^Leader +m\d/m, { soon: true });
   await page.run("mesarch agent drain host7 --deadline 10min", /is drained/, hosts);
@@ -246,14 +246,14 @@ guide("cluster/maintenance.md", async (page) => {
   await page.run("mesarch maintenance list", /127.0.0.1[^]*127.0.0.2/);
   await page.run("mesarch maintenance status", /127.0.0.2/);
   await page.run("mesarch maintenance remove host8", /has 1 machine/, hosts);
-  await page.run("mesarch agent drain host7 --safe", /is drained/, hosts);
+  await page.run("mesarch agent drain host7", /is drained/, hosts);
   await page.run("mesarch maintenance down host7", /1 machine down/, hosts);
   await page.run("mesarch maintenance up host7", /1 machine up/, hosts);
   await page.run("mesarch agent activate host7", /is offered again/, hosts);
   host.write("/root/schedule.json", '{ "windows": [] }');
   await page.run("mesarch maintenance set schedule.json", /has 0 machines/);
   // hosts/advised-repairs.test.ts shuts all hosts down.
-  return ["mesarch host stop services cron --disable", "mesarch host start services cron", "mesarch agent drain host8 --safe"];
+  return ["mesarch host stop services cron --disable", "mesarch host start services cron", "mesarch agent drain host8"];
 });
 
 guide("cluster/drills.md", async (page, t) => {

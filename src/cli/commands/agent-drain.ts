@@ -21,10 +21,11 @@ const POLLS_PER_LOOKUP = 20;
 /** With a shorter deadline, a service is not expected to replace its instances in time. */
 const REPLACEMENT_MS = 15_000;
 
+const DEFAULT_DEADLINE_MS = 120_000;
+
 const drainOptions = {
   deadline: duration({
-    doc: "How long frameworks have to move their tasks before the rest is killed; 0s kills immediately",
-    default: "2min",
+    doc: "How long frameworks have to move their tasks before the rest is killed; 0s kills immediately. Without --safe, that includes services; default: 2min",
     min: 0,
     max: maintenanceLimits.drainMs,
   }),
@@ -45,10 +46,11 @@ interface Switches {
 }
 
 export function defineDrain(parent: Command, io: Io): void {
-  const command = parent.command("drain <id>").description("deactivate an agent, let frameworks move their tasks, and kill the rest at a deadline");
+  const command = parent.command("drain <id>").description("deactivate an agent, and move its tasks elsewhere while services keep their capacity");
   clientCommand(command, answerOptions, drainOptions)
-    .option("--safe", "wait instead of taking a service below its minimum capacity; the deadline applies to other tasks")
-    .option("--stop-immovable", "with --safe: stop the services that can never move, such as a single instance on a volume")
+    .option("--safe", "wait instead of taking a service below its minimum capacity; the default, unless --deadline is given")
+    .option("--no-safe", "kill the instances of services at the deadline too")
+    .option("--stop-immovable", "in a safe drain: stop the services that can never move, such as a single instance on a volume")
     .option("--mark-gone", "permanently remove the agent once it is drained; needs --yes")
     .option("-y, --yes", "confirm --mark-gone, and do not ask about services")
     .option("--no-wait", "return once the drain is stored, without showing its progress")
@@ -57,11 +59,13 @@ export function defineDrain(parent: Command, io: Io): void {
       "after",
       "\nThe drain continues after Ctrl-C and after a failover: see `mesarch maintenance status`.\nAfterwards, `mesarch agent activate` offers the agent again.",
     )
-    .action((id: string, { safe = false, stopImmovable = false, markGone = false, yes = false, wait, cancel = false }: Switches) =>
+    .action((id: string, { safe: choice, stopImmovable = false, markGone = false, yes = false, wait, cancel = false }: Switches) =>
       withClient(
         command,
         io,
-        async (client, { deadline, maxGracePeriod }) => {
+        async (client, { deadline: given, maxGracePeriod }) => {
+          const safe = choice ?? given === undefined;
+          const deadline = given ?? DEFAULT_DEADLINE_MS;
           if (stopImmovable && !safe) throw new UsageError("--stop-immovable needs --safe");
           const { id: agentId } = await resolveAgent(client.operator, id);
           if (cancel) return client.done("cancel drain", agentId, await client.operator.cancelDrain(agentId));

@@ -108,7 +108,7 @@ async function checkDown(client: Client, ids: readonly ScheduledMachine[], isCon
   reportImpact(client, await serviceImpact(client, idsOf(agents), false), "warning: this takes services below their minimum capacity:");
   if (isConfirmed) return;
   throw new MesarchError("invalid", `not confirmed: ${counted(tasks, "task")} would be killed`, {
-    remedy: "Move the tasks first with `mesarch agent drain --safe`, or confirm with --yes.",
+    remedy: "Move the tasks first with `mesarch agent drain`, or confirm with --yes.",
   });
 }
 

@@ -31,7 +31,7 @@ export interface MaintenanceWindow<M extends Machine = Machine> extends TimeWind
 }
 
 export interface DrainOptions extends CallOptions {
-  /** Frameworks get inverse offers, and have this long to move their tasks. Default 0: the tasks are killed immediately. */
+  /** Frameworks get inverse offers, and have this long to move their tasks. With 0, or with `safe: false` alone, they are killed immediately. */
   readonly deadlineMs?: number | undefined;
   /** Caps the grace period of the tasks that are killed. */
   readonly maxGraceMs?: number | undefined;
@@ -40,6 +40,7 @@ export interface DrainOptions extends CallOptions {
   /**
    * Waits without a limit for services, and for other frameworks that decline the inverse offer or have the label `mesarch.moves_tasks`.
    * `deadlineMs` applies to the rest, and defaults to two minutes. An older master rejects the call with "invalid".
+   * Default: true, unless `deadlineMs` is given.
    */
   readonly safe?: boolean | undefined;
   /** With `safe`: stops the services that cannot run on another agent, instead of waiting for them. */
@@ -141,7 +142,7 @@ export function timeWindowOf({ start, duration }: Unavailability): TimeWindow {
 /** @internal */
 export function drainRequest(agentId: string, options: DrainOptions): Request {
   const {
-    safe = false,
+    safe = options.deadlineMs === undefined,
     stopImmovable = false,
     deadlineMs = safe ? SAFE_DEADLINE_MS : 0,
     maxGraceMs,

@@ -412,7 +412,7 @@ export class OperatorClient extends OperatorQueries implements Disposable {
   async drainAgent(agentId: string, options: DrainOptions = {}): Promise<string> {
     checkOptions("OperatorClient.drainAgent", options, keys.DRAIN);
     return this.connection.command(drainRequest(agentId, options), options).catch((error: unknown) => {
-      throw options.safe === true ? withUpgradeHint(error) : error;
+      throw (options.safe ?? options.deadlineMs === undefined) ? withUpgradeHint(error) : error;
     });
   }
 

@@ -66,7 +66,7 @@ test.serial("the store lost, a master moved, an agent retired: each documented c
   t.deepEqual(await cluster.witnesses.disturbed(running), []);
 
   const HOST = agent!.name;
-  const drained = run(cluster, "agent drain HOST --safe", { HOST });
+  const drained = run(cluster, "agent drain HOST", { HOST });
   await scheduler.untilEvent("inverseOffers");
   for (const id of running) await scheduler.kill(id);
   t.is((await drained).code, 0);

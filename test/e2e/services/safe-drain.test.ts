@@ -34,12 +34,12 @@ const drainOnTerminal = (answer, ...args) => runCliOnTerminal(cluster.addresses,
 test.serial("a drain names the services that have no room elsewhere, and asks only on a terminal", async (t) => {
   const [{ agentId }] = await apply(t, "stateless/movable", {});
   await apply(t, "stateless/everywhere", SPREAD);
-  const declined = await drainOnTerminal("\n", agentId);
+  const declined = await drainOnTerminal("\n", agentId, "--no-safe");
   t.regex(declined.err, /everywhere would have 1 of 2 ready, and needs 2.*hostname:UNIQUE allows no further instance[^]*\[y\/N\]/);
   t.notRegex(declined.err, /movable/);
   t.regex((await drainOnTerminal("n\n", agentId, "--deadline=0s")).err, /movable would have 0 of 1/);
   t.deepEqual([declined.code, (await progress(agentId)).drain], [4, undefined]);
-  t.like(await drainOnTerminal("y\n", agentId, "--no-wait"), { code: 0 });
+  t.like(await drainOnTerminal("y\n", agentId, "--deadline=2min", "--no-wait"), { code: 0 });
   const scripted = await drain(agentId, "--deadline=0s");
   t.is(scripted.code, 0);
   t.regex(scripted.err, /everywhere would have/);
@@ -52,7 +52,8 @@ test.serial("a single instance on a volume is named, and a safe drain stops it o
   for (const [code, ...args] of [
     [0, "maintenance", "add", host],
     [4, "maintenance", "down", host],
-    [4, "agent", "drain", host, "--safe"],
+    [4, "agent", "drain", host],
+    [4, "agent", "drain", host, "--safe", "--deadline=1s"],
   ]) {
     const result = await cluster.command(...args);
     t.like(result, { code });
@@ -60,7 +61,7 @@ test.serial("a single instance on a volume is named, and a safe drain stops it o
   }
   await eventually("the framework declines", async () => (await progress(agentId)).frameworks[0].response?.accepted === false);
   t.like(await instancesOf("db"), [{ taskId, isReady: true }]);
-  t.like(await drain(host, "--safe", "--stop-immovable"), { code: 0 });
+  t.like(await drain(host, "--stop-immovable"), { code: 0 });
   await cluster.operator.maintenance.remove([host]);
   t.like(await cluster.command("service", "remove", "db"), { code: 0 });
   await cluster.operator.setAgentActive(agentId, true);

@@ -95,6 +95,11 @@ test("17.8 a safe drain is refused while an older services framework has tasks o
   t.regex(drainSafely(world), /is draining$/);
 });
 
+test("the SDK's drain is safe unless it has a deadline, or declines that", (t) => {
+  const calls = [{}, { markGone: true }, { deadlineMs: 0 }, { safe: false }].map((options) => drainRequest("agent", options).$case);
+  t.deepEqual(calls, ["drainAgentSafely", "drainAgentSafely", "drainAgent", "drainAgent"]);
+});
+
 /** The agent is drained according to a restored backup, which lacks the task that the agent runs. The agent has not reconnected yet. */
 function restoredAsDrained(options: object): World {
   const world = running();
