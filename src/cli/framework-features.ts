@@ -95,6 +95,7 @@ const CAPABILITIES: Readonly<Record<Capability, Row>> = {
   },
   canary: { since: "0.8.0", message: `${OLD}, which has no canary releases; nothing was changed` },
   openRoutes: { since: "0.10.0", refused: /routes\[\d+\]\.(open): /, message: `${OLD}, in which a route cannot have %s; nothing was changed` },
+  dataDefaults: { since: "0.10.0", message: `${OLD}, which keeps data in host paths and images only on request` },
   duplicateWrites: {
     since: "0.6.0",
     refused: /\]\.(allowDuplicateWrites): /,

@@ -14,6 +14,8 @@ export interface HostPathCommand {
 export interface HostPathsPlan {
   /** The further fields of the service that may leave its host. */
   readonly writerFields: object;
+  /** The policy of the service that waits for its host. Default: `wait`. */
+  readonly filesPolicy?: "auto" | "wait";
   readonly commands: readonly HostPathCommand[];
 }
 
@@ -39,5 +41,6 @@ export function withHostPaths(plan: Plan): Plan {
     drawTimes(plan, chance, 0.7, [20_000, 50_000]).map((at) => ({ at, name, target: chance.integer(0, 999) })),
   );
   const commands = byTime([...episodes.flat(), ...others].filter(({ at }) => at < healAt(plan)));
-  return { ...plan, builtIn: { ...plan.builtIn!, hostPaths: { writerFields: chance.pick(WRITER_FIELDS), commands } } };
+  const hostPaths = { writerFields: chance.pick(WRITER_FIELDS), filesPolicy: chance.pick(["auto", "wait"] as const), commands };
+  return { ...plan, builtIn: { ...plan.builtIn!, hostPaths } };
 }

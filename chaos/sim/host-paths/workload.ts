@@ -80,7 +80,7 @@ export class HostPathsWorkload implements BuiltInWorkload {
     const container = { volumes: [{ containerPath: "/files", hostPath: `/srv${id}`, mode: "RW" }] };
     const own = {
       [WRITER]: { container, ...this.#plan.writerFields },
-      [FILES]: { container, hostPathPolicy: "wait" },
+      [FILES]: { container, hostPathPolicy: this.#plan.filesPolicy ?? "wait" },
       [CROWD]: { constraints: [["hostname", "IS", this.#crowdedHost]] },
     }[id];
     const definitions = definitionOf({ id, instances: 1, fields: { mem: MEMORY_MB, ...own } }, String(++this.#releases), 0);

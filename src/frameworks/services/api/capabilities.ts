@@ -4,6 +4,7 @@ export const CAPABILITIES = [
   ...["sharedVolumes", "networkAccess", "isolation", "stableAddresses", "autoscale", "restartPolicy", "routeFields"],
   ...["passthrough", "rewrites", "loopbackPorts", "dockerNames", "openFiles", "runVolumes", "duplicateWrites", "hostPaths", "canary"],
   "openRoutes",
+  "dataDefaults",
 ] as const;
 
 export type Capability = (typeof CAPABILITIES)[number];

@@ -65,8 +65,8 @@ export interface App {
   readonly spread?: false | undefined;
   /** Running instances are moved for a better spread unless this is set. The default is not stored. */
   readonly rebalance?: false | undefined;
-  /** Decides what an instance with writable host paths does if its host is lost or drained. Default: see machine/rules/homes.ts. */
-  readonly hostPathPolicy?: "wait" | "replace" | undefined;
+  /** Decides what an instance with writable host paths does if its host is lost or drained; see machine/rules/homes.ts. */
+  readonly hostPathPolicy?: "auto" | "wait" | "replace" | undefined;
   /** Absent: the priority of the role. */
   readonly priority?: Priority | undefined;
   /** One instance runs on each agent that meets the constraints. `instances` is then 1, or 0 while the service is suspended. */

@@ -105,7 +105,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     priority: readPriority(fields.nonEmpty("priority")),
     spread: fields.get("spread")?.boolean() === false ? false : undefined,
     rebalance: fields.get("rebalance")?.boolean() === false ? false : undefined,
-    hostPathPolicy: fields.nonEmpty("hostPathPolicy")?.oneOf(["wait", "replace"]),
+    hostPathPolicy: fields.nonEmpty("hostPathPolicy")?.oneOf(["auto", "wait", "replace"]),
     expectsErrors: fields.get("expectsErrors")?.boolean() || undefined,
     everyHost,
     autoscale: readAutoscale(fields.get("autoscale")),

@@ -2,11 +2,11 @@
 import { FACT_LIMITS } from "../../../../core/model/images/image-facts.ts";
 import { sameContent } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
-import { hostPathsOf } from "../../definitions/host-paths.ts";
+import { hostPathsOf, withoutDisposable } from "../../definitions/host-paths.ts";
 import { recordEvent } from "../history/history.ts";
 import { pastInstancesOf } from "../history/past-instances.ts";
 import { type HomeRecord, keys, type Location } from "../records.ts";
-import { firstIndexOf, tyingPaths } from "../rules/homes.ts";
+import { firstIndexOf, tyingPaths, waitsForHome } from "../rules/homes.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { staysEnded } from "./ended.ts";
 import type { Instance } from "./instance-state.ts";
@@ -28,7 +28,7 @@ export function recordHome(state: State, instance: Instance): void {
   const { service, app, record } = instance;
   const { index, launch, startedAt, image } = record;
   if (launch === undefined || hostPathsOf(app).writable.length === 0 || record.stopReason === "reserving") return;
-  const mayHaveStarted = isOutOfContact(instance) && currentVersion(service).app.hostPathPolicy === "wait";
+  const mayHaveStarted = isOutOfContact(instance) && waitsForHome(service);
   if (startedAt === undefined && !mayHaveStarted) return;
   const home = service.homes.get(index);
   if (home === undefined || determinesHome(state, instance, home)) setHome(state, service, { ...launch, index, app, reported: image?.hostPaths });
@@ -126,7 +126,8 @@ function assumedPaths(app: App, old: HomeRecord | undefined): HomeRecord["paths"
 
 function leave(state: State, service: Service, old: HomeRecord, newHost: string): HomeRecord["left"] {
   const { app } = currentVersion(service);
-  const all = old.paths.length > 0 ? old.paths.map(({ path }) => path) : tyingPaths(old, app, app.hostPathPolicy);
+  const written = old.paths.length > 0 ? old.paths.map(({ path }) => path) : tyingPaths(old, app, app.hostPathPolicy);
+  const all = app.hostPathPolicy === "auto" ? withoutDisposable(written, app) : written;
   if (all.length === 0) return undefined;
   const left = {
     host: old.host,

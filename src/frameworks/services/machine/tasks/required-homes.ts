@@ -7,7 +7,8 @@ import { instancesAt } from "../instances/home-records.ts";
 import { withoutGrouping } from "../placement/home-rules.ts";
 import { siblingsOf } from "../placement/placement.ts";
 import type { HomeRecord } from "../records.ts";
-import { firstIndexOf, homeOf, isSingle, waitsForHome } from "../rules/homes.ts";
+import { firstIndexOf, homeOf, waitsForHome } from "../rules/homes.ts";
+import { isSingle } from "../rules/unset-policy.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { guestsOf, holderOf, sharedVolumeOf } from "../volumes/guests/holders.ts";
 

@@ -6,8 +6,12 @@ import { keys, type VersionRecord } from "../records.ts";
 import { closedKeysOf, withOriginalRoutes, withStoredRoutes } from "./stored-routes.ts";
 import type { Service, State } from "../state.ts";
 
-/** The digest is stored outside the definition. Earlier releases would show it to Marathon's clients, and restart when a PUT lacks it. */
-export type StoredVersion = VersionRecord & { readonly imageDigest?: string | undefined };
+export interface StoredVersion extends VersionRecord {
+  /** The digest is stored outside the definition. Earlier releases would show it to Marathon's clients, and restart when a PUT lacks it. */
+  readonly imageDigest?: string | undefined;
+  /** So is `hostPathPolicy: auto`, which releases up to 0.9.0 would treat as `replace`. */
+  readonly hasAutoPolicy?: true | undefined;
+}
 
 /** The service must have the version already. */
 export function writeVersion(state: State, service: Service, record: VersionRecord, isStepPending: boolean): void {
@@ -27,14 +31,17 @@ export function writeVersion(state: State, service: Service, record: VersionReco
 
 function put(state: State, service: Service, record: VersionRecord, isStepPending: boolean, closedKeys: readonly string[]): void {
   const { imageDigest, ...app } = withStoredRoutes(record.app, closedKeys);
-  const stored = isStepPending ? { ...app, dependencies: [...app.dependencies, app.id] } : app;
-  state.put(service.record.owner.principal, keys.version(app.id, record.version), { ...record, app: stored, imageDigest }, { secret: true });
+  const hasAutoPolicy = app.hostPathPolicy === "auto" || undefined;
+  const dependencies = isStepPending ? [...app.dependencies, app.id] : app.dependencies;
+  const stored = { ...record, app: { ...app, dependencies, ...(hasAutoPolicy && { hostPathPolicy: undefined }) }, imageDigest, hasAutoPolicy };
+  state.put(service.record.owner.principal, keys.version(app.id, record.version), stored, { secret: true });
 }
 
 /** `service` has the earlier versions. The digest is that of the run version, because an earlier release scales without it. */
-export function readVersion({ imageDigest: own, ...stored }: StoredVersion, service: Service | undefined): VersionRecord {
+export function readVersion({ imageDigest: own, hasAutoPolicy, ...stored }: StoredVersion, service: Service | undefined): VersionRecord {
   const app = withOriginalRoutes(stored.app);
   const imageDigest = service?.versions.get(stored.runVersion)?.app.imageDigest ?? own;
   const dependencies = app.dependencies.filter((id) => id !== app.id);
-  return { ...stored, app: { ...app, dependencies, ...(imageDigest !== undefined && { imageDigest }) } };
+  const policy = hasAutoPolicy && ({ hostPathPolicy: "auto" } as const);
+  return { ...stored, app: { ...app, dependencies, ...policy, ...(imageDigest !== undefined && { imageDigest }) } };
 }

@@ -1,11 +1,12 @@
 /** Explains where a service's host paths are, what the loss of that host does, and which paths have stayed behind. */
 import { FACT_LIMITS } from "../../../../core/model/images/image-facts.ts";
 import { type App, isStateful, isStep } from "../../definitions/app.ts";
-import { hostPathsOf } from "../../definitions/host-paths.ts";
+import { hostPathsOf, withoutDisposable } from "../../definitions/host-paths.ts";
 import type { HostPathView, Notice, ServiceChange, Waiting } from "../../views.ts";
 import { describeLeft } from "../instances/home-records.ts";
 import type { HomeRecord } from "../records.ts";
-import { firstIndexOf, homeOf, isSingle, staysForUpdate, tyingPaths, waitsForHome, wouldWait } from "../rules/homes.ts";
+import { firstIndexOf, homeOf, staysForUpdate, tyingPaths, waitsForHome, wouldWait } from "../rules/homes.ts";
+import { isSingle, mayBeDatabase } from "../rules/unset-policy.ts";
 import { capacityOf } from "../rules/rollout.ts";
 import { stopsFirst } from "../volumes/guests/holders.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
@@ -56,7 +57,8 @@ export function forecastPolicy(state: State, { id, after }: ServiceChange): stri
 }
 
 function describePolicy(app: App, home: HomeRecord | undefined): string | undefined {
-  const { writable, data } = hostPathsOf(app);
+  const { writable, data: all } = hostPathsOf(app);
+  const data = app.hostPathPolicy === "auto" ? withoutDisposable(all, app) : all;
   const paths = home === undefined ? (app.hostPathPolicy === "wait" ? writable : data) : tyingPaths(home, app, app.hostPathPolicy);
   if (isStep(app) || paths.length + data.length === 0) return undefined;
   if (paths.length === 0) return `${listOf(data)} holds no data on a local disk, so an instance may be replaced on any host`;
@@ -67,16 +69,17 @@ function describePolicy(app: App, home: HomeRecord | undefined): string | undefi
 /** For a database whose `upgradeStrategy` would start the new instance beside the old one. */
 function updateNote(app: App, home: HomeRecord | undefined): string {
   const overlaps = app.instances > 0 && capacityOf(app.instances, app.upgradeStrategy, isStateful(app) || stopsFirst(app)).maxTotal > app.instances;
-  const mayBeDatabase = app.hostPathPolicy === "wait" || home?.paths.some(({ isVolume }) => isVolume !== false) === true;
-  if (!overlaps || !mayBeDatabase) return "";
+  if (!overlaps || !(app.hostPathPolicy === "auto" || app.hostPathPolicy === "wait" || mayBeDatabase(home))) return "";
   return app.hostPathPolicy === "replace"
     ? ". In an update, two instances use those files at once. For a database, set upgradeStrategy: { maxSurge: 0, maxUnavailable: 1 }"
     : ". An update stops the old instance first, whatever its upgradeStrategy";
 }
 
 function outcomeOf(app: App, home: HomeRecord | undefined): string {
-  const isChosen = app.hostPathPolicy !== undefined;
-  if (wouldWait(app, home)) return `it waits for that host${isChosen ? "" : ". To change that, set hostPathPolicy: replace"}`;
+  const isChosen = app.hostPathPolicy === "wait" || app.hostPathPolicy === "replace";
+  const choice = isChosen ? "" : ". To change that, set hostPathPolicy: replace";
+  if (wouldWait(app, home)) return `it waits for that host${choice}`;
+  if (app.hostPathPolicy === "auto") return `it waits for that host, unless those files are on a network share${choice}`;
   if (isStateful(app) || app.volumesFrom !== undefined) return "it follows its volumes, whose copies and backups lack those files";
   const delay = app.unreachableStrategy === "disabled" ? " (after a loss, only once the agent is marked as gone)" : "";
   const replaced = `is replaced on another host${delay}, and those files stay behind`;
