@@ -78,6 +78,7 @@ export const define: Define = (command, io) => {
     .option("--persistent-volume <ID[:PATH][:ro]>", "use a volume of --role, and run on its agent; PATH is relative to the working directory, or absolute in a container; may be repeated", repeatable)
     .option("--publish <[HOST:]CONTAINER[/udp]>", "publish a container port on a host port, by default any free one; may be repeated", repeatable)
     .option("--public", "let every source reach the ports of --port and --publish, also if the cluster restricts access to its own hosts")
+    .option("--public-port <PORT[/udp]>", "let every source reach this fixed port or range of the task on the host's network, without reserving it; may be repeated", repeatable)
     .option("--network <name>", "connect the task to this network, with its own IP address; default: the host's network, or bridge with --publish")
     .option("--service-group <group>", "join this project of yours: resolve and reach its services by their short names; default to --network cluster")
     .option("--network-group <name>", "join only this group of an isolated network, and default to --network cluster; may be repeated", repeatable)
@@ -105,6 +106,7 @@ interface RunFlags extends NetworkFlags {
   readonly secret?: string[];
   readonly port?: string[];
   readonly public?: boolean;
+  readonly publicPort?: string[];
   readonly healthCmd?: string;
   readonly uri?: string[];
   readonly image?: string;
@@ -137,7 +139,7 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
   const revocable = revocableCpus ? (["cpus"] as const) : [];
   const taskOptions = { name, cpus, mem, disk, gpus, priority, revocable, ...(words.length > 0 && { command: words.length === 1 ? words[0]! : words }), env, container: containerOptions(flags, volumes.mounts), uris: flags.uri ?? [], tty: flags.tty ?? false };
   const ports = parsePorts(flags.port ?? [], flags.publish ?? []);
-  const extras: TaskExtras = { ports, secrets: await readSecrets(flags.secret ?? [], io), cpuLimit, health: { ...config, healthCmd: flags.healthCmd }, isDetached: flags.detach === true, isPublic: flags.public === true };
+  const extras: TaskExtras = { ports, secrets: await readSecrets(flags.secret ?? [], io), cpuLimit, health: { ...config, healthCmd: flags.healthCmd }, isDetached: flags.detach === true, isPublic: flags.public === true, publicPorts: flags.publicPort ?? [] };
   checkExtras(taskOptions, extras);
   // Rejects malformed options before a framework is created.
   buildTask(taskOptions, extras, ports.map(({ port }) => port));

@@ -4,12 +4,16 @@ import type { HostAccessView } from "../../sdk/index.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { failure, type Finding, ok, skipped, warning } from "./finding.ts";
+import { examineOpenPorts } from "./open-port-checks.ts";
 
 export async function examineAccess(operator: OperatorClient, facts: ClusterFacts | undefined): Promise<Finding[]> {
   // A cluster on loopback is for development.
   if (facts === undefined || facts.masters.every(({ address }) => isLoopback(hostOf(address)))) return [];
   const view = await operator.hostAccess({ allowStale: facts.isStale }).catch((error: Error) => error);
-  return [view instanceof Error ? skipped("private-ports", view.message, "Run this command again.") : checkAccess(view)];
+  if (view instanceof Error) return [skipped("private-ports", view.message, "Run this command again.")];
+  const setting = checkAccess(view);
+  const gaps = view?.isRestricted === true ? await examineOpenPorts(operator, facts, view) : [];
+  return setting.status === "ok" && gaps.length > 0 ? gaps : [setting, ...gaps];
 }
 
 /** `view` is undefined if the leader is of a release without this setting. */

@@ -3,6 +3,7 @@ import { parseCores } from "../../util/base/units.ts";
 import { textOfSecret } from "../../core/model/access/secrets.ts";
 import { commandTask, type CommandTaskOptions } from "../../sdk/tasks/tasks.ts";
 import { DIAGNOSE_LABEL } from "../../core/model/labels.ts";
+import { portsError, PUBLIC_PORTS_LABEL } from "../../core/model/network/public-ports.ts";
 import type { HealthCheckOptions } from "../../sdk/tasks/health.ts";
 import {
   type Environment_Variable,
@@ -63,6 +64,8 @@ export interface TaskExtras {
   readonly ports?: readonly PortRequest[];
   /** The ports accept every source, also while access is restricted. */
   readonly isPublic?: boolean;
+  /** Fixed ports on the host's network that accept every source. They are not allocated. */
+  readonly publicPorts?: readonly string[];
   readonly secrets?: readonly Environment_Variable[];
   readonly cpuLimit?: number | undefined;
   readonly health?: HealthConfig;
@@ -122,8 +125,13 @@ export async function readSecrets(given: readonly string[], io: Io): Promise<Env
 }
 
 /** Throws `UsageError` for options that contradict each other. */
-export function checkExtras({ cpus = 0, env = {} }: CommandTaskOptions, { ports = [], secrets = [], cpuLimit, health, isPublic }: TaskExtras): void {
-  if (isPublic === true && ports.length === 0) throw new UsageError("--public needs a port: add --port or --publish");
+export function checkExtras({ cpus = 0, env = {}, container }: CommandTaskOptions, { ports = [], secrets = [], cpuLimit, health, isPublic, publicPorts = [] }: TaskExtras): void {
+  const error = portsError(publicPorts);
+  if (error !== undefined) throw new UsageError(`--public-port: ${error}`);
+  if (publicPorts.length > 0 && ((container?.network ?? "host") !== "host" || ports.some(({ target }) => target !== undefined))) {
+    throw new UsageError("--public-port needs the host's network; in another network, use --publish with --public");
+  }
+  if (isPublic === true && ports.length === 0) throw new UsageError("--public needs a port: add --port or --publish, or use --public-port");
   if (cpuLimit !== undefined && cpuLimit < cpus) throw new UsageError(`--cpu-limit ${cpuLimit} is less than --cpus ${cpus}: lower --cpus, too`);
   const names = [...Object.keys(env), ...ports.flatMap(({ variable }) => variable ?? []), ...secrets.map(({ name }) => name)];
   const repeated = names.find((name, i) => names.indexOf(name) < i);
@@ -143,7 +151,7 @@ export function checkExtras({ cpus = 0, env = {} }: CommandTaskOptions, { ports 
 /** `numbers` are the host ports, in the order of `extras.ports`. For a sample of the task, one that is not chosen yet is 0. */
 export function buildTask(
   options: CommandTaskOptions,
-  { ports = [], secrets = [], cpuLimit, health, isDetached = false, isPublic = false, access }: TaskExtras,
+  { ports = [], secrets = [], cpuLimit, health, isDetached = false, isPublic = false, publicPorts = [], access }: TaskExtras,
   numbers: readonly number[],
 ): TaskInfo {
   const chosen = ports.map((request, i) => ({ ...request, port: numbers[i] || 1 }));
@@ -161,6 +169,7 @@ export function buildTask(
   // The updates of a detached task are not acknowledged, so a diagnosis would hold back the first health result (7.1).
   if (healthCheck !== undefined && !isDetached) task.labels = { labels: [...(task.labels?.labels ?? []), { key: DIAGNOSE_LABEL, value: "true" }] };
   if (access !== undefined) addAccess(task, access);
+  if (publicPorts.length > 0) task.labels = { labels: [...(task.labels?.labels ?? []), { key: PUBLIC_PORTS_LABEL, value: publicPorts.join(",") }] };
   if (isPublic) task.discovery = { visibility: DiscoveryInfo_Visibility.EXTERNAL };
   if (cpuLimit !== undefined) task.limits = { cpus: { value: cpuLimit } };
   const range = [...new Set(numbers)].filter((port) => port > 0).map((port) => ({ begin: BigInt(port), end: BigInt(port) }));

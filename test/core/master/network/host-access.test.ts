@@ -56,3 +56,20 @@ test("19.6 only the trusted framework services may report hosts, and they surviv
   s.failover();
   t.like(view(s), { isRestricted: true, sources: "services.example" });
 });
+
+test("19.6 an operator's public ports replace those with the same names, outlast unrestrict, and are bounded", (t) => {
+  const s = new Scenario();
+  const publish = (framework: string, taskName: string, ...ports: string[]) =>
+    s.operator({ $case: "setPublicPorts", value: { framework, taskName, ports } });
+  publish("marathon", "lb", "80");
+  publish("marathon", "lb", "443");
+  publish("spark", "", "4040");
+  publish("spark", "");
+  restrict(s);
+  s.operator({ $case: "setHostAccess", value: { isRestricted: false, allowed: [] } });
+  t.like(view(s).publicPorts, { entries: [{ framework: "marathon", taskName: "lb", ports: ["443"] }] });
+  t.is(view(s).publicPorts.entries.length, 1);
+  for (const refused of [publish("", "", "80"), publish("services", "", "80"), publish("a", "", "80 } accept")]) t.like(refused, { code: "invalid" });
+  for (let index = 1; index < 64; index += 1) publish("many", String(index), "80");
+  t.like(publish("many", "last", "80"), { code: "conflict" });
+});
