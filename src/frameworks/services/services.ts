@@ -11,6 +11,7 @@ import { withRecordFormat } from "../common/record-format.ts";
 import { LINEAGE_LENGTH } from "../routing/feed.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
 import { CAPABILITIES } from "./api/capabilities.ts";
+import { completeJournal, withJournal } from "./journal.ts";
 import { confirmTerm, lineageOf, startOf } from "./lineage.ts";
 import { apply, type ApplyOptions } from "./machine/commands/apply.ts";
 import * as commands from "./machine/commands/commands.ts";
@@ -86,11 +87,14 @@ export class Services {
   readonly #lookups: TaskLookups;
   readonly #listeners = new Set<(event: ServicesEvent) => void>();
   readonly #reconciled = Promise.withResolvers<void>();
+  /** The next output has the writes of a command. */
+  #hasCommand: boolean = false;
 
   /** Loads the stored state, and resolves when the states of its tasks are known, so that discovery never answers from partial knowledge. */
   static async start(given: Term, options: ServicesOptions): Promise<Services> {
     const { clock = systemClock, newUuid = randomUUID } = options;
     const now = steadyWallTime(clock);
+    await completeJournal(given.store);
     let storedFormat = RECORD_FORMAT;
     const term = await withRecordFormat(given, "services", RECORD_FORMAT, CANARY_FORMAT, (stored) => (storedFormat = stored));
     const lineage = await lineageOf(term, newUuid, now());
@@ -136,7 +140,7 @@ export class Services {
     });
     this.#runner = new MachineRunner(
       term,
-      { handle: (event) => this.#handle(event), callFailed: (call, error) => machine.callFailed(call, error), take: () => this.#take() },
+      { handle: (event) => this.#handle(event), callFailed: (call, error) => machine.callFailed(call, error), take: (pending) => this.#take(pending) },
       { name: "services", log: options.log, clock: this.#clock, onEvent: (event) => this.#publish(event) },
     );
     this.done = this.#runner.done;
@@ -286,7 +290,11 @@ export class Services {
   }
 
   #command<T>(run: (state: State) => T, needsSpace: boolean = false): Promise<T> {
-    return this.#runner.command(() => this.#machine.command(this.#now(), run), needsSpace);
+    return this.#runner.command(() => {
+      const result = this.#machine.command(this.#now(), run);
+      this.#hasCommand = true;
+      return result;
+    }, needsSpace);
   }
 
   #handle(event: SchedulerEvent): void {
@@ -295,7 +303,7 @@ export class Services {
     this.#machine.handle(event, this.#now());
   }
 
-  #take(): Output<ServicesEvent> {
+  #take(pendingBytes: number): Output<ServicesEvent> {
     this.#machine.isStoreFull = this.#runner.isStoreFullerThan(FULL_SHARE_OF_STORE);
     const { writes, calls, events, abandoned, lookups, wakeAt } = this.#machine.take(this.#now());
     this.#options.onWrites?.(writes, this.queries);
@@ -303,7 +311,10 @@ export class Services {
     notifyWatchers(this.machine);
     for (const taskId of abandoned) this.#options.log.warn("a task belongs to no service, and is left running", { taskId });
     for (const taskId of lookups) void this.#lookups.lookUp(taskId);
-    return { writes: [writes], calls, events, wakeAt: wakeAt === undefined ? undefined : this.#clock.now() + Math.ceil(wakeAt - this.#now()) };
+    const { bytes, maxBytes } = this.#term.store.usage;
+    const changes = this.#hasCommand ? withJournal(writes, maxBytes * FULL_SHARE_OF_STORE - bytes - pendingBytes) : writes;
+    this.#hasCommand = false;
+    return { writes: [changes], calls, events, wakeAt: wakeAt === undefined ? undefined : this.#clock.now() + Math.ceil(wakeAt - this.#now()) };
   }
 
   #publish(event: ServicesEvent): void {

@@ -47,14 +47,14 @@ export function clientOf(context) {
 }
 
 /** The framework gets no offers, so a deployment with instances stays open. */
-export async function startApi(t: ExecutionContext, options: object = {}) {
+export async function startApi(t: ExecutionContext, options: object = {}, store = new MemoryStore()) {
   const term = new AbortController();
   const { signal } = term;
   t.teardown(() => term.abort());
   const calls = ["revive", "suppress", "reconcile", "update"].map((name) => [name, async () => {}]);
   const session = { leader: {}, events: on(new EventEmitter(), "event", { signal }), ...Object.fromEntries(calls) };
   const services = await Services.start(
-    { number: 1, generation: 0, session, store: new MemoryStore(), signal },
+    { number: 1, generation: 0, session, store, signal },
     { features, log: { warn: () => {} }, ...options },
   );
   const context = { services, names: new ServiceNames(services), url: "http://localhost", signal };
