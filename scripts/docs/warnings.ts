@@ -7,7 +7,6 @@ const WARNS = new RegExp(`(${CALLS.source})$`, "i");
 /** Functions and constants that put warnings into words for others to give. */
 export const speakers: Readonly<Record<string, readonly string[]>> = {
   "src/master/assembly/etcd-troubles.ts": ["describe", "describeStall"],
-  "src/cli/security/jwt-verifier.ts": ["jwtWarning"],
   "src/agent/containers/host/host-tools.ts": ["shortcomingsOf"],
   "src/core/master/agents/sessions.ts": ["epochRefused"],
   "src/core/master/agents/settlement/impossible-list.ts": ["whyImpossible"],

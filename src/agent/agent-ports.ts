@@ -75,8 +75,6 @@ export interface AgentPorts {
   readonly launchObstacle?: (() => string | undefined) | undefined;
   /** Returns the error of an empty container, while that fails (8.21). */
   readonly runtimeFailure?: (() => string | undefined) | undefined;
-  /** The agent accepts JWTs without checking their issuer, which the leader reports in its status. */
-  readonly acceptsAnyIssuer?: boolean | undefined;
   /** Describes this process for the operator API of Mesos. */
   readonly mesos?: AgentProcessInfo | undefined;
   /** Receives each change of a run before the machine does. */

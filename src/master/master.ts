@@ -108,6 +108,7 @@ export class Master implements AsyncDisposable {
   readonly #links: LinkWatch | undefined;
   readonly #numbers = new Numbers();
   readonly #stopping = new AbortController();
+  #meta: MetaRecord | undefined;
   #authorities: Authorities | undefined;
   #onAuthorities: () => void = () => {};
 
@@ -225,12 +226,18 @@ export class Master implements AsyncDisposable {
     return this.#authorities;
   }
 
+  /** The last committed row that this master has seen. Undefined until the registry has been read. */
+  get meta(): MetaRecord | undefined {
+    return this.#meta;
+  }
+
   namesakesOf(agentPrincipal: string): string[] | undefined {
     return ownNameClash(this.#follower.tables, agentPrincipal)?.addresses;
   }
 
   /** From the registry, or from a leadership that has written them. */
   metaIs(meta: MetaRecord | undefined): void {
+    this.#meta = meta ?? this.#meta;
     if (meta !== undefined) this.revocations.update(meta);
     const authorities = meta?.authorities;
     // Every write of the row decodes to a new object, and a new authority makes this master renew its certificate.

@@ -58,8 +58,6 @@ export interface MasterOptions {
   readonly rateLimits?: RateLimits | undefined;
   /** What is told where others can command this master without saying who they are. */
   readonly open?: string | undefined;
-  /** Shown in the status if this master accepts JWTs of any issuer. */
-  readonly jwtWarning?: string | undefined;
   /** What else operators are to be warned of at this moment. */
   readonly doubts?: (() => readonly string[]) | undefined;
   /** Returns the warnings about clients that cannot find or use this master. */

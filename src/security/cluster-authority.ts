@@ -10,8 +10,13 @@ import { denial, type Policy } from "../core/authorization/policy.ts";
 import { type Caller, type EdgeCaller, type Grant, type Kind, MASTER_TOKEN_LIFE_MS, readGrant, TOKEN_LIFE_MS } from "../core/model/access/caller.ts";
 import type { HolderStream, Identities } from "../core/interfaces/identities.ts";
 import type { TlsMaterial } from "../core/interfaces/server-security.ts";
-import { ChangeAuthorityRequest_Change as Change, type EnrollResponse, type JoinMasterResponse } from "../wire/gen/mesarch/v1/identity.ts";
-import type { Authorities } from "../wire/gen/mesarch/v1/registry.ts";
+import {
+  ChangeAuthorityRequest_Change as Change,
+  type EnrollResponse,
+  type HostProtection,
+  type JoinMasterResponse,
+} from "../wire/gen/mesarch/v1/identity.ts";
+import type { Authorities, MetaRecord } from "../wire/gen/mesarch/v1/registry.ts";
 import { Authority, certificatesOf, keyName, tokenInfo, TokenReader } from "./authority.ts";
 import { identityText, isDue, readIdentity } from "./own-identity.ts";
 import { type Revocations, revokedReason } from "../core/model/access/revocations.ts";
@@ -20,6 +25,7 @@ import { certificateLineage, issuedIdentity, issuedToken, tokenLineage } from ".
 import { IssuedRecorder } from "./issued-recorder.ts";
 import { Shares } from "../util/base/shares.ts";
 import { consumerOf } from "../core/model/bounds/consumer.ts";
+import { hostProtectionOf } from "../core/model/network/host-protection.ts";
 import { loadCertificates } from "./lazy-modules.ts";
 import { forgetRefusal } from "../core/model/access/renewals.ts";
 import { CertificateHolders } from "./replacement/certificate-holders.ts";
@@ -35,6 +41,7 @@ export interface AuthorityRecords {
   write(authorities: Authorities, before: Authorities | undefined): Promise<void>;
   /** The addresses of the machines with the host name of this agent, if there are several. */
   namesakesOf?(principal: string): string[] | undefined;
+  meta?(): MetaRecord | undefined;
   revocations?(): Revocations | undefined;
   /** Asks the leader to list these credentials, and to remove what has expired. */
   recordIssued?(entries: IssuedCredential[]): Promise<void>;
@@ -140,6 +147,14 @@ export class ClusterAuthority implements Identities, Disposable {
   async checkHostName({ kind, principal }: EdgeCaller): Promise<string[]> {
     if (kind !== "agent") throw new MesarchError("refused", "only an agent may check its host name", { remedy: "Run mesarch status instead." });
     return this.#records?.namesakesOf?.(principal) ?? [];
+  }
+
+  hostProtection({ kind }: EdgeCaller): HostProtection {
+    if (kind !== "agent" && kind !== "master")
+      throw new MesarchError("refused", "this is not a token for an agent or a master", { remedy: "Create one with mesarch token create." });
+    const meta = this.#records?.meta?.();
+    if (meta === undefined) throw new MesarchError("unavailable", "this master has not read the registry yet");
+    return hostProtectionOf(meta);
   }
 
   /** `address` is the source address of the request. */

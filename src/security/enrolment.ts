@@ -1,14 +1,14 @@
 /** Obtains certificates from the masters. A token authenticates the first request, and the current certificate each renewal. */
 import { X509Certificate } from "node:crypto";
 import { connect, type DetailedPeerCertificate } from "node:tls";
-import { type Client, Metadata, type ServiceError } from "@grpc/grpc-js";
+import { type Client, Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import { certificateError, describeMasterError, withoutGrpcText } from "../util/base/connection-errors.ts";
 import { MesarchError, toMesarchError } from "../util/base/errors.ts";
 import { fromHeaderText } from "../util/base/header-text.ts";
 import { REMEDY_KEY } from "../core/model/metadata-keys.ts";
 import { parseHostPort } from "../core/model/network/host-port.ts";
 import { openClient } from "../wire/channel.ts";
-import { type EnrollResponse, IdentityServiceService, type JoinMasterResponse } from "../wire/gen/mesarch/v1/identity.ts";
+import { type EnrollResponse, type HostProtection, IdentityServiceService, type JoinMasterResponse } from "../wire/gen/mesarch/v1/identity.ts";
 import { certificatesOf, claimsOf, fingerprint, tokenInfo } from "./authority.ts";
 import { identityCredentials } from "./channel-credentials.ts";
 import { type Identity, identityText, readIdentity } from "./own-identity.ts";
@@ -18,7 +18,7 @@ import { callTimeout } from "../wire/call-timeout.ts";
 import { startIdleTimeout } from "../util/async/idle-timeout.ts";
 
 const TIMEOUT_MS = 10_000;
-const { enroll, joinMaster, checkHostName } = IdentityServiceService;
+const { enroll, joinMaster, checkHostName, getHostProtection } = IdentityServiceService;
 
 /** The masters answer, but belong to another cluster than the token, so a retry is useless. */
 export class OtherClusterError extends MesarchError {}
@@ -35,6 +35,18 @@ export function fetchMasterKeys(masters: readonly string[], token: string): Prom
     const { path, requestSerialize, responseDeserialize } = joinMaster;
     client.makeUnaryRequest(path, requestSerialize, responseDeserialize, {}, metadata, callTimeout(TIMEOUT_MS), (error, response) =>
       error === null ? resolve(response!) : reject(enrolmentError(error)),
+    );
+    return promise.finally(() => client.close());
+  });
+}
+
+/** Asks with a join token what the cluster needs of an agent's host. Resolves with undefined if the master does not know the call. */
+export function fetchHostProtection(masters: readonly string[], token: string): Promise<HostProtection | undefined> {
+  return withToken(masters, token, (client, metadata) => {
+    const { promise, resolve, reject } = Promise.withResolvers<HostProtection | undefined>();
+    const { path, requestSerialize, responseDeserialize } = getHostProtection;
+    client.makeUnaryRequest(path, requestSerialize, responseDeserialize, {}, metadata, callTimeout(TIMEOUT_MS), (error, response) =>
+      error === null || error.code === status.UNIMPLEMENTED ? resolve(response) : reject(enrolmentError(error)),
     );
     return promise.finally(() => client.close());
   });

@@ -18,8 +18,10 @@ const MIN_RELOAD_INTERVAL_MS = 10_000;
 const SKEW_SECONDS = 60;
 
 export interface ForeignTokensOptions extends ClaimMapping {
-  /** `iss` must be one of these. Default: it is not checked. */
-  readonly issuers?: readonly string[] | undefined;
+  /** `iss` must be one of these. */
+  readonly issuers: readonly string[];
+  /** Returns the parts of the mapping that depend on the cluster. It may throw `unavailable`. */
+  readonly clusterMapping?: (() => ClaimMapping) | undefined;
   /** `aud` must contain one of these. Default: `mesarch`. */
   readonly audiences?: readonly string[] | undefined;
   /** Returns the JWKS as text. It must settle within seconds, whatever the source. */
@@ -79,13 +81,13 @@ export class ForeignTokens implements Disposable {
     if (this.#keys === undefined) throw new errors.JWKSNoMatchingKey();
     const { issuers, audiences = DEFAULT_AUDIENCES, clock } = this.#options;
     const payload = await verify(token, this.#keys, {
-      ...(issuers && { issuer: [...issuers] }),
+      issuer: [...issuers],
       audience: [...audiences],
       requiredClaims: ["sub", "exp"],
       clockTolerance: SKEW_SECONDS,
       currentDate: new Date(clock.wall()),
     });
-    const grant = grantFromClaims(payload, this.#options);
+    const grant = grantFromClaims(payload, { ...this.#options, ...this.#options.clusterMapping?.() });
     if (!grant.ok) throw rejection(grant.error);
     return grant.value;
   }

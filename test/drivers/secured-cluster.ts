@@ -33,7 +33,7 @@ export async function securedCluster(t: ExecutionContext, options: Pick<ProcessC
   await writeFile(file("key"), "0123456789abcdef".repeat(4), { mode: 0o600 });
   await writeFile(file("passwords"), JSON.stringify({ credentials: [{ principal: "bob", secret: "right" }] }), { mode: 0o600 });
   const [agentPort, agentHttpPort, ...httpPorts] = (await freePorts(2 + masters)) as [number, number, ...number[]];
-  const masterFlags = [`--authority-key=${file("key")}`, "--require-security", `--credentials=${file("passwords")}`];
+  const masterFlags = [`--authority-key=${file("key")}`, "--require-security", "--no-separate-users", `--credentials=${file("passwords")}`];
   const agentFlags = ["--hostname=localhost", `--http-port=${agentHttpPort}`, "--require-security", `--join-token=${file("join")}`];
   const cluster = await ownCluster(t, { ...options, masters, agents: 0, etcd: { members: 1 }, masterFlags, agentFlags, httpPorts, wait: false });
   const run = async (...args: string[]): Promise<string> => {

@@ -14,14 +14,16 @@ async function issuer(kid: string) {
   const { privateKey, publicKey } = await generateKeyPair("ES256");
   const jwk = { ...(await exportJWK(publicKey)), kid };
   const token = (claims: JWTPayload): Promise<string> =>
-    new SignJWT({ aud: "mesarch", sub: "ads", exp: Date.now() / 1000 + HOUR, ...claims }).setProtectedHeader({ alg: "ES256", kid }).sign(privateKey);
+    new SignJWT({ iss: "sso", aud: "mesarch", sub: "ads", exp: Date.now() / 1000 + HOUR, ...claims })
+      .setProtectedHeader({ alg: "ES256", kid })
+      .sign(privateKey);
   return { jwk, token };
 }
 
 function tokensOf(read: () => Promise<string>) {
   const warnings = new Collector<string>();
   const clock = new ManualClock(0, Date.now());
-  return { said: warnings, clock, tokens: new ForeignTokens({ read, clock, log: { warn: warnings.add } }) };
+  return { said: warnings, clock, tokens: new ForeignTokens({ issuers: ["sso"], read, clock, log: { warn: warnings.add } }) };
 }
 
 test("the subject is the principal, and the mesarch claim sets the kind, roles and users", async (t) => {

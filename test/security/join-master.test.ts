@@ -12,7 +12,7 @@ import { authentication } from "../../src/security/authentication.ts";
 import { Authority } from "../../src/security/authority.ts";
 import { grantOf } from "../../src/security/certificate-grants.ts";
 import { ClusterAuthority } from "../../src/security/cluster-authority.ts";
-import { enrolByToken, fetchMasterKeys, OtherClusterError } from "../../src/security/enrolment.ts";
+import { enrolByToken, fetchHostProtection, fetchMasterKeys, OtherClusterError } from "../../src/security/enrolment.ts";
 import { issueEtcdCertificate, makeEtcdAuthority, makeEtcdKey } from "../../src/security/etcd-authority.ts";
 import { systemClock } from "../../src/util/async/clock.ts";
 import { eventually } from "../support/time/eventually.ts";
@@ -41,7 +41,7 @@ async function openMaster(t, etcdAccess = async () => ETCD) {
     log: quiet,
     etcdAccess: etcdAccess || undefined,
   });
-  authority.attach({ current: () => record, isLeading: true, write: async () => {} });
+  authority.attach({ current: () => record, meta: () => ({ hostAccess: { isRestricted: true } }), isLeading: true, write: async () => {} });
   authority.check();
   await authority.ready;
   const security = {
@@ -67,6 +67,13 @@ test("a master's certificate, an external issuer's JWT and an anonymous caller d
   const { authority } = await openMaster(t);
   const callers = [{ ...MASTER, credential: { type: "certificate" } }, { ...MASTER, isGuest: true }, { principal: "" }];
   for (const caller of callers) await t.throwsAsync(authority.joinMaster(caller), { code: "refused" });
+});
+
+test("only the token of an agent or a master shows what the cluster needs of a host", async (t) => {
+  const { authority, masters } = await openMaster(t);
+  const ask = async (kind) => fetchHostProtection(masters, await authority.createToken(ADMIN, `mesarch:${kind}/x`, HOUR));
+  for (const kind of ["agent", "master"]) t.like(await ask(kind), { isRestricted: true, isIsolated: false, isEncrypted: false });
+  await t.throwsAsync(ask("framework"), { code: "refused" });
 });
 
 test("only an agent may check its host name", async (t) => {

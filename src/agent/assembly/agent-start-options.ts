@@ -62,8 +62,6 @@ export interface AgentOptions {
   readonly audit?: ServerSecurity["audit"];
   /** Directories of the host's other daemons. The agent reports their disks too, if they are almost full. */
   readonly hostDirectories?: readonly string[] | undefined;
-  /** Whether `security` accepts JWTs without checking their issuer. */
-  readonly acceptsAnyIssuer?: boolean;
   /** The authorization policy. Default: permissions depend on the kind of caller. */
   readonly policy?: Policy;
   /** The host:port of every master's gRPC server. The agent keeps a stream open to each. */
@@ -158,7 +156,6 @@ export interface AgentOptions {
 export interface CompiledAgentOptions {
   readonly security: AgentSecurity | undefined;
   readonly audit: ServerSecurity["audit"];
-  readonly acceptsAnyIssuer: boolean;
   readonly policy: Policy;
   readonly masters: readonly string[];
   readonly workDirectory: string;
@@ -267,7 +264,6 @@ export async function compileAgentOptions(
     allowExec: options.allowExec ?? true,
     security: options.security,
     audit: options.audit,
-    acceptsAnyIssuer: options.acceptsAnyIssuer ?? false,
     policy: options.policy ?? {},
     logFile: options.logFile,
     hostDirectories: options.hostDirectories ?? [],

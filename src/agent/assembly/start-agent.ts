@@ -206,7 +206,6 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     diskChecks: () => diskProbe.diskChecks,
     launchObstacle: () => host.launchHealth.cause,
     runtimeFailure: () => host.launchHealth.runtimeFailure,
-    acceptsAnyIssuer: options.acceptsAnyIssuer,
     introduceTo: (sandbox) => authorities.install(sandbox),
     namesTasks: options.taskTelemetry.includes("names"),
     exportOutput: output && ((runId, source) => output.begin(runId, source)),

@@ -47,7 +47,6 @@ function completePong(pong: Pong, { ports, state }: AgentContext, disks: DiskFac
     ...(runtimeFailure && { runtimeFailure }),
     ...(diskChecks !== undefined && { diskChecks }),
     ...(report && { disks: report }),
-    ...(ports.acceptsAnyIssuer === true && { acceptsAnyIssuer: true }),
     ...(filling.length > 0 && { fillingDisks: { disks: filling } }),
   };
 }

@@ -9,6 +9,7 @@ import {
   CreateLoginLinkRequest,
   CreateTokenRequest,
   EnrollRequest,
+  GetHostProtectionRequest,
   IdentityServiceService,
   type IdentityServiceServer,
   JoinMasterRequest,
@@ -19,7 +20,7 @@ import type { CreateLoginLink } from "./login-link.ts";
 import { toStatus } from "./status.ts";
 
 const request = { bytes: 16 * 1024 };
-const { enroll, createToken, changeAuthority, createLoginLink, joinMaster, checkHostName } = IdentityServiceService;
+const { enroll, createToken, changeAuthority, createLoginLink, joinMaster, checkHostName, getHostProtection } = IdentityServiceService;
 const bounded = {
   enroll: { ...enroll, requestDeserialize: boundedDecode(EnrollRequest, request) },
   createToken: { ...createToken, requestDeserialize: boundedDecode(CreateTokenRequest, request) },
@@ -27,6 +28,7 @@ const bounded = {
   createLoginLink: { ...createLoginLink, requestDeserialize: boundedDecode(CreateLoginLinkRequest, request) },
   joinMaster: { ...joinMaster, requestDeserialize: boundedDecode(JoinMasterRequest, request) },
   checkHostName: { ...checkHostName, requestDeserialize: boundedDecode(CheckHostNameRequest, request) },
+  getHostProtection: { ...getHostProtection, requestDeserialize: boundedDecode(GetHostProtectionRequest, request) },
 };
 
 const changes = new Map<number, string>(Object.entries(Change).map(([name, change]) => [change, name]));
@@ -74,6 +76,9 @@ export function serveIdentities(server: Server, identities: Identities | undefin
         const caller = requireCaller(call);
         return { addresses: await requireIdentities().checkHostName(caller) };
       }, callback);
+    },
+    getHostProtection: (call, callback) => {
+      respondWith(async () => requireIdentities().hostProtection(requireCaller(call)), callback);
     },
     joinMaster: (call, callback) => {
       respondWith(async () => {

@@ -46,8 +46,8 @@ export class RevocationFeed {
   update(meta: MetaRecord): void {
     if (meta === this.#meta) return;
     this.#meta = meta;
-    const { clusterId, generation, authorities, revocations: { stamp, entries } = NO_REVOCATIONS } = meta;
-    const version = { clusterId, generation, tokenGeneration: authorities?.tokenGeneration ?? 0, stamp };
+    const { clusterId, generation, authorities, prefixesJwts, revocations: { stamp, entries } = NO_REVOCATIONS } = meta;
+    const version = { clusterId, generation, tokenGeneration: authorities?.tokenGeneration ?? 0, stamp, ...(prefixesJwts && { prefixesJwts }) };
     const isNew = !sameContent(version, this.#current?.version);
     this.#current = { version, since: 0, entries };
     this.#last = undefined;

@@ -37,6 +37,10 @@ const setupOptions = {
   admin: text({ doc: "Name of the admin that is logged in on a master's host", default: "admin", check: checkName, placeholder: "name" }),
   identity: path({ doc: "File for the admin's certificate; default: that of mesarch login" }),
   timeout: duration({ doc: "Maximum time to wait for each step", default: "5m", min: 1_000 }),
+  requireProtection: onOff({
+    doc: "Refuse a host that lacks a package for the cluster's private ports, isolation or encryption",
+    default: true,
+  }),
   dryRun: onOff({ doc: "Check the host and print the steps, but change nothing", default: false }),
   ...rootOptions,
   ...cloudOptions,
@@ -50,10 +54,10 @@ export const firstHostOptions = {
     placeholder: "cidr",
   }),
   isolateNetwork: choice(["on", "off"], {
-    doc: "Let containers accept only their own project; default: on for a new cluster, if this host has nftables",
+    doc: "Let containers accept only their own project; default: on for a new cluster",
   }),
   encryptNetwork: choice(["on", "off"], {
-    doc: "Encrypt the cluster network; default: on for a new cluster, if this host has a public address and WireGuard",
+    doc: "Encrypt the cluster network; default: on for a new cluster, if this host has a public address",
   }),
   restrictAccess: choice(["on", "off"], {
     doc: "Let only the cluster's hosts reach the private ports of tasks and the DNS of services; default: on for a new cluster",

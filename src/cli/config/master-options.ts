@@ -151,8 +151,7 @@ export const masterOptions = {
     group: frameworks,
   }),
   rootSubmissions: onOff({
-    doc: "Let frameworks run tasks as root; if disabled, the task or its framework must specify another user",
-    default: true,
+    doc: "Let frameworks run tasks as root; if disabled, the task or its framework must specify another user; default: as the last leader had it, at first on",
     group: frameworks,
   }),
   taskPrivileges: text({
@@ -170,13 +169,11 @@ export const masterOptions = {
     group: frameworks,
   }),
   separateUsers: onOff({
-    doc: "Give each principal whose credential lists no users its own user, mesarch-t-NAME, instead of nobody; agents create the accounts (see docs/cluster/security.md)",
-    default: false,
+    doc: "Give each principal whose credential lists no users its own user, mesarch-t-NAME, instead of nobody; agents create the accounts (see docs/cluster/security.md); default: as the last leader had it, and on in a new cluster",
     group: frameworks,
   }),
   requireMemoryLimit: onOff({
-    doc: "Refuse tasks without a memory limit from frameworks that may not run tasks as root",
-    default: false,
+    doc: "Refuse tasks without a memory limit from frameworks that may not run tasks as root; default: as the last leader had it, at first off",
     group: frameworks,
   }),
   filterGpuResources: onOff({

@@ -14,6 +14,8 @@ type FlagValues = Readonly<Record<string, string | undefined>>;
 interface Running {
   /** Whom the daemon serves. Releases up to 0.9.0 do not report it. */
   readonly exposure?: string;
+  /** The cluster's default for --jwt-principal-prefix. Only masters report it. */
+  readonly jwtDefaultPrefix?: string | undefined;
 }
 
 /** Mesos has a separate authentication flag for each kind of endpoint. */
@@ -27,6 +29,7 @@ export function mesosFlags(config: MasterConfig & Running, env?: Environment): M
     ...ownFlags(masterOptions, config),
     ...authenticated(["agents", "frameworks", "http_frameworks", "http_readonly", "http_readwrite"], config),
     exposure: config.exposure,
+    jwt_default_prefix: config.jwtDefaultPrefix,
     hostname: config.advertiseHost,
     external_log_file: config.logFile,
     agent_ping_timeout: seconds(config.agentPingInterval),

@@ -15,7 +15,7 @@ export const requireSecurityOption = onOff({
 /** These have an effect only together with jwt-keys. */
 const jwtOptions = {
   jwtKeysTokenFile: path({ doc: "File with a bearer token for the URL of jwt-keys, read again for each request", group }),
-  jwtIssuer: list({ doc: "Accepted values of a JWT's iss claim; default: any issuer, with a warning", placeholder: "issuers", group }),
+  jwtIssuer: list({ doc: "Accepted values of a JWT's iss claim; required with jwt-keys", placeholder: "issuers", group }),
   jwtAudience: list({ doc: "A JWT's aud claim must contain one of these; default: mesarch", placeholder: "audiences", group }),
   jwtSubjects: list({
     doc: "Accepted values of a JWT's sub claim, where * matches any characters; default: any subject",
@@ -24,7 +24,7 @@ const jwtOptions = {
   }),
   jwtPrincipalClaim: text({ doc: "Claim of a JWT that names the principal; default: sub", placeholder: "claim", group }),
   jwtPrincipalPrefix: text({
-    doc: "Prefix for the principals of JWTs, such as oidc:, which keeps them apart from the cluster's own principals",
+    doc: "Prefix for the principals of JWTs, which keeps them apart from the cluster's own principals, or none; default: jwt:, but none in a cluster that a release up to 0.9.0 has created",
     check: (prefix) => newNameError("the prefix", prefix),
     placeholder: "prefix",
     group,
@@ -40,7 +40,7 @@ const jwtOptions = {
 
 const serverOptions = {
   acls: text({
-    doc: "Authorization rules in the ACL format of Apache Mesos: inline JSON or the path of a file; default: permissions by kind of caller (see docs/cluster/security.md)",
+    doc: "Authorization rules in the ACL format of Apache Mesos: inline JSON, the path of a file, or none for permissions by kind of caller (see docs/cluster/security.md); default: none, but a master keeps those of the last leader",
     rewrite: fromHome,
     compose: JSON.stringify,
     placeholder: "json",
@@ -119,5 +119,8 @@ function checkJwt(config: Values<typeof serverOptions>): string[] {
     const given = (Object.keys(jwtOptions) as (keyof typeof jwtOptions)[]).filter((option) => config[option] !== undefined);
     return given.map((option) => `${kebab(option)} requires jwt-keys`);
   }
-  return config.jwtKeysTokenFile === undefined || /^https?:/.test(config.jwtKeys) ? [] : ["jwt-keys-token-file requires a URL in jwt-keys"];
+  const problems: string[] = [];
+  if (!config.jwtIssuer?.length) problems.push("jwt-keys requires jwt-issuer: set it to the iss claim of your tokens");
+  if (config.jwtKeysTokenFile !== undefined && !/^https?:/.test(config.jwtKeys)) problems.push("jwt-keys-token-file requires a URL in jwt-keys");
+  return problems;
 }

@@ -65,6 +65,27 @@ export const WITHHELD_OPTIONS = [
   "jwtClaimRules",
 ] as const satisfies readonly (keyof MasterConfig)[];
 
+/** A master that lacks one of these would admit other callers, or allow or record other actions, than the rest. */
+export const SECURITY_OPTIONS = [
+  "acls",
+  "credentials",
+  "httpCredentials",
+  "taskPrivileges",
+  "rateLimits",
+  "auditLog",
+  "jwtKeys",
+  "jwtIssuer",
+  "jwtAudience",
+  "jwtSubjects",
+  "jwtPrincipalClaim",
+  "jwtPrincipalPrefix",
+  "jwtClaimRules",
+  "rootSubmissions",
+  "trustedFrameworks",
+  "separateUsers",
+  "requireMemoryLimit",
+] as const satisfies readonly (keyof MasterConfig)[];
+
 const ATTRIBUTES = "OTEL_RESOURCE_ATTRIBUTES";
 /** Any other attribute may describe the host. */
 const CLUSTER_ATTRIBUTE = /^(service\.namespace|deployment\.environment(\.name)?)=/;
@@ -85,7 +106,7 @@ export function sharedSettings(config: MasterConfig, env: Environment): SharedSe
     options: Object.fromEntries(options.map((key) => [kebab(key), shownOption(key, config[key])!])),
     variables,
     withheld: [
-      ...WITHHELD_OPTIONS.filter((key) => config[key] !== undefined).map(kebab),
+      ...WITHHELD_OPTIONS.filter((key) => config[key] !== undefined && config[key] !== "none").map(kebab),
       ...telemetryVariables(env).flatMap(([name, value]) => (variables[name] === value ? [] : name)),
     ],
   };

@@ -17,7 +17,6 @@ import { variablesOf } from "../config/executor-variables.ts";
 import { domainOf } from "../../core/model/domains.ts";
 import type { DaemonSignals } from "../io.ts";
 import { openAuditLog, logDenials } from "../../security/audit-log.ts";
-import { jwtWarning } from "../security/jwt-verifier.ts";
 import type { Exposed } from "../security/daemon-exposure.ts";
 import { isOpenToOthers, listenerRule } from "../security/exposure.ts";
 import { refuseOtherHosts, runOnSingleHost } from "../security/single-host.ts";
@@ -77,7 +76,6 @@ async function serve(
   const daemonPorts = { what: "the ports of this host's daemons", read: () => readDaemonPorts(hostPaths("/")) };
   const options: AgentOptions = {
     security,
-    acceptsAnyIssuer: jwtWarning(config) !== undefined,
     audit: logDenials(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup), given.isIpv6Implied),
     policy: await loadPolicy(config, reloadContext),
     masters: config.masters,

@@ -27,10 +27,11 @@ import { keepEtcdCertificate, rememberEtcdMembers } from "./etcd-upkeep.ts";
 import { loadJsonOption } from "./json-option.ts";
 import { masterBackups } from "./master-backups.ts";
 import { checkMasterDisks } from "./master-disks.ts";
-import { loadPolicy } from "../security/load-policy.ts";
+import { effectiveConfig, loadMasterPolicy } from "../security/master-policy.ts";
+import type { Master } from "../../master/master.ts";
 import { openAuditLog, logDenials } from "../../security/audit-log.ts";
 import type { DaemonSignals } from "../io.ts";
-import { jwtWarning } from "../security/jwt-verifier.ts";
+import { defaultPrefix, type JwtDefaults } from "../security/jwt-verifier.ts";
 import { addressesInEtcd } from "../security/cluster-addresses.ts";
 import type { Exposed } from "../security/daemon-exposure.ts";
 import { isOpenToOthers, listenerRule } from "../security/exposure.ts";
@@ -88,7 +89,7 @@ async function serve(
   const files = [config.logFile, config.auditLog, config.etcdMembersFile].map((file) => file && dirname(file));
   using watch = new DiskWatch([...(isInstalled("master", configFile) ? writtenDirectories() : []), config.backupDir, ...files]);
   const failedDisks = await checkMasterDisks(config, log, upkeep.signal);
-  const reports = { open, chores, disks: () => watch.disks, failedDisks, hasMasterPerEtcdMember, etcdPeerPort, doubts: warnings, jwtWarning: jwtWarning(config), backup: () => backups.status() };
+  const reports = { open, chores, disks: () => watch.disks, failedDisks, hasMasterPerEtcdMember, etcdPeerPort, doubts: warnings, backup: () => backups.status() };
   const http = configured.http && { ...configured.http, waitsForPort: isInstalled("master", configFile) };
   const options = { ...configured, ...(http && { http }), audit, master: { ...configured.master, ...reports } };
   const onStoreError = (error: StoreUnavailable): void => log.debug("etcd", { error });
@@ -150,10 +151,13 @@ function httpOptions(config: MasterConfig): NonNullable<MasterProcessOptions["ht
 }
 
 async function processOptions(config: MasterConfig, reloadContext: ReloadContext): Promise<MasterProcessOptions> {
-  const policy = await loadPolicy(config, reloadContext);
+  let master: Master | undefined;
+  const policy = await loadMasterPolicy(config, () => master?.meta, reloadContext);
+  const jwtDefaults = (): JwtDefaults | undefined => master?.meta && { prefixesJwts: master.meta.prefixesJwts, separatesUsers: policy.separatesUsers };
   const { memberCounts, ...membership } = await rememberEtcdMembers(config, reloadContext.log);
   return {
-    security: await masterSecurity(config, policy, reloadContext),
+    security: await masterSecurity(config, policy, reloadContext, jwtDefaults),
+    onCreated: (created) => void (master = created),
     listen: hostPort(config.ip, config.grpcPort),
     ...(config.httpPort === 0 ? {} : { http: httpOptions(config) }),
     master: {
@@ -192,7 +196,7 @@ async function processOptions(config: MasterConfig, reloadContext: ReloadContext
     zooKeeper: await zooKeeperAccess(config),
     allowDrills: config.allowDrills,
     program: [process.execPath, ...process.execArgv, process.argv[1]!],
-    mesos: ownFacts(config),
+    mesos: ownFacts(config, () => ({ ...effectiveConfig(config, policy), jwtDefaultPrefix: defaultPrefix(jwtDefaults()) })),
   };
 }
 
@@ -200,8 +204,14 @@ function rateLimitsOf(configured: string): Promise<RateLimits> {
   return loadJsonOption("rate-limits", configured, readRateLimits);
 }
 
-function ownFacts(config: MasterConfig): OwnFacts {
+function ownFacts(config: MasterConfig, current: () => MasterConfig): OwnFacts {
   const files = new AttachedFiles();
   if (config.logFile !== undefined) files.attach("/master/log", config.logFile);
-  return { flags: mesosFlags(config, process.env), files, build: buildInfo() };
+  return {
+    get flags() {
+      return mesosFlags(current(), process.env);
+    },
+    files,
+    build: buildInfo(),
+  };
 }

@@ -23,6 +23,7 @@ import { failure, type Finding, skipped } from "./finding.ts";
 import { checkConnectionTracking, checkFirewall } from "./firewall-checks.ts";
 import { checkHost } from "./host-checks.ts";
 import { readHostFacts } from "./host-facts.ts";
+import { checkJwts } from "./jwt-checks.ts";
 import { type LocalDaemons, localOptions, readLocalDaemons } from "./local-daemons.ts";
 import { checkMtuProbing } from "./mtu-checks.ts";
 import { checkServiceNames } from "./name-checks.ts";
@@ -80,6 +81,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
         ...network,
         ...access,
         ...checkTenantIsolation(flags),
+        ...checkJwts(flags, facts?.status.jwtWarning),
         ...checkMasterSettings(flags, facts?.masters.map(({ name }) => name) ?? []),
         ...checkDistance(facts?.masters ?? [], flags, await readElectionTimeout(hostPaths("/").config("etcd"))),
         ...checkTelemetryNamespace(facts?.status, flags),

@@ -41,6 +41,8 @@ export type Check =
   | "isolation"
   | "private-ports"
   | "tenant-users"
+  | "jwt-issuer"
+  | "jwt-names"
   | "master-keys"
   | "clocks"
   | "versions"
@@ -76,6 +78,8 @@ const OPTIONAL_CHECKS: readonly Check[] = [
   "network",
   "isolation",
   "private-ports",
+  "tenant-users",
+  "jwt-names",
   "backups",
   "etcd-history",
   "etcd-upgrade",

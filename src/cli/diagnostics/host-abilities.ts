@@ -53,7 +53,7 @@ export function missingAbilities({ isRoot, hasControlGroups, address, missingPac
 }
 
 /** Each text continues "This host cannot". */
-export function missingProtection({ isolationObstacle, encryptionObstacle }: ProtectionObstacles): string[] {
+export function missingProtection({ isolationObstacle, encryptionObstacle }: Omit<ProtectionObstacles, "accessObstacle">): string[] {
   const obstacles = Object.entries({ isolated: isolationObstacle, encrypted: encryptionObstacle });
   return obstacles.flatMap(([state, obstacle]) =>
     obstacle === undefined

@@ -1,5 +1,5 @@
-/** Checks the two options that `setup` writes for a new cluster. An older cluster works without them, so every status is `ok`. */
-import { type Finding, ok, someOf } from "./finding.ts";
+/** Checks what keeps tenants apart in a new cluster, and names the step for an older one. */
+import { type Finding, ok, skipped, someOf, warning } from "./finding.ts";
 
 /** A master, or an agent on a master's host. */
 export interface DaemonFlags {
@@ -24,10 +24,12 @@ function checkUsers(masters: readonly DaemonFlags[]): Finding {
   if (masters.some(({ flags }) => flags["acls"] !== undefined)) {
     return { ...ok("tenant-users", "the ACL file decides whether tenants share a user, also with separate-users"), remedy: ACL_USERS };
   }
-  const sharing = masters.filter(({ flags }) => flags["separate_users"] !== "true").map(({ name }) => name);
+  const sharing = masters.filter(({ flags }) => flags["separate_users"] === "false").map(({ name }) => name);
+  if (sharing.length === 0 && masters.some(({ flags }) => flags["separate_users"] === undefined))
+    return skipped("tenant-users", "the masters do not report whether tenants share a user", "Run this command as an admin, while the masters run.");
   if (sharing.length === 0) return ok("tenant-users", "each tenant with a default token has its own user");
   const message = `tenants with default tokens share the user nobody, and can read each other's secrets (masters: ${someOf(sharing)})`;
-  return { ...ok("tenant-users", message), remedy: SEPARATE_USERS };
+  return warning("tenant-users", message, SEPARATE_USERS);
 }
 
 function checkKeys(agents: readonly DaemonFlags[]): Finding {

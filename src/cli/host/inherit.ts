@@ -1,16 +1,27 @@
 /** Gives a new master the shared settings of the master that admitted it. Whatever this host has configured already stays. */
 import { existsSync } from "node:fs";
 import { parseEnv } from "node:util";
+import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import { compile, ConfigError, settingsOf } from "../config/compile.ts";
-import { kebab, type Option } from "../config/declare.ts";
+import { envName, isBlank, kebab, type Option } from "../config/declare.ts";
 import { readConfigFile } from "../config/file.ts";
 import { checkMaster, masterOptions } from "../config/master-options.ts";
-import { type Environment, INHERITED_OPTIONS, inheritedVariables, type SharedSettings, telemetryVariables } from "../config/shared-settings.ts";
+import {
+  type Environment,
+  INHERITED_OPTIONS,
+  inheritedVariables,
+  SECURITY_OPTIONS,
+  type SharedSettings,
+  telemetryVariables,
+} from "../config/shared-settings.ts";
 import { readText } from "./files.ts";
 import type { Host, Step } from "./host.ts";
 
 type Options = Readonly<Record<string, unknown>>;
+
+/** Two names of one option. */
+const PASSWORD_OPTIONS: readonly string[] = ["credentials", "http-credentials"];
 
 export interface Inheritance {
   readonly options: Options;
@@ -30,8 +41,23 @@ export function decideInheritance(offered: SharedSettings, ownOptions: Options, 
   // With a mixture, this host's credentials could be sent to the other's collector.
   const variables = telemetryVariables(ownEnv).length === 0 ? inheritedVariables(offered.variables) : {};
   const skipped = Object.keys({ ...offered.options, ...offered.variables }).filter((name) => !(name in options || name in variables));
-  const lacking = [...new Set([...skipped, ...offered.withheld])].filter((name) => !(name in ownOptions || name in ownEnv));
+  const lacking = [...new Set([...skipped, ...offered.withheld])].filter((name) => !isSet(name, ownOptions, ownEnv));
   return { options, variables, lacking };
+}
+
+/** `name` is an option or a variable. */
+function isSet(name: string, options: Options, env: Environment): boolean {
+  const names = PASSWORD_OPTIONS.includes(name) ? PASSWORD_OPTIONS : [name];
+  return name in env || names.some((each) => !isBlank(options[each]) || !isBlank(env[envName(each)]));
+}
+
+/** Throws `invalid` if the new master would lack a security setting. */
+export function requireSecuritySettings({ lacking }: Inheritance, configPath: string): void {
+  const missing = SECURITY_OPTIONS.map(kebab).filter((name) => lacking.includes(name));
+  if (missing.length === 0) return;
+  throw new MesarchError("invalid", `this host lacks security settings of the other master, which cannot be copied: ${missing.join(", ")}`, {
+    remedy: `Nothing was changed. Set them in ${configPath} as on the other masters, copy the files that they name, and repeat the command.`,
+  });
 }
 
 function fileValue(option: Option<unknown>, text: string): unknown {
@@ -55,7 +81,9 @@ export async function inheritanceSteps(host: Host, offered: SharedSettings | und
   const [configPath, envPath] = [host.paths.config("master"), host.paths.environment];
   const ownOptions = existsSync(configPath) ? Object.fromEntries(settingsOf(await readConfigFile(configPath))) : {};
   const envText = (await readText(envPath)) ?? "";
-  const { options, variables, lacking } = decideInheritance(offered, ownOptions, parseEnv(envText));
+  const inheritance = decideInheritance(offered, ownOptions, parseEnv(envText));
+  requireSecuritySettings(inheritance, configPath);
+  const { options, variables, lacking } = inheritance;
   const names = Object.keys({ ...options, ...variables });
   if (lacking.length > 0) {
     host.note(`warning: these settings of the other master cannot be copied safely: ${printable(lacking.join(", "))}`);

@@ -13,7 +13,7 @@ export async function limitations({ paths, record }: Host): Promise<string[]> {
   if (agent === undefined) return [];
   const hasControlGroups = agent.cgroups !== "off" && (await readControllers()).controllers.includes("memory");
   const missing = missingAbilities(await readAbilityFacts(agent, record.address, hasControlGroups));
-  // On the first host, setup has explained its choice. A host that joins cannot ask for the cluster's settings.
+  // On the first host, setup has explained its choice. A host that joins may need these later.
   if (record.role !== "first" && paths.root === "/") missing.push(...missingProtection(await protectionObstacles(paths)));
   if (record.role !== "agent" && !record.daemons.includes("ingress"))
     missing.push("serve routes, because it has no ingress. See mesarch host add-ingress.");

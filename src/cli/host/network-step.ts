@@ -6,8 +6,7 @@ import { defaultRange } from "../cluster-network.ts";
 import { adminClient } from "./daemons.ts";
 import type { Host, Step } from "./host.ts";
 import { isPublic } from "./private-address.ts";
-import { chooseProtection, type ProtectionOptions } from "./protection-choice.ts";
-import { protectionObstacles } from "./protection-obstacles.ts";
+import { chooseProtection, type ProtectionChoice, type ProtectionOptions } from "./protection-choice.ts";
 import { type ProtectionChange, readRecord } from "./record.ts";
 
 /** Returns the range to enable, if any. By default only a new cluster gets one, and not with --root, which leaves the host as it is. */
@@ -24,27 +23,22 @@ export async function networkRangeFor(host: Host, requested: string | undefined,
   return range;
 }
 
-/** Prints the choice. `range` is set if this run enables the network. */
+/** `range` is set if this run enables the network. */
 export async function protectionFor(
   host: Host,
   options: ProtectionOptions,
   isNewCluster: boolean,
   range: string | undefined,
-): Promise<ProtectionChange | undefined> {
+): Promise<ProtectionChoice> {
   const requests = [options.isolateNetwork, options.encryptNetwork];
   if (isNewCluster && range === undefined) {
-    if (!requests.includes("on")) return undefined;
+    if (!requests.includes("on")) return { change: undefined, notes: [] };
     throw new MesarchError("invalid", "there will be no cluster network to isolate or encrypt", { remedy: "Choose its --network-range." });
   }
-  // Only an agent's host must be able to follow.
-  const isChecked = host.record.daemons.includes("agent") && (isNewCluster || requests.includes("on"));
-  const obstacles = isChecked ? await protectionObstacles(host.paths) : { isolationObstacle: undefined, encryptionObstacle: undefined };
-  const facts = { ...obstacles, isNewCluster, isAddressPublic: isPublic(host.record.address) };
+  const facts = { isNewCluster, isAddressPublic: isPublic(host.record.address) };
   // A change of an enabled network may have been refused. A later setup must not make it without being asked.
   const pending = range === undefined ? undefined : (await readRecord(host.paths))?.pendingProtection;
-  const { change, notes } = chooseProtection(options, facts, pending);
-  for (const note of notes) host.note(note);
-  return change;
+  return chooseProtection(options, facts, pending);
 }
 
 /** Without a range, it changes only the protection of a network that is already enabled. */

@@ -5,6 +5,7 @@ import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { workPaths } from "../../agent/checkpoint/paths.ts";
 import { RevocationsFile } from "../../agent/checkpoint/revocations-file.ts";
 import { readGrant } from "../../core/model/access/caller.ts";
+import { hostProtectionOf } from "../../core/model/network/host-protection.ts";
 import { EtcdAdmin } from "../../master/etcd/admin.ts";
 import { connectForRestore } from "../../master/etcd/restore.ts";
 import { RESTORING_FORMAT } from "../../core/registry/formats.ts";
@@ -43,6 +44,7 @@ import { enableMtuProbing } from "./mtu-probing.ts";
 import { readRecord } from "./record.ts";
 import { timeoutSignal } from "../../util/async/abort.ts";
 import { networkRangeFor, networkStep, protectionFor } from "./network-step.ts";
+import { checkChosenProtection, checkNewAgentHost, gainsAgent } from "./protection-check.ts";
 import type { ProtectionOptions } from "./protection-choice.ts";
 
 export interface Admin {
@@ -56,19 +58,21 @@ export interface Backup {
   readonly authorityKey: string;
 }
 
+type SetupOptions = AccessOptions & ProtectionOptions & { readonly requireProtection?: boolean };
+
 export async function planSetup(
   found: Host,
   admin: Admin,
   backup: Backup | undefined,
   networkRange?: string,
-  options: AccessOptions & ProtectionOptions = {},
+  options: SetupOptions = {},
 ): Promise<Step[]> {
   const { paths } = found;
   const isMember = await isBootstrapped(found);
   // An existing cluster keeps its settings, also when it is restored on a new host.
   const isolatesTenants = backup === undefined || backup.snapshot.meta.authorities?.separatesUsers === true;
   const pendingNetwork = await networkRangeFor(found, networkRange, !isMember && backup === undefined);
-  const pendingProtection = await protectionFor(found, options, !isMember && backup === undefined, pendingNetwork);
+  const { change: pendingProtection, notes } = await protectionFor(found, options, !isMember && backup === undefined, pendingNetwork);
   const pendingAccess = accessChangeFor(options, !isMember && backup === undefined, (await readRecord(paths))?.pendingAccess);
   const host = found.withRecord({ pendingNetwork, pendingProtection, pendingAccess, ...(!isMember && { isolatesTenants }) });
   const present = await readKeys(paths);
@@ -82,6 +86,8 @@ export async function planSetup(
   const previous = await previousAddress(host);
   if (isMember && previous !== undefined) await requireMovable(host, previous);
   if (backup !== undefined) await checkBackup(backup);
+  if (options.requireProtection !== false) await checkProtection(host, backup, !isMember && backup === undefined);
+  for (const note of notes) host.note(note);
   if (isMember && backup !== undefined && backup.authorityKey.trim() !== present!.authorityKey.trim()) throw otherClusterError("a master");
   const keys = isMember
     ? present!
@@ -98,6 +104,12 @@ export async function planSetup(
     ...masterSteps(host, admin, undefined, pendingAccess && accessStep(host, admin.identity, pendingAccess)),
     ...network,
   ];
+}
+
+async function checkProtection(host: Host, backup: Backup | undefined, isNewCluster: boolean): Promise<void> {
+  const { pendingProtection: { isIsolated = false, isEncrypted = false } = {}, pendingAccess } = host.record;
+  await checkChosenProtection(host, { isIsolated, isEncrypted, isRestricted: pendingAccess?.isRestricted ?? false });
+  if (!isNewCluster && (await gainsAgent(host))) await checkNewAgentHost(host, async () => backup && hostProtectionOf(backup.snapshot.meta));
 }
 
 /** Contacts the masters, so that a wrong address or token is reported before any change. */

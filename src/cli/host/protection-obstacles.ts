@@ -1,4 +1,4 @@
-/** Finds out why this host's agent cannot isolate containers, and why it cannot encrypt the cluster network. */
+/** Finds out why this host's agent cannot keep ports private, isolate containers, or encrypt the cluster network. */
 import { parseEnv } from "node:util";
 import { encryptionObstacle } from "../../agent/networks/cluster/wireguard.ts";
 import { checkIsolation } from "../../agent/networks/isolation/support.ts";
@@ -9,6 +9,7 @@ import type { HostPaths } from "./layout.ts";
 
 /** An obstacle is undefined if there is none. */
 export interface ProtectionObstacles {
+  readonly accessObstacle: string | undefined;
   readonly isolationObstacle: string | undefined;
   readonly encryptionObstacle: string | undefined;
 }
@@ -19,6 +20,8 @@ export async function protectionObstacles(paths: HostPaths): Promise<ProtectionO
   const missing = async (program: string): Promise<string | undefined> =>
     (await findPlugin(program, `${PATH}:${SYSTEM_PATH}`)) === undefined ? `${program} is not on the PATH of its agent` : undefined;
   return {
+    // No package helps a trial that runs as an ordinary user. The command lists its limitations at the end.
+    accessObstacle: process.geteuid?.() === 0 ? await missing("iptables-restore") : undefined,
     isolationObstacle: (await isolationObstacle()) ?? (await missing("nft")),
     encryptionObstacle: (await encryptionObstacle()) ?? (await missing("wg")),
   };

@@ -22,6 +22,7 @@ import { planNewHost } from "./new-host.ts";
 import { type Admin, planAgentJoin, planMasterJoin, planSetup } from "./plans.ts";
 import { lockHost, prepareHost } from "./preflight.ts";
 import { publicIngressNote } from "./private-address.ts";
+import { checkJoiningHost, gainsAgent } from "./protection-check.ts";
 import { readRecord } from "./record.ts";
 import { explainIfSuperseded } from "./superseded-host.ts";
 import { waitForMasters } from "./wait-for-masters.ts";
@@ -52,6 +53,7 @@ export async function runJoin(masters: readonly string[], config: JoinConfig, io
   const token = await readToken(config.token!, "token", role);
   if (config.newHost && !(await leaveOriginal(masters, token, config, io))) return;
   const host = await prepareHost(role, config, io, masters);
+  if (config.requireProtection && (await gainsAgent(host))) await waitForMasters(host, () => checkJoiningHost(host, masters, token));
   const steps = await waitForMasters(host, () =>
     config.master ? planMasterJoin(host, adminOf(config, io), masters, token) : planAgentJoin(host, masters, token, config.dryRun),
   );
@@ -77,6 +79,7 @@ async function leaveOriginal(masters: readonly string[], token: string, config: 
   if (record === undefined) return true;
   const clone = new Host(record, paths, { timeoutMs: config.timeout, note: (line) => void io.stderr.write(`${line}\n`) });
   const steps = await planNewHost(clone, masters, token, config);
+  if (config.requireProtection && !config.without?.includes("agent")) await waitForMasters(clone, () => checkJoiningHost(clone, masters, token));
   if (config.dryRun) printPlan([...steps, { title: "Join as a new host" }], io);
   else await runSteps(steps, clone.note);
   return !config.dryRun;

@@ -21,7 +21,11 @@ import { loadCertificates, loadJose } from "../../security/lazy-modules.ts";
 export async function agentSecurity(config: AgentConfig, reader: ReloadContext): Promise<AgentSecurity | undefined> {
   const { requireSecurity: isRequired = false, workDir, masters } = config;
   const configuredTls = await loadTlsFiles(config, reader);
-  const external = await loadExternalAuth(config, reader);
+  const revocations = await RevocationsFile.open(workPaths(workDir).revocations, reader.log);
+  const external = await loadExternalAuth(config, reader, () => {
+    const { clusterId, prefixesJwts } = revocations.current.version!;
+    return clusterId === "" ? undefined : { prefixesJwts };
+  });
   const { identity: path } = workPaths(workDir);
   const token =
     config.joinToken &&
@@ -50,11 +54,11 @@ export async function agentSecurity(config: AgentConfig, reader: ReloadContext):
     : undefined;
   const material = configuredTls ?? stored?.material;
   if (material === undefined) {
-    if (!isRequired) return external && { ...external, server: { callerOf: authentication({ isRequired, ...external }) }, material: undefined };
+    if (!isRequired)
+      return external && { ...external, revocations, server: { callerOf: authentication({ isRequired, ...external }) }, material: undefined };
     throw new ConfigError(["require-security needs join-token at the first start, or tls-cert, tls-key and tls-ca"]);
   }
   const tls = { material, isOptional: !isRequired, isPlainFromHere: true };
-  const revocations = await RevocationsFile.open(workPaths(workDir).revocations, reader.log);
   return {
     material,
     revocations,

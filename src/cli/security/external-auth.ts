@@ -2,7 +2,7 @@
 import type { AuthenticationOptions, Credential } from "../../security/authentication.ts";
 import { watchFiles, type ReloadContext } from "../daemons/watch-files.ts";
 import { readPasswords } from "./given-passwords.ts";
-import { type JwtOptions, startJwtVerifier } from "./jwt-verifier.ts";
+import { type JwtOptions, type ReadJwtDefaults, startJwtVerifier } from "./jwt-verifier.ts";
 
 export interface ExternalAuthOptions extends JwtOptions {
   readonly credentials?: string | undefined;
@@ -12,7 +12,11 @@ export interface ExternalAuthOptions extends JwtOptions {
 export type ExternalAuth = Required<Pick<AuthenticationOptions, "credentials" | "tokens">> & Disposable;
 
 /** Returns undefined if none are configured. Rejects with `ConfigError` if a file is unusable. A JWKS server need not be reachable yet. */
-export async function loadExternalAuth(config: ExternalAuthOptions, reloadContext: ReloadContext): Promise<ExternalAuth | undefined> {
+export async function loadExternalAuth(
+  config: ExternalAuthOptions,
+  reloadContext: ReloadContext,
+  readJwtDefaults: ReadJwtDefaults = () => undefined,
+): Promise<ExternalAuth | undefined> {
   const { credentials, httpCredentials = credentials, jwtKeys } = config;
   if (httpCredentials === undefined && jwtKeys === undefined) return undefined;
   const option = credentials === undefined ? "http-credentials" : "credentials";
@@ -22,6 +26,6 @@ export async function loadExternalAuth(config: ExternalAuthOptions, reloadContex
     httpCredentials === undefined ? () => none : await watchFiles(passwords, reloadContext);
   const basicAuth = { credentials: currentPasswords };
   if (jwtKeys === undefined) return { ...basicAuth, tokens: [], [Symbol.dispose]: () => {} };
-  const verifier = await startJwtVerifier({ ...config, jwtKeys }, reloadContext);
+  const verifier = await startJwtVerifier({ ...config, jwtKeys }, reloadContext, readJwtDefaults);
   return { ...basicAuth, tokens: [(token) => verifier.read(token)], [Symbol.dispose]: () => verifier[Symbol.dispose]() };
 }

@@ -1,8 +1,9 @@
 /** Builds the verifier of external JWTs from the --jwt-… options of a master or agent. */
 import { systemClock } from "../../util/async/clock.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { ConfigError } from "../config/compile.ts";
 import { ForeignTokens } from "../../security/foreign-tokens.ts";
-import { readClaimRules } from "../../security/jwt-claims.ts";
+import { type ClaimMapping, readClaimRules } from "../../security/jwt-claims.ts";
 import { fetchKeys } from "../../security/key-server.ts";
 import { loadFileOption, loadJsonOption } from "../daemons/json-option.ts";
 import { RELOAD_INTERVAL_MS, type ReloadContext } from "../daemons/watch-files.ts";
@@ -16,11 +17,29 @@ export interface JwtOptions {
   readonly jwtPrincipalClaim?: string | undefined;
   readonly jwtPrincipalPrefix?: string | undefined;
   readonly jwtClaimRules?: string | undefined;
-  readonly separateUsers?: boolean | undefined;
+}
+
+/** What the cluster decides about the holders of JWTs. */
+export interface JwtDefaults {
+  /** False in a cluster that a release up to 0.9.0 has created. */
+  readonly prefixesJwts?: boolean | undefined;
+  readonly separatesUsers?: boolean | undefined;
+}
+
+/** Returns undefined until the daemon knows its cluster. */
+export type ReadJwtDefaults = () => JwtDefaults | undefined;
+
+/** The prefix of a daemon without --jwt-principal-prefix. */
+export function defaultPrefix(defaults: JwtDefaults | undefined): string | undefined {
+  return defaults?.prefixesJwts === true ? "jwt:" : undefined;
 }
 
 /** Rejects with `ConfigError` if a file cannot be used. A key server that is down is only logged, and retried. */
-export async function startJwtVerifier(options: JwtOptions & { readonly jwtKeys: string }, { log, onHangup }: ReloadContext): Promise<ForeignTokens> {
+export async function startJwtVerifier(
+  options: JwtOptions & { readonly jwtKeys: string },
+  { log, onHangup }: ReloadContext,
+  readDefaults: ReadJwtDefaults,
+): Promise<ForeignTokens> {
   const { jwtKeys, jwtKeysTokenFile, jwtClaimRules } = options;
   const isServer = /^https?:/.test(jwtKeys);
   await readBearerToken(jwtKeysTokenFile);
@@ -29,13 +48,12 @@ export async function startJwtVerifier(options: JwtOptions & { readonly jwtKeys:
     : { read: () => loadFileOption("jwt-keys", jwtKeys), refreshMs: RELOAD_INTERVAL_MS };
   const verifier = new ForeignTokens({
     ...source,
-    issuers: options.jwtIssuer,
+    issuers: options.jwtIssuer ?? [],
     audiences: options.jwtAudience,
     subjects: options.jwtSubjects,
     principalClaim: options.jwtPrincipalClaim,
-    principalPrefix: options.jwtPrincipalPrefix,
     rules: jwtClaimRules === undefined ? undefined : await loadJsonOption("jwt-claim-rules", jwtClaimRules, readClaimRules),
-    separatesUsers: options.separateUsers,
+    clusterMapping: () => clusterMapping(options, readDefaults()),
     clock: systemClock,
     log,
   });
@@ -47,15 +65,15 @@ export async function startJwtVerifier(options: JwtOptions & { readonly jwtKeys:
       verifier[Symbol.dispose]();
       throw error instanceof ConfigError ? error : new ConfigError([`jwt-keys: ${jwtKeys}: ${error.message}`]);
     });
-  const warning = jwtWarning(options);
-  if (warning !== undefined) log.warn(warning);
   return verifier;
 }
 
-/** Returns undefined unless JWTs are accepted without a check of their issuer. */
-export function jwtWarning({ jwtKeys, jwtIssuer }: JwtOptions): string | undefined {
-  if (jwtKeys === undefined || jwtIssuer !== undefined) return undefined;
-  return "JWTs of any issuer are accepted if a key of --jwt-keys signed them: set --jwt-issuer, and --jwt-subjects or --jwt-claim-rules";
+/** A guess would give a token the name of another principal, so a daemon that does not know its cluster accepts none. */
+function clusterMapping(options: JwtOptions, defaults: JwtDefaults | undefined): ClaimMapping {
+  if (defaults === undefined && options.jwtPrincipalPrefix === undefined)
+    throw new MesarchError("unavailable", "this daemon accepts JWTs only after it has reached its cluster; try again");
+  const prefix = options.jwtPrincipalPrefix ?? defaultPrefix(defaults);
+  return { principalPrefix: prefix === "none" ? undefined : prefix, separatesUsers: defaults?.separatesUsers };
 }
 
 /** The file is read for each request, because Kubernetes rotates it. Errors never quote its content. */

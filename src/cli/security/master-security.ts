@@ -15,6 +15,7 @@ import { KeyFileSeal } from "../../security/key-file-seal.ts";
 import type { MasterSecurity } from "../../master/assembly/security.ts";
 import { etcdAccessForJoins } from "../daemons/etcd-upkeep.ts";
 import { loadExternalAuth } from "./external-auth.ts";
+import type { ReadJwtDefaults } from "./jwt-verifier.ts";
 import { tlsExpiryWarnings, loadTlsFiles } from "./tls-files.ts";
 import { advertisedHost, advertisedIp } from "../../util/net/own-address.ts";
 import type { ReloadContext } from "../daemons/watch-files.ts";
@@ -24,10 +25,15 @@ import { loadCertificates, loadJose } from "../../security/lazy-modules.ts";
 const MIN_KEY_LENGTH = 32;
 
 /** Returns undefined if neither TLS nor authentication is configured. Rejects with `ConfigError` if a file is unusable. */
-export async function masterSecurity(config: MasterConfig, policy: Policy, reloadContext: ReloadContext): Promise<MasterSecurity | undefined> {
+export async function masterSecurity(
+  config: MasterConfig,
+  policy: Policy,
+  reloadContext: ReloadContext,
+  readJwtDefaults?: ReadJwtDefaults,
+): Promise<MasterSecurity | undefined> {
   const { authorityKey, requireSecurity: isRequired = false, resetAuthority: mayReset, name: master } = config;
   const configuredTls = await loadTlsFiles(config, reloadContext);
-  const external = await loadExternalAuth(config, reloadContext);
+  const external = await loadExternalAuth(config, reloadContext, readJwtDefaults);
   if (external !== undefined) {
     const grantsOf = memoized((all: ReadonlyMap<string, Credential>) => new Map([...all].map(([principal, { grant }]) => [principal, grant])));
     Object.defineProperty(policy, "passwordGrants", { enumerable: true, get: () => grantsOf(external.credentials()) });

@@ -26,6 +26,8 @@ export interface Policy {
   readonly passwordGrants?: ReadonlyMap<string, Grant> | undefined;
   /** Any caller may find out which master is the leader. */
   readonly isLeaderPublic?: boolean | undefined;
+  /** The leader stores its restrictions in the registry, for masters whose options lack them (1.11). */
+  readonly isShared?: boolean | undefined;
 }
 
 /** The properties of an action's target that rules and ACLs examine. */
@@ -117,8 +119,8 @@ export function assignedUser({ separatesUsers, acls }: Policy, { kind, principal
 }
 
 /** Returns the users that the caller may run tasks as. A principal's name never grants root, nor a group as in `name:group`. */
-export function usersOf({ separatesUsers }: Policy, { principal, users }: Caller): readonly string[] {
-  if (separatesUsers === true && principal !== "") return users ?? [tenantUser(principal)];
+export function usersOf({ separatesUsers }: Policy, { kind, principal, users }: Caller): readonly string[] {
+  if (separatesUsers === true && kind !== undefined && principal !== "") return users ?? [tenantUser(principal)];
   return users ?? (accountOf(principal) === "root" || principal.includes(":") ? [COMMON.user] : [COMMON.user, principal]);
 }
 

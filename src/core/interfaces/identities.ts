@@ -1,6 +1,11 @@
 /** Issues the cluster's certificates and tokens. All methods reject with a `MesarchError`. */
 import type { Caller, EdgeCaller } from "../model/access/caller.ts";
-import type { ChangeAuthorityRequest_Change as Change, EnrollResponse, JoinMasterResponse } from "../../wire/gen/mesarch/v1/identity.ts";
+import type {
+  ChangeAuthorityRequest_Change as Change,
+  EnrollResponse,
+  HostProtection,
+  JoinMasterResponse,
+} from "../../wire/gen/mesarch/v1/identity.ts";
 import type { HeldAuthority } from "../../wire/gen/mesarch/v1/credentials.ts";
 
 /** An open stream of a client that has a certificate of the built-in CA (1.10). */
@@ -32,4 +37,6 @@ export interface Identities {
   joinMaster(caller: EdgeCaller): Promise<JoinMasterResponse>;
   /** Returns the addresses of the machines with the calling agent's host name, if there are several. */
   checkHostName(caller: EdgeCaller): Promise<string[]>;
+  /** Returns what the cluster needs of an agent's host. The caller must be an agent or a master, or present the join token of one. */
+  hostProtection(caller: EdgeCaller): HostProtection;
 }

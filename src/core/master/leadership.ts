@@ -1,5 +1,7 @@
 /** The leadership itself: how it begins, its own record, its clock, and what the store allows it to do. */
 import { compareEpochs } from "../../util/base/epoch.ts";
+import { sameContent } from "../../util/base/same-content.ts";
+import { toSharedPolicy } from "../authorization/shared-policy.ts";
 import { limits } from "../model/bounds/limits.ts";
 import type { LeaderRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import * as allocation from "./offers/allocation.ts";
@@ -10,6 +12,7 @@ import type { Input } from "./step/input.ts";
 import * as liveness from "./agents/liveness.ts";
 import * as maintenance from "./maintenance/review.ts";
 import * as notices from "./outbound/operator-events.ts";
+import { putMeta } from "./operator/credentials.ts";
 import * as prune from "./upkeep/prune.ts";
 import * as storeEncryption from "./stores/encryption.ts";
 import * as storeDeletion from "./stores/deletion.ts";
@@ -62,6 +65,7 @@ export function acls(state: MasterState, tx: Tx, input: Of<"acls">): void {
   closeForbiddenSubscriptions(state, tx);
   state.policy.taskPrivileges = input.taskPrivileges;
   state.policy.passwordGrants = input.passwordGrants;
+  storePolicy(state, tx);
 }
 
 /** 3.5: what was pending has been undone, so the books are made anew and the offers that rested on them are void. */
@@ -96,6 +100,14 @@ export function record(state: MasterState, tx: Tx, input: Of<"leaderRecord">): v
   // A stall is no change of leader.
   if (own === undefined || own.stalls === written.stalls) notices.leader(state, tx, written);
   liveness.noteConfirmed(state, tx);
+  storePolicy(state, tx);
+}
+
+/** Stores this leader's restrictions if the registry has others (1.11). */
+function storePolicy(state: MasterState, tx: Tx): void {
+  if (state.policy.isShared !== true || state.stalled || state.readOnly !== "") return;
+  const policy = toSharedPolicy(state.policy);
+  if (!sameContent(policy, state.tables.meta!.policy)) putMeta(state, tx, { policy });
 }
 
 /**
@@ -106,6 +118,7 @@ export function clockDue(state: MasterState, tx: Tx): void {
   const age = 1000 * (clusterClock(state, tx.now) - (state.tables.head?.clusterClock ?? 0));
   const isDurable = age < CLOCK_MS;
   state.deadlines.set("clock", tx.now + (isDurable ? CLOCK_MS - age : CLOCK_MS));
+  storePolicy(state, tx);
   const own = ownRecord(state);
   if (isDurable || state.stalled || state.readOnly !== "" || own === undefined) return;
   tx.put({ table: "leaders", id: slotOf(own.number), record: own });

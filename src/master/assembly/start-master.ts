@@ -66,6 +66,8 @@ export interface MasterProcessOptions {
   readonly program?: readonly string[];
   /** Information about this process that the Mesos API reports. */
   readonly mesos?: OwnFacts;
+  /** Called before the master starts, and so before it answers any call. */
+  readonly onCreated?: (master: Master) => void;
 }
 
 export interface RunningMaster {
@@ -84,6 +86,16 @@ export interface RunningMaster {
   readonly etcdErrors: EtcdTroubles;
   /** Hands over the leadership, then stops. */
   stop(): Promise<void>;
+}
+
+/** Some flags follow the registry, so they are read for each request. */
+function withPortFlag(facts: OwnFacts, port: number): OwnFacts {
+  return {
+    ...facts,
+    get flags() {
+      return [...facts.flags, { name: "port", value: String(port) }];
+    },
+  };
 }
 
 /** Starts a master and resolves once its servers are listening. Rejects if a port is in use or the options are invalid. */
@@ -144,7 +156,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   const host = options.master.advertiseHost ?? splitListenAddress(options.listen).host;
   const address = hostPort(host, grpcServer!.port);
   const http = httpServer && { hostname: options.http!.hostname, ip: options.http!.ip, port: httpServer.port };
-  const mesos = options.mesos && http ? { ...options.mesos, flags: [...options.mesos.flags, { name: "port", value: String(http.port) }] } : options.mesos;
+  const mesos = options.mesos && http ? withPortFlag(options.mesos, http.port) : options.mesos;
   const drills = options.allowDrills === true ? new OwnProcess(telemetry.log) : undefined;
   const uiUrl = http && `${security?.material === undefined ? "http" : "https"}://${httpText(http)}${UI_PATH}`;
   let etcdTls = options.etcd.tls;
@@ -154,6 +166,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
     { store, peers, hostProber: new TcpHostProber(), linkProbes, clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(store.commitStall()), etcdMembers: () => store.members(), expiredAgents, mesos, seal: security?.seal, completeCredentials: security?.authority?.completePage.bind(security.authority) },
   );
   const running = master;
+  options.onCreated?.(running);
   security?.useRevocations?.(() => running.revocations.current);
   security?.useEndedSessions?.(() => running.revocations.endedSessions);
   if (security?.authority !== undefined) useAuthority(security.authority, running, credentials);

@@ -11,6 +11,7 @@ export function useAuthority(authority: ClusterAuthority, master: Master, creden
       return master.leading;
     },
     namesakesOf: (principal) => master.namesakesOf(principal),
+    meta: () => master.meta,
     revocations: () => master.revocations.current,
     recordIssued: async (entries) => {
       const request = { allowStale: false, call: { $case: "recordIssued", value: { entries } } } as const;

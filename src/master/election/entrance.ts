@@ -11,6 +11,12 @@ import { HeadRecord, MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { decodeCandidate } from "../registry-codec.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
 
+/** The defaults that a cluster of an earlier release does not get, because they would change what runs there. */
+const NEW_CLUSTER = {
+  hasTelemetryNamespace: true,
+  policy: { forbidsRoot: false, requiresMemoryLimit: false, separatesUsers: true },
+  prefixesJwts: true,
+};
 /** Pause before trying an unreachable store again. */
 export const STORE_RETRY_MS = 200;
 /** A store that has not answered for so long is what stands in the way. */
@@ -27,7 +33,7 @@ const OBSTACLE_LOOK_MS = 1_000;
  */
 export async function bootstrap(format: number, views: LeaderViews, deps: MasterDeps, signal: AbortSignal): Promise<MetaRecord> {
   const { store, random, clock } = deps;
-  const meta: MetaRecord = { clusterId: random.hex(16), generation: 1, format, lastEpochBefore: undefined, hasTelemetryNamespace: true };
+  const meta: MetaRecord = { clusterId: random.hex(16), generation: 1, format, lastEpochBefore: undefined, ...NEW_CLUSTER };
   const head: HeadRecord = { epoch: undefined, master: "", n: 0, ops: 0, clusterClock: 0 };
   const [metaBytes, headBytes] = [MetaRecord.encode(meta).finish(), HeadRecord.encode(head).finish()];
   const noteSilence = (): void => views.obstacleIs(`etcd does not answer master ${views.view.master}: a majority of its members must be running`, "store");

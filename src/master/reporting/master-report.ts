@@ -324,7 +324,6 @@ export class MasterReport {
     const versions = [...Map.groupBy(masters, ({ version }) => version)].map(([version, group]) => [version, group.length] as const);
     status.versions = { masters: Object.fromEntries(versions), agents: status.versions?.agents ?? {} };
     status.open = this.#options.options.open;
-    status.jwtWarning = this.#options.options.jwtWarning ?? status.jwtWarning;
     status.storeUsedBytes = this.#size.usedBytes;
     status.storeQuotaBytes = this.#size.quotaBytes;
     status.uiUrl = this.#options.options.uiUrl;

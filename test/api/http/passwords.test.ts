@@ -25,10 +25,15 @@ test("Mesos 20.1: a framework authenticates as its principal with a password, an
   const keys = join(folder, "keys.json");
   const { privateKey, publicKey } = await generateKeyPair("ES256");
   writeFileSync(keys, JSON.stringify({ keys: [await exportJWK(publicKey)] }));
-  const token = await new SignJWT({ aud: "mesarch", sub: "ads", exp: Date.now() / 1000 + 600 }).setProtectedHeader({ alg: "ES256" }).sign(privateKey);
+  const token = await new SignJWT({ iss: "sso", aud: "mesarch", sub: "ads", exp: Date.now() / 1000 + 600 })
+    .setProtectedHeader({ alg: "ES256" })
+    .sign(privateKey);
   await using rig = await Rig.start();
   const { log } = rig.telemetry;
-  using guests = (await loadExternalAuth({ credentials: `file://${file}`, jwtKeys: keys }, { log, onHangup: () => {} }))!;
+  using guests = (await loadExternalAuth(
+    { credentials: `file://${file}`, jwtKeys: keys, jwtIssuer: ["sso"], jwtPrincipalPrefix: "none" },
+    { log, onHangup: () => {} },
+  ))!;
   const security = { callerOf: authentication({ isRequired: true, ...guests }) };
   const server = await openMasterHttp({
     listen: { host: "127.0.0.1", port: 0 },

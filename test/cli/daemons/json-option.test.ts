@@ -34,7 +34,8 @@ test("ACLs can be given inline, as a path, as a file:// URL or in the configurat
     "acls:\n  permissive: false\n  run_tasks:\n    - principals: { values: [ads] }\n      users: { type: ANY }\nroot-submissions: no\n",
   );
   const { values } = compile(masterOptions, { file: await readConfigFile(file) });
-  t.deepEqual(await loadPolicy(values, reloadContext), { acls: expected, rootSubmissions: false, isLeaderPublic: false } as never);
+  t.false(values.rootSubmissions);
+  t.deepEqual(await loadPolicy(values, reloadContext), { acls: expected, isLeaderPublic: false } as never);
 });
 
 test("ACL and password files may have a BOM, UTF-16 or CRLF, like configuration files; Latin-1 is rejected", async (t) => {

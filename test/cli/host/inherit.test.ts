@@ -5,7 +5,7 @@ import { mesosFlags } from "../../../src/cli/config/mesos-flags.ts";
 import { sharedSettings } from "../../../src/cli/config/shared-settings.ts";
 import { affectsExitCode } from "../../../src/cli/diagnostics/finding.ts";
 import { checkMasterSettings } from "../../../src/cli/diagnostics/settings-checks.ts";
-import { decideInheritance } from "../../../src/cli/host/inherit.ts";
+import { decideInheritance, requireSecuritySettings } from "../../../src/cli/host/inherit.ts";
 
 const ENDPOINT = "OTEL_EXPORTER_OTLP_ENDPOINT";
 const EXPORT = { [ENDPOINT]: "http://collector.example:4318", OTEL_TRACES_SAMPLER_ARG: "0.1" };
@@ -56,6 +56,17 @@ test("the host's own settings stay, and nothing is copied that would keep its ma
     lacking: Object.keys(EXPORT),
   });
   t.deepEqual(decideInheritance(offered, { "peer-heartbeat": "200ms" }, {}).lacking, ["allow-drills", "peer-silence"]);
+});
+
+test("join refuses a master that would lack a security setting, until its host sets it", (t) => {
+  const check = (values, own = {}, env = {}) => requireSecuritySettings(decideInheritance(offer(values), own, env), "master.yaml");
+  const values = { acls: "/a", credentials: "/c", "task-privileges": "/t", "jwt-subjects": "repo:*", "audit-log": "/l", "backup-copy": "cp" };
+  t.throws(() => check(values, { acls: "" }), { code: "invalid", message: /: acls, credentials, task-privileges, audit-log, jwt-subjects$/ });
+  const own = { acls: "/b", "http-credentials": "/c", "task-privileges": "/t", "jwt-subjects": "repo:*" };
+  t.notThrows(() => check(values, own, { MESARCH_AUDIT_LOG: "/l" }));
+  t.notThrows(() => check({ acls: "none", "root-submissions": false }));
+  // A conflict among the timeouts keeps all options from being copied.
+  t.throws(() => check({ "root-submissions": false, "peer-silence": "300ms" }, { "peer-heartbeat": "200ms" }), { message: /: root-submissions$/ });
 });
 
 test("unknown settings and values with line breaks are not written", (t) => {

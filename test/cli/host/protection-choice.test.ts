@@ -22,13 +22,7 @@ test("the options override the defaults", (t) => {
   t.deepEqual(chooseProtection({ isolateNetwork: "off", encryptNetwork: "off" }, unable, undefined).notes, []);
 });
 
-test("a host that lacks a package is told what to install, and an option that needs it is refused", (t) => {
-  const { change, notes } = chooseProtection({}, unable, undefined);
-  t.is(change, undefined);
-  t.regex(notes[0], /^warning: .*no nft.*apt install nftables.*mesarch network isolate$/s);
-  t.regex(notes[1], /^warning: .*no wg.*apt install wireguard-tools.*mesarch network encrypt$/s);
-  t.throws(() => chooseProtection({ isolateNetwork: "on" }, unable, undefined), { code: "invalid", message: /cannot isolate.*no nft/ });
-  t.throws(() => chooseProtection({ encryptNetwork: "on" }, unable, undefined), { code: "invalid", message: /cannot encrypt.*no wg/ });
+test("a host that joins is told which protections it cannot follow", (t) => {
   t.regex(missingProtection(unable).join("\n"), /isolated cluster network, because no nft.*\n.*encrypted cluster network, because no wg/);
   t.deepEqual(missingProtection(able), []);
 });
@@ -38,6 +32,7 @@ test("an existing cluster stays as it is, but an interrupted setup keeps its cho
   t.deepEqual(chooseProtection({}, existing, undefined), { change: undefined, notes: [] });
   const pending = { isIsolated: true, isEncrypted: true };
   t.deepEqual(chooseProtection({ encryptNetwork: "off" }, existing, pending).change, { isIsolated: true, isEncrypted: false });
+  t.like(chooseProtection({}, able, { isIsolated: false }).change, { isIsolated: false });
 });
 
 test("a later setup repeats a failed choice only while it still has to enable the network", async (t) => {
@@ -46,6 +41,6 @@ test("a later setup repeats a failed choice only while it still has to enable th
   const record = { address: "10.0.0.1", daemons: ["master"], pendingProtection: { isIsolated: true } };
   const host = { record, paths: { record: join(directory, "host.json") } } as unknown as Host;
   await writeFile(host.paths.record, JSON.stringify(record));
-  t.like(await protectionFor(host, {}, false, "10.208.0.0/12"), { isIsolated: true });
-  t.is(await protectionFor(host, {}, false, undefined), undefined);
+  t.like(await protectionFor(host, {}, false, "10.208.0.0/12"), { change: { isIsolated: true } });
+  t.is((await protectionFor(host, {}, false, undefined)).change, undefined);
 });

@@ -31,9 +31,9 @@ function temporaryFile(t: ExecutionContext, content: string): string {
   return join(directory, "file");
 }
 
-async function start(t: ExecutionContext, options: Parameters<typeof startJwtVerifier>[0]) {
+async function start(t: ExecutionContext, options: Parameters<typeof startJwtVerifier>[0], readDefaults = () => ({})) {
   const warnings = new Collector<string>();
-  const verifier = await startJwtVerifier(options, { log: { info: () => {}, warn: warnings.add }, onHangup: () => {} });
+  const verifier = await startJwtVerifier(options, { log: { info: () => {}, warn: warnings.add }, onHangup: () => {} }, readDefaults);
   t.teardown(() => verifier[Symbol.dispose]());
   return { verifier, warnings };
 }
@@ -57,11 +57,33 @@ test("a token must name a listed issuer and a listed audience", async (t) => {
   t.deepEqual(warnings.items, []);
 });
 
+test("1.12 names get a prefix in a new cluster, stay as they are in an older one, and wait until the cluster is known", async (t) => {
+  const { jwk, token } = await signer();
+  const options = { jwtKeys: temporaryFile(t, JSON.stringify({ keys: [jwk] })), jwtIssuer: ["https://sso.example"] };
+  const read = async (defaults, jwtPrincipalPrefix) =>
+    (await start(t, { ...options, jwtPrincipalPrefix }, () => defaults)).verifier.read(await token());
+  t.like(await read({ prefixesJwts: true, separatesUsers: true }), { principal: "jwt:ads", users: ["mesarch-t-jwt_3a_ads"] });
+  t.like(await read({}), { principal: "ads", users: undefined });
+  t.like(await read({ prefixesJwts: true }, "none"), { principal: "ads" });
+  t.like(await read(undefined, "sso:"), { principal: "sso:ads" });
+  await t.throwsAsync(read(undefined), { code: "unavailable" });
+});
+
+test("a daemon with keys for JWTs needs an issuer", (t) => {
+  for (const flags of [{ jwtKeys: "/keys" }, { jwtKeys: "/keys", jwtIssuer: "," }])
+    t.throws(() => compile(agentOptions, { flags }, checkSecurity), { message: /jwt-keys requires jwt-issuer/ });
+});
+
 test("a token without kid is checked against each key, and makes the verifier fetch a new key", async (t) => {
   const [first, second, third, stranger] = await Promise.all([signer(), signer(), signer(), signer()]);
   let keys = [first.jwk];
   const clock = new ManualClock(0, Date.now());
-  using verifier = new ForeignTokens({ read: async () => JSON.stringify({ keys }), clock, log: { warn: () => {} } });
+  using verifier = new ForeignTokens({
+    issuers: ["https://sso.example"],
+    read: async () => JSON.stringify({ keys }),
+    clock,
+    log: { warn: () => {} },
+  });
   await verifier.start();
   for (const next of [second, third]) {
     keys = [...keys, next.jwk];
@@ -99,6 +121,6 @@ test("keys are fetched from a server that requires application/jwk-set+json and 
 test("options for JWTs are refused where they would have no effect", (t) => {
   const problems = (flags: Record<string, string>): string[] => checkSecurity(compile(agentOptions, { flags }).values);
   t.deepEqual(problems({ jwtIssuer: "a", jwtSubjects: "b" }), ["jwt-issuer requires jwt-keys", "jwt-subjects requires jwt-keys"]);
-  t.deepEqual(problems({ jwtKeys: "/keys", jwtKeysTokenFile: "/token" }), ["jwt-keys-token-file requires a URL in jwt-keys"]);
+  t.deepEqual(problems({ jwtKeys: "/keys", jwtIssuer: "a", jwtKeysTokenFile: "/token" }), ["jwt-keys-token-file requires a URL in jwt-keys"]);
   t.deepEqual(problems({ jwtKeys: "https://sso.example/keys", jwtKeysTokenFile: "/token", jwtIssuer: "a" }), []);
 });

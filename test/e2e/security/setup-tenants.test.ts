@@ -30,10 +30,25 @@ test.before(async () => {
     host.write("/etc/mesarch/etcd.yaml", "heartbeat-interval: 200\nelection-timeout: 2000\n");
     host.write("/etc/mesarch/agent.yaml", "cgroups: off\nresources: cpus:4;mem:1024\n");
   }
-  await h1.sh("mesarch setup");
 });
 
 test.after.always(() => end?.());
+
+step("setup and join refuse a host without the packages for isolation and private ports, and change nothing", async (t) => {
+  const files = (host) => host.sh("find /etc /var /root -type f | sort | xargs cksum");
+  const [before, beforeJoin] = [await files(h1), await files(h2)];
+  const setup = await h1.run("AS_TYPED=1 mesarch setup");
+  t.regex(setup.err, /apt install iptables nftables\).*\n.*--restrict-access off --isolate-network off/);
+  t.deepEqual([setup.code, await files(h1)], [4, before]);
+  await h1.sh("AS_TYPED=1 mesarch setup --dry-run --restrict-access off --isolate-network off");
+
+  await h1.sh("mesarch setup");
+  for (const [kind, flag] of Object.entries({ agent: "", master: "--master" })) {
+    const { code, err } = await h2.run(`AS_TYPED=1 mesarch join ${h1.address} ${flag} --token ${await h1.sh(`mesarch token create ${kind}`)}`);
+    t.regex(err, /apt install iptables\).*\n.*--no-require-protection/);
+    t.deepEqual([code, await files(h2)], [4, beforeJoin]);
+  }
+});
 
 step("tenants with default tokens run as different users, without any further step", async (t) => {
   for (const name of ["ads", LONG_NAME]) t.notRegex((await logIn("framework", name)).err, /warning/);
@@ -79,13 +94,24 @@ step("the cluster of an earlier release keeps its settings, and doctor names the
   await h2.powerOff();
   const { isolatesTenants: _, ...record } = JSON.parse(await h1.sh("cat /etc/mesarch/host.json"));
   h1.write("/etc/mesarch/host.json", JSON.stringify(record));
+  // An earlier release leaves the same state in the registry as a leader with the option turned off.
+  await h1.sh("sed -i '/separate-users/s/true/false/' /etc/mesarch/master.yaml; mesarch host restart master");
+  await eventually("shared users", async () => /may run tasks as nobody/.test((await h1.run("mesarch token create framework shop")).err));
   await h1.sh("sed -i '/separate-users/d; /operator-exec/d' /etc/mesarch/*.yaml; mesarch host stop master agent; mesarch setup");
   await join(h3, "master");
   for (const host of [h1, h3]) t.is(await optionsOf(host), "");
   const [users, keys] = await findings();
-  t.deepEqual([users.status, keys.status], ["ok", "ok"]);
+  t.deepEqual([users.status, keys.status], ["warning", "ok"]);
   t.regex(users.remedy, /separate-users: true/);
   t.regex(keys.remedy, /operator-exec: false/);
   t.regex(keys.message, /\bh3\b/);
   t.regex((await logIn("framework", "shop")).err, /may run tasks as nobody/);
+});
+
+step("join refuses a master that would lack the ACLs", async (t) => {
+  await h1.sh("echo 'acls: { permissive: true }' >> /etc/mesarch/master.yaml; mesarch host restart master");
+  await h2.boot();
+  await h2.sh("rm -r /etc/mesarch /var/lib/mesarch");
+  await t.throwsAsync(join(h2, "master"), { message: /lacks security settings.*: acls\n.*Nothing was changed/ });
+  t.is(await h2.sh("ls /etc/mesarch/* 2>/dev/null || true"), "");
 });

@@ -18,6 +18,8 @@ export async function tenantCluster({
   masterFlags = [],
   passwords = [{ principal: "unused", secret: "unused" }],
   clusterOptions = {},
+  // Separate users would create accounts on this machine.
+  sharesUsers = true,
 }: any = {}) {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-tenants-"));
   const file = (name: string): string => join(directory, name);
@@ -25,6 +27,7 @@ export async function tenantCluster({
   await Promise.all([writeFile(file("key"), "0123456789abcdef".repeat(4)), setPasswords(passwords)]);
   const [agentPort, agentHttp] = await freePorts(2);
   const security = ["--require-security", `--credentials=${file("passwords.json")}`, `--authority-key=${file("key")}`];
+  if (sharesUsers) security.push("--no-separate-users");
   const cluster = await ProcessCluster.start({
     masters,
     agents: 0,

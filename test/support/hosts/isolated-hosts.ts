@@ -39,6 +39,17 @@ export const Isolation = {
     ),
 };
 
+/**
+ * Most hosts have neither nftables nor iptables, so their `mesarch` adds the options with which setup and join accept that.
+ * It adds none if `AS_TYPED` is set, or if the release does not have the option.
+ */
+const WITHOUT_PACKAGES = `case "$AS_TYPED$1" in setup | join)
+  if ! command -v iptables-restore > /dev/null && grep -qs requireProtection /run/checkout/src/cli/config/host-options.ts; then
+    set -- "$@" --no-require-protection
+    case "$*" in join* | *--snapshot* | *--isolate-network*) ;; *) [ -e /etc/mesarch/host.json ] || set -- "$@" --isolate-network off ;; esac
+  fi
+esac`;
+
 /** The programs are mounted below /run, where the daemons' users can read them. The host ends when its standard input closes. */
 const BOOT = `
   disk=$1 checkout=$2
@@ -58,7 +69,7 @@ const BOOT = `
   mkdir $disk${NODE_COMPILE_CACHE}; mount --bind $cache/compiled $disk${NODE_COMPILE_CACHE}
   : > $disk/run/bin/node; mount --bind "$4" $disk/run/bin/node
   : > $disk/run/bin/etcd; mount --bind "$5" $disk/run/bin/etcd
-  printf '#!/bin/sh\\nexec node %s "$@"\\n' "$6" > $disk/run/bin/mesarch
+  printf '#!/bin/sh\\n%s\\nexec node %s "$@"\\n' "$9" "$6" > $disk/run/bin/mesarch
   chmod 755 $disk/run/bin/mesarch
   [ ! -d $checkout/.tools/common ] || { mkdir $disk/run/tools; mount --bind -o ro $checkout/.tools/common $disk/run/tools; }
   [ "$7" != true ] || { mkdir $disk/run/tests; mount --bind -o ro $checkout $disk/run/tests; }
@@ -119,7 +130,7 @@ export class IsolatedHost {
     const program = [...mesarch.slice(0, -1), `/run/checkout/${mesarch.at(-1)}`].join(" ");
     const args = [this.disk, checkout, this.name, process.execPath, realpathSync((await findEtcd()).path), program, String(runsContainers)];
     // An agent expects to lose unsynced writes only together with its boot id.
-    args.push(String(this.ownDisk !== undefined));
+    args.push(String(this.ownDisk !== undefined), WITHOUT_PACKAGES);
     const [nsenter, ...rest] = [...this.#enter, "unshare", ...NAMESPACES, "sh", "-ec", `umask 022; ${BOOT}`, "sh", ...args];
     this.#init = spawn(nsenter!, rest, { stdio: ["pipe", "pipe", "inherit"] });
     const [line] = await Promise.race([once(this.#init.stdout!, "data"), once(this.#init, "exit")]);

@@ -112,5 +112,7 @@ function isSameRegistry(a: RevocationVersion, b: RevocationVersion): boolean {
 function isNewer(a: RevocationVersion, b: RevocationVersion): boolean {
   if (a.clusterId !== b.clusterId) return true;
   if (a.generation !== b.generation) return a.generation > b.generation;
-  return a.stamp > b.stamp || a.tokenGeneration > b.tokenGeneration;
+  // A master of a release up to 0.9.0 does not pass this field on.
+  const addsPrefix = a.prefixesJwts === true && b.prefixesJwts !== true && a.stamp === b.stamp && a.tokenGeneration === b.tokenGeneration;
+  return addsPrefix || a.stamp > b.stamp || a.tokenGeneration > b.tokenGeneration;
 }

@@ -43,6 +43,8 @@ export interface RevocationVersion {
   generation: number;
   tokenGeneration: number;
   stamp: number;
+  /** As in MetaRecord. Agents verify JWTs themselves, also while no master runs, so they store it with the revocations. */
+  prefixesJwts?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -352,7 +354,7 @@ export const RevocationList: MessageFns<RevocationList> = {
 };
 
 function createBaseRevocationVersion(): RevocationVersion {
-  return { clusterId: "", generation: 0, tokenGeneration: 0, stamp: 0 };
+  return { clusterId: "", generation: 0, tokenGeneration: 0, stamp: 0, prefixesJwts: undefined };
 }
 
 export const RevocationVersion: MessageFns<RevocationVersion> = {
@@ -368,6 +370,9 @@ export const RevocationVersion: MessageFns<RevocationVersion> = {
     }
     if (message.stamp !== 0) {
       writer.uint32(32).uint64(message.stamp);
+    }
+    if (message.prefixesJwts !== undefined) {
+      writer.uint32(40).bool(message.prefixesJwts);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -401,6 +406,11 @@ export const RevocationVersion: MessageFns<RevocationVersion> = {
             message.stamp = reader.uint64Number();
             continue;
           }
+          case 5: {
+            if (tag !== 40) break;
+            message.prefixesJwts = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -420,6 +430,7 @@ export const RevocationVersion: MessageFns<RevocationVersion> = {
     message.generation = object.generation ?? 0;
     message.tokenGeneration = object.tokenGeneration ?? 0;
     message.stamp = object.stamp ?? 0;
+    message.prefixesJwts = object.prefixesJwts ?? undefined;
     return message;
   },
 };

@@ -27,6 +27,20 @@ export const protobufFileName = "mesarch/v1/identity.proto";
 
 /** Certificates and tokens, which the masters give out as the cluster's authority. */
 
+export interface GetHostProtectionRequest {
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface HostProtection {
+  /** The cluster network is isolated. */
+  isIsolated: boolean;
+  /** The cluster network is encrypted. */
+  isEncrypted: boolean;
+  /** The ports of tasks are private. */
+  isRestricted: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface CheckHostNameRequest {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -149,6 +163,107 @@ export interface SharedSettings_VariablesEntry {
   value: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
+
+function createBaseGetHostProtectionRequest(): GetHostProtectionRequest {
+  return {};
+}
+
+export const GetHostProtectionRequest: MessageFns<GetHostProtectionRequest> = {
+  encode(message: GetHostProtectionRequest, writer: Writer = new Writer()): Writer {
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): GetHostProtectionRequest {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseGetHostProtectionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<GetHostProtectionRequest>): GetHostProtectionRequest {
+    return GetHostProtectionRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<GetHostProtectionRequest>): GetHostProtectionRequest {
+    const message = createBaseGetHostProtectionRequest();
+    return message;
+  },
+};
+
+function createBaseHostProtection(): HostProtection {
+  return { isIsolated: false, isEncrypted: false, isRestricted: false };
+}
+
+export const HostProtection: MessageFns<HostProtection> = {
+  encode(message: HostProtection, writer: Writer = new Writer()): Writer {
+    if (message.isIsolated !== false) {
+      writer.uint32(8).bool(message.isIsolated);
+    }
+    if (message.isEncrypted !== false) {
+      writer.uint32(16).bool(message.isEncrypted);
+    }
+    if (message.isRestricted !== false) {
+      writer.uint32(24).bool(message.isRestricted);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): HostProtection {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseHostProtection();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.isIsolated = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.isEncrypted = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.isRestricted = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<HostProtection>): HostProtection {
+    return HostProtection.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HostProtection>): HostProtection {
+    const message = createBaseHostProtection();
+    message.isIsolated = object.isIsolated ?? false;
+    message.isEncrypted = object.isEncrypted ?? false;
+    message.isRestricted = object.isRestricted ?? false;
+    return message;
+  },
+};
 
 function createBaseCheckHostNameRequest(): CheckHostNameRequest {
   return {};
@@ -1031,6 +1146,17 @@ export const IdentityServiceService = {
       Buffer.from(CheckHostNameResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CheckHostNameResponse => CheckHostNameResponse.decode(value),
   },
+  /** For the holder of a join token: what the cluster needs of an agent's host. Every master responds. */
+  getHostProtection: {
+    path: "/mesarch.v1.IdentityService/GetHostProtection" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetHostProtectionRequest): Buffer =>
+      Buffer.from(GetHostProtectionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetHostProtectionRequest => GetHostProtectionRequest.decode(value),
+    responseSerialize: (value: HostProtection): Buffer => Buffer.from(HostProtection.encode(value).finish()),
+    responseDeserialize: (value: Buffer): HostProtection => HostProtection.decode(value),
+  },
 } as const;
 
 export interface IdentityServiceServer extends UntypedServiceImplementation {
@@ -1046,6 +1172,8 @@ export interface IdentityServiceServer extends UntypedServiceImplementation {
   joinMaster: handleUnaryCall<JoinMasterRequest, JoinMasterResponse>;
   /** For a registered agent: whether another machine has its host name. Every master responds. */
   checkHostName: handleUnaryCall<CheckHostNameRequest, CheckHostNameResponse>;
+  /** For the holder of a join token: what the cluster needs of an agent's host. Every master responds. */
+  getHostProtection: handleUnaryCall<GetHostProtectionRequest, HostProtection>;
 }
 
 export interface IdentityServiceClient extends Client {
@@ -1144,6 +1272,22 @@ export interface IdentityServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CheckHostNameResponse) => void,
+  ): ClientUnaryCall;
+  /** For the holder of a join token: what the cluster needs of an agent's host. Every master responds. */
+  getHostProtection(
+    request: GetHostProtectionRequest,
+    callback: (error: ServiceError | null, response: HostProtection) => void,
+  ): ClientUnaryCall;
+  getHostProtection(
+    request: GetHostProtectionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: HostProtection) => void,
+  ): ClientUnaryCall;
+  getHostProtection(
+    request: GetHostProtectionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: HostProtection) => void,
   ): ClientUnaryCall;
 }
 

@@ -68,7 +68,25 @@ export interface MetaRecord {
    * Setup and join give the cluster's id to every daemon, as `service.namespace`. Absent in a cluster that a release up to 0.7.0
    * has created, because the id would rename its jobs in Prometheus.
    */
-  hasTelemetryNamespace?: boolean | undefined;
+  hasTelemetryNamespace?:
+    | boolean
+    | undefined;
+  /** Absent until a leader of a release after 0.9.0 has written it. */
+  policy?:
+    | SharedPolicy
+    | undefined;
+  /** The principals of JWTs have a prefix by default. Absent in a cluster that a release up to 0.9.0 has created, whose owners keep their names. */
+  prefixesJwts?: boolean | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The restrictions of the last leader. A master applies each one that its own options do not set (1.11). */
+export interface SharedPolicy {
+  /** As JSON, in the format of --acls. */
+  acls?: string | undefined;
+  forbidsRoot: boolean;
+  requiresMemoryLimit: boolean;
+  separatesUsers: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -874,6 +892,8 @@ function createBaseMetaRecord(): MetaRecord {
     hostAccess: undefined,
     priorities: undefined,
     hasTelemetryNamespace: undefined,
+    policy: undefined,
+    prefixesJwts: undefined,
   };
 }
 
@@ -917,6 +937,12 @@ export const MetaRecord: MessageFns<MetaRecord> = {
     }
     if (message.hasTelemetryNamespace !== undefined) {
       writer.uint32(1480).bool(message.hasTelemetryNamespace);
+    }
+    if (message.policy !== undefined) {
+      SharedPolicy.encode(message.policy, writer.uint32(1602).fork()).join();
+    }
+    if (message.prefixesJwts !== undefined) {
+      writer.uint32(1608).bool(message.prefixesJwts);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -995,6 +1021,16 @@ export const MetaRecord: MessageFns<MetaRecord> = {
             message.hasTelemetryNamespace = reader.bool();
             continue;
           }
+          case 200: {
+            if (tag !== 1602) break;
+            message.policy = SharedPolicy.decode(reader, reader.uint32());
+            continue;
+          }
+          case 201: {
+            if (tag !== 1608) break;
+            message.prefixesJwts = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1041,6 +1077,83 @@ export const MetaRecord: MessageFns<MetaRecord> = {
       ? RolePriorities.fromPartial(object.priorities)
       : undefined;
     message.hasTelemetryNamespace = object.hasTelemetryNamespace ?? undefined;
+    message.policy = (object.policy !== undefined && object.policy !== null)
+      ? SharedPolicy.fromPartial(object.policy)
+      : undefined;
+    message.prefixesJwts = object.prefixesJwts ?? undefined;
+    return message;
+  },
+};
+
+function createBaseSharedPolicy(): SharedPolicy {
+  return { acls: undefined, forbidsRoot: false, requiresMemoryLimit: false, separatesUsers: false };
+}
+
+export const SharedPolicy: MessageFns<SharedPolicy> = {
+  encode(message: SharedPolicy, writer: Writer = new Writer()): Writer {
+    if (message.acls !== undefined) {
+      writer.uint32(10).string(message.acls);
+    }
+    if (message.forbidsRoot !== false) {
+      writer.uint32(16).bool(message.forbidsRoot);
+    }
+    if (message.requiresMemoryLimit !== false) {
+      writer.uint32(24).bool(message.requiresMemoryLimit);
+    }
+    if (message.separatesUsers !== false) {
+      writer.uint32(32).bool(message.separatesUsers);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): SharedPolicy {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseSharedPolicy();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.acls = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.forbidsRoot = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.requiresMemoryLimit = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) break;
+            message.separatesUsers = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<SharedPolicy>): SharedPolicy {
+    return SharedPolicy.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SharedPolicy>): SharedPolicy {
+    const message = createBaseSharedPolicy();
+    message.acls = object.acls ?? undefined;
+    message.forbidsRoot = object.forbidsRoot ?? false;
+    message.requiresMemoryLimit = object.requiresMemoryLimit ?? false;
+    message.separatesUsers = object.separatesUsers ?? false;
     return message;
   },
 };
