@@ -17,6 +17,7 @@ import { type ClusterReading, readCluster } from "./cluster-access.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { checkCorruption } from "./corruption-checks.ts";
 import { readDaemonFlags } from "./daemon-flags.ts";
+import { examineDataDefaults } from "./data-default-checks.ts";
 import { checkDistance, readElectionTimeout } from "./distance-checks.ts";
 import { checkEtcdMembers } from "./etcd-checks.ts";
 import { failure, type Finding, skipped } from "./finding.ts";
@@ -68,6 +69,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   const access = await examineAccess(client.operator, facts);
   const workloads: Workloads = facts === undefined ? {} : await readWorkloads(client);
   const upgrade = await examineUpgrade(frameworkApi(client, "services"), facts, workloads.services);
+  const dataDefaults = workloads.services === undefined ? [] : await examineDataDefaults(frameworkApi(client, "services"));
   const firewall = [...(await checkFirewall(daemons.agent, hostPaths("/"))), ...(await checkConnectionTracking())];
   const mtuProbing = checkMtuProbing(await readMtuProbing());
   const now = Date.now();
@@ -89,6 +91,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
         ...workloadFindings("jobs", workloadProblems("job", workloads.jobs)),
         ...checkVolumes(protectionIn(workloads), now),
         ...upgrade,
+        ...dataDefaults,
       ],
     },
     daemons,
