@@ -43,18 +43,18 @@ export async function startTelemetry({ role, log, mayListenOn = () => true, ...f
   tidy(process.env);
   await obeyFile(process.env, log, failures);
   normalizeForExporters(process.env);
-  const configuration = withAllowedHost(readConfiguration(process.env), mayListenOn);
+  const configuration = withAllowedHost(readConfiguration(process.env), mayListenOn, log);
   for (const [signal, cause] of configuration.failures) failures.set(signal, cause);
   const telemetry = await startExporters({ configuration, identity, metrics: metrics.all, measured, failures, log });
   for (const warning of configuration.warnings) log.warn(warning);
   return telemetry;
 }
 
-function withAllowedHost(configuration: TelemetryConfiguration, mayListenOn: (host: string) => boolean): TelemetryConfiguration {
-  const { metrics, prometheus, warnings } = configuration;
+function withAllowedHost(configuration: TelemetryConfiguration, mayListenOn: (host: string) => boolean, log: Logger): TelemetryConfiguration {
+  const { metrics, prometheus } = configuration;
   if (!metrics.includes("prometheus") || mayListenOn(prometheus.host)) return configuration;
-  const warning = `metrics are served on 127.0.0.1 instead of ${prometheus.host}, because this daemon has no certificate: use mesarch setup, or add --no-require-security`;
-  return { ...configuration, prometheus: { ...prometheus, host: "127.0.0.1" }, warnings: [...warnings, warning] };
+  log.warn(`metrics are served on 127.0.0.1 instead of ${prometheus.host}, because this daemon has no certificate: use mesarch setup, or add --no-require-security`);
+  return { ...configuration, prometheus: { ...prometheus, host: "127.0.0.1" } };
 }
 
 /** Without the blanks, line ends and quotes that files of variables leave around values: the exporters would take them for a part. */

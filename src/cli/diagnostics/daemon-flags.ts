@@ -15,7 +15,7 @@ export async function readDaemonFlags(operator: OperatorClient, cluster: Cluster
   return [...running, ...configuredFlags(local).filter(({ kind }) => !running.some((each) => each.kind === kind))];
 }
 
-async function requestFlags(operator: OperatorClient, daemon: Daemon): Promise<DaemonFlags[]> {
+export async function requestFlags(operator: OperatorClient, daemon: Daemon): Promise<DaemonFlags[]> {
   const page = await readPage(operator, daemon, "/flags");
   if (page instanceof Error || page.status !== 200) return [];
   try {

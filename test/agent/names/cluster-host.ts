@@ -28,7 +28,7 @@ export async function start(): Promise<void> {
   await sh(`mkdir /var/lib/bin; printf '#!/bin/sh\\nexec "%s" "$@"\\n' '${NFT}' > /var/lib/bin/nft; chmod 755 /var/lib/bin/nft`);
   process.env["PATH"] = `/var/lib/bin:${process.env["PATH"]}`;
   const flags = {
-    agentFlags: [`--network-cni-plugins-dir=${PLUGINS}`, "--containerd=own", "--http-port=5051"],
+    agentFlags: [`--network-cni-plugins-dir=${PLUGINS}`, "--containerd=own", "--http-port=5051", "--no-require-security"],
     agentIps: { "agent-1": "10.77.0.1" },
   };
   cluster = await ProcessCluster.start({ masters: 1, agents: 1, etcd: { members: 1 }, masterFlags: ["--agent-ping-interval=1s"], ...flags });

@@ -1,15 +1,19 @@
 /** Migrates a live cluster from open to secure by the steps in docs/cluster/security.md. No call fails, and the task keeps running. */
 import { spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
+import { get } from "node:https";
 import { userInfo } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
+import { loadIdentity } from "../../../src/security/identity-file.ts";
 import { readAuthorities } from "../../../src/util/files/authorities-file.ts";
 import { commandTask, OperatorClient, scalarResource, taskStateName } from "../../../src/sdk/index.ts";
 import { Environment_Variable_Type, Secret_Type } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { eventually } from "../../support/time/eventually.ts";
+import { startCron } from "../../support/clusters/cron-process.ts";
 import type { MesarchProcess } from "../../support/clusters/mesarch-process.ts";
 import type { ProcessCluster } from "../../support/clusters/process-cluster.ts";
 import { TestScheduler } from "../../support/test-scheduler.ts";
@@ -89,7 +93,7 @@ test("a live cluster migrates to certificates without a failed call, and then re
   // Migrate the masters first. They then accept both plaintext and TLS.
   const key = join(cluster.directory, "authority.key");
   await outputOf(cluster, "authority", "key", key);
-  masterFlags!.push(`--authority-key=${key}`, "--no-require-security");
+  masterFlags!.push(`--authority-key=${key}`, "--trusted-frameworks=cron", "--no-require-security");
   await replaceMasters();
   const store = `--etcd-endpoints=${cluster.etcd.endpoints.join(",")}`;
   const token = await eventually("the CA", () => outputOf(cluster, "token", "create", "admin", "ann", `--authority-key=${key}`, store));
@@ -116,6 +120,18 @@ test("a live cluster migrates to certificates without a failed call, and then re
   await after.until("opener", "TASK_FINISHED");
   const isStored = (text: string): boolean => spawnSync("grep", ["-rqF", text, cluster.etcd.directory]).status === 0;
   t.deepEqual([isStored("opener"), isStored("hunter2")], [true, false]);
+
+  // A framework requires its credentials before the masters do, unless it has the opt-out.
+  const cronToken = await outputOf(cluster, "token", "create", "framework", "cron", "--role=%", `--identity=${admin}`);
+  const cronFlags = [`--identity=${join(cluster.directory, "cron.pem")}`, `--token=${cronToken}`];
+  const anonymousStatus = async (...flags: string[]): Promise<number> => {
+    const { process, port } = await startCron(cluster, ...cronFlags, ...flags);
+    await process.logged("this instance is active");
+    const [response] = await once(get(`https://127.0.0.1:${port}/metrics`, { ca: loadIdentity(admin).authorities, agent: false }), "response");
+    await process.end("SIGTERM");
+    return response.resume().statusCode;
+  };
+  t.deepEqual([await anonymousStatus("--no-require-security"), await anonymousStatus()], [200, 401]);
 
   // Migrate the operators last. After this step, no client needs plaintext.
   const operator = new OperatorClient({ masters: cluster.addresses, identity: admin, timeoutMs: WAIT_TIMEOUT_MS });
