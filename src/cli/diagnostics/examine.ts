@@ -20,6 +20,7 @@ import { readDaemonFlags } from "./daemon-flags.ts";
 import { examineDataDefaults } from "./data-default-checks.ts";
 import { checkDistance, readElectionTimeout } from "./distance-checks.ts";
 import { checkEtcdMembers } from "./etcd-checks.ts";
+import { examineExposure } from "./exposure-checks.ts";
 import { failure, type Finding, skipped } from "./finding.ts";
 import { checkConnectionTracking, checkFirewall } from "./firewall-checks.ts";
 import { checkHost } from "./host-checks.ts";
@@ -90,6 +91,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
         ...workloadFindings("services", workloadProblems("service", workloads.services)),
         ...workloadFindings("jobs", workloadProblems("job", workloads.jobs)),
         ...checkVolumes(protectionIn(workloads), now),
+        ...(await examineExposure(client.operator, facts)),
         ...upgrade,
         ...dataDefaults,
       ],
