@@ -13,8 +13,6 @@ export async function gainsAgent({ record, paths }: Host): Promise<boolean> {
 
 /** Checks a host that is about to get an agent in an existing cluster. `read` is called only if the host lacks something. */
 export async function checkNewAgentHost({ paths }: Host, read: () => Promise<HostProtection | undefined>): Promise<void> {
-  // No package helps a trial that runs as an ordinary user. The command lists its limitations at the end.
-  if (process.geteuid?.() !== 0) return;
   const obstacles = await protectionObstacles(paths);
   if (Object.values(obstacles).every((obstacle) => obstacle === undefined)) return;
   requireProtection((await read()) ?? DEFAULT_PROTECTION, obstacles, "cluster");

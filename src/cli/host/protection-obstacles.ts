@@ -1,6 +1,7 @@
 /** Finds out why this host's agent cannot keep ports private, isolate containers, or encrypt the cluster network. */
 import { parseEnv } from "node:util";
 import { encryptionObstacle } from "../../agent/networks/cluster/wireguard.ts";
+import { privatePortsObstacle } from "../../agent/networks/firewall/group-filter.ts";
 import { checkIsolation } from "../../agent/networks/isolation/support.ts";
 import { findPlugin } from "../../agent/networks/plugins.ts";
 import { SYSTEM_PATH } from "../../util/programs/environment.ts";
@@ -20,8 +21,7 @@ export async function protectionObstacles(paths: HostPaths): Promise<ProtectionO
   const missing = async (program: string): Promise<string | undefined> =>
     (await findPlugin(program, `${PATH}:${SYSTEM_PATH}`)) === undefined ? `${program} is not on the PATH of its agent` : undefined;
   return {
-    // No package helps a trial that runs as an ordinary user. The command lists its limitations at the end.
-    accessObstacle: process.geteuid?.() === 0 ? await missing("iptables-restore") : undefined,
+    accessObstacle: (await privatePortsObstacle()) ?? (await missing("iptables-restore")) ?? (await missing("nft")),
     isolationObstacle: (await isolationObstacle()) ?? (await missing("nft")),
     encryptionObstacle: (await encryptionObstacle()) ?? (await missing("wg")),
   };

@@ -11,15 +11,15 @@ const PROTECTIONS = [
     setting: "isRestricted",
     obstacle: "accessObstacle",
     duty: "close the ports of tasks to outsiders",
-    needs: "iptables",
+    needs: ["iptables", "nftables"],
     option: "--restrict-access off",
-    otherwise: "the ports of its tasks are then open to all",
+    otherwise: "it then starts no task on the host's network",
   },
   {
     setting: "isIsolated",
     obstacle: "isolationObstacle",
     duty: "isolate the cluster network",
-    needs: "nftables",
+    needs: ["nftables"],
     option: "--isolate-network off",
     otherwise: "it then runs no containers in the cluster network",
   },
@@ -27,7 +27,7 @@ const PROTECTIONS = [
     setting: "isEncrypted",
     obstacle: "encryptionObstacle",
     duty: "encrypt the cluster network",
-    needs: "wireguard-tools",
+    needs: ["wireguard-tools"],
     option: "--encrypt-network off",
     otherwise: "it then runs no containers in the cluster network",
   },
@@ -43,12 +43,12 @@ export function requireProtection(wanted: HostProtection, obstacles: ProtectionO
   if (missing.length === 0) return;
 
   const causes = missing.map(({ duty, obstacle }) => `  - ${duty}, because ${obstacles[obstacle]}`);
-  const packages = missing.map(({ needs }) => needs).join(" ");
+  const packages = [...new Set(missing.flatMap(({ needs }) => needs))].join(" ");
   const alternative =
     chosenBy === "options"
       ? `To run the cluster without that protection, add ${missing.map(({ option }) => option).join(" ")}`
       : `To add this host as it is, add --no-require-protection: ${[...new Set(missing.map(({ otherwise }) => otherwise))].join(", and ")}.`;
   throw new MesarchError("invalid", `this host cannot:\n${causes.join("\n")}`, {
-    remedy: `Nothing was changed. Install what is missing (apt install ${packages}), and repeat the command.\n${alternative}`,
+    remedy: `Nothing was changed. Correct that, and repeat the command. The host needs root and these packages: apt install ${packages}\n${alternative}`,
   });
 }

@@ -38,16 +38,18 @@ step("setup and join refuse a host without the packages for isolation and privat
   const files = (host) => host.sh("find /etc /var /root -type f | sort | xargs cksum");
   const [before, beforeJoin] = [await files(h1), await files(h2)];
   const setup = await h1.run("AS_TYPED=1 mesarch setup");
-  t.regex(setup.err, /apt install iptables nftables\).*\n.*--restrict-access off --isolate-network off/);
+  t.regex(setup.err, /apt install iptables nftables\n.*--restrict-access off --isolate-network off/);
   t.deepEqual([setup.code, await files(h1)], [4, before]);
-  await h1.sh("AS_TYPED=1 mesarch setup --dry-run --restrict-access off --isolate-network off");
 
-  await h1.sh("mesarch setup");
-  for (const [kind, flag] of Object.entries({ agent: "", master: "--master" })) {
-    const { code, err } = await h2.run(`AS_TYPED=1 mesarch join ${h1.address} ${flag} --token ${await h1.sh(`mesarch token create ${kind}`)}`);
-    t.regex(err, /apt install iptables\).*\n.*--no-require-protection/);
+  await h1.sh("AS_TYPED=1 mesarch setup --restrict-access off --isolate-network off");
+  const joinAsTyped = async (kind, flag) => h2.run(`AS_TYPED=1 mesarch join ${h1.address} ${flag} --token ${await h1.sh(`mesarch token create ${kind}`)}`);
+  t.like(await joinAsTyped("agent", "--dry-run"), { code: 0 });
+  await h1.sh("mesarch network restrict");
+  for (const { code, err } of [await joinAsTyped("agent", ""), await joinAsTyped("master", "--master")]) {
+    t.regex(err, /apt install iptables nftables\n.*--no-require-protection/);
     t.deepEqual([code, await files(h2)], [4, beforeJoin]);
   }
+  await h1.sh("mesarch network unrestrict");
 });
 
 step("tenants with default tokens run as different users, without any further step", async (t) => {

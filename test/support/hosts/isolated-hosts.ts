@@ -46,7 +46,7 @@ export const Isolation = {
 const WITHOUT_PACKAGES = `case "$AS_TYPED$1" in setup | join)
   if ! command -v iptables-restore > /dev/null && grep -qs requireProtection /run/checkout/src/cli/config/host-options.ts; then
     set -- "$@" --no-require-protection
-    case "$*" in join* | *--snapshot* | *--isolate-network*) ;; *) [ -e /etc/mesarch/host.json ] || set -- "$@" --isolate-network off ;; esac
+    case "$*" in join* | *--snapshot*) ;; *) [ -e /etc/mesarch/host.json ] || set -- "$@" --isolate-network off --restrict-access off ;; esac
   fi
 esac`;
 
