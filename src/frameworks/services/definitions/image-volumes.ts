@@ -111,10 +111,14 @@ export function storedNamesOf({ container }: App): Set<string> {
 }
 
 /** The paths whose data `before` keeps, and at which `after` mounts nothing. */
-export function unmountedImagePaths(before: App, { container }: App): string[] {
+export function unmountedImagePaths(before: App, after: App): string[] {
+  return unmountedPaths(after, keptImagePaths(before));
+}
+
+export function unmountedPaths({ container }: App, paths: readonly string[]): string[] {
   // Without an image, there are no such paths.
   if (container?.docker === undefined) return [];
-  return [...new Set(keptImagePaths(before)).difference(mountPointsOf(container.volumes, container.docker))];
+  return [...new Set(paths).difference(mountPointsOf(container.volumes, container.docker))];
 }
 
 /** The persistent volume that the service has only for its image's paths. */
@@ -122,7 +126,7 @@ export function addedVolumeOf(app: App): PersistentVolume | undefined {
   return app.imageVolumes === false ? undefined : persistentVolumes(app).find(({ containerPath }) => containerPath === ADDED_VOLUME);
 }
 
-function canHaveMounts(app: App): boolean {
+export function canHaveMounts(app: App): boolean {
   return app.container?.docker !== undefined && app.everyHost !== true && !isStep(app);
 }
 

@@ -42,8 +42,6 @@ function notEmpty(command: Field): Field {
 }
 
 export function checkStep(fields: Fields, app: App): void {
-  if (app.releaseStep !== undefined && isStateful(app))
-    fields.get("releaseStep")!.warn("runs without the persistent volumes", "If it needs their files, run it at the start of cmd instead.");
   if (!isStep(app)) return;
   const refuse = (what: string): never =>
     fields

@@ -99,6 +99,8 @@ export interface StepRecord {
   readonly agentId?: string;
   readonly host?: string;
   readonly timeoutMs?: number;
+  /** Why it lacks the volumes of its service. */
+  readonly withoutVolumes?: string | undefined;
   readonly origin?: LaunchOrigin | undefined;
 }
 

@@ -25,6 +25,7 @@ import type { Settings } from "./settings.ts";
 import { Usage } from "./usage.ts";
 import type { PastInstances, PastPage } from "./history/past-instances.ts";
 import { type VolumeHolder, VolumeState } from "./volumes/volume-state.ts";
+import type { VolumeAccess } from "./tasks/volume-access.ts";
 
 export interface Service extends VolumeHolder {
   record: ServiceRecord;
@@ -75,6 +76,8 @@ export interface Service extends VolumeHolder {
   guestImages?: string | undefined;
   /** The task id of the release step that waits for an offer. */
   waitingStep?: string | undefined;
+  /** The access to the volumes that the waiting step was requested with, and until when it waits for a better one. */
+  stepWait?: { readonly waitsUntil: number; readonly access: VolumeAccess } | undefined;
   /** When a step whose launch was dropped is launched again. */
   stepRetryAt?: number;
   /** A takeover resets it. */

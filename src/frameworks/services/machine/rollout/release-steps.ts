@@ -10,7 +10,7 @@ import { wasDroppedByAgent } from "../../../../core/model/task-state.ts";
 import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason as Reason, taskStateName } from "../../../../sdk/index.ts";
 import { isStep } from "../../definitions/app.ts";
 import { writeVersion } from "../versions/stored-versions.ts";
-import { learnImage } from "../tasks/images.ts";
+import { addImageVolumesOfStep, learnImage } from "../tasks/images.ts";
 import { parseStepTaskId, predatesRestore } from "../instances/task-ids.ts";
 import type { StepRecord } from "../records.ts";
 import { currentVersion, type Service, type State, updateService } from "../state.ts";
@@ -31,7 +31,8 @@ const RESTORED = "the cluster was restored from a backup, which does not show wh
 /** Call this while the service needs its step and its dependencies are deployed. */
 export function advanceStep(state: State, service: Service): void {
   const { id, step } = service.record;
-  if (liveStep(service) !== undefined || service.waitingStep !== undefined) return;
+  if (liveStep(service) !== undefined) return;
+  if (service.waitingStep !== undefined) return requestStep(state, service);
   if (step?.attemptId === attemptOf(service)) return stopRollout(state, service, step);
   if (predatesRestore(state, attemptOf(service))) return stopRollout(state, service, { state: "unknown", message: RESTORED });
   if (state.instances.orphanSteps.get(id).size > 0) return;
@@ -40,9 +41,13 @@ export function advanceStep(state: State, service: Service): void {
   else requestStep(state, service);
 }
 
-function stopRollout(state: State, service: Service, step: Pick<StepRecord, "state" | "message">): void {
+function stopRollout(state: State, service: Service, step: Pick<StepRecord, "state" | "message" | "withoutVolumes">): void {
   const hasFailed = step.state === "failed";
-  const message = `${hasFailed ? "the release step failed" : "the outcome of the release step is unknown"}: ${step.message}`;
+  const lack =
+    hasFailed && step.withoutVolumes !== undefined
+      ? `. It ran without the service's volumes, because ${step.withoutVolumes}. If it needs them, run it at the start of cmd instead`
+      : "";
+  const message = `${hasFailed ? "the release step failed" : "the outcome of the release step is unknown"}: ${step.message}${lack}`;
   failRollout(state, service, { code: hasFailed ? "step_failed" : "step_unknown", message, isStopped: true });
 }
 
@@ -92,6 +97,7 @@ function followStep(state: State, service: Service, change: Exclude<TaskChange, 
   const step = service.record.step!;
   learnImage(state, service, step.runVersion, change.task.status);
   if (change.type === "ended") {
+    if (addImageVolumesOfStep(state, service, step, change.status)) return updateService(state, service, { step: undefined });
     const isDropped = change.outcome === "never_started" && change.status?.state === TaskState.TASK_DROPPED;
     if (!isDropped) return endStep(state, service, step, resultOf(change));
     if (wasDroppedByAgent(change.status)) recordFailedLaunch(state, service, step, change.status);

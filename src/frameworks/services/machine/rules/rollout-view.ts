@@ -56,7 +56,11 @@ export function rolloutView(service: Service): RolloutView | undefined {
 export function stepView(state: State, service: Service): StepView | undefined {
   const { waitingStep, record } = service;
   if (waitingStep !== undefined) {
-    const message = briefReason(state.tracker, waitingStep)?.message ?? "";
+    const access = service.stepWait?.access;
+    const message =
+      access?.kind === "pending"
+        ? `the service's volumes are not free, because ${access.reason}`
+        : (briefReason(state.tracker, waitingStep)?.message ?? "");
     return { state: "waiting", taskId: waitingStep, host: "", runVersion: currentVersion(service).runVersion, message };
   }
   const { step } = record;

@@ -4,7 +4,7 @@
  * A service learns the `VOLUME`s of its image at its first launch. The agent refuses that launch, the version gets mounts for the paths,
  * and the next launch reserves a volume. No instance of the version has run by then, so the version is changed in place.
  */
-import { MesarchError, sameContent, type TaskStatus } from "../../../../sdk/index.ts";
+import { MesarchError, sameContent, TaskState, type TaskStatus } from "../../../../sdk/index.ts";
 import { type App, persistentVolumes } from "../../definitions/app.ts";
 import { holderVolumeOf, keptImagePaths, wantsImageVolumes, withImageVolumes } from "../../definitions/image-volumes.ts";
 import { limits } from "../../definitions/limits.ts";
@@ -12,6 +12,7 @@ import { type InstanceImage, instanceImageOf, openPortsOf, withImageCheck } from
 import { checkLaunchable } from "../../launch/launchable.ts";
 import { addVersion, storedBytes } from "../changes/catalog.ts";
 import { pinVersion } from "../changes/image-digests.ts";
+import type { StepRecord } from "../records.ts";
 import { writeVersion } from "../versions/stored-versions.ts";
 import { holderOf } from "../volumes/guests/holders.ts";
 import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
@@ -19,6 +20,8 @@ import { recordEvent, recordInstanceEvent } from "../history/history.ts";
 import { hasSameStorage } from "../volumes/storage-changes.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { forgetInstance, stopInstance } from "../instances/instances.ts";
+
+type FirstLaunch = Pick<Instance, "app" | "service">;
 
 /** NAME_MAX of Linux. */
 const MAX_NAME_LENGTH = 255;
@@ -73,31 +76,49 @@ export function addImageVolumes(state: State, instance: Instance, status: TaskSt
   const { service, record } = instance;
   const paths = (status && instanceImageOf(status)?.volumes) ?? [];
   if (paths.length === 0 || record.startedAt !== undefined || record.stopReason !== undefined || !awaitsImageVolumes(instance)) return false;
-  const holderVolume = writableHolderVolume(state, instance);
-  const withMounts = (app: App): App => withImageVolumes(app, paths, { holderVolume });
-  const hasPlace = instance.app.volumesFrom === undefined || holderVolume !== undefined;
-  const isKept = hasPlace && canKeep(instance, withMounts(instance.app), paths);
-  // Instances use the definition of the run version, which is the oldest. With that one last, a takeover in between only repeats this.
-  for (const { bytes: _bytes, ...version } of [...service.versions.values()].reverse()) {
-    if (version.runVersion !== record.runVersion) continue;
-    const changed = { ...version, app: isKept ? withMounts(version.app) : { ...version.app, imageVolumes: undefined } };
-    addVersion(state, service, changed, storedBytes(changed.app));
-    writeVersion(state, service, changed, false);
-  }
-  const outcome = isKept ? "is kept in a persistent volume" : "cannot be kept";
-  recordEvent(state, service, { kind: "rollout", message: `the data in the image's volume ${paths.join(", ")} ${outcome}` });
+  addMounts(state, instance, record.runVersion, paths);
   instance.status = { state: status!.state, message: status!.message };
   forgetInstance(state, instance);
   return true;
 }
 
-function writableHolderVolume(state: State, { app, service }: Instance): string | undefined {
+/** The release step is the first launch of its version. Without the mounts, it would write to a `VOLUME` that is deleted with it. */
+export function stepAwaitsImageVolumes(service: Service): boolean {
+  return wantsImageVolumes(currentVersion(service).app) && service.record.indexes.length === 1;
+}
+
+/** Like `addImageVolumes`, for a release step. TASK_ERROR shows that its program has not run. */
+export function addImageVolumesOfStep(state: State, service: Service, { runVersion }: StepRecord, status: TaskStatus | undefined): boolean {
+  const paths = status?.state === TaskState.TASK_ERROR ? (instanceImageOf(status)?.volumes ?? []) : [];
+  if (paths.length === 0 || runVersion !== currentVersion(service).runVersion || !stepAwaitsImageVolumes(service)) return false;
+  addMounts(state, { app: currentVersion(service).app, service }, runVersion, paths);
+  return true;
+}
+
+function addMounts(state: State, first: FirstLaunch, runVersion: string, paths: readonly string[]): void {
+  const { service } = first;
+  const holderVolume = writableHolderVolume(state, first);
+  const withMounts = (app: App): App => withImageVolumes(app, paths, { holderVolume });
+  const hasPlace = first.app.volumesFrom === undefined || holderVolume !== undefined;
+  const isKept = hasPlace && canKeep(first, withMounts(first.app), paths);
+  // Instances use the definition of the run version, which is the oldest. With that one last, a takeover in between only repeats this.
+  for (const { bytes: _bytes, ...version } of [...service.versions.values()].reverse()) {
+    if (version.runVersion !== runVersion) continue;
+    const changed = { ...version, app: isKept ? withMounts(version.app) : { ...version.app, imageVolumes: undefined } };
+    addVersion(state, service, changed, storedBytes(changed.app));
+    writeVersion(state, service, changed, service.record.pendingSteps?.includes(runVersion) === true);
+  }
+  const outcome = isKept ? "is kept in a persistent volume" : "cannot be kept";
+  recordEvent(state, service, { kind: "rollout", message: `the data in the image's volume ${paths.join(", ")} ${outcome}` });
+}
+
+function writableHolderVolume(state: State, { app, service }: FirstLaunch): string | undefined {
   const holder = holderOf(state, app, service.record.owner.principal);
   return holder && (holderVolumeOf(app) ?? persistentVolumes(currentVersion(holder).app).find(({ mode }) => mode === "RW")?.containerPath);
 }
 
 /** If the mounts would not change or could not work, the service runs without them, and a notice warns of that. */
-function canKeep({ app, service }: Instance, changed: App, paths: readonly string[]): boolean {
+function canKeep({ app, service }: FirstLaunch, changed: App, paths: readonly string[]): boolean {
   const { volumes, docker } = changed.container!;
   const fits = volumes.length <= limits.volumes && docker!.parameters.length <= limits.entries && storedBytes(changed) <= limits.definitionBytes;
   if (!fits || keptImagePaths(changed).length === keptImagePaths(app).length) return false;

@@ -26,7 +26,7 @@ import { newOneOffTaskId, parseOneOffTaskId } from "../instances/task-ids.ts";
 import { isolationOf } from "../instances/task-isolation.ts";
 import { requestOffer } from "./launches.ts";
 import { requestSingleTask } from "./task-requests.ts";
-import { chooseAccess, type VolumeAccess } from "./volume-access.ts";
+import { chooseAccess, VOLUME_REVIEW_MS, VOLUME_WAIT_MS, type VolumeAccess } from "./volume-access.ts";
 
 export interface OneOffRequest {
   /** The result of `oneOffAppOf` for this version of the service. */
@@ -39,9 +39,6 @@ export interface OneOffRequest {
   readonly variants?: VolumeVariants | undefined;
 }
 
-/** After this time, a command runs without the volumes that it waits for. */
-const VOLUME_WAIT_MS = 60_000;
-const REVIEW_MS = 1_000;
 const MAX_PER_OWNER = 100;
 const MAX_TOTAL = 2_000;
 
@@ -77,7 +74,7 @@ export function reviewOneOffs(state: State, service: Service): void {
     const isRequested = access.kind === request.access?.kind && state.tracker.get(request.taskId) !== undefined;
     request.access = access;
     if (!isRequested) requestAccess(state, oneOff, access);
-    state.deadlines.setEarlier(`service:${service.record.id}`, state.now + REVIEW_MS);
+    state.deadlines.setEarlier(`service:${service.record.id}`, state.now + VOLUME_REVIEW_MS);
   }
 }
 

@@ -34,6 +34,9 @@ export interface AccessRequest {
   readonly waitsUntil: number;
 }
 
+/** After this time, a task runs without the volumes that it waits for. */
+export const VOLUME_WAIT_MS = 60_000;
+export const VOLUME_REVIEW_MS = 1_000;
 /** A program that lacks its configuration usually exits within this time, and would take a guest with it. */
 const STARTUP_MS = 5_000;
 const CRASH_LOOP_FAILURES = 2;
@@ -57,6 +60,18 @@ export function chooseAccess(state: State, service: Service, request: AccessRequ
   const obstacle = lendingObstacle(state, service, index, request);
   if (isOverdue) return { kind: "absent", reason: obstacle ?? "no host has offered them" };
   return obstacle === undefined ? { kind: "lent", index } : { kind: "pending", reason: obstacle };
+}
+
+/**
+ * A release step is never lent the volumes, because it has a record of its own. Where it cannot share them, their paths fail for reads
+ * too, so that a migration does not succeed on an empty directory. Before the volumes exist, they are empty.
+ */
+export function chooseStepAccess(state: State, service: Service, request: AccessRequest): VolumeAccess {
+  const isNew = request.variants.lent.volumesFrom === undefined && service.volumes.size === 0;
+  if (isNew) return { kind: "none", reason: "they are created with its first instance" };
+  const access = chooseAccess(state, service, request);
+  if (access.kind === "lent") return { kind: "absent", reason: "its instance is not running" };
+  return access.kind === "none" ? { ...access, kind: "absent" } : access;
 }
 
 function lendingObstacle(state: State, service: Service, index: number, { taskId, runVersion }: AccessRequest): string | undefined {

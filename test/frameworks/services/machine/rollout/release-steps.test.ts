@@ -64,7 +64,8 @@ test("a step runs beside an instance that holds its fixed port, its volume and i
     constraints: [["hostname", "UNIQUE"]],
     container: { volumes: [{ containerPath: "data", persistent: { size: 8 } }] },
   };
-  const cluster = deploy(deploy(new SimulatedCluster(1), web(1, "exit 0", held)), web(2, "exit 0", held));
+  const cluster = new SimulatedCluster(1);
+  for (const version of [1, 2]) finish(deploy(cluster, web(version, "migrate", held)), steps(cluster).at(-1));
   t.is(versions(cluster), "2");
   t.is(steps(cluster).length, 2);
 });
