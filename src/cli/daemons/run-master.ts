@@ -45,6 +45,7 @@ import { readinessNotifier } from "./systemd-notify.ts";
 import { zooKeeperAccess } from "./zookeeper-access.ts";
 import { ETCD_PORTS } from "../host/layout.ts";
 import type { ImpliedIpv6 } from "./listen-address.ts";
+import { ownCommand } from "../../util/programs/own-command.ts";
 
 const ETCD_CHECK_INTERVAL_MS = 1_000;
 
@@ -195,7 +196,7 @@ async function processOptions(config: MasterConfig, reloadContext: ReloadContext
     etcd: { ...(await etcdAccess(config)), ...membership },
     zooKeeper: await zooKeeperAccess(config),
     allowDrills: config.allowDrills,
-    program: [process.execPath, ...process.execArgv, process.argv[1]!],
+    program: ownCommand(),
     mesos: ownFacts(config, () => ({ ...effectiveConfig(config, policy), jwtDefaultPrefix: defaultPrefix(jwtDefaults()) })),
   };
 }
