@@ -126,5 +126,9 @@ function settingOf(stored: HostAccess, list: MasterList | undefined): Setting {
   const sources = [stored.sources, ...added].filter((part) => part !== "").join(" ");
   const whole = { ...stored, sources, digest: hash("sha256", stored.sources, "base64").slice(0, DIGEST_LENGTH) };
   const omittedLength = stored.sources.length;
-  return { whole, short: { ...whole, sources: sources.slice(omittedLength), omittedLength }, portsLength: JSON.stringify(stored.publicPorts)?.length ?? 0 };
+  return {
+    whole,
+    short: { ...whole, sources: sources.slice(omittedLength), omittedLength },
+    portsLength: JSON.stringify(stored.publicPorts)?.length ?? 0,
+  };
 }

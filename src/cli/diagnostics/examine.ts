@@ -34,6 +34,7 @@ import { checkMasterSettings } from "./settings-checks.ts";
 import { checkTenantIsolation } from "./tenant-checks.ts";
 import { examineNetwork } from "./network-checks.ts";
 import { workloadFindings } from "./problem-findings.ts";
+import { examineProtections } from "./protection-checks.ts";
 import { examineUpgrade } from "./upgrade-checks.ts";
 import { checkVolumes } from "./volume-checks.ts";
 import { examineLinks } from "./link-checks.ts";
@@ -89,6 +90,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
         ...checkDistance(facts?.masters ?? [], flags, await readElectionTimeout(hostPaths("/").config("etcd"))),
         ...checkTelemetryNamespace(facts?.status, flags),
         ...workloadFindings("services", workloadProblems("service", workloads.services)),
+        ...(await examineProtections(frameworkApi(client, "services"), facts, workloads.services)),
         ...workloadFindings("jobs", workloadProblems("job", workloads.jobs)),
         ...checkVolumes(protectionIn(workloads), now),
         ...(await examineExposure(client.operator, facts)),

@@ -125,7 +125,10 @@ export async function readSecrets(given: readonly string[], io: Io): Promise<Env
 }
 
 /** Throws `UsageError` for options that contradict each other. */
-export function checkExtras({ cpus = 0, env = {}, container }: CommandTaskOptions, { ports = [], secrets = [], cpuLimit, health, isPublic, publicPorts = [] }: TaskExtras): void {
+export function checkExtras(
+  { cpus = 0, env = {}, container }: CommandTaskOptions,
+  { ports = [], secrets = [], cpuLimit, health, isPublic, publicPorts = [] }: TaskExtras,
+): void {
   const error = portsError(publicPorts);
   if (error !== undefined) throw new UsageError(`--public-port: ${error}`);
   if (publicPorts.length > 0 && ((container?.network ?? "host") !== "host" || ports.some(({ target }) => target !== undefined))) {

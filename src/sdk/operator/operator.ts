@@ -340,7 +340,9 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     const value = { framework, taskName, ports: [...stringsOf("ports", ports)] };
     stringsOf("framework and taskName", [framework, taskName]);
     if ((await this.hostAccess(pickOptions(optionsOf(options), keys.CALL)))?.publicPorts === undefined) {
-      throw new MesarchError("refused", "the leader runs an older version, which cannot store public ports", { remedy: "Upgrade all masters first." });
+      throw new MesarchError("refused", "the leader runs an older version, which cannot store public ports", {
+        remedy: "Upgrade all masters first.",
+      });
     }
     return this.connection.command({ $case: "setPublicPorts", value }, options);
   }

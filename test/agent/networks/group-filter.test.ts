@@ -30,7 +30,11 @@ async function startTask(t: ExecutionContext, site: Site, publicPorts: RunGroup[
 onSite("19.6 an outsider reaches a root task only on its public ports, and the host's other programs as before", async (t) => {
   const site = await firewallSite(t);
   const { host, left, right } = site;
-  const [task, group] = await startTask(t, site, [OTHER, WEB].map((port) => ({ begin: port, end: port, protocol: "tcp" })));
+  const [task, group] = await startTask(
+    t,
+    site,
+    [OTHER, WEB].map((port) => ({ begin: port, end: port, protocol: "tcp" })),
+  );
   const [neighbour, neighbourGroup] = await startTask(t, site);
   await host.restrict(`${left.ipv4} ${left.ipv6}`);
   t.is(await host.closeGroups([group, neighbourGroup]), undefined);

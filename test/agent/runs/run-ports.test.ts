@@ -25,7 +25,11 @@ test("19.6 a declaration never opens a port that is allocated to another task", 
 });
 
 test("19.6 DiscoveryInfo can make an unallocated port public, for its own protocol", (t) => {
-  const ports = [{ number: 443, protocol: "tcp", visibility: Visibility.EXTERNAL }, { number: 5432 }, { number: 70_000, visibility: Visibility.EXTERNAL }];
+  const ports = [
+    { number: 443, protocol: "tcp", visibility: Visibility.EXTERNAL },
+    { number: 5432 },
+    { number: 70_000, visibility: Visibility.EXTERNAL },
+  ];
   t.is(portsOf([run("proxy", "a", 31_000, { discovery: { visibility: Visibility.FRAMEWORK, ports: { ports } } })])["proxy"], "443-443/tcp");
 });
 

@@ -557,7 +557,13 @@ const tries: Readonly<Record<string, Tries | string>> = {
   raisePriority: "tested in test/core/master/claims/priorities.test.ts",
   updatePriority: { grpc: { setRolePriority: order((role) => ({ $case: "setRolePriority", value: { role, priority: "normal" } })) }, http: {} },
   configureNetwork: { grpc: { setNetwork: order(() => ({ $case: "setNetwork", value: {} })) }, http: {} },
-  restrictAccess: { grpc: { setHostAccess: order(() => ({ $case: "setHostAccess", value: { isRestricted: false, allowed: [] } })), setPublicPorts: order(() => ({ $case: "setPublicPorts", value: { framework: "marathon", taskName: "", ports: ["80"] } })) }, http: {} },
+  restrictAccess: {
+    grpc: {
+      setHostAccess: order(() => ({ $case: "setHostAccess", value: { isRestricted: false, allowed: [] } })),
+      setPublicPorts: order(() => ({ $case: "setPublicPorts", value: { framework: "marathon", taskName: "", ports: ["80"] } })),
+    },
+    http: {},
+  },
   convertRegistry: { grpc: { convertRegistry: order(() => ({ $case: "convertRegistry", value: {} })) }, http: {} },
   stepDown: { grpc: { stepDown: order(() => ({ $case: "stepDown", value: {} })) }, http: {} },
   drill: {

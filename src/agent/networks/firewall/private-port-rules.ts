@@ -57,7 +57,9 @@ export function portRules(prefix: string, sourcePrefix: string, { privatePorts, 
       `OUTPUT -m owner --uid-owner ${TENANTS} -m conntrack --ctdir REPLY -j ${output}`,
       ...trusted.map((device) => `${output} -o ${device} -j RETURN`),
       ...portMatches("--sports", allocatedPorts).map((match) => `${output} ${match} -j RETURN`),
-      ...tenantPorts.flatMap(({ uid, ports }) => portMatches("--sports", ports).map((match) => `${output} ${match} -m owner --uid-owner ${uid} -j RETURN`)),
+      ...tenantPorts.flatMap(({ uid, ports }) =>
+        portMatches("--sports", ports).map((match) => `${output} ${match} -m owner --uid-owner ${uid} -j RETURN`),
+      ),
       `${output} -g ${sourcePrefix}-TO`,
     ],
   };

@@ -19,6 +19,7 @@ export interface ProtectionGap {
   readonly remedy: string;
 }
 
+/** Isolation covers these. `default` is Docker's name for the bridge. */
 const ISOLATED_NETWORKS: ReadonlySet<string> = new Set([CLUSTER_NETWORK, BRIDGE, "default"]);
 
 export function protectionGaps(app: App): ProtectionGap[] {
@@ -49,33 +50,28 @@ function gapOf({ route, guarded, path }: Bypass): ProtectionGap {
   const protection = [guarded.basicAuth && "password", guarded.allow && "allow list"].filter(Boolean).join(" and ");
   const seesRequests = route.host !== undefined && route.tls !== "passthrough";
   const way = seesRequests ? `${route.host}${path || "/"} reaches the same content` : "it forwards whole connections to the same port";
-  const sibling = path === (route.path ?? "") || route.stripPrefix === true ? "" : ` or a new route for ${route.host}${path}`;
-  const protect =
-    seesRequests || guarded.basicAuth === undefined ? `Give this route${seesRequests ? sibling : ""} that protection` : "Use another port";
+  const sibling = seesRequests && path !== (route.path ?? "") ? `, or add a route for ${route.host}${path} that has it` : "";
+  const protect = seesRequests || guarded.basicAuth === undefined ? `Give this route that protection${sibling}` : "Let it lead to another port";
   return {
     field: "routes",
     route,
     message: `leads around the ${protection} of the route ${routeKey(guarded)}, because ${way}`,
-    remedy: `${protect}. If it is meant to be open, add open: true to it.`,
+    remedy: `${protect}. If this route is meant to be open, add open: true.`,
   };
 }
 
 function isolationGaps(app: App): ProtectionGap[] {
-  const { allowFrom, outbound } = app;
-  const gapsIn = (fields: { allowFrom: boolean; outbound: boolean }, place: string): ProtectionGap[] =>
-    (["allowFrom", "outbound"] as const)
-      .filter((field) => fields[field] && { allowFrom, outbound }[field] !== undefined)
-      .map((field) => ({
-        field,
-        message: `has no effect ${place}`,
-        remedy: `Remove it, or run the service only in the network ${CLUSTER_NETWORK}.`,
-      }));
-  if (isOnHostNetwork(app)) return gapsIn({ allowFrom: true, outbound: true }, "on the host's network");
+  const remedy = `Remove it, or run the service only in the network ${CLUSTER_NETWORK}.`;
+  const gapsIn = (place: string, ...fields: readonly ("allowFrom" | "outbound")[]): ProtectionGap[] =>
+    fields.filter((field) => app[field] !== undefined).map((field) => ({ field, message: `has no effect ${place}`, remedy }));
+  if (isOnHostNetwork(app)) return gapsIn("on the host's network", "allowFrom", "outbound");
   // A container without a network does get what `outbound: false` promises.
-  if (!hasOwnAddress(app)) return gapsIn({ allowFrom: true, outbound: false }, "without a network");
+  if (!hasOwnAddress(app)) return gapsIn("without a network", "allowFrom");
   const override = parameterValues(app.container?.docker?.parameters, "network").at(-1);
   const networks = override === undefined ? app.networks.map(({ name = BRIDGE }) => name) : [override];
-  const open = networks.filter((name) => !ISOLATED_NETWORKS.has(name));
-  // Connections can leave through any one network, but `allowFrom` still admits clients in the others.
-  return gapsIn({ allowFrom: open.length === networks.length, outbound: open.length > 0 }, `in the network ${open[0]}, which is never isolated`);
+  const others = networks.filter((name) => !ISOLATED_NETWORKS.has(name));
+  if (others.length === 0) return [];
+  const place = `in the network ${others[0]}, which is never isolated`;
+  // Connections can leave through any one network, but `allowFrom` still admits clients in an isolated one.
+  return others.length < networks.length ? gapsIn(place, "outbound") : gapsIn(place, "allowFrom", "outbound");
 }

@@ -99,8 +99,7 @@ export function RollBack({
   const { id, may, versions, status } = service;
   const run = async (fields: FormData): Promise<string> => {
     const { changes, warnings } = (await change("POST", "rollback", id, fields)) as ChangeReport;
-    if (changes[0]?.action === "none" && warnings.length > 0) return warnings.join(" ");
-    return [`Rolling back ${id}.`, ...warnings].join(" ");
+    return (changes[0]?.action === "none" && warnings[0]) || `Rolling back ${id}.`;
   };
   const permitted = may.change && versions.length > 1 && status !== "removing";
   return (

@@ -49,7 +49,7 @@ const BYPASSES: Record<string, [routes: object[], message: RegExp]> = {
 };
 
 for (const [title, [routes, message]] of Object.entries(BYPASSES)) {
-  test(`${title} is refused as a way around a protection, unless the route says open`, async (t) => {
+  test(`${title} is refused as a way around a protection, unless the route has open: true`, async (t) => {
     const { call, succeed, queries } = await startApi(t);
     for (const endpoint of [APPLY, `${APPLY}&dryRun=true`, "POST /v2/apps"]) {
       const refusal = await call(endpoint, web(routes));

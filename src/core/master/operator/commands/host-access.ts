@@ -43,7 +43,10 @@ export const setPublicPorts: CommandEntry<"setPublicPorts"> = {
     const others = (hostAccess.publicPorts?.entries ?? []).filter((entry) => entry.framework !== framework || entry.taskName !== taskName);
     const entries = ports.length === 0 ? others : [...others, { framework, taskName, ports: [...new Set(ports)] }];
     if (entries.length > MAX_FRAMEWORK_ENTRIES) {
-      return refuse("conflict", `the list of public ports is full, with ${MAX_FRAMEWORK_ENTRIES} entries; remove one, or declare ports for a whole framework`);
+      return refuse(
+        "conflict",
+        `the list of public ports is full, with ${MAX_FRAMEWORK_ENTRIES} entries; remove one, or declare ports for a whole framework`,
+      );
     }
     store(state, tx, { ...hostAccess, publicPorts: entries.length === 0 ? undefined : { entries } });
     const tasks = `the tasks ${taskName === "" ? "" : `named ${JSON.stringify(taskName)} `}of the framework ${JSON.stringify(framework)}`;

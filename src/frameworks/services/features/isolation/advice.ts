@@ -38,8 +38,17 @@ export async function isolationWarnings(context: IsolationContext, changes: read
   const domains = [read(({ settings }) => settings.dnsDomain) ?? [], "marathon.mesos"].flat();
   const selecting = [...changed.values()].flatMap((member) => ((member?.app.networkGroups ?? member?.app.allowFrom) ? [member!] : []));
   const refusals = await inTurns(refusalWarnings(members, domains));
-  if (selecting.length + refusals.length === 0 || !(await context.isIsolated())) return [];
+  const pending = changes.flatMap(pendingWarnings);
+  if (selecting.length + refusals.length + pending.length === 0) return [];
+  if (!(await context.isIsolated())) return pending.slice(0, MAX_WARNINGS);
   return [...(await excessWarnings(context, members, selecting)), ...refusals].slice(0, MAX_WARNINGS);
+}
+
+/** These fields are not refused before isolation is on, because services need them at the moment when an admin turns it on. */
+function pendingWarnings({ id, before, after }: ServiceChange): string[] {
+  if (after === undefined || !hasOwnAddress(after)) return [];
+  const added = (["allowFrom", "outbound"] as const).filter((name) => after[name] !== undefined && before?.[name] === undefined);
+  return added.map((name) => `${id}: ${name} has no effect until the cluster network is isolated. An admin can run: mesarch network isolate.`);
 }
 
 function storedMember(state: State, id: string): NetworkMember | undefined {

@@ -65,6 +65,14 @@ test("on an isolated network, apply warns about a named service that refuses the
   t.deepEqual((await (await startShop(t, false))(APPLY, client, "bob")).warnings, []);
 });
 
+test("apply warns about a new allowFrom or outbound only while the network is not isolated", async (t) => {
+  const db = contained("/shop/db", { allowFrom: ["/reports"], outbound: false });
+  const call = await startShop(t, false);
+  t.regex((await call(APPLY, db, "admin")).warnings.join(), /^\/shop\/db: allowFrom has no effect until.*\/shop\/db: outbound has no effect until/);
+  t.deepEqual((await call(APPLY, db, "admin")).warnings, []);
+  t.deepEqual((await (await startShop(t))(APPLY, db, "admin")).warnings, []);
+});
+
 test("apply warns if a service has more kinds of clients than its policy holds", async (t) => {
   const call = await startShop(t);
   const apps = Array.from({ length: 260 }, (_, i) => contained(`/p${i}/web`));
