@@ -2,6 +2,7 @@ import "reflect-metadata";
 import { KeyObject } from "node:crypto";
 import { BasicConstraintsExtension, SubjectAlternativeNameExtension, X509CertificateGenerator } from "@peculiar/x509";
 import test from "ava";
+import { rollback } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { putSecret } from "../../../../../src/frameworks/services/machine/secrets/secrets.ts";
 import { SimulatedCluster } from "../../driver.ts";
 
@@ -56,4 +57,14 @@ test("a leaf must be followed by its issuer, and any such chain is accepted", (t
   t.true(store([ofNamesake, namesake]));
   t.true(store([direct, root]));
   t.true(store([direct]), "the root was no intermediate");
+});
+
+test("a new route refuses a chain without the leaf's issuer, but a stored version still returns", (t) => {
+  const { cluster, store, publish } = start(first, intermediate);
+  const { version } = publish({ secret: "tls" });
+  publish(undefined);
+  store([first, root, intermediate]);
+  t.throws(() => publish({ secret: "tls" }), { message: /was not issued by the second/ });
+  cluster.command((state) => rollback(state, "/web", version, { force: true }));
+  t.deepEqual(cluster.service().app.routes[0].tls, { secret: "tls" });
 });

@@ -11,7 +11,7 @@ import type { State } from "../../../machine/state.ts";
 import { granteeOf } from "./grants.ts";
 import { regainableRoutes } from "./released-routes.ts";
 import { type Claim, RoutingState } from "./routing-state.ts";
-import { requireCertificate } from "./secret-certificates.ts";
+import { requireCertificate, requireChain } from "./secret-certificates.ts";
 
 type Candidate = Omit<Claim, "rank">;
 
@@ -34,6 +34,8 @@ export class RouteAdmission {
   /** By service id: the keys of the routes that need no grant. */
   readonly #regained = new Map<string, readonly string[]>();
   readonly #editedIds: ReadonlySet<string>;
+  /** The services that return to a stored definition. */
+  readonly #storedIds: ReadonlySet<string>;
   /** The routes that the command's services will have, by `claimedName`. */
   readonly #edited = new MultiMap<string, Omit<Candidate, "principal">>();
   readonly #counts: Counter<string>;
@@ -45,6 +47,7 @@ export class RouteAdmission {
     this.#state = state;
     this.#options = options;
     this.#editedIds = new Set(edits.map(({ id }) => id));
+    this.#storedIds = new Set(edits.flatMap(({ id, isRollback, restores }) => (isRollback === true || restores !== undefined ? [id] : [])));
     this.#counts = new Counter(state.of(RoutingState).routeCounts);
     this.#passwordCounts = new Counter(state.of(RoutingState).passwordRouteCounts);
     for (const { id, app, rolledBack } of edits) {
@@ -156,11 +159,12 @@ export class RouteAdmission {
     return this.#total >= MAX_ROUTES - reserve ? `the owner's share of the cluster's ${MAX_ROUTES} routes, which are nearly used up` : undefined;
   }
 
-  #checkCertificate({ principal, route: { host, tls } }: Candidate): void {
+  #checkCertificate({ serviceId, principal, route: { host, tls } }: Candidate): void {
     if (typeof tls !== "object") return;
     const value = readSecret(this.#state, { principal }, tls.secret);
     const { deferLaunchCheck = (check: () => void): void => check() } = this.#options;
     deferLaunchCheck(() => requireCertificate(tls.secret, value, host!));
+    if (!this.#storedIds.has(serviceId)) deferLaunchCheck(() => requireChain(tls.secret, value));
   }
 
   #warn(message: string): void {
