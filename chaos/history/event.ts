@@ -56,6 +56,8 @@ interface Calls {
   readonly setQuota: { readonly role: string; readonly cpus: number };
   readonly drain: { readonly agent: string; readonly deadlineMs: number; readonly markGone: boolean; readonly safe?: true };
   readonly cancelDrain: { readonly agent: string };
+  /** Continues the drains and the maintenance that a restore has brought back. */
+  readonly acceptMaintenance: Record<string, never>;
   /** Gives a machine a maintenance window. */
   readonly schedule: { readonly host: string };
   readonly setDown: { readonly host: string; readonly down: boolean };

@@ -20,6 +20,7 @@ const calls: Readonly<Record<CallName, true>> = {
   setQuota: true,
   drain: true,
   cancelDrain: true,
+  acceptMaintenance: true,
   schedule: true,
   setDown: true,
 };

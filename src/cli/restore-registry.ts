@@ -54,6 +54,7 @@ export async function restoreRegistry(port: RestorePort, options: RestoreOptions
     format: old?.format ?? FIRST_FORMAT,
     // Of what was before an empty registry nothing is remembered; but that there was something, is (1.4, 5.4).
     lastEpochBefore: old === undefined ? { ...NO_EPOCH } : HeadRecord.decode(found!.head).epoch,
+    holdsMaintenance: true,
   };
   const outcome = await port.replaceMeta(found?.meta, MetaRecord.encode(meta).finish(), old === undefined, signal);
   if (outcome === "replaced") return generation;

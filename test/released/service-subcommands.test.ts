@@ -5,7 +5,7 @@ import { join } from "node:path";
 import test from "ava";
 import { FORMER_NAMES } from "../../src/cli/former-names.ts";
 import { FEATURES_HEADER } from "../../src/security/api-connection.ts";
-import { FrameworkAddress } from "../../src/wire/gen/mesarch/v1/operator.ts";
+import { FrameworkAddress, Status } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import { runCliInProcess } from "../support/cli-in-process.ts";
 import { FakeMaster } from "../support/fakes/fake-master.ts";
 
@@ -80,7 +80,7 @@ test.before("the framework starts", async () => {
   master = await FakeMaster.start("m1");
   master.lead(5);
   const value = FrameworkAddress.fromPartial({ url: `http://127.0.0.1:${server.address().port}`, isConnected: true });
-  master.onOperator = () => ({ $case: "frameworkAddress", value });
+  master.onOperator = ({ $case }) => ($case === "getStatus" ? { $case: "status", value: Status.fromPartial({}) } : { $case: "frameworkAddress", value });
 });
 
 test.after.always("the framework stops", async () => {

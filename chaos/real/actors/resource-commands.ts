@@ -54,7 +54,8 @@ export class ResourceCommands {
     const operator = this.#operator;
     await this.#send("drain", { agent, deadlineMs: DEADLINE_MS, markGone: false }, () => operator.drainAgent(agent, { deadlineMs: DEADLINE_MS }));
     while (performance.now() < this.#settledAt + DRAIN_TIMEOUT_MS) {
-      const { drain } = await untilAnswered(() => operator.maintenance.agent(agent));
+      const { drain, isHeld } = await untilAnswered(() => operator.maintenance.agent(agent));
+      if (isHeld === true) await this.#send("acceptMaintenance", {}, () => operator.maintenance.accept());
       if (drain?.drained !== false) return;
       await delay(POLL_MS);
     }

@@ -2,7 +2,7 @@
 import { reserved, reserveOperation } from "../../../src/sdk/index.ts";
 import { drainRequest } from "../../../src/sdk/operator/maintenance.ts";
 import type { OperatorRequest } from "../../../src/wire/gen/mesarch/v1/operator.ts";
-import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
+import { AgentRecord, MetaRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Value_Type } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import type { CallName, CallValue } from "../../history/event.ts";
 import { RESERVATION_LABEL } from "../../history/reservations.ts";
@@ -80,13 +80,13 @@ export class ResourceCommands {
     const sent = this.#send("drain", { agent, deadlineMs, markGone, ...(safe && { safe }) }, request);
     this.#running.push(sent);
     await sent;
-    await this.#wait(forMs);
+    await this.#wait(forMs, agent);
     await this.#reactivate(agent, target % 10 < 3);
   }
 
   async #reactivate(agent: string, cancels: boolean): Promise<void> {
     const mayWait = (): boolean => !cancels && this.#process.clock.now() < this.#healedAt + DRAIN_TIMEOUT_MS;
-    while (mayWait() && this.#isDraining(agent)) await this.#sleep(POLL_MS);
+    while (mayWait() && this.#isDraining(agent)) await this.#sleep(POLL_MS, agent);
     if (this.#isDraining(agent)) await this.#send("cancelDrain", { agent }, { $case: "cancelDrain", value: { agentId: agent } });
     await this.#send("setActive", { agent, active: true }, { $case: "setAgentActive", value: { agentId: agent, active: true } });
   }
@@ -127,11 +127,16 @@ export class ResourceCommands {
   }
 
   /** Ends early at healing. */
-  async #wait(ms: number): Promise<void> {
-    for (let left = ms; left > 0 && this.#healedAt === Infinity; left -= POLL_MS) await this.#sleep(Math.min(left, POLL_MS));
+  async #wait(ms: number, draining?: string): Promise<void> {
+    for (let left = ms; left > 0 && this.#healedAt === Infinity; left -= POLL_MS) await this.#sleep(Math.min(left, POLL_MS), draining);
   }
 
-  #sleep(ms: number): Promise<void> {
+  /** An operator who is waiting for a drain continues it after a restore (17.10). */
+  #sleep(ms: number, draining?: string): Promise<void> {
+    const drain = draining === undefined ? undefined : this.#recordOf(draining)?.drain;
+    const meta = drain && MetaRecord.decode(this.#server.get("meta")!.value);
+    if (meta?.holdsMaintenance === true && drain?.generation !== meta.generation)
+      return this.#send("acceptMaintenance", {}, { $case: "acceptMaintenance", value: {} }).then(() => this.#sleep(ms));
     return new Promise((resolve) => this.#process.clock.after(ms, resolve));
   }
 }

@@ -48,7 +48,7 @@ export const define: Define = (command, io) => {
 };
 
 export function defineAccept(command: Command, io: Io): void {
-  command.description("give up the routes, certificates and instances that a restore of etcd has lost");
+  command.description("give up the routes, certificates and instances that a restore of etcd has lost, and continue its drains");
   addOptions(command, answerOptions)
     .option("-y, --yes", "confirm; required without a terminal")
     .action(async ({ yes = false }: { yes?: boolean }) => {

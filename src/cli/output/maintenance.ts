@@ -33,6 +33,8 @@ export interface AgentMaintenanceRow {
   readonly drain: "draining" | "drained" | "";
   readonly markGone: boolean;
   readonly safe: boolean;
+  /** It comes from a restored backup, and has no effect until `snapshot accept`. */
+  readonly held: boolean;
   /** In ISO 8601; empty if no inverse offers are sent. */
   readonly unavailableFrom: string;
   readonly tasks: number;
@@ -51,6 +53,7 @@ export function agentMaintenanceRow(agent: AgentMaintenance): AgentMaintenanceRo
     drain: drain === undefined ? "" : drainState(drain.drained),
     markGone: drain?.markGone === true,
     safe: drain?.safe !== undefined,
+    held: agent.isHeld === true,
     unavailableFrom: unavailability === undefined ? "" : isoTime(timeWindowOf(unavailability).start),
     tasks,
     executors,
@@ -64,7 +67,7 @@ export const agentMaintenance: Kind<AgentMaintenanceRow> = {
   columns: [
     { header: "AGENT", value: (row) => row.id },
     { header: "HOST", value: (row) => row.hostname },
-    { header: "STATE", value: (row) => [row.machine, row.drain, row.safe ? "safe" : ""].filter((state) => state !== "").join(", ") },
+    { header: "STATE", value: (row) => [row.machine, row.drain, row.safe && "safe", row.held && "held"].filter(Boolean).join(", ") },
     { header: "UNAVAILABLE FROM", value: (row) => row.unavailableFrom },
     { header: "TASKS", value: (row) => row.tasks, align: "right" },
     { header: "FRAMEWORKS", value: (row) => row.frameworks.map(({ name, response }) => `${name} (${response})`).join(", ") },

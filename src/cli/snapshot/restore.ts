@@ -71,7 +71,7 @@ export async function restoreSnapshot(port: SnapshotRestorePort, snapshot: Snaps
       if (!(await timed((signal) => port.putRows(marker, batch, signal)))) requireReplaced("changed");
       options.progress("restoring", (done += batch.length), rows.size);
     }
-    const restored = MetaRecord.encode({ ...meta, generation, lastEpochBefore: head.epoch }).finish();
+    const restored = MetaRecord.encode({ ...meta, generation, lastEpochBefore: head.epoch, holdsMaintenance: true }).finish();
     requireReplaced(await timed((signal) => port.replaceMeta(marker, restored, false, signal)));
   } catch (cause) {
     throw new MesarchError("unavailable", "the restore has not finished, and no master can start until it has", {

@@ -7,6 +7,7 @@ import { fromMilliseconds } from "../model/duration.ts";
 import { MOVES_TASKS_LABEL } from "../model/labels.ts";
 import { STOPS_LAST_LABEL } from "../model/machines.ts";
 import { isTerminal } from "../model/task-state.ts";
+import { drainInEffect, isDownInEffect, windowInEffect } from "./held-maintenance.ts";
 import type { Tables } from "./tables.ts";
 import { mayRun } from "./task-view.ts";
 
@@ -25,14 +26,15 @@ export function drainStateOf({ drain, standing }: AgentRecord): "draining" | "dr
 }
 
 /** Whether what runs on the agent must be killed now, unless `isSpared`. */
-export function isEvicting({ maintenance }: Tables, agent: AgentRecord): boolean {
-  return (agent.drain !== undefined && (agent.drain.safe ?? agent.drain).killAt === undefined) || maintenance.schedule.isDown(agent);
+export function isEvicting(tables: Tables, agent: AgentRecord): boolean {
+  const drain = drainInEffect(tables, agent);
+  return (drain !== undefined && (drain.safe ?? drain).killAt === undefined) || isDownInEffect(tables, agent);
 }
 
 /** Whether a safe drain waits for the framework instead of evicting it. Only rows decide it, so the framework may be down (17.8). */
 export function isSpared(tables: Tables, agent: AgentRecord, frameworkId: string): boolean {
   const safe = agent.drain?.safe;
-  if (safe === undefined || tables.maintenance.schedule.isDown(agent)) return false;
+  if (safe === undefined || isDownInEffect(tables, agent)) return false;
   return movesTasks(tables, frameworkId) || safe.declinedBy.includes(frameworkId);
 }
 
@@ -46,10 +48,11 @@ export function movesTasks({ frameworks }: Tables, frameworkId: string): boolean
 }
 
 /** Returns the interval that inverse offers announce: the machine's window, or the deadline of a drain if that is earlier. */
-export function unavailabilityOf({ maintenance }: Tables, agent: AgentRecord): Unavailability | undefined {
-  const window = maintenance.schedule.ofAgent(agent)?.unavailability;
-  if (agent.drain?.deadlineMs === undefined) return window;
-  const start = fromMilliseconds(agent.drain.deadlineMs);
+export function unavailabilityOf(tables: Tables, agent: AgentRecord): Unavailability | undefined {
+  const window = windowInEffect(tables, agent)?.unavailability;
+  const deadlineMs = drainInEffect(tables, agent)?.deadlineMs;
+  if (deadlineMs === undefined) return window;
+  const start = fromMilliseconds(deadlineMs);
   return window !== undefined && (window.start?.nanoseconds ?? 0n) < start.nanoseconds! ? window : { start };
 }
 

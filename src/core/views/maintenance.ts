@@ -3,6 +3,7 @@ import type { AgentMaintenance, AgentMaintenancePage, FrameworkMaintenance, List
 import type { AgentRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { maintenanceLimits } from "../model/machines.ts";
 import { frameworksOn, isUnderMaintenance, responsesOf, runningExecutors, runningTasks, unavailabilityOf } from "../registry/agent-maintenance.ts";
+import { isHeld } from "../registry/held-maintenance.ts";
 import type { Tables } from "../registry/tables.ts";
 import type { LiveFacts } from "./live-facts.ts";
 import type { ViewFilter } from "./view-filter.ts";
@@ -46,16 +47,18 @@ export function frameworksAffected(tables: Tables, agentId: string, record: Agen
 
 function agentMaintenance(tables: Tables, agentId: string, record: AgentRecord, filter: ViewFilter, live: LiveFacts | undefined): AgentMaintenance {
   const registered = live?.agents.confirmed.has(agentId) === true ? "connected" : "disconnected";
+  const machine = tables.maintenance.schedule.ofAgent(record)?.machine;
   return {
     agentId,
     hostname: record.info?.hostname ?? "",
     connection: { in: registered, unreachableAt: "unreachable", goneAt: "gone" }[record.standing?.$case ?? "in"],
-    machine: tables.maintenance.schedule.ofAgent(record)?.machine,
+    machine,
     unavailability: unavailabilityOf(tables, record),
     drain: record.drain,
     tasks: runningTasks(tables.agentIndex(agentId).states),
     executors: runningExecutors(tables, agentId),
     pendingOperations: tables.operations.pendingOn(agentId).records.size,
     frameworks: frameworksAffected(tables, agentId, record, filter),
+    ...((isHeld(tables, record.drain) || isHeld(tables, machine)) && { isHeld: true }),
   };
 }

@@ -20,6 +20,7 @@ const remedies = {
   oldMaster: "Upgrade that master: see docs/upgrade/README.md.",
   etcdMember: 'Run mesarch host members on a master\'s host, and see "etcd" in docs/reference/warnings.md.',
   setBack: "Tasks keep running. Find out first whether the cluster runs on another etcd: see docs/recover/cluster-state.md, Old masters return.",
+  heldMaintenance: "See mesarch maintenance status. Cancel what has ended since the backup, and continue the rest with mesarch snapshot accept.",
   foreignKeys: "Find the program that writes under --etcd-prefix, and delete these keys.",
   open: "Secure the cluster as described in docs/cluster/security.md, unless only trusted users can reach its network.",
   anyIssuer: "Set --jwt-issuer on the masters and agents.",

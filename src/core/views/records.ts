@@ -13,6 +13,7 @@ import type { AgentRecord, FrameworkRecord, TaskRecord } from "../../wire/gen/me
 import type { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import { drainStateOf } from "../registry/agent-maintenance.ts";
 import { totalOf } from "../registry/agent-total.ts";
+import { holdsAnything } from "../registry/held-maintenance.ts";
 import type { Tables } from "../registry/tables.ts";
 import { concluded, shownState, shownStates } from "../registry/task-view.ts";
 import { agentDetails, frameworkDetails, taskDetails } from "./details.ts";
@@ -121,6 +122,7 @@ export function statusView(tables: Tables, live?: LiveFacts, withOverview = fals
     const name = hostName(tables.agents.get(id)?.info?.hostname || id);
     warnings.push(warning("agentTelemetry", describeExportFailure("agent", name, failure, live!.agents.telemetryFailures.size)));
   }
+  if (holdsAnything(tables)) warnings.push(warning("heldMaintenance", "drains or maintenance from a restored backup are held, and their agents may get no tasks"));
   const jwtWarning = agentJwtWarning(tables, live);
   return {
     clusterId: tables.meta?.clusterId ?? "",

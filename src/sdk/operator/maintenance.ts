@@ -108,6 +108,12 @@ export class Maintenance {
     return this.#calls.command({ $case: "setMachinesDown", value: { machines: machineIds(machines), down: false } }, options);
   }
 
+  /** Puts the drains and the maintenance that a restore of etcd has brought back into effect. Their agents' tasks may then be killed. */
+  async accept(options: CallOptions = {}): Promise<string> {
+    checkOptions("Maintenance.accept", options, keys.CALL);
+    return this.#calls.command({ $case: "acceptMaintenance", value: {} }, options);
+  }
+
   /** Lists the agents that are scheduled for maintenance, draining or drained, with what still runs on them. */
   async agents(options: CallOptions = {}): Promise<AgentMaintenance[]> {
     checkOptions("Maintenance.agents", options, keys.CALL);

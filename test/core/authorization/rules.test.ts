@@ -440,6 +440,7 @@ const tries: Readonly<Record<string, Tries | string>> = {
       grpc: {
         drainAgent: order(() => drainSpare),
         drainAgentSafely: order(() => ({ $case: "drainAgentSafely", value: { ...drainSpare.value, stopImmovable: false } })),
+        acceptMaintenance: order(() => ({ $case: "acceptMaintenance", value: {} })),
         cancelDrain: order(() => ({ $case: "cancelDrain", value: { agentId: DRAINED_AGENT } })),
       },
     },

@@ -3,6 +3,7 @@ import type { DrainAgent, DrainRecord, SafeDrain } from "../../../wire/gen/mesar
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { maintenanceLimits } from "../../model/machines.ts";
 import { RESOURCES_FORMAT } from "../../registry/formats.ts";
+import { drainInEffect, stampOf } from "../../registry/held-maintenance.ts";
 import { setActive } from "../agents/sessions.ts";
 import * as allocation from "../offers/allocation.ts";
 import * as offers from "../offers/offers.ts";
@@ -28,7 +29,8 @@ export function drainError(state: MasterState): string | undefined {
 /** A repeated drain replaces the options, but never postpones the deadline. Check `drainError` first. */
 export function startDrain(state: MasterState, tx: Tx, agentId: string, row: AgentRecord, options: DrainOptions): void {
   raiseFormat(state, tx, RESOURCES_FORMAT);
-  tx.put({ table: "agents", id: agentId, record: { ...row, deactivated: true, drain: drainRecord(state, tx.now, options, row.drain) } });
+  const drain = { ...drainRecord(state, tx.now, options, drainInEffect(state.tables, row)), ...stampOf(state.tables) };
+  tx.put({ table: "agents", id: agentId, record: { ...row, deactivated: true, drain } });
   offers.rescindAgent(state, tx, agentId);
   allocation.agentActive(state, agentId, false, tx.now);
   notices.agent(state, tx, agentId);
@@ -46,12 +48,13 @@ export function preemptionReported(state: MasterState, tx: Tx, { session, deadli
     setActive(state, tx, agentId, true);
     return requestReview(state, agentId, tx.now);
   }
-  if (drainError(state) !== undefined || (drain !== undefined && !isEarlier(killTime(state, tx.now, deadlineMs), drain))) return;
+  const current = drainInEffect(state.tables, row);
+  if (drainError(state) !== undefined || (current !== undefined && !isEarlier(killTime(state, tx.now, deadlineMs), current))) return;
   startDrain(state, tx, agentId, row, {
     deadlineMs: Math.min(deadlineMs, maintenanceLimits.drainMs),
     // An operator's options stay, and so does a deactivation that an operator ordered.
-    maxGraceMs: drain?.maxGraceMs,
-    markGone: drain?.markGone ?? false,
+    maxGraceMs: current?.maxGraceMs,
+    markGone: current?.markGone ?? false,
     endsWithPreemption: row.deactivated ? drain?.endsWithPreemption : true,
   });
 }

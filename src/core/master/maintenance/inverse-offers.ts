@@ -6,6 +6,7 @@ import { Event_Type as EventType } from "../../../wire/gen/mesos/v1/scheduler/sc
 import { offerId } from "../../model/ids.ts";
 import { maintenanceLimits } from "../../model/machines.ts";
 import { frameworksOn, movesTasks, responsesOf, sameUnavailability, unavailabilityOf } from "../../registry/agent-maintenance.ts";
+import { drainInEffect } from "../../registry/held-maintenance.ts";
 import { agentUrl } from "../../views/mesos/offer.ts";
 import { say } from "../outbound/to-framework.ts";
 import { inSteps } from "../state/in-steps.ts";
@@ -104,8 +105,9 @@ function send(state: MasterState, tx: Tx, subscription: Subscription, agentId: s
 
 /** Other frameworks get only the fields of Mesos, because some JSON parsers reject unknown ones. */
 function drainMode({ tables }: MasterState, agent: AgentRecord | undefined, frameworkId: string): string | undefined {
-  if (agent?.drain === undefined || !movesTasks(tables, frameworkId)) return undefined;
-  const { safe } = agent.drain;
+  const drain = agent && drainInEffect(tables, agent);
+  if (drain === undefined || !movesTasks(tables, frameworkId)) return undefined;
+  const { safe } = drain;
   if (safe === undefined) return "deadline";
   return safe.stopImmovable ? "safe_stop_immovable" : "safe";
 }

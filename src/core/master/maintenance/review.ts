@@ -6,6 +6,7 @@ import type { AgentRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/regis
 import { holdIn } from "../../model/network/address-holds.ts";
 import { instructionOf } from "../../model/volumes/copy-labels.ts";
 import { frameworksOn, isEvicting, responsesOf, runsAnything, stopsLast } from "../../registry/agent-maintenance.ts";
+import { drainInEffect, isDownInEffect } from "../../registry/held-maintenance.ts";
 import { mayRun } from "../../registry/task-view.ts";
 import * as liveness from "../agents/liveness.ts";
 import * as agents from "../agents/sessions.ts";
@@ -90,7 +91,7 @@ function* review(state: MasterState, agentId: string, now: () => number): Genera
     yield (tx) => inverseOffers.update(state, tx, agentId, frameworkId, users.has(frameworkId));
   }
   const isEmptied = yield* findIfEmptied(state, agentId);
-  yield withRow((tx, { drain }) => setEmptied(state, agentId, isEmptied && drain !== undefined, tx.now));
+  yield withRow((tx, agent) => setEmptied(state, agentId, isEmptied && drainInEffect(state.tables, agent) !== undefined, tx.now));
   yield* evict(state, agentId, now, isEmptied);
   yield withRow((tx, agent) => conclude(state, tx, agentId, agent));
 }
@@ -139,15 +140,16 @@ function checkDeadline(state: MasterState, tx: Tx, agentId: string, agent: Agent
 /** Makes at most one change. That write requests another review, which makes the next. */
 function conclude(state: MasterState, tx: Tx, agentId: string, agent: AgentRecord): void {
   const { tables } = state;
-  const { drain } = agent;
+  const drain = drainInEffect(tables, agent);
   const isRegistered = agent.standing?.$case === "in";
-  const isDown = isRegistered && tables.maintenance.schedule.isDown(agent);
+  const isDown = isRegistered && isDownInEffect(tables, agent);
   if (agent.inverseOfferResponses !== undefined && responsesOf(tables, agent).length === 0) {
     return tx.put({ table: "agents", id: agentId, record: { ...agent, inverseOfferResponses: undefined } });
   }
-  if (drain?.drained === true && isBusy(state, agentId)) {
+  if (agent.drain?.drained === true && isBusy(state, agentId)) {
     // After a restore, the agent may bring tasks that the registry did not know. The deadline still applies to them.
-    return putAgent(state, tx, agentId, { ...agent, drain: { ...drain, drained: false, killAt: drain.safe === undefined ? drain.killAt : NEVER } });
+    const killAt = agent.drain.safe === undefined ? agent.drain.killAt : NEVER;
+    return putAgent(state, tx, agentId, { ...agent, drain: { ...agent.drain, drained: false, killAt } });
   }
   if (!isDown && (drain === undefined || (drain.drained && !drain.markGone))) return;
   wantAgent(state, tx, agentId);

@@ -28,7 +28,8 @@ export function storeSchedule(state: MasterState, tx: Tx, given: readonly Mainte
     const agent = tables.agents.get(agentId);
     if (agent === undefined || agent.standing?.$case === "goneAt") return;
     const [was, is] = [before.ofAgent(agent), after.ofAgent(agent)];
-    if (was?.machine.down === is?.machine.down && sameUnavailability(was?.unavailability, is?.unavailability)) return;
+    const isSameMode = was?.machine.down === is?.machine.down && was?.machine.generation === is?.machine.generation;
+    if (isSameMode && sameUnavailability(was?.unavailability, is?.unavailability)) return;
     // The agent's offers carry the old unavailability.
     offers.rescindAgent(state, next, agentId);
     allocation.agentActive(state, agentId, isOfferable(tables, agent), next.now);

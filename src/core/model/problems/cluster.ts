@@ -43,6 +43,7 @@ const WARNING_RULES: Readonly<Record<string, WarningRule>> = {
   etcdMember: { kind: "etcd", subject: "members", severity: "warning", title: "A member of etcd needs attention" },
   noAgents: { kind: "cluster", subject: "agents", severity: "failure", title: "No agent is connected" },
   noLeader: { kind: "cluster", subject: "leader", severity: "failure", title: "No master leads" },
+  heldMaintenance: { kind: "cluster", subject: "restore", severity: "warning", title: "Restored drains or maintenance wait for a decision" },
   zooKeeperPath: { kind: "cluster", subject: "ZooKeeper", severity: "warning", title: "Another cluster uses the path in ZooKeeper" },
   libprocess: { kind: "cluster", subject: "libmesos", severity: "warning", title: "A program uses the old protocol of Mesos" },
   agentCertificates: { kind: "certificate", subject: "agents", severity: "warning", title: "Certificates of agents expire" },

@@ -29,6 +29,8 @@ export class AgentTable extends OrderedRows<AgentRecord> {
   readonly capacity = new Map<string, number>();
   /** Number of agents by the phase of their drain; never 0. */
   readonly drains = new Map<DrainPhase, number>();
+  /** The ids of those agents. */
+  readonly withDrain = new Set<string>();
   /** This table counts the reservations of the members of the cluster in it, and `Tables` counts their tasks. */
   readonly consumption = new RoleConsumption();
   readonly subnets = new SubnetIndex();
@@ -65,6 +67,8 @@ export class AgentTable extends OrderedRows<AgentRecord> {
     else this.held.add(id);
     if (record?.duplicates === undefined || standingOf(record) === "goneAt") this.duplicated.delete(id);
     else this.duplicated.add(id);
+    if (drainPhaseOf(record) === undefined) this.withDrain.delete(id);
+    else this.withDrain.add(id);
     this.subnets.apply(id, networkOf(before), networkOf(record));
     this.accessList.apply(before, record);
     const [was, is] = [drainPhaseOf(before), drainPhaseOf(record)];

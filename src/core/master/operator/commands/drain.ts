@@ -4,6 +4,7 @@ import type { AgentRecord } from "../../../../wire/gen/mesarch/v1/registry.ts";
 import { type Call_DrainAgent, Call_Type as CallType } from "../../../../wire/gen/mesos/v1/master/master.ts";
 import { maintenanceLimits } from "../../../model/machines.ts";
 import { frameworksOn, movesTasks } from "../../../registry/agent-maintenance.ts";
+import { drainInEffect } from "../../../registry/held-maintenance.ts";
 import { findKey } from "../../../registry/lookup.ts";
 import { machineText } from "../../../validation/maintenance.ts";
 import { frameworkAddress } from "../../../views/framework-address.ts";
@@ -37,7 +38,7 @@ export const drainAgent: CommandEntry<"drainAgent", DrainArgs> = {
     const unsafe = args.safe && safeDrainError(state, agentId, row);
     if (unsafe !== undefined) return refuse("conflict", unsafe);
     startDrain(state, tx, agentId, row, args);
-    return done(`agent ${agentId} is ${row.drain?.drained === true ? "drained" : "draining"}`);
+    return done(`agent ${agentId} is ${drainInEffect(state.tables, row)?.drained === true ? "drained" : "draining"}`);
   },
 };
 
@@ -62,7 +63,8 @@ export const cancelDrain: CommandEntry<"cancelDrain"> = {
   },
 };
 
-function safeDrainError({ tables, policy }: MasterState, agentId: string, { drain }: AgentRecord): string | undefined {
+function safeDrainError({ tables, policy }: MasterState, agentId: string, row: AgentRecord): string | undefined {
+  const drain = drainInEffect(tables, row);
   if (drain?.drained === false && drain.safe === undefined) {
     return `agent ${agentId} already has a drain that kills its tasks; to replace it, first run: mesarch agent drain ${agentId} --cancel`;
   }

@@ -4,7 +4,9 @@ import { Call_Type as CallType } from "../../../../wire/gen/mesos/v1/master/mast
 import type { Unavailability } from "../../../../wire/gen/mesos/v1/mesos.ts";
 import { machineKey } from "../../../model/machines.ts";
 import { RESOURCES_FORMAT } from "../../../registry/formats.ts";
+import { stampOf } from "../../../registry/held-maintenance.ts";
 import { machineCountError, machinesError, machineText, scheduleError } from "../../../validation/maintenance.ts";
+import { begin } from "../../maintenance/review.ts";
 import { storeSchedule } from "../../maintenance/schedule.ts";
 import { formatError } from "../../state/format.ts";
 import { inSteps, ITEMS_AT_ONCE } from "../../state/in-steps.ts";
@@ -33,7 +35,11 @@ function update(state: MasterState, tx: Tx, { schedule, merge, remove }: UpdateM
   const windows = [
     ...(merge ? mapMachines(current.record.windows, (machine) => (named.has(machineKey(machine)) ? [] : [machine])) : []),
     ...given.map(({ machineIds, unavailability }) => ({
-      machines: machineIds.map(({ hostname = "", ip = "" }) => ({ hostname, ip, down: current.get({ hostname, ip })?.machine.down === true })),
+      machines: machineIds.map(({ hostname = "", ip = "" }) => {
+        const stored = current.get({ hostname, ip })?.machine;
+        // A new window does not confirm that a machine from a backup is down.
+        return stored?.down === true ? { ...stored, hostname, ip } : { hostname, ip, down: false, ...stampOf(state.tables) };
+      }),
       unavailability: withKnownFields(unavailability!),
     })),
   ];
@@ -67,13 +73,24 @@ export const setMachinesDown: CommandEntry<"setMachinesDown", { readonly request
       if (error !== undefined) return refuse("invalid", `${machineText(id)} ${error} (machines[${index}])`);
     }
     const named = new Set(machines.map(machineKey));
-    const changed = (machine: ScheduledMachine): ScheduledMachine[] => (down ? [{ ...machine, down }] : []);
+    const changed = (machine: ScheduledMachine): ScheduledMachine[] => (down ? [{ ...machine, down, ...stampOf(state.tables) }] : []);
     storeSchedule(
       state,
       tx,
       mapMachines(current.record.windows, (machine) => (named.has(machineKey(machine)) ? changed(machine) : [machine])),
     );
     return done(`${machineCount(machines.length)} ${down ? "down: remaining tasks are being killed" : "up, and no longer in the schedule"}`);
+  },
+};
+
+export const acceptMaintenance: CommandEntry<"acceptMaintenance"> = {
+  fromGrpc: (request) => request,
+  permissions: () => [["drainAgent"], ["markAgentGone"], ["updateMaintenance"], ["startMaintenance"]],
+  run(state, tx) {
+    const meta = state.tables.meta!;
+    if (meta.holdsMaintenance === true) tx.put({ table: "meta", id: "", record: { ...meta, holdsMaintenance: undefined } });
+    begin(state, tx.now);
+    return done("all drains and maintenance are in effect");
   },
 };
 

@@ -39,6 +39,8 @@ export interface ScheduledMachine {
   hostname: string;
   ip: string;
   down: boolean;
+  /** Set by a command while `meta.holds_maintenance` is set (17.10). */
+  generation?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -62,7 +64,11 @@ export interface DrainRecord {
     | boolean
     | undefined;
   /** Set for a safe drain (17.8). `kill_at` is then a time that never comes, so a master that does not know this field kills nothing. */
-  safe?: SafeDrain | undefined;
+  safe?:
+    | SafeDrain
+    | undefined;
+  /** Set by a command while `meta.holds_maintenance` is set (17.10). */
+  generation?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -137,6 +143,11 @@ export interface CancelDrain {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** Puts the drains and the maintenance that a restore of etcd has brought back into effect (17.10). */
+export interface AcceptMaintenance {
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface GetMaintenanceSchedule {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -177,6 +188,8 @@ export interface AgentMaintenance {
   pendingOperations: number;
   /** The frameworks that run something on the agent and that the caller may see; at most 256. */
   frameworks: FrameworkMaintenance[];
+  /** Its drain or its machine comes from a restored backup, and has no effect yet (17.10). */
+  isHeld?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -302,7 +315,7 @@ export const MaintenanceWindow: MessageFns<MaintenanceWindow> = {
 };
 
 function createBaseScheduledMachine(): ScheduledMachine {
-  return { hostname: "", ip: "", down: false };
+  return { hostname: "", ip: "", down: false, generation: undefined };
 }
 
 export const ScheduledMachine: MessageFns<ScheduledMachine> = {
@@ -315,6 +328,9 @@ export const ScheduledMachine: MessageFns<ScheduledMachine> = {
     }
     if (message.down !== false) {
       writer.uint32(24).bool(message.down);
+    }
+    if (message.generation !== undefined) {
+      writer.uint32(32).uint64(message.generation);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -343,6 +359,11 @@ export const ScheduledMachine: MessageFns<ScheduledMachine> = {
             message.down = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 32) break;
+            message.generation = reader.uint64Number();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -361,6 +382,7 @@ export const ScheduledMachine: MessageFns<ScheduledMachine> = {
     message.hostname = object.hostname ?? "";
     message.ip = object.ip ?? "";
     message.down = object.down ?? false;
+    message.generation = object.generation ?? undefined;
     return message;
   },
 };
@@ -375,6 +397,7 @@ function createBaseDrainRecord(): DrainRecord {
     deadlineMs: undefined,
     endsWithPreemption: undefined,
     safe: undefined,
+    generation: undefined,
   };
 }
 
@@ -403,6 +426,9 @@ export const DrainRecord: MessageFns<DrainRecord> = {
     }
     if (message.safe !== undefined) {
       SafeDrain.encode(message.safe, writer.uint32(66).fork()).join();
+    }
+    if (message.generation !== undefined) {
+      writer.uint32(72).uint64(message.generation);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -456,6 +482,11 @@ export const DrainRecord: MessageFns<DrainRecord> = {
             message.safe = SafeDrain.decode(reader, reader.uint32());
             continue;
           }
+          case 9: {
+            if (tag !== 72) break;
+            message.generation = reader.uint64Number();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -479,6 +510,7 @@ export const DrainRecord: MessageFns<DrainRecord> = {
     message.deadlineMs = object.deadlineMs ?? undefined;
     message.endsWithPreemption = object.endsWithPreemption ?? undefined;
     message.safe = (object.safe !== undefined && object.safe !== null) ? SafeDrain.fromPartial(object.safe) : undefined;
+    message.generation = object.generation ?? undefined;
     return message;
   },
 };
@@ -996,6 +1028,43 @@ export const CancelDrain: MessageFns<CancelDrain> = {
   },
 };
 
+function createBaseAcceptMaintenance(): AcceptMaintenance {
+  return {};
+}
+
+export const AcceptMaintenance: MessageFns<AcceptMaintenance> = {
+  encode(message: AcceptMaintenance, writer: Writer = new Writer()): Writer {
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): AcceptMaintenance {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseAcceptMaintenance();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<AcceptMaintenance>): AcceptMaintenance {
+    return AcceptMaintenance.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<AcceptMaintenance>): AcceptMaintenance {
+    const message = createBaseAcceptMaintenance();
+    return message;
+  },
+};
+
 function createBaseGetMaintenanceSchedule(): GetMaintenanceSchedule {
   return {};
 }
@@ -1155,6 +1224,7 @@ function createBaseAgentMaintenance(): AgentMaintenance {
     executors: 0,
     pendingOperations: 0,
     frameworks: [],
+    isHeld: undefined,
   };
 }
 
@@ -1189,6 +1259,9 @@ export const AgentMaintenance: MessageFns<AgentMaintenance> = {
     }
     for (const v of message.frameworks) {
       FrameworkMaintenance.encode(v!, writer.uint32(82).fork()).join();
+    }
+    if (message.isHeld !== undefined) {
+      writer.uint32(88).bool(message.isHeld);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1252,6 +1325,11 @@ export const AgentMaintenance: MessageFns<AgentMaintenance> = {
             message.frameworks = appended(message.frameworks, FrameworkMaintenance.decode(reader, reader.uint32()));
             continue;
           }
+          case 11: {
+            if (tag !== 88) break;
+            message.isHeld = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1283,6 +1361,7 @@ export const AgentMaintenance: MessageFns<AgentMaintenance> = {
     message.executors = object.executors ?? 0;
     message.pendingOperations = object.pendingOperations ?? 0;
     message.frameworks = object.frameworks?.map((e) => FrameworkMaintenance.fromPartial(e)) || [];
+    message.isHeld = object.isHeld ?? undefined;
     return message;
   },
 };

@@ -27,6 +27,7 @@ import { BackupStatuses } from "./backup.ts";
 import { CredentialPage, EndSession, ListCredentials, RecordIssued, Revoke } from "./credentials.ts";
 import { ListQuery, ListScan } from "./lists.ts";
 import {
+  AcceptMaintenance,
   AgentMaintenancePage,
   CancelDrain,
   DrainAgent,
@@ -94,6 +95,7 @@ export interface OperatorRequest {
     | { $case: "getMaintenanceSchedule"; value: GetMaintenanceSchedule }
     | { $case: "listAgentMaintenance"; value: ListAgentMaintenance }
     | { $case: "drainAgentSafely"; value: DrainAgentSafely }
+    | { $case: "acceptMaintenance"; value: AcceptMaintenance }
     | { $case: "updateQuota"; value: UpdateQuota }
     | { $case: "listQuotas"; value: ListQuotas }
     | { $case: "listRoles"; value: ListRoles }
@@ -1049,6 +1051,9 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "drainAgentSafely":
         DrainAgentSafely.encode(message.call.value, writer.uint32(290).fork()).join();
         break;
+      case "acceptMaintenance":
+        AcceptMaintenance.encode(message.call.value, writer.uint32(298).fork()).join();
+        break;
       case "updateQuota":
         UpdateQuota.encode(message.call.value, writer.uint32(322).fork()).join();
         break;
@@ -1274,6 +1279,11 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
           case 36: {
             if (tag !== 290) break;
             message.call = { $case: "drainAgentSafely", value: DrainAgentSafely.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 37: {
+            if (tag !== 298) break;
+            message.call = { $case: "acceptMaintenance", value: AcceptMaintenance.decode(reader, reader.uint32()) };
             continue;
           }
           case 40: {
@@ -1564,6 +1574,12 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "drainAgentSafely": {
         if (object.call?.value !== undefined && object.call?.value !== null) {
           message.call = { $case: "drainAgentSafely", value: DrainAgentSafely.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "acceptMaintenance": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "acceptMaintenance", value: AcceptMaintenance.fromPartial(object.call.value) };
         }
         break;
       }

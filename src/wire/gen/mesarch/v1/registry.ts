@@ -76,7 +76,11 @@ export interface MetaRecord {
     | SharedPolicy
     | undefined;
   /** The principals of JWTs have a prefix by default. Absent in a cluster that a release up to 0.9.0 has created, whose owners keep their names. */
-  prefixesJwts?: boolean | undefined;
+  prefixesJwts?:
+    | boolean
+    | undefined;
+  /** Set by a restore, until an operator accepts it: the drains and the maintenance of the backup have no effect (17.10). */
+  holdsMaintenance?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -894,6 +898,7 @@ function createBaseMetaRecord(): MetaRecord {
     hasTelemetryNamespace: undefined,
     policy: undefined,
     prefixesJwts: undefined,
+    holdsMaintenance: undefined,
   };
 }
 
@@ -943,6 +948,9 @@ export const MetaRecord: MessageFns<MetaRecord> = {
     }
     if (message.prefixesJwts !== undefined) {
       writer.uint32(1608).bool(message.prefixesJwts);
+    }
+    if (message.holdsMaintenance !== undefined) {
+      writer.uint32(1680).bool(message.holdsMaintenance);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1031,6 +1039,11 @@ export const MetaRecord: MessageFns<MetaRecord> = {
             message.prefixesJwts = reader.bool();
             continue;
           }
+          case 210: {
+            if (tag !== 1680) break;
+            message.holdsMaintenance = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1081,6 +1094,7 @@ export const MetaRecord: MessageFns<MetaRecord> = {
       ? SharedPolicy.fromPartial(object.policy)
       : undefined;
     message.prefixesJwts = object.prefixesJwts ?? undefined;
+    message.holdsMaintenance = object.holdsMaintenance ?? undefined;
     return message;
   },
 };
