@@ -13,7 +13,7 @@ const PROTECTIONS = [
     duty: "close the ports of tasks to outsiders",
     needs: ["iptables", "nftables"],
     option: "--restrict-access off",
-    otherwise: "it then starts no task on the host's network",
+    otherwise: "starts no task on the host's network",
   },
   {
     setting: "isIsolated",
@@ -21,7 +21,7 @@ const PROTECTIONS = [
     duty: "isolate the cluster network",
     needs: ["nftables"],
     option: "--isolate-network off",
-    otherwise: "it then runs no containers in the cluster network",
+    otherwise: "runs no containers in the cluster network",
   },
   {
     setting: "isEncrypted",
@@ -29,7 +29,7 @@ const PROTECTIONS = [
     duty: "encrypt the cluster network",
     needs: ["wireguard-tools"],
     option: "--encrypt-network off",
-    otherwise: "it then runs no containers in the cluster network",
+    otherwise: "runs no containers in the cluster network",
   },
 ] as const;
 
@@ -44,10 +44,11 @@ export function requireProtection(wanted: HostProtection, obstacles: ProtectionO
 
   const causes = missing.map(({ duty, obstacle }) => `  - ${duty}, because ${obstacles[obstacle]}`);
   const packages = [...new Set(missing.flatMap(({ needs }) => needs))].join(" ");
+  const consequences = [...new Set(missing.map(({ otherwise }) => otherwise))].join(", and ");
   const alternative =
     chosenBy === "options"
       ? `To run the cluster without that protection, add ${missing.map(({ option }) => option).join(" ")}`
-      : `To add this host as it is, add --no-require-protection: ${[...new Set(missing.map(({ otherwise }) => otherwise))].join(", and ")}.`;
+      : `To add this host as it is, add --no-require-protection: it then ${consequences}.`;
   throw new MesarchError("invalid", `this host cannot:\n${causes.join("\n")}`, {
     remedy: `Nothing was changed. Correct that, and repeat the command. The host needs root and these packages: apt install ${packages}\n${alternative}`,
   });

@@ -19,7 +19,7 @@ export interface JwtOptions {
   readonly jwtClaimRules?: string | undefined;
 }
 
-/** What the cluster decides about the holders of JWTs. */
+/** The settings of the cluster that apply to the holders of JWTs. */
 export interface JwtDefaults {
   /** False in a cluster that a release up to 0.9.0 has created. */
   readonly prefixesJwts?: boolean | undefined;

@@ -22,7 +22,7 @@ test("the options override the defaults", (t) => {
   t.deepEqual(chooseProtection({ isolateNetwork: "off", encryptNetwork: "off" }, unable, undefined).notes, []);
 });
 
-test("a host that joins is told which protections it cannot follow", (t) => {
+test("join lists the protections that a host cannot enforce", (t) => {
   t.regex(missingProtection(unable).join("\n"), /isolated cluster network, because no nft.*\n.*encrypted cluster network, because no wg/);
   t.deepEqual(missingProtection(able), []);
 });
