@@ -4,7 +4,7 @@ import { memoized } from "../util/base/memoized.ts";
 import { type ActionTarget, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import { withVisibleResources } from "../core/views/visible-resources.ts";
-import { withoutSecrets } from "../core/views/without-secrets.ts";
+import { withoutSecrets } from "../core/model/redaction/tasks.ts";
 import type { Caller, EdgeCaller } from "../core/model/access/caller.ts";
 import { AUTHENTICATION_REQUIRED } from "../core/model/access/authentication-required.ts";
 

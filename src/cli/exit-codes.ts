@@ -1,4 +1,5 @@
 /** Exit codes are part of the interface: scripts rely on them. */
+import { redactText } from "../util/base/redaction.ts";
 import { errorTable, MesarchError, toMesarchError } from "../util/base/errors.ts";
 import { ConfigError } from "./config/compile.ts";
 import { UsageError } from "./config/usage-error.ts";
@@ -43,7 +44,7 @@ export function exitCodeOf(error: unknown): number {
 
 /** What happened, why, and what to do next, one line each. */
 export function explain(error: unknown, chain: readonly string[]): string {
-  const [what, ...why] = chain;
+  const [what, ...why] = chain.map(redactText);
   const remedy = error instanceof MesarchError ? error.remedy : undefined;
   return [`error: ${what}`, ...why.map((line) => `  because ${line}`), ...(remedy === undefined ? [] : [remedy])].join("\n");
 }

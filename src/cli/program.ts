@@ -1,5 +1,6 @@
 /** The `mesarch` command: picks one command, loads it, runs it, and turns what it throws into a message and an exit code. */
 import { Command, CommanderError } from "commander";
+import { HIDDEN, redactText } from "../util/base/redaction.ts";
 import { errorChain } from "../util/base/errors.ts";
 import { clientOptions, connectionOptions } from "./config/client-options.ts";
 import { isBlank } from "./config/declare.ts";
@@ -34,7 +35,7 @@ export async function runCli(args: readonly string[], given: Io): Promise<number
     // commander has said what is wrong already.
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : EXIT_USAGE;
     io.stderr.write(`${explain(error, errorChain(error))}\n`);
-    if (!isBlank(io.env["MESARCH_DEBUG"]) && error instanceof Error) io.stderr.write(`${error.stack}\n`);
+    if (!isBlank(io.env["MESARCH_DEBUG"]) && error instanceof Error) io.stderr.write(`${redactText(error.stack ?? "")}\n`);
     return exitCodeOf(error);
   }
 }
@@ -67,6 +68,7 @@ function newProgram(io: Io): Command {
     .configureOutput({
       writeOut: (text) => void io.stdout.write(text),
       writeErr: (text) => void io.stderr.write(text),
+      outputError: (text, write) => write(withoutArguments(text)),
       getOutHelpWidth: () => 110,
       getErrHelpWidth: () => 110,
     });
@@ -87,6 +89,13 @@ Quick start:
 More: mesarch help <command>, mesarch help exit-codes, mesarch help environment`,
   );
   return program;
+}
+
+/** The parser quotes a misspelled option with its value, and all arguments if there are too many. */
+function withoutArguments(message: string): string {
+  return redactText(message)
+    .replace(/('--[\w-]+=).*'/s, `$1${HIDDEN}'`)
+    .replace(/( but got \d+): .*/s, "$1.\n");
 }
 
 function addCommand(program: Command, { name, summary, group }: CommandEntry): Command {

@@ -1,7 +1,6 @@
 /** Removes secrets from this process's command line, which every user of the host can read. */
-import { uriWithoutSecrets } from "../util/base/uri-secrets.ts";
+import { HIDDEN, uriWithoutSecrets } from "../util/base/redaction.ts";
 
-const HIDDEN = "***";
 /** Carries the real arguments when process 1 executes itself again: see first-process.ts. Other users cannot read the environment. */
 const REEXEC_VARIABLE = "MESARCH_REEXEC_ARGUMENTS";
 /** The start of a JWT, whose header is JSON in base64. */
@@ -16,6 +15,7 @@ const REDACTORS = new Map<string, (value: string) => string>([
   ["webhook", withoutUrl],
   ["slack", withoutUrl],
   ["heartbeat", withoutUrl],
+  ["var", withoutValue],
   ["env", withoutValue],
   ["e", withoutValue],
 ]);

@@ -113,7 +113,7 @@ export type { TaskFiles } from "./operator/agent-calls.ts";
 export type { FileEntries, FileEntry } from "../wire/gen/mesarch/v1/agent_operator.ts";
 
 // Helpers of the bundled frameworks. They stay because they were released; those frameworks import further ones directly.
-export { uriWithoutSecrets } from "../util/base/uri-secrets.ts";
+export { uriWithoutSecrets } from "../util/base/redaction.ts";
 export { Deadlines } from "../core/deadlines.ts";
 export { type Pattern, readPattern } from "../core/model/patterns/pattern.ts";
 export { decodeTextFile } from "../util/base/decode-text-file.ts";

@@ -1,4 +1,5 @@
 /** Audits changes and denied requests, as JSON lines in a dedicated file. Denials also go to the daemon's log. */
+import { redactText } from "../util/base/redaction.ts";
 import { ANONYMOUS } from "../core/model/access/caller.ts";
 import type { ServerSecurity } from "../core/interfaces/server-security.ts";
 import { LogFile } from "../telemetry/logs/log-file.ts";
@@ -32,7 +33,8 @@ export function openAuditLog(
       const repeated = isDenial(code) ? repeats.take(key, answer, performance.now()) : 0;
       if (repeated === undefined) return;
       const line = { time: new Date().toISOString(), principal, kind: kind ?? "anybody", from, what, on: target, code };
-      file.write(`${JSON.stringify({ ...line, ...(answer && { answer: answer.slice(0, MAX_FIELD_LENGTH) }), ...(repeated > 0 && { repeated }) })}\n`);
+      const entry = { ...line, ...(answer && { answer: answer.slice(0, MAX_FIELD_LENGTH) }), ...(repeated > 0 && { repeated }) };
+      file.write(`${redactText(JSON.stringify(entry))}\n`);
     };
 }
 

@@ -35,7 +35,6 @@ interface Certificates {
 }
 
 const FILE_VARIABLES = ["CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY"];
-const STANDARD_PATH = /^(?:\/v1\/(?:traces|metrics|logs))?\/?$/;
 export const RETRY_MS = 5_000;
 /** A collector may refuse only some data, and accept the probe. The problem is then listed for this long. */
 const PROBE_AFTER_REFUSAL_MS = 30_000;
@@ -60,7 +59,7 @@ export class CollectorConnection<Batch> implements BatchExporter<Batch> {
 
   private constructor(options: ConnectionOptions<Batch>, certificates: Certificates, exporter: BatchExporter<Batch>) {
     this.#options = options;
-    this.#endpoint = withoutCustomPath(endpointOf(process.env, options.signal));
+    this.#endpoint = endpointOf(process.env, options.signal);
     this.#paths = certificatePaths(options.signal);
     this.#certificates = certificates;
     this.#exporter = exporter;
@@ -151,12 +150,6 @@ export class CollectorConnection<Batch> implements BatchExporter<Batch> {
 
 async function createExporter<Batch>({ create, retriesWhenBusy = true }: ConnectionOptions<Batch>): Promise<BatchExporter<Batch>> {
   return withDetailedResults(await create(), retriesWhenBusy);
-}
-
-/** Problems reach the status and notifications, and some collectors take a token in the path. */
-function withoutCustomPath(endpoint: string): string {
-  const [, origin = "", path = ""] = /^((?:[a-z][a-z\d+.-]*:\/\/)?[^/#]*)(.*)/is.exec(endpoint)!;
-  return STANDARD_PATH.test(path) ? endpoint : `${origin}/…`;
 }
 
 function certificatePaths(signal: Signal): string[] {

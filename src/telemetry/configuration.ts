@@ -3,8 +3,8 @@
  * read by the exporter. Nothing is exported unless a variable asks for it. As the specification has it, what makes no
  * sense, or is not known here, is reported and ignored, never fatal.
  */
-import { endpointWithoutSecrets } from "../util/base/uri-secrets.ts";
-import { parseKeyValueList } from "./key-value-list.ts";
+import { endpointWithoutSecrets } from "../util/base/redaction.ts";
+import { checkHeaders, parseKeyValueList } from "./key-value-list.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -127,9 +127,18 @@ export function connectionVariable(env: Environment, signal: string, name: strin
   return env[`OTEL_EXPORTER_OTLP_${signal.toUpperCase()}_${name}`] || env[`OTEL_EXPORTER_OTLP_${name}`] || undefined;
 }
 
+const STANDARD_PATH = /^(?:\/v1\/(?:traces|metrics|logs))?\/?$/;
+
 /** For messages: it has no secrets. */
 export function endpointOf(env: Environment, signal: string): string {
-  return endpointWithoutSecrets(connectionVariable(env, signal, "ENDPOINT") ?? "localhost");
+  return shownEndpoint(connectionVariable(env, signal, "ENDPOINT") ?? "localhost");
+}
+
+/** Some collectors take a token in the path. */
+function shownEndpoint(given: string): string {
+  const endpoint = endpointWithoutSecrets(given);
+  const [, origin = "", path = ""] = /^((?:[a-z][a-z\d+.-]*:\/\/)?[^/#]*)(.*)/is.exec(endpoint)!;
+  return STANDARD_PATH.test(path) ? endpoint : `${origin}/…`;
 }
 
 /** A gRPC endpoint without a scheme uses TLS. */
@@ -222,7 +231,7 @@ class Reader {
   #checkUrl(signal: Signal): void {
     const set = [`OTEL_EXPORTER_OTLP_${signal}_ENDPOINT`, "OTEL_EXPORTER_OTLP_ENDPOINT"].find((name) => this.text(name) !== undefined);
     if (set === undefined || /^https?:\/\//i.test(this.text(set)!)) return;
-    this.warnings.push(`${set}=${endpointWithoutSecrets(this.text(set)!)} does not begin with http:// or https://, so nothing arrives there`);
+    this.warnings.push(`${set}=${shownEndpoint(this.text(set)!)} does not begin with http:// or https://, so nothing arrives there`);
   }
 
   sampler(): SamplerConfiguration {
@@ -265,7 +274,7 @@ class Reader {
   checkPairs(): void {
     const lists = Object.keys(this.#env).filter((name) => name === "OTEL_RESOURCE_ATTRIBUTES" || /^OTEL_EXPORTER_OTLP_.*HEADERS$/.test(name));
     for (const name of lists) {
-      const { errors } = parseKeyValueList(this.text(name) ?? "");
+      const { errors } = name === "OTEL_RESOURCE_ATTRIBUTES" ? parseKeyValueList(this.text(name) ?? "") : checkHeaders(this.text(name) ?? "");
       for (const error of errors) this.warnings.push(`a part of ${name} is ignored: ${error}`);
     }
   }

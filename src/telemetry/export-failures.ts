@@ -1,4 +1,5 @@
 /** Tracks why this process's exports fail, in plain words for the list of problems. It does not load OpenTelemetry. */
+import { withoutValues } from "../util/base/redaction.ts";
 import { describeConnectionError } from "../util/base/connection-errors.ts";
 import { printable } from "../util/base/printable.ts";
 import type { Protocol } from "./configuration.ts";
@@ -97,7 +98,10 @@ export function lacksTls(error: unknown): boolean {
 /** Returns a phrase to follow the collector's name. It quotes the reason without the values of our `headers`. */
 export function describeRejection({ count, reason }: Rejection, signal: Signal, headers: string): string {
   const words = headers.split(",").flatMap((header) => Object.values(parseKeyValueList(header).pairs).flatMap((value) => value.split(" ")));
-  const redacted = words.filter(({ length }) => length >= MIN_SECRET_LENGTH).reduce((text, secret) => text.replaceAll(secret, "…"), reason);
+  const redacted = withoutValues(
+    reason,
+    words.filter(({ length }) => length >= MIN_SECRET_LENGTH),
+  );
   const shown = printable(redacted.slice(0, MAX_DETAIL_LENGTH));
   return `has rejected ${count} ${ITEM_NAMES[signal]}${count === 1 ? "" : "s"} of a batch (${shown || "it gives no reason"})`;
 }

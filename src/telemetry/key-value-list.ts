@@ -22,3 +22,23 @@ export function parseKeyValueList(text: string): KeyValueList {
   }
   return { pairs: Object.fromEntries(pairs), errors };
 }
+
+/** The names and values that both HTTP and gRPC accept. */
+const HEADER_NAME = /^[\w.-]+$/;
+const HEADER_VALUE = /^[ -~]*$/;
+
+/**
+ * Leaves out the headers that an exporter would reject, because it quotes them in its errors. In a mistyped header, even the key may
+ * contain the token, so the errors name only positions.
+ */
+export function checkHeaders(text: string): { readonly valid: string; readonly errors: readonly string[] } {
+  const valid: string[] = [];
+  const errors: string[] = [];
+  for (const [index, part] of text.split(",").entries()) {
+    if (part.trim() === "") continue;
+    const [name = "", value = ""] = Object.entries(parseKeyValueList(part).pairs)[0] ?? [];
+    if (HEADER_NAME.test(name) && HEADER_VALUE.test(value)) valid.push(part);
+    else errors.push(`part ${index + 1} is not key=value (write a header as Authorization=Basic%20TOKEN, and a percent sign as %25)`);
+  }
+  return { valid: valid.join(), errors };
+}

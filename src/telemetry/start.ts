@@ -1,3 +1,4 @@
+import { checkHeaders } from "./key-value-list.ts";
 import { cleanText } from "../util/base/clean-text.ts";
 import { errorChain } from "../util/base/errors.ts";
 import { trustHostAuthorities } from "../util/net/host-trust.ts";
@@ -44,6 +45,7 @@ export async function startTelemetry({ role, log, mayListenOn = () => true, ...f
   await obeyFile(process.env, log, failures);
   normalizeForExporters(process.env);
   const configuration = withAllowedHost(readConfiguration(process.env), mayListenOn, log);
+  removeInvalidHeaders(process.env);
   for (const [signal, cause] of configuration.failures) failures.set(signal, cause);
   const telemetry = await startExporters({ configuration, identity, metrics: metrics.all, measured, failures, log });
   for (const warning of configuration.warnings) log.warn(warning);
@@ -53,7 +55,9 @@ export async function startTelemetry({ role, log, mayListenOn = () => true, ...f
 function withAllowedHost(configuration: TelemetryConfiguration, mayListenOn: (host: string) => boolean, log: Logger): TelemetryConfiguration {
   const { metrics, prometheus } = configuration;
   if (!metrics.includes("prometheus") || mayListenOn(prometheus.host)) return configuration;
-  log.warn(`metrics are served on 127.0.0.1 instead of ${prometheus.host}, because this daemon has no certificate: use mesarch setup, or add --no-require-security`);
+  log.warn(
+    `metrics are served on 127.0.0.1 instead of ${prometheus.host}, because this daemon has no certificate: use mesarch setup, or add --no-require-security`,
+  );
   return { ...configuration, prometheus: { ...prometheus, host: "127.0.0.1" } };
 }
 
@@ -70,6 +74,11 @@ function normalizeForExporters(env: NodeJS.ProcessEnv): void {
   }
 }
 
+/** Call it after the configuration is read, which warns about them. */
+function removeInvalidHeaders(env: NodeJS.ProcessEnv): void {
+  for (const [name, value = ""] of Object.entries(env)) if (/^OTEL_EXPORTER_OTLP_.*HEADERS$/.test(name)) env[name] = checkHeaders(value).valid;
+}
+
 /** With a file its word counts instead of the variables, which it may quote. Whoever reads those reads the file's from here on. */
 async function obeyFile(env: NodeJS.ProcessEnv, log: Logger, failures: ExportFailures): Promise<void> {
   const path = env["OTEL_CONFIG_FILE"]?.trim();
@@ -81,7 +90,12 @@ async function obeyFile(env: NodeJS.ProcessEnv, log: Logger, failures: ExportFai
     variables = translated.variables;
     if (translated.ignored.length > 0) log.warn(`${path} has settings that are not supported: ${translated.ignored.join(", ")}`);
   } catch (error) {
-    log.warn(`nothing is exported, as OTEL_CONFIG_FILE=${path} cannot be used: ${errorChain(error).join(": ")}`);
+    // After its first line, an error of the YAML parser quotes the file, which may have a header with a token.
+    log.warn(
+      `nothing is exported, as OTEL_CONFIG_FILE=${path} cannot be used: ${errorChain(error)
+        .join(": ")
+        .replace(/(at line \d+, column \d+).*/s, "$1")}`,
+    );
     for (const signal of SIGNALS) failures.set(signal, `OTEL_CONFIG_FILE=${path} cannot be used (the log has the reason)`);
   }
   for (const name of Object.keys(env)) if (name.startsWith("OTEL_") && name !== "OTEL_CONFIG_FILE" && !isForeign(name)) delete env[name];

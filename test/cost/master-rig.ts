@@ -1,7 +1,7 @@
 /** A leader with one agent and one framework. It processes each input as a master process does: decode, decide, encode. */
 import type { Input } from "../../src/core/master/step/input.ts";
 import { runQuery } from "../../src/core/views/mesos/queries.ts";
-import { withoutSecrets } from "../../src/core/views/without-secrets.ts";
+import { withoutSecrets } from "../../src/core/model/redaction/tasks.ts";
 import { encoded } from "../../src/wire/encoded.ts";
 import { MasterMessage } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { Event as OperatorEvent } from "../../src/wire/gen/mesos/v1/master/master.ts";

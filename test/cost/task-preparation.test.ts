@@ -5,7 +5,7 @@ import { MesarchError } from "../../src/util/base/errors.ts";
 import { networksOf } from "../../src/core/agent/networks.ts";
 import { readUri } from "../../src/core/model/fetch-uri.ts";
 import { parseReference } from "../../src/core/model/images/image-reference.ts";
-import { uriWithoutSecrets } from "../../src/util/base/uri-secrets.ts";
+import { uriWithoutSecrets } from "../../src/util/base/redaction.ts";
 import type { RunSpec } from "../../src/core/interfaces/containers.ts";
 import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { AGENT, AgentWorld, RUNNING } from "../core/agent/agent-world.ts";

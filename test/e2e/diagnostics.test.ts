@@ -83,7 +83,7 @@ test.serial("a bundle has the cluster's state and the logs, and no secret", asyn
   for (const name of ["manifest.json", "doctor.json", "leaders.json", "masters/0-m1/flags.json", "agents/1-a1/metrics.txt"])
     t.true(names.includes(name), err);
   const content = await tar("-xzOf", file("bundle.tar.gz"));
-  for (const text of ['"id": "job"', '"name": "web"', "cannot fetch https://files/a with [redacted]"]) t.true(content.includes(text), text);
+  for (const text of ['"id": "job"', '"name": "web"', "cannot fetch https://files/a with (hidden)"]) t.true(content.includes(text), text);
   for (const secret of [SECRET, token, "PRIVATE KEY", await readFile(file("key"), "utf8")]) t.false(content.includes(secret));
 
   t.like(await run("ann", "debug", "bundle", file("bundle.tar.gz")), { code: 1 });

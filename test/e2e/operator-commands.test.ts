@@ -139,7 +139,7 @@ test.serial.skipIf(Root.missing)("run gives each instance its own ports and its 
   }
   t.is(numbers.size, 4);
   await secured.login("viewer", "vic");
-  const seen = (await as("vic", "task", "inspect", tasks[0].id, "-o", "json")).out;
+  const seen = (await as("vic", "task", "inspect", tasks[0].id, "--show-secrets", "-o", "json")).out;
   t.like(JSON.parse(seen), { frameworkName: "pair", record: { info: { limits: { cpus: { value: 0.5 } } } } });
   const daemons = [...secured.cluster.masters, secured.agent].map(({ text }) => text);
   for (const text of [seen, readFileSync(secured.file("audit"), "utf8"), ...daemons]) t.notRegex(text, /hunter2|swordfish|aHVudGVyMg/);

@@ -13,7 +13,7 @@ import { append, readLedger } from "../containers/monitor/ledger.ts";
 import { makeSandbox, openOutput, prepareLedger } from "../containers/monitor/prepare-run.ts";
 import { checkFreeSpace } from "../util/free-space.ts";
 import { removeTree } from "../../util/files/remove-tree.ts";
-import { uriWithoutSecrets } from "../../util/base/uri-secrets.ts";
+import { uriWithoutSecrets } from "../../util/base/redaction.ts";
 import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 import type { DiskLimits } from "../../core/interfaces/disk-limits.ts";
 import type { FetchCounts, Fetcher, FetchRequest } from "../../core/interfaces/fetcher.ts";

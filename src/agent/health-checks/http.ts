@@ -4,6 +4,7 @@ import { type IncomingMessage, request as requestPlain } from "node:http";
 import { isIP } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { urlToHttpOptions } from "node:url";
+import { uriWithoutSecrets } from "../../util/base/redaction.ts";
 import { hostPort } from "../../core/model/network/host-port.ts";
 import type { ProbeResult } from "../../core/interfaces/checks.ts";
 import type { Connector } from "./connection.ts";
@@ -27,11 +28,11 @@ export async function probeHttp(from: string, connect: Connector, signal: AbortS
       if (!REDIRECTS.has(code) || headers.location === undefined) return { kind: "answered", code };
       url = new URL(headers.location, url).href;
     }
-    return { kind: "failed", reason: `${from} redirects more than ${MAX_REDIRECTS} times` };
+    return { kind: "failed", reason: `${uriWithoutSecrets(from)} redirects more than ${MAX_REDIRECTS} times` };
   } catch (error) {
     signal.throwIfAborted();
     rethrowHostError(error);
-    return { kind: "failed", reason: `no answer from ${url}: ${(error as Error).message}` };
+    return { kind: "failed", reason: `no answer from ${uriWithoutSecrets(url)}: ${(error as Error).message}` };
   }
 }
 

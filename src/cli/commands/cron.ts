@@ -1,6 +1,8 @@
 /** `mesarch cron`: runs the cron framework, and manages jobs through it. */
 import { randomUUID } from "node:crypto";
 import type { Command } from "commander";
+import { definitionsForOutput } from "../../core/model/redaction/output.ts";
+import { type SecretsFlags, showSecretsOption, unlessShown } from "../output/show-secrets.ts";
 import { delay } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
@@ -53,15 +55,17 @@ export const define: Define = (command, io) => {
   };
 
   defineAdd(command.command("add <name> [command...]").description("create a job; a command of one word is run by /bin/sh"), io);
-  onJob("apply <file>", "create or update the jobs in a JSON or YAML file (- for standard input)", async (client, file) => {
+  onJob("apply <file>", "create or update the jobs in a JSON or YAML file (- for standard input)", async (client, file, flags) => {
     const { jobsOfFile } = await import("../cron/job-files.ts");
-    const read = jobsOfFile(file, await readInput(file, io, MAX_FILE_BYTES));
+    const read = jobsOfFile(file, await readInput(file, io, MAX_FILE_BYTES), flags);
     for (const warning of read.warnings) client.note(`warning: ${warning}`);
     await applyAll(client, read.jobs, false);
-  });
+  }).addOption(showSecretsOption());
 
   const list = command.command("list").alias("ls").description("list jobs, with their next and last runs");
-  clientCommand(list).action(() => withClient(list, io, listJobs));
+  clientCommand(list)
+    .addOption(showSecretsOption())
+    .action((flags: SecretsFlags) => withClient(list, io, (client) => listJobs(client, flags)));
 
   onJob("run <name>", "start a run now, also of a paused job", runNow)
     .option("--arguments <text>", "append this text to the command, for this run only")
@@ -139,9 +143,9 @@ async function applyAll(client: Client, definitions: readonly JobDefinition[], i
   if (!isForPeople) await client.document({ kind: "CronJobChangeList", items: reports });
 }
 
-async function listJobs(client: Client): Promise<void> {
+async function listJobs(client: Client, flags: SecretsFlags): Promise<void> {
   const all = await call<JobView[]>(client, { path: JOBS });
-  await client.list(jobs, all);
+  await client.list(jobs, unlessShown(flags, all, definitionsForOutput));
   noteReasons(client, all);
   for (const { name, warning } of all) if (warning !== undefined) client.note(`warning: job ${name}: ${warning}`);
 }

@@ -1,4 +1,6 @@
 /** `mesarch registry`: prints the rows, converts their format, and starts a new generation after a restore of etcd. */
+import { tasksForOutput } from "../../core/model/redaction/output.ts";
+import { type SecretsFlags, showSecretsOption, unlessShown } from "../output/show-secrets.ts";
 import { STATE_ROWS_FORMAT } from "../../core/registry/formats.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { connectionOptions } from "../config/client-options.ts";
@@ -29,14 +31,15 @@ export const define: Define = (command, io) => {
   const dump = command.command("dump").description("print every row of the registry as one line of JSON");
   clientCommand(dump, connectionOptions, dumpOptions)
     .option("--stale", "let any master answer, possibly with stale data")
-    .action((flags: { stale?: boolean }) =>
+    .addOption(showSecretsOption())
+    .action((flags: SecretsFlags & { stale?: boolean }) =>
       withClient(
         dump,
         io,
         async ({ operator }, { kind }) => {
           for await (const { key, json } of operator.registry({ kinds: kind, allowStale: flags.stale ?? false })) {
             // The rest stays with the masters while a reader has enough.
-            await io.stdout.write(`{"key":${JSON.stringify(key)},"value":${json === "" ? "null" : json}}\n`);
+            await io.stdout.write(`{"key":${JSON.stringify(key)},"value":${json === "" ? "null" : unlessShown(flags, json, rowForOutput)}}\n`);
           }
         },
         dumpOptions,
@@ -111,3 +114,7 @@ const modules = {
   elsewhere: () => import("../restored-elsewhere.ts"),
   restore: () => import("../restore-registry.ts"),
 };
+
+function rowForOutput(json: string): string {
+  return JSON.stringify(tasksForOutput(JSON.parse(json) as unknown));
+}

@@ -293,7 +293,7 @@ function environment(pairs: readonly string[] = []): Record<string, string> {
   return Object.fromEntries(
     pairs.map((pair) => {
       const [, name, value] = /^([^=]+)=(.*)$/s.exec(pair) ?? [];
-      if (name === undefined) throw new UsageError(`--env ${pair} must have the form NAME=value`);
+      if (name === undefined) throw new UsageError("--env must have the form NAME=value");
       return [name, value ?? ""];
     }),
   );

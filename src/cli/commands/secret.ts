@@ -28,7 +28,8 @@ export const define: Define = (command, io) => {
     .option("--allow-bare-certificate", "let a single certificate replace a route's chain that has an intermediate");
   clientCommand(set).action((name: string, file: string = "-") =>
     withClient(set, io, async (client) => {
-      const given = await readInput(file, io, MAX_SECRET_BYTES);
+      // Users often write the value itself in place of the file.
+      const given = await readInput(file, io, MAX_SECRET_BYTES, "the file after the secret's name");
       const body = file === "-" ? Buffer.from(given.toString("latin1").replace(/\r?\n$/, ""), "latin1") : given;
       const allowed = ["allowEmpty", "allowBareCertificate"].filter((option) => set.getOptionValue(option) === true);
       const query = ["details", ...allowed].map((parameter) => `${parameter}=true`).join("&");

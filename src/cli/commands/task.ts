@@ -1,4 +1,6 @@
 /** `mesarch task`: list, inspect, stats, kill, signal, logs, files, exec, attach. */
+import { tasksForOutput } from "../../core/model/redaction/output.ts";
+import { type SecretsFlags, showSecretsOption, unlessShown } from "../output/show-secrets.ts";
 import { parseSignal } from "../../core/model/containers/signals.ts";
 import { connectionOptions } from "../config/client-options.ts";
 import { duration, integer } from "../config/declare.ts";
@@ -52,10 +54,10 @@ export const define: Define = (command, io) => {
     );
 
   const inspect = command.command("inspect <id>").description("show all details of a task, by task id, launch id, or a prefix of either");
-  clientCommand(inspect).action((id: string) =>
+  clientCommand(inspect).addOption(showSecretsOption()).action((id: string, flags: SecretsFlags) =>
     withClient(inspect, io, async (client) => {
       const task = await readByPrefix(client, id, (whole) => client.operator.task(whole));
-      await client.document({ kind: "Task", ...taskRow(task), record: task.record });
+      await client.document({ kind: "Task", ...taskRow(task), record: unlessShown(flags, task.record, tasksForOutput) });
     }),
   );
 

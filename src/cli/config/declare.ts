@@ -227,8 +227,9 @@ const UNFILLED = /^\$\w|\$\{\w|\{\{ *[\w.]/;
 function readText<T>(raw: RawValue, read: (text: string) => Read<T>): Read<T> {
   const given = textOf(raw);
   if (given === undefined) return { problem: `expected a single value, found ${kindOf(raw)}` };
-  if (/^"|"$/.test(given) && given.split('"').length % 2 === 0) return { problem: `${given} has an unmatched quotation mark` };
-  if (UNFILLED.test(given)) return { problem: `"${given}" contains a variable that was not expanded: write its value` };
+  // These messages do not quote the value, which may be a token or contain passwords.
+  if (/^"|"$/.test(given) && given.split('"').length % 2 === 0) return { problem: "the value has an unmatched quotation mark" };
+  if (UNFILLED.test(given)) return { problem: "the value contains a variable that was not expanded: write its value" };
   return read(given);
 }
 

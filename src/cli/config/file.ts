@@ -121,7 +121,7 @@ async function parseYaml(source: string, refuse: Refuse): Promise<unknown> {
 }
 
 /** A line with a token, registry credentials or a URL. Errors quote only its key. */
-const MAY_BE_SECRET = /token|auth|password|docker-config|:\/\//i;
+const MAY_BE_SECRET = /token|auth|password|secret|variables|docker-config|:\/\//i;
 
 /** Whole numbers keep their digits. */
 async function parseToml(source: string, refuse: Refuse): Promise<unknown> {

@@ -1,4 +1,5 @@
 /** What `mesarch master` can be told. The defaults suit a small production cluster on one LAN. */
+import { uriWithoutSecrets } from "../../util/base/redaction.ts";
 import { readZooKeeperUrl } from "../../core/model/zookeeper-url.ts";
 import { formatDuration } from "../../util/base/units.ts";
 import { decimal, duration, fromHome, integer, list, onOff, path, text, type Values } from "./declare.ts";
@@ -43,7 +44,7 @@ export const masterOptions = {
   zk: text({
     doc: "ZooKeeper path where Apache Mesos clients discover the leader, as zk://user:password@host:port,…/path, or file:///path to read that URL from a file",
     check: checkZooKeeper,
-    show: withoutCredentials,
+    show: (url) => uriWithoutSecrets(url),
     placeholder: "url",
     group: identity,
   }),
@@ -197,11 +198,6 @@ function checkWeight(pair: string): string | undefined {
 function checkZooKeeper(url: string): string | undefined {
   const read = url.startsWith("file:///") ? undefined : readZooKeeperUrl(url);
   return read?.ok === false ? read.error : undefined;
-}
-
-/** Whoever reads it may look there: that takes none. */
-function withoutCredentials(url: string): string {
-  return url.replace(/^(zk:\/\/)[^/]*@/i, "$1");
 }
 
 /** Roles with several weights: none of them is the one that was meant. */

@@ -1,4 +1,5 @@
 /** The TLS, authentication and authorization options of masters and agents. */
+import { uriWithoutSecrets } from "../../util/base/redaction.ts";
 import { isLoopback } from "../../core/model/network/host-port.ts";
 import { newNameError } from "../../core/model/ids.ts";
 import { fromHome, kebab, list, onOff, path, text, type Values } from "./declare.ts";
@@ -50,7 +51,7 @@ const serverOptions = {
     doc: "JWKS for authenticating callers by JWTs from an external issuer: a path or an https URL",
     rewrite: fromHome,
     check: checkKeys,
-    show: redactUrl,
+    show: (value) => uriWithoutSecrets(value),
     placeholder: "path or url",
     group,
   }),
@@ -95,17 +96,12 @@ export const agentSecurityOptions = {
   ...serverOptions,
 };
 
-/** Redacts the user information and the query of a URL, which may contain a password or a key. */
-function redactUrl(given: string): string {
-  return given.replace(/^(\w+:\/\/)[^/]*@/, "$1").replace(/\?.*/s, "?…");
-}
-
 /** Requires HTTPS except on loopback, because a man in the middle could otherwise substitute its own keys. */
 function checkKeys(given: string): string | undefined {
   const url = /^https?:/.test(given) && URL.canParse(given) ? new URL(given) : undefined;
   if (!/^[a-z]+:\/\//.test(given) || given.startsWith("file:///")) return undefined;
   if (url?.protocol === "https:" || (url !== undefined && isLoopback(url.hostname))) return undefined;
-  return `"${redactUrl(given)}" must be a path or an https URL`;
+  return `"${uriWithoutSecrets(given)}" must be a path or an https URL`;
 }
 
 /** Returns an error for each inconsistent combination of options. */

@@ -1,4 +1,5 @@
 /** Turns a file, or the options of `mesarch cron add`, into the jobs to send. */
+import { type SecretsFlags, unlessShown } from "../output/show-secrets.ts";
 import { CLUSTER_NETWORK } from "../../core/model/network/cluster-network.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { describeProblem, DocumentError, documentOf } from "../../frameworks/common/documents/document.ts";
@@ -19,6 +20,8 @@ export interface JobFlags {
   readonly paused?: boolean;
 }
 
+const CRONTAB_REMEDY = "Add --show-secrets to print the commands that create its jobs. They contain its variables and commands.";
+
 /** The option that sets a field, where its name differs. */
 const OPTION_NAMES: Readonly<Record<string, string>> = {
   name: "the name",
@@ -37,13 +40,14 @@ const OPTION_NAMES: Readonly<Record<string, string>> = {
 };
 
 /** Reads the whole file before anything is sent, and puts parents before their dependent jobs. */
-export function jobsOfFile(path: string, content: Uint8Array): { readonly jobs: JobDefinition[]; readonly warnings: string[] } {
+export function jobsOfFile(path: string, content: Uint8Array, flags: SecretsFlags = {}): { readonly jobs: JobDefinition[]; readonly warnings: string[] } {
   const source = path === "-" ? "standard input" : path;
   try {
     const { jobs, warnings } = readJobs(parseDocument(content));
     return { jobs: parentsFirst(jobs), warnings: warnings.map((problem) => `${source}: ${describeProblem(problem)}. ${problem.remedy}`) };
   } catch (error) {
-    const remedy = crontabAdvice(path, content);
+    const advice = crontabAdvice(path, content);
+    const remedy = advice && unlessShown(flags, advice, () => CRONTAB_REMEDY);
     if (remedy !== undefined) throw new MesarchError("invalid", `${source} is a crontab, not a JSON or YAML file of jobs`, { remedy });
     throw error instanceof MesarchError ? new MesarchError(error.code, `${source}: ${error.message}`, { remedy: error.remedy }) : error;
   }

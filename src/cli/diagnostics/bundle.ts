@@ -4,6 +4,7 @@
  */
 import { open } from "node:fs/promises";
 import { arch, availableParallelism, loadavg, release, totalmem } from "node:os";
+import { redactText } from "../../util/base/redaction.ts";
 import { userEnvironment } from "../../util/programs/environment.ts";
 import { runProgram } from "../../util/programs/run-program.ts";
 import { type AgentView, type FrameworkView, taskStateName, type TaskView } from "../../sdk/index.ts";
@@ -13,7 +14,6 @@ import { renderDocument } from "../output/render.ts";
 import { version } from "../version.ts";
 import { type ClusterFacts, type Daemon, readPage } from "./cluster-facts.ts";
 import type { Examination } from "./examine.ts";
-import { redact } from "./redact.ts";
 
 const MAX_TASKS = 1_000;
 const MAX_AGENT_PAGES = 10;
@@ -41,7 +41,7 @@ export async function collectBundle(operator: OperatorClient, examination: Exami
   const missing: Record<string, string> = {};
   const add = async (path: string, content: string | object): Promise<void> => {
     const document = Array.isArray(content) ? { items: content } : content;
-    files.set(path, redact(typeof document === "string" ? document : await renderDocument(document, "json")));
+    files.set(path, redactText(typeof document === "string" ? document : await renderDocument(document, "json")));
   };
   const collect = async ([path, read]: [string, Sources[string]]): Promise<void> => {
     try {

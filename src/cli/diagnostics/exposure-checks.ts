@@ -78,7 +78,10 @@ export function checkExposure({ daemons, instances, isOpen }: ExposureReading): 
     return names.length === 0 ? [] : [warning("upgrade", `after the upgrade from 0.9.0, these daemons ${text}: ${someOf(names, MAX_NAMED)}`, STEP)];
   });
   if (unread.length === 0) return findings;
-  const names = someOf(unread.map(({ kind, name }) => `${kind} ${name}`), MAX_NAMED);
+  const names = someOf(
+    unread.map(({ kind, name }) => `${kind} ${name}`),
+    MAX_NAMED,
+  );
   const message = `the options of these daemons were not read, and those without require-security are affected by the upgrade from 0.9.0: ${names}`;
   return [...findings, skipped("upgrade", message, STEP)];
 }

@@ -1,4 +1,5 @@
 /** Tasks as rows. The field names are those of `-o json`, and must not change. */
+import { redactText } from "../../util/base/redaction.ts";
 import { amounts, exitStatus, rangesIn, taskStateName } from "../../sdk/tasks/tasks.ts";
 import { NO_RANGES, pairsOf } from "../../core/model/resources/ranges.ts";
 import { instanceOf } from "../../core/model/task-name.ts";
@@ -53,7 +54,7 @@ export function taskRow({ record, shownState, finished, agentAddress, agentHostn
     frameworkId: record?.frameworkId ?? "",
     agentId: record?.agentId ?? "",
     agentAddress,
-    message: record?.status?.message ?? "",
+    message: redactText(record?.status?.message ?? ""),
     resources: amounts({ resources }),
     hostname: agentHostname,
     frameworkName,

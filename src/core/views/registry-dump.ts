@@ -7,7 +7,7 @@ import type { SortedRows } from "../registry/tables/sorted-rows.ts";
 import type { TaskTable } from "../registry/tables/tasks.ts";
 import type { AgentRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { dumpedEntry } from "./stores.ts";
-import { redactField } from "./without-secrets.ts";
+import { redactField } from "../model/redaction/tasks.ts";
 
 const DEFAULT_ROWS = 1_000;
 const MOST_ROWS = 1_000;

@@ -140,7 +140,11 @@ export class Services {
     });
     this.#runner = new MachineRunner(
       term,
-      { handle: (event) => this.#handle(event), callFailed: (call, error) => machine.callFailed(call, error), take: (pending) => this.#take(pending) },
+      {
+        handle: (event) => this.#handle(event),
+        callFailed: (call, error) => machine.callFailed(call, error),
+        take: (pending) => this.#take(pending),
+      },
       { name: "services", log: options.log, clock: this.#clock, onEvent: (event) => this.#publish(event) },
     );
     this.done = this.#runner.done;

@@ -5,6 +5,7 @@
 
 import { pino, type DestinationStream } from "pino";
 
+import { redactText } from "../../util/base/redaction.ts";
 import { MesarchError, errorChain } from "../../util/base/errors.ts";
 import { AssertionFailure } from "../../util/base/assert.ts";
 import { LogFile } from "./log-file.ts";
@@ -14,7 +15,7 @@ export type LogLevel = "debug" | "info" | "warn" | "error" | "silent";
 
 /**
  * Two fields are treated: `error` (anything thrown) becomes its code, remedy, chain of causes and stack; `traceparent`
- * becomes `trace_id`, `span_id` and `trace_flags`. Every other field is printed as it is.
+ * becomes `trace_id`, `span_id` and `trace_flags`. Every other field is printed as it is, apart from what `redactText` removes.
  */
 export interface LogFields {
   readonly error?: unknown;
@@ -68,7 +69,8 @@ export function createLogger(options: LoggerOptions): Logger {
       serializers: { error: describeError },
     },
     {
-      write(line: string): void {
+      write(given: string): void {
+        const line = redactText(given);
         destination.write(line);
         shared.listener?.(line);
       },

@@ -65,7 +65,7 @@ test("Mesos 8.6: an HTTP check fails with a reason on a timeout, a missing respo
   const free = await listening(t, closed);
   closed.close();
   await once(closed, "close");
-  t.regex(JSON.stringify(await probe(`http://127.0.0.1:${free}`)), /no answer from .*ECONNREFUSED/);
+  t.regex(JSON.stringify(await probe(`http://127.0.0.1:${free}/?token=secret`)), /no answer from \S+\/\?…: .*ECONNREFUSED/);
 });
 
 test("Mesos 8.6: an HTTPS check accepts any certificate", async (t) => {

@@ -1,5 +1,6 @@
 import test from "ava";
-import { withoutSecrets, withSecretsOf } from "../../../src/frameworks/services/definitions/redaction.ts";
+import { definitionWithoutSecrets } from "../../../src/core/model/redaction/definitions.ts";
+import { withSecretsOf } from "../../../src/frameworks/services/definitions/redaction.ts";
 import { parametersOf, translate } from "./project.ts";
 import { ENVIRONMENT, SAMPLES } from "./samples.ts";
 
@@ -132,7 +133,7 @@ test("local files travel in the definition, where viewers cannot read them, and 
     { path: "/run/secrets/old", mode: "444", secret: "x" },
   ]);
   t.is([...secrets].join(), "shop/key,hunter2");
-  const redacted = withoutSecrets(apps.web);
+  const redacted = definitionWithoutSecrets(apps.web);
   t.notRegex(JSON.stringify(redacted), /HOME|AP8/);
   t.like(withSecretsOf(apps.web, redacted).files, apps.web.files);
 });

@@ -3,7 +3,6 @@ import { checkCluster } from "../../../src/cli/diagnostics/cluster-checks.ts";
 import { checkEtcdMembers } from "../../../src/cli/diagnostics/etcd-checks.ts";
 import { affectsExitCode } from "../../../src/cli/diagnostics/finding.ts";
 import { checkHost } from "../../../src/cli/diagnostics/host-checks.ts";
-import { redact } from "../../../src/cli/diagnostics/redact.ts";
 import { provenSkew } from "../../../src/sdk/operator/daemon-page.ts";
 import { Status } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 
@@ -126,20 +125,6 @@ test("a slow response is not mistaken for clock skew", (t) => {
     [10_000, 14_000, 19_000, 30_000, 5_000, Number.NaN].map((date) => provenSkew(10_900, 19_500, date)),
     [0, 0, 0, 10_500, -4_900, 0],
   );
-});
-
-test("credentials are removed from the text of a bundle, and JSON stays valid", (t) => {
-  const secrets = {
-    url: "cannot fetch https://ann:SECRET@host/file?signature=SECRET: 403",
-    apostrophes: "cannot fetch https://ann:SECRET'SECRET@host/it's?signature=SECRET",
-    zk: "zk://ann:SECRET@zk1:2181,zk2:2181/mesos",
-    token: "token eyJhbGciOi.SECRET.SECRET is revoked",
-    header: "Authorization: Basic SECRETSECRET==",
-    key: "-----BEGIN EC PRIVATE KEY-----\nSECRET+/\nSECRET==\n-----END EC PRIVATE KEY-----",
-  };
-  const redacted = redact(JSON.stringify(secrets));
-  t.false(redacted.includes("SECRET"), redacted);
-  t.like(JSON.parse(redacted), { zk: "zk://zk1:2181,zk2:2181/mesos", token: "token [redacted] is revoked" });
 });
 
 test("a lost etcd member leads to host remove while there is a quorum, and to its start without one", (t) => {

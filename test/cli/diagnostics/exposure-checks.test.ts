@@ -10,7 +10,8 @@ const agent = (name: string, host: string, flags: object = {}) => ({
   ...{ kind: "agent", name, host, hasIdentity: false },
   flags: { ...DEFAULTS, masters: "127.0.0.1:6050", ...flags },
 });
-const messagesOf = (daemons: object[], instances: object[] = [], isOpen = true) => checkExposure({ daemons, instances, isOpen }).map(({ message }) => message);
+const messagesOf = (daemons: object[], instances: object[] = [], isOpen = true) =>
+  checkExposure({ daemons, instances, isOpen }).map(({ message }) => message);
 
 test("doctor names every daemon of an open cluster with several hosts, and the step", (t) => {
   const daemons = [master("m1", "192.0.2.1"), agent("a1", "192.0.2.2", { masters: "192.0.2.1:6050" }), agent("a2", "127.0.0.1", { ip: "127.0.0.1" })];

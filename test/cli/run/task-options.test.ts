@@ -57,8 +57,8 @@ test("wrong options are rejected before the cluster is contacted, and no message
 test("a secret that is given as a value is removed from the process's command line", (t) => {
   t.deepEqual(redactArguments(["--secret", "A=hunter2", "--secret=B=hunter2", "--secret", "C=@file"]), [
     "--secret",
-    "A=***",
-    "--secret=B=***",
+    "A=(hidden)",
+    "--secret=B=(hidden)",
     "--secret",
     "C=@file",
   ]);

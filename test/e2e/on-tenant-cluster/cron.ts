@@ -13,7 +13,7 @@ test.serial.skipIf(Root.missing)("a tenant's job runs as its user, and other ten
   await secured.login("framework", "eve");
   await secured.login("operator", "otto");
   const cron = (name: string, command: string, ...args: string[]) => secured.as(name, "cron", command, ...args);
-  const list = async (name: string) => JSON.parse((await cron(name, "list", "-o", "json")).out).items;
+  const list = async (name: string) => JSON.parse((await cron(name, "list", "--show-secrets", "-o", "json")).out).items;
 
   t.like(await cron("bea", "add", "payroll", "--role=bea", "--env=PASSWORD=hunter2", "--", "echo $(id -un) $PASSWORD"), { code: 0 });
   t.like(await cron("bea", "run", "payroll", "--wait"), { code: 0 });

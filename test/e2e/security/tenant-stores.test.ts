@@ -34,7 +34,7 @@ test("18.1, 18.3, I26 tenants cannot reach each other's stores, and a secret is 
   const gateway = new EtcdGateway(cluster.etcd);
   t.true((await gateway.get(`mesarch/k/${id}/plain`))!.includes("visible"));
   t.false((await gateway.get(`mesarch/k/${id}/password`))!.includes(SECRET));
-  const dump = await secured.admin("registry", "dump");
+  const dump = await secured.admin("registry", "dump", "--show-secrets");
   t.true(dump.includes(`k/${id}/password`));
   const logs = cluster.masters.flatMap(({ stderr }) => stderr.items).join("\n");
   for (const text of [dump, logs, readFileSync(secured.file("audit"), "utf8")]) {

@@ -53,8 +53,9 @@ test("the placeholders in a response do not replace a job's secrets", (t) => {
     { container: { image: "i", parameters: [{ key: "env", value: "(hidden)" }] } },
     { fetch: ["https://example.com/a?…"] },
     { command: "https://example.com/a?…" },
+    { command: "dump (hidden)" },
+    { fetch: ["https://(hidden)@example.com/a"] },
   ]) {
-    const sent = response(read(hidden).spec);
-    t.throws(() => read(sent), { message: /placeholder/ });
+    t.throws(() => read(hidden), { message: /placeholder/ });
   }
 });

@@ -155,7 +155,8 @@ inBrowser("a rollout that is stuck shows why, and is rolled back", async (t) => 
   t.deepEqual(await tab.accessibilityViolations(), []);
   await follow(tab, "Versions");
   await tab.shows("cpus: 0.1 → 999");
-  await tab.shows("second-secret");
+  await tab.shows("env.KEY");
+  t.notRegex(await tab.page.content(), /-secret/);
   await tab.confirm("Roll back");
   await tab.page.getByText("Rollout in progress").first().waitFor({ state: "detached" });
   t.like(await web(), { app: { cpus: 0.1, instances: 2 } });

@@ -1,5 +1,6 @@
 /** The messages of the operator service as JSON, in the shape of their generated TypeScript types. */
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { keep, type Redactor } from "../../../core/model/redaction/fields.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { printable } from "../../../util/base/printable.ts";
 import { OperatorRequest } from "../../../wire/gen/mesarch/v1/operator.ts";
@@ -24,10 +25,13 @@ export function jsonText(value: unknown): string {
   return `{${text}}`;
 }
 
-/** Writes one line, with a turn of the event loop after each part. Values at `depth`, such as the rows of a list, are not split. */
-export async function* jsonLine(value: object, depth: number): AsyncGenerator<Uint8Array, void> {
+/**
+ * Writes one line, with a turn of the event loop after each part. Values at `depth`, such as the rows of a list, are not split,
+ * and pass through `mapRow`.
+ */
+export async function* jsonLine(value: object, depth: number, mapRow: Redactor = keep): AsyncGenerator<Uint8Array, void> {
   let part = "";
-  for (const piece of pieces(value, depth)) {
+  for (const piece of pieces(value, depth, mapRow)) {
     part += piece;
     if (part.length < PART_CHARACTERS) continue;
     yield Buffer.from(part);
@@ -37,15 +41,15 @@ export async function* jsonLine(value: object, depth: number): AsyncGenerator<Ui
   yield Buffer.from(`${part}\n`);
 }
 
-function* pieces(value: unknown, depth: number): Generator<string, void> {
-  if (depth === 0 || typeof value !== "object" || value === null || value instanceof Uint8Array) return yield jsonText(value);
+function* pieces(value: unknown, depth: number, mapRow: Redactor): Generator<string, void> {
+  if (depth === 0 || typeof value !== "object" || value === null || value instanceof Uint8Array) return yield jsonText(mapRow(value));
   const isList = Array.isArray(value);
   let separator = "";
   yield isList ? "[" : "{";
   for (const [key, member] of Object.entries(value)) {
     if (!isSent(key, member)) continue;
     yield isList ? separator : `${separator}${JSON.stringify(key)}:`;
-    yield* pieces(member, depth - 1);
+    yield* pieces(member, depth - 1, mapRow);
     separator = ",";
   }
   yield isList ? "]" : "}";

@@ -1,4 +1,7 @@
 /** Serves the operator service as JSON. `OperatorCalls` authorizes, audits and limits each call, as it does for gRPC. */
+import type { Redactor } from "../../../core/model/redaction/fields.ts";
+import { tasksForOutput } from "../../../core/model/redaction/output.ts";
+import { withoutSecrets } from "../../../core/model/redaction/tasks.ts";
 import { MesarchError, toMesarchError } from "../../../util/base/errors.ts";
 import { type ChangeKind, CHANGE_KINDS, type ChangeSummary } from "../../../core/model/browser/browser-api.ts";
 import { pools } from "../../../core/model/bounds/pools.ts";
@@ -18,6 +21,9 @@ const MAX_EVENTS = 50;
 /** The depth of a row in `answer.value.tasks[]`, and of an event in `events[]`. */
 const ROW_DEPTH = 4;
 const EVENT_DEPTH = 2;
+
+/** Even an admin's browser gets no secrets. The page of one task shows its command and labels. */
+const ROW_REDACTORS: Readonly<Record<string, Redactor>> = { listTasks: tasksForOutput, getTask: withoutSecrets };
 
 interface Services {
   readonly operators: OperatorCalls;
@@ -41,7 +47,8 @@ export class OperatorEndpoint {
     const call = readCall(exchange.rest, await jsonBody(exchange));
     const request: OperatorRequest = { allowStale: stale === "true", call };
     try {
-      await exchange.parts(JSON_HEADERS, jsonLine(await services.operators.call(request, exchange.caller, exchange.origin), ROW_DEPTH));
+      const response = await services.operators.call(request, exchange.caller, exchange.origin);
+      await exchange.parts(JSON_HEADERS, jsonLine(response, ROW_DEPTH, ROW_REDACTORS[call.$case]));
     } catch (error) {
       if (toMesarchError(error).code !== "no_leader") throw error;
       await this.#relay(exchange, services.views);
@@ -78,7 +85,7 @@ async function streamChanges(exchange: Exchange, browsers: BrowserService): Prom
 }
 
 async function* lines(summaries: AsyncIterable<ChangeSummary>): AsyncGenerator<Uint8Array, void> {
-  for await (const summary of summaries) yield* jsonLine(summary, EVENT_DEPTH);
+  for await (const summary of summaries) yield* jsonLine(summary, EVENT_DEPTH, tasksForOutput);
 }
 
 function readFilter(query: URLSearchParams): ChangeFilter {

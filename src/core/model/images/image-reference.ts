@@ -1,4 +1,5 @@
 /** Parses and normalizes image references. */
+import { HIDDEN } from "../../../util/base/redaction.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { printable } from "../../../util/base/printable.ts";
 
@@ -69,7 +70,8 @@ export function nameOf(reference: Reference): string {
 }
 
 function invalidReference(text: string): MesarchError {
-  const shown = printable(text.trim()).slice(0, 200);
+  // A login ends with an `@` that a path follows, which no digest has.
+  const shown = printable(text.trim().replace(/^.*@(?=[^@/]*\/)/s, `${HIDDEN}@`)).slice(0, 200);
   const lastPart = text.lastIndexOf("/") + 1;
   const isCapital = /[A-Z]/.test(text.slice(0, lastPart) + text.slice(lastPart).replace(/[:@].*/s, ""));
   const why = isCapital ? "uppercase letters are allowed only in the tag" : "it is not of the form [registry/]name[:tag][@digest]";

@@ -1,10 +1,19 @@
 /** Parses YAML, with anchors and merge keys. Several documents in one file become a list. */
-import { Composer, type Document, isAlias, isMap, isScalar, isSeq, Lexer, LineCounter, type Node, Parser, type YAMLMap } from "yaml";
+import { Composer, type Document, type ErrorCode, isAlias, isMap, isScalar, isSeq, Lexer, LineCounter, type Node, Parser, type YAMLMap } from "yaml";
 import type { Steps } from "../steps.ts";
 import { addEntry, DocumentError, type DocumentNode, type Entry, NodeBudget, type Position, type Scalar } from "./document.ts";
 
 /** A string that an alias repeats counts by its length. */
 const CHARACTERS_PER_VALUE = 32;
+
+/** The library's messages for these errors quote the source, which may be a password without quotes. */
+const SYNTAX_ERRORS: Readonly<Partial<Record<ErrorCode, string>>> = {
+  BAD_COLLECTION_TYPE: "the tag does not fit the value",
+  BAD_DIRECTIVE: "invalid directive",
+  BAD_DQ_ESCAPE: "invalid escape; write a backslash as \\\\",
+  TAG_RESOLVE_FAILED: "unknown tag; put a value that begins with ! in quotes",
+  UNEXPECTED_TOKEN: "unexpected text; put a value with special characters in quotes",
+};
 
 /** @param tags the local tags that are allowed, such as `!reset`. */
 export function* parseYaml(text: string, tags: readonly string[] = []): Steps<DocumentNode> {
@@ -14,7 +23,7 @@ export function* parseYaml(text: string, tags: readonly string[] = []): Steps<Do
   const items: DocumentNode[] = [];
   for (const { errors, warnings, contents } of documents) {
     const error = errors[0] ?? warnings.find(({ code }) => code === "TAG_RESOLVE_FAILED" && tags.length === 0);
-    if (error) converter.refuse(error.pos[0], error.message, syntaxRemedy(text, error.pos[0]));
+    if (error) converter.refuse(error.pos[0], SYNTAX_ERRORS[error.code] ?? error.message, syntaxRemedy(text, error.pos[0]));
     const node = yield* converter.convert(contents, 0);
     if (node.kind !== "scalar" || node.value !== null) items.push(node);
   }
@@ -83,8 +92,7 @@ class Converter {
     const position = this.#position(offset);
     this.#budget.spend(depth, position);
     if (isAlias(source)) {
-      const target =
-        this.#anchors.get(source.source) ?? this.refuse(offset, `unknown alias *${source.source}`, "Put a value that begins with * in quotes.");
+      const target = this.#anchors.get(source.source) ?? this.refuse(offset, "unknown alias", "Put a value that begins with * in quotes.");
       this.#charge(target, depth, position);
       return target;
     }
@@ -97,7 +105,7 @@ class Converter {
     }
     const { anchor, tag = "" } = (source as Node | null) ?? {};
     if (this.#tags.includes(tag)) node = { ...node, tag };
-    else if (/^!./.test(tag)) this.refuse(offset, `unknown tag ${tag}`, "Put a value that begins with ! in quotes.");
+    else if (/^!./.test(tag)) this.refuse(offset, "unknown tag", "Put a value that begins with ! in quotes.");
     if (anchor !== undefined) this.#anchors.set(anchor, node);
     return node;
   }

@@ -1,16 +1,16 @@
 /** Applies a caller's permissions to what the API shows and changes. The masters make each decision. */
-import { type ApiRequest, MesarchError, type OwnedTarget, systemClock, uriWithoutSecrets, type User } from "../../../sdk/index.ts";
+import { definitionWithoutSecrets } from "../../../core/model/redaction/definitions.ts";
+import { type ApiRequest, MesarchError, type OwnedTarget, systemClock, type User } from "../../../sdk/index.ts";
 import { describeProblem } from "../../common/documents/document.ts";
 import { parseDocumentInSteps } from "../../common/documents/parse.ts";
 import type { Log } from "../../common/framework.ts";
 import { pacer } from "../../common/machine-runner.ts";
-import { HIDDEN, parametersWithoutSecrets } from "../../common/redaction.ts";
 import { inTurns, takeTurn } from "../../common/turns.ts";
 import type { SnapshotCache } from "../../common/waiting/snapshot.ts";
 import type { Cron } from "../cron.ts";
 import { accessRequestOf, type JobSpec, limits } from "../jobs/job.ts";
 import { readJob } from "../jobs/read-job.ts";
-import { isDownloaded, launchRequestOf } from "../jobs/task-info.ts";
+import { launchRequestOf } from "../jobs/task-info.ts";
 import { type ApplyAction, notFound, unknownParent } from "../machine/commands.ts";
 import type { JobView } from "../machine/views.ts";
 import type { ReadAccess } from "../services-client.ts";
@@ -48,7 +48,7 @@ export async function visibleJobs({ cron }: ApiContext, user: User, names: reado
     const jobs = names.slice(at, at + BATCH).flatMap((name) => cron.view(name) ?? []);
     const targets = jobs.map(targetOf);
     const [mayView, mayRead] = await Promise.all([user.may("view", targets), user.may("readSecrets", targets)]);
-    for (const [i, job] of jobs.entries()) if (mayView[i]) visible.push(mayRead[i] ? job : { ...job, spec: withoutSecrets(job.spec) });
+    for (const [i, job] of jobs.entries()) if (mayView[i]) visible.push(mayRead[i] ? job : { ...job, spec: definitionWithoutSecrets(job.spec) });
     await pace();
   }
   return visible;
@@ -135,16 +135,4 @@ export function requireUnchanged({ cron }: ApiContext, name: string, checked: Jo
 
 export function targetOf({ owner, spec }: JobView): OwnedTarget {
   return { owner, user: spec.runAsUser };
-}
-
-/** Hides the same fields as the masters hide in a task. */
-function withoutSecrets(spec: JobSpec): JobSpec {
-  const { command, environmentVariables, fetch, container } = spec;
-  return {
-    ...spec,
-    command: isDownloaded(command) ? uriWithoutSecrets(command) : command,
-    environmentVariables: environmentVariables?.map(({ name }) => ({ name, value: HIDDEN })),
-    fetch: fetch?.map((artifact) => ({ ...artifact, uri: uriWithoutSecrets(artifact.uri) })),
-    container: container && { ...container, parameters: parametersWithoutSecrets(container.parameters) },
-  };
 }

@@ -1,4 +1,5 @@
 /** Reads a job from Chronos' format. Every function throws `DocumentError`. */
+import { PLACEHOLDER_REMEDY, placeholderField } from "../../../core/model/redaction/definitions.ts";
 import { isDomainName } from "../../../core/model/network/service-dns.ts";
 import { MesarchError } from "../../../sdk/index.ts";
 import { readGroupNames } from "../../common/network-groups.ts";
@@ -6,7 +7,6 @@ import { readConstraints } from "../../common/read-constraints.ts";
 import { readPriority } from "../../common/read-priority.ts";
 import type { DocumentNode, Problem } from "../../common/documents/document.ts";
 import { Field, type Fields } from "../../common/documents/field.ts";
-import { HIDDEN, HIDDEN_QUERY } from "../../common/redaction.ts";
 import { MAX_JOB_SECRETS } from "../../common/service-access.ts";
 import type { Artifact } from "../../common/task-parts.ts";
 import { fieldsOf, toParsable } from "../schedules/dialects.ts";
@@ -97,9 +97,8 @@ function readDefinition(fields: Fields, findStored?: FindStored): JobDefinition 
     description: fields.nonEmpty("description")?.string(),
     dataProcessingJobType: flag(fields, "dataProcessingJobType"),
   };
-  if (fields.self.has("asRead") && hasPlaceholder(spec)) {
-    fields.self.refuse("has a placeholder for a hidden value", "Read the job as its owner or as an admin, or write the value itself.");
-  }
+  const placeholder = placeholderField({ ...spec, name: undefined, description: undefined });
+  if (placeholder !== undefined) fields.self.refuse(`${placeholder} has a placeholder for a hidden value`, PLACEHOLDER_REMEDY);
   if (secretsOf(spec).length > MAX_JOB_SECRETS) fields.self.refuse(`the job uses more than ${MAX_JOB_SECRETS} secrets`, "Remove some.");
   for (const [other, remedy] of Object.entries(SERVICE_FIELDS)) fields.nonEmpty(other)?.warn("has no effect in a job", remedy);
   if (spec.networkGroups !== undefined && (spec.container?.networkInfos.length ?? 0) === 0) {
@@ -113,13 +112,6 @@ function readDefinition(fields: Fields, findStored?: FindStored): JobDefinition 
   }
   // Parsing drops the fields that are undefined, so the result equals what is loaded from the store.
   return { spec: JSON.parse(text) as JobSpec, disabled };
-}
-
-/** Whether the job is from a response to a caller that may not read its secrets. */
-function hasPlaceholder({ command, environmentVariables = [], fetch = [], container }: JobSpec): boolean {
-  const settings = [...environmentVariables, ...(container?.parameters ?? [])];
-  const uris = [command, ...fetch.map(({ uri }) => uri)];
-  return settings.some(({ value }) => value === HIDDEN) || uris.some((uri) => uri.endsWith(HIDDEN_QUERY));
 }
 
 function readName(field: Field): string {

@@ -1,4 +1,5 @@
 /** Applies a caller's permissions to what the API shows and changes. The masters make each decision. */
+import { definitionWithoutSecrets } from "../../../core/model/redaction/definitions.ts";
 import type { OutputStream } from "../../../core/model/last-output.ts";
 import { MesarchError, type OwnedTarget, type Owner, type User } from "../../../sdk/index.ts";
 import type { RequestTrace } from "../../common/framework.ts";
@@ -9,7 +10,6 @@ import { differences } from "../definitions/difference.ts";
 import { resolveId, ROOT } from "../definitions/ids.ts";
 import { wantsImageVolumes, withImageVolumes } from "../definitions/image-volumes.ts";
 import type { Definitions } from "../definitions/read-definitions.ts";
-import { withoutSecrets } from "../definitions/redaction.ts";
 import { launchRequestOf } from "../launch/task-info.ts";
 import type { ApplyOptions, Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, ServiceChange } from "../views.ts";
@@ -78,7 +78,9 @@ export async function visibleServices(
   const [mayView, mayRead] = await Promise.all([user.may("view", targets), user.may("readSecrets", targets)]);
   // The id may have passed to another owner while the masters were asked.
   const isSame = (i: number): boolean => services.queries.definition(found[i]!.id)?.owner.principal === targets[i]!.owner.principal;
-  return found.flatMap(({ id }, i) => (mayView[i] === true && isSame(i) ? [{ id, redact: mayRead[i] === true ? unchanged : withoutSecrets }] : []));
+  return found.flatMap(({ id }, i) =>
+    mayView[i] === true && isSame(i) ? [{ id, redact: mayRead[i] === true ? unchanged : definitionWithoutSecrets }] : [],
+  );
 }
 
 /** `name` is an id as a client wrote it. A service that the caller may not view is not found. */
@@ -229,7 +231,7 @@ async function unreadableServices(user: User, { changes }: ChangeResult): Promis
 }
 
 function redactChange(change: ServiceChange): ServiceChange {
-  const [before, after] = [change.before, change.after].map((app) => app && withoutSecrets(app));
+  const [before, after] = [change.before, change.after].map((app) => app && definitionWithoutSecrets(app));
   return { ...change, before, after, differences: before && after ? differences(before, after) : [] };
 }
 

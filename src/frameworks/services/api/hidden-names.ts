@@ -1,6 +1,6 @@
 /** Keeps the names of services and groups that a caller may not view out of the messages that it gets. */
 import { MesarchError, type OwnedTarget, type User } from "../../../sdk/index.ts";
-import { HIDDEN } from "../../common/redaction.ts";
+import { HIDDEN } from "../../../util/base/redaction.ts";
 import { ancestorsOf } from "../definitions/ids.ts";
 import type { Queries } from "../machine/views/queries.ts";
 

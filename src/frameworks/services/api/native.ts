@@ -1,4 +1,5 @@
 /** The endpoints of `mesarch service`, for what Marathon's API cannot express: reasons, differences, owners and secrets. */
+import { changeForOutput, type FieldChange } from "../../../core/model/redaction/output.ts";
 import type { VolumeProtection } from "../../../core/model/volumes/volume-protection.ts";
 import { type ApiRequest, type ApiResponse, sameContent, type User } from "../../../sdk/index.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
@@ -34,6 +35,7 @@ export interface ServiceDetails extends ServiceView {
 export interface ChangeReport {
   readonly deploymentId?: string | undefined;
   readonly version: string;
+  /** The values of variables, files, commands and labels are hidden, unless the request has `showSecrets=true`. */
   readonly changes: readonly Pick<ServiceChange, "id" | "action" | "differences" | "volumes">[];
   /** The services whose release steps the change runs. Absent if there are none. */
   readonly steps?: readonly string[];
@@ -157,7 +159,8 @@ export async function report(context: ApiContext, request: ApiRequest, result: C
   const waits = flag(request, "dryRun") ? await forecast(context, request.user, changes) : [];
   const copyWarnings = [...conversionWarnings(changes), ...(await singleHostWarnings(context, changes))];
   const fullVolumes = compareSizes(services.queries, changes);
-  const listed = changes.map(({ id, action, differences, volumes }) => ({ id, action, differences, volumes }));
+  const show = flag(request, "showSecrets") ? (change: FieldChange): FieldChange => change : changeForOutput;
+  const listed = changes.map(({ id, action, differences, volumes }) => ({ id, action, differences: differences.map(show), volumes }));
   const steps = changes.flatMap(({ id, runsStep }) => (runsStep === true ? [id] : []));
   const backups = changes.filter(changesBackup).map(({ id }) => id);
   const { volumeRetentionMs } = services.queries;

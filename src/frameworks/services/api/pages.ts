@@ -1,4 +1,6 @@
 /** The endpoints of the web UI: a paged list, and a service with the caller's permissions and its versions. */
+import { definitionWithoutSecrets } from "../../../core/model/redaction/definitions.ts";
+import { changeForOutput } from "../../../core/model/redaction/output.ts";
 import { rankOf } from "../../../core/model/workload-health.ts";
 import { systemClock } from "../../../sdk/index.ts";
 import { listPage, type ListRules } from "../../common/list-page.ts";
@@ -74,6 +76,7 @@ export const pageRoutes: Routes<ApiContext> = {
       .map((version) => context.services.queries.definition(details.id, version)?.app.instances ?? 0);
     return json({
       ...details,
+      app: definitionWithoutSecrets(details.app),
       frameworkId: context.frameworkId,
       isStep: isStep(details.app),
       resumesWith: sizes.find((size) => size > 0),
@@ -94,7 +97,8 @@ export const pageRoutes: Routes<ApiContext> = {
       // Autoscaling changes the count of a version in place, so a difference in it is not one that a user made.
       const count = app.autoscale !== undefined && { instances: app.instances };
       const changes = previous && differences({ ...redact(previous.app), ...count }, redact(app));
-      summaries.push({ version, changes: changes?.slice(0, MAX_CHANGES), omittedChanges: Math.max(0, (changes?.length ?? 0) - MAX_CHANGES) });
+      const listed = changes?.slice(0, MAX_CHANGES).map(changeForOutput);
+      summaries.push({ version, changes: listed, omittedChanges: Math.max(0, (changes?.length ?? 0) - MAX_CHANGES) });
       await pace();
     }
     return jsonList(summaries);

@@ -14,6 +14,8 @@ export function flag({ query }: ApiRequest, name: string, absent: boolean = fals
 }
 
 export function changeOptions(request: ApiRequest): ChangeOptions {
+  // An invalid value must be refused before the change, although only its report needs the parameter.
+  flag(request, "showSecrets");
   return { force: flag(request, "force"), dryRun: flag(request, "dryRun"), requestId: request.query.get("requestId")?.slice(0, 64) || undefined };
 }
 

@@ -1,16 +1,12 @@
 /** Compares two definitions of a service. */
+import type { FieldChange } from "../../../core/model/redaction/output.ts";
 import { sameContent } from "../../../sdk/index.ts";
 import type { App } from "./app.ts";
 import { leaseSecondsOf, needsSnapshots } from "./durability.ts";
 import { maskWithout } from "./fields.ts";
 import { writeApp } from "./write-app.ts";
 
-/** One changed value, by its path in Marathon's JSON. `from` or `to` is undefined if the field was added or removed. */
-export interface FieldChange {
-  readonly field: string;
-  readonly from: unknown;
-  readonly to: unknown;
-}
+export type { FieldChange };
 
 export function differences(from: App, to: App): FieldChange[] {
   return compare("", writeApp(from), writeApp(to));

@@ -1,32 +1,13 @@
-/** Hides the secrets of a definition, and restores them when a client sends the redacted definition back. */
-import { uriWithoutSecrets } from "../../../sdk/index.ts";
-import { HIDDEN, HIDDEN_QUERY, parametersWithoutSecrets } from "../../common/redaction.ts";
+/** Restores the secrets of a definition when a client sends the redacted definition back. */
+import { definitionWithoutSecrets } from "../../../core/model/redaction/definitions.ts";
+import { HIDDEN } from "../../../util/base/redaction.ts";
 import type { App, Image, MountedFile } from "./app.ts";
 
-/** Hides the same fields as the masters hide in a task. */
-export function withoutSecrets(app: App): App {
-  return {
-    ...withParameters(app, parametersWithoutSecrets(parametersOf(app))),
-    env: Object.fromEntries(Object.entries(app.env).map(([name, value]) => [name, typeof value === "string" ? HIDDEN : value])),
-    fetch: app.fetch.map((artifact) => ({ ...artifact, uri: uriWithoutSecrets(artifact.uri) })),
-    templates: app.templates?.map((template) => ({ ...template, text: HIDDEN })),
-    files: app.files?.map((file) => (file.secret === undefined ? { ...file, text: HIDDEN, base64: undefined } : file)),
-  };
-}
-
-/** Returns the first field that has a placeholder in place of its value. */
-export function redactedField(app: App): string | undefined {
-  const variable = Object.keys(app.env).find((name) => app.env[name] === HIDDEN);
-  if (variable !== undefined) return `env.${variable}`;
-  if (app.fetch.some(({ uri }) => uri.endsWith(HIDDEN_QUERY))) return "fetch";
-  if (parametersOf(app).some(({ value }) => value === HIDDEN)) return "container.docker.parameters";
-  if (app.files?.some(({ text }) => text === HIDDEN) === true) return "files";
-  return app.templates?.some(({ text }) => text === HIDDEN) === true ? "templates" : undefined;
-}
+type Check = { readonly path?: string | undefined } | undefined;
 
 /** Replaces each redacted value with the one in `stored`. A placeholder stays if it is unclear which value it stands for. */
 export function withSecretsOf(stored: App, app: App): App {
-  const redacted = withoutSecrets(stored);
+  const redacted = definitionWithoutSecrets(stored);
   const variables = new Map(Object.entries(stored.env));
   const uris = restore(urisOf(app), urisOf(redacted), urisOf(stored), (uri) => uri);
   const parameters = restore(parametersOf(app), parametersOf(redacted), parametersOf(stored), ({ key, value }) => `${key}\0${value}`);
@@ -34,11 +15,20 @@ export function withSecretsOf(stored: App, app: App): App {
     ...withParameters(app, parameters),
     env: Object.fromEntries(Object.entries(app.env).map(([name, value]) => [name, value === HIDDEN ? (variables.get(name) ?? value) : value])),
     fetch: app.fetch.map((artifact, index) => ({ ...artifact, uri: uris[index]! })),
+    healthChecks: withPathsOf(app.healthChecks, redacted.healthChecks, stored.healthChecks),
+    readinessChecks: withPathsOf(app.readinessChecks, redacted.readinessChecks, stored.readinessChecks),
+    primaryCheck: app.primaryCheck && withPathsOf([app.primaryCheck], [redacted.primaryCheck], [stored.primaryCheck])[0],
     files: app.files?.map((file) => (file.text === HIDDEN ? withContentOf(stored, file) : file)),
     templates:
       app.templates &&
       restore(app.templates, redacted.templates ?? [], stored.templates ?? [], ({ path, env, text }) => [path, env, text].join("\0")),
   };
+}
+
+function withPathsOf<T extends Check>(given: readonly T[], redacted: readonly Check[], stored: readonly Check[]): T[] {
+  const pathsOf = (checks: readonly Check[]): (string | undefined)[] => checks.map((check) => check?.path);
+  const paths = restore(pathsOf(given), pathsOf(redacted), pathsOf(stored), String);
+  return given.map((check, index) => (paths[index] === check?.path ? check : { ...check, path: paths[index] }));
 }
 
 function withContentOf(stored: App, file: MountedFile): MountedFile {

@@ -10,6 +10,7 @@
  *
  * The client's version is used, not the current one, so that a repeated request does not undo the first.
  */
+import { definitionWithoutSecrets, PLACEHOLDER_REMEDY, placeholderField } from "../../../core/model/redaction/definitions.ts";
 import { sameContent } from "../../../sdk/index.ts";
 import { documentOf } from "../../common/documents/document.ts";
 import { Field } from "../../common/documents/field.ts";
@@ -18,7 +19,7 @@ import { type Copy, DUPLICATED_FIELDS, type DuplicatedField } from "./duplicated
 import { fieldAt, withField } from "./field-paths.ts";
 import { fieldsWithout } from "./fields.ts";
 import { limits } from "./limits.ts";
-import { redactedField, withoutSecrets, withSecretsOf } from "./redaction.ts";
+import { withSecretsOf } from "./redaction.ts";
 import { withUnseenStrategies } from "./strategies.ts";
 import { writeAppWithLegacyFields } from "./write-app.ts";
 
@@ -48,11 +49,11 @@ export function readSavedApp(field: Field, { versions, isRedacted }: History, re
   const written = lacksExtensions && current !== undefined ? withUnseenStrategies(given, current) : given;
   const app = current !== undefined && (lacksExtensions || isContainerSaved) ? withPublicPorts(written, resolved, current) : written;
   // A URI loses its password without a placeholder, so only the caller's permissions show that it was redacted.
-  const wasRedacted = redactedField(app) !== undefined || (isSaved && isRedacted);
+  const wasRedacted = placeholderField(app) !== undefined || (isSaved && isRedacted);
   const restored = wasRedacted && current !== undefined ? withSecretsOf(current, app) : app;
-  const placeholder = isSaved && wasRedacted ? redactedField(restored) : undefined;
-  if (placeholder === undefined || (current !== undefined && placeholder === redactedField(current))) return restored;
-  return (fieldAt(field, placeholder) ?? field).refuse("has a placeholder for a hidden value that is not stored", "Write the value itself.");
+  const placeholder = wasRedacted ? placeholderField(restored) : undefined;
+  if (placeholder === undefined || (current !== undefined && placeholder === placeholderField(current))) return restored;
+  return (fieldAt(field, placeholder.split("[")[0]!) ?? field).refuse("has a placeholder for a hidden value that is not stored", PLACEHOLDER_REMEDY);
 }
 
 /** The version of a saved app or group in milliseconds, because clients reformat times. NaN if it is not a time. */
@@ -119,7 +120,7 @@ function resolve(app: Field, pair: DuplicatedField, candidates: readonly App[], 
 }
 
 function isLegacyChanged(app: Field, { modern, legacy }: DuplicatedField, candidates: readonly App[], isExact: boolean): boolean {
-  const responses = candidates.slice(0, 1).flatMap((latest) => [responseOf(latest), responseOf(withoutSecrets(latest))]);
+  const responses = candidates.slice(0, 1).flatMap((latest) => [responseOf(latest), responseOf(definitionWithoutSecrets(latest))]);
   const response = responses.find((each) => isUnchanged(app, each, modern) || isUnchanged(app, each, legacy));
   if (response === undefined) {
     const [modernField, legacyField] = [fieldAt(app, modern.path)!, fieldAt(app, legacy.path)!];

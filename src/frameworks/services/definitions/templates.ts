@@ -92,5 +92,12 @@ function readText(field: Field): string {
   const placeholders = parseTemplate(text, "/").filter(({ kind }) => kind !== "text");
   if (placeholders.length > MAX_PLACEHOLDERS) field.refuse(`has more than ${MAX_PLACEHOLDERS} placeholders`, "Remove some.");
   const invalid = placeholders.find((part) => part.kind === "invalid");
-  return invalid === undefined ? text : field.refuse(`${JSON.stringify(invalid.text.slice(0, 60))} is not a placeholder`, PLACEHOLDER_REMEDY);
+  return invalid === undefined
+    ? text
+    : field.refuse(`the {{ in line ${lineOf(text, invalid.text)} of the text does not begin a placeholder`, PLACEHOLDER_REMEDY);
+}
+
+/** Errors name a line, because the text may contain a password. */
+function lineOf(text: string, part: string): number {
+  return text.slice(0, Math.max(0, text.indexOf(part))).split("\n").length;
 }

@@ -73,7 +73,7 @@ test.serial("every call has the same outcome and audit entry as over gRPC, for e
   for (const status of [200, 400, 401, 403, 404]) t.true(statuses.has(status), String(status));
 });
 
-test.serial("a framework sees only its own tasks, and only an admin sees their environment", async (t) => {
+test.serial("a framework sees only its own tasks, and not even an admin's browser gets their environment", async (t) => {
   for (const at of [cluster.leader, cluster.standby]) {
     for (const value of [{}, { query: {} }]) {
       const own = await call(cluster.caller("framework"), at, "listTasks?stale=true", value);
@@ -82,7 +82,9 @@ test.serial("a framework sees only its own tasks, and only an admin sees their e
         ["t-framework"],
       );
       t.notRegex((await call(cluster.caller("viewer"), at, "listTasks?stale=true", value)).text, /secret-other/);
-      t.regex((await call(admin, at, "listTasks?stale=true", value)).text, /secret-other/);
+      const { text } = await call(admin, at, "listTasks?stale=true", value);
+      t.regex(text, /t-other/);
+      t.notRegex(text, /secret-other/);
     }
     t.is((await call(cluster.caller("agent"), at, "listTasks?stale=true", { query: {} })).code, 403);
     t.is((await call(admin, at, "listTasks?stale=true", { query: { sort: "colour" } })).code, 400);

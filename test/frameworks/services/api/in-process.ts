@@ -53,10 +53,7 @@ export async function startApi(t: ExecutionContext, options: object = {}, store 
   t.teardown(() => term.abort());
   const calls = ["revive", "suppress", "reconcile", "update"].map((name) => [name, async () => {}]);
   const session = { leader: {}, events: on(new EventEmitter(), "event", { signal }), ...Object.fromEntries(calls) };
-  const services = await Services.start(
-    { number: 1, generation: 0, session, store, signal },
-    { features, log: { warn: () => {} }, ...options },
-  );
+  const services = await Services.start({ number: 1, generation: 0, session, store, signal }, { features, log: { warn: () => {} }, ...options });
   const context = { services, names: new ServiceNames(services), url: "http://localhost", signal };
   const call = clientOf(context);
   const succeed = async (route: string, body?: unknown, principal?: string) => {

@@ -128,6 +128,7 @@ const PRIVATE = {
     volumes: [{ containerPath: "data", persistent: { size: 1 } }],
   },
   templates: [{ env: "KEY", text: "swordfish" }],
+  healthChecks: [{ protocol: "HTTP", port: 80, path: "/health?token=swordfish" }],
   startOrder: "SEQUENTIAL",
   minReadySeconds: 3,
 };
@@ -145,6 +146,7 @@ test("a round trip keeps the fields and values that the response hides", async (
 test("a hidden field can be removed explicitly, and a placeholder is never stored", async (t) => {
   const { app, call, succeed, stored } = await savedApp(t, PRIVATE, "operator");
   t.regex((await call("POST /v2/apps", { ...app, id: "copy" })).message, /env.PASSWORD: has a placeholder/);
+  t.regex((await call("POST /v2/apps", { id: "new", cmd: "serve (hidden)" })).message, /cmd: has a placeholder/);
   await succeed("PUT /v2/apps/g/web", { ...app, templates: [] });
   t.is(stored().templates, undefined);
   app.container.docker.parameters.pop();

@@ -1,5 +1,6 @@
 /** Describes why a delivery failed. These errors reach logs and `mesarch status`, so they have no `cause` and no part of a secret. */
 import { unescape } from "node:querystring";
+import { withoutValues } from "../../../../../util/base/redaction.ts";
 import { MesarchError } from "../../../../../sdk/index.ts";
 import { certificateError, describeConnectionError } from "../../../../../util/base/connection-errors.ts";
 import { errorChain, type ErrorCode } from "../../../../../util/base/errors.ts";
@@ -46,7 +47,6 @@ export function quote({ username, password, pathname, search }: URL, text: strin
   const encoded = [secret, `${user}:${secret}`, `\0${user}\0${secret}`].map((login) => Buffer.from(login).toString("base64"));
   const logins = password === "" ? [] : [secret, ...encoded];
   const parts = [username, password, pathname, search].flatMap((part) => `${part} ${unescape(part)}`.split(/[^\p{L}\d]+/u));
-  const hidden = [...logins, ...parts.filter((part) => part.length >= MIN_SECRET_LENGTH)].sort((a, b) => b.length - a.length);
-  const safe = hidden.reduce((rest, part) => rest.replaceAll(part, "…"), text);
+  const safe = withoutValues(text, [...logins, ...parts.filter((part) => part.length >= MIN_SECRET_LENGTH)]);
   return printable(safe.replace(/\s+/g, " ").trim().slice(0, MAX_QUOTE_LENGTH));
 }

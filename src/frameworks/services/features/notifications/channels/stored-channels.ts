@@ -3,6 +3,7 @@
  * The services machine does not load these records, so an earlier release leaves them alone.
  */
 import { randomUUID } from "node:crypto";
+import { messagesForOutput } from "../../../../../core/model/redaction/output.ts";
 import { type Clock, MesarchError, sameContent, type Term } from "../../../../../sdk/index.ts";
 import { withDeadline } from "../../../../../util/async/abort.ts";
 import { KeyedQueue } from "../../../../../util/async/keyed-queue.ts";
@@ -124,7 +125,7 @@ export class StoredChannels implements Channels {
 
   async deliver(name: string, notification: Notification): Promise<void> {
     const record = this.#find(name);
-    const error = this.#pauseOf(record) ?? (await this.#attempt(name, record, notification));
+    const error = this.#pauseOf(record) ?? (await this.#attempt(name, record, messagesForOutput(notification)));
     if (error !== undefined) throw error;
   }
 

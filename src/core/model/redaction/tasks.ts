@@ -1,8 +1,8 @@
-/** Redacts task fields that may contain secrets, even if they are not meant to: variables, files, URIs, and image credentials. */
-import { dockerParameterName } from "../model/containers/docker-parameter-name.ts";
-import { uriWithoutSecrets } from "../../util/base/uri-secrets.ts";
-import { mapFields } from "../model/map-fields.ts";
-import type { CommandInfo_URI, Environment, Parameter } from "../../wire/gen/mesos/v1/mesos.ts";
+/** Redacts task fields that may contain secrets, even if they are not meant to: variables, files, URIs, the queries of checks, and image credentials. */
+import { dockerParameterName } from "../containers/docker-parameter-name.ts";
+import { pathWithoutSecrets, uriWithoutSecrets } from "../../../util/base/redaction.ts";
+import { mapFields } from "../map-fields.ts";
+import type { CommandInfo_URI, Environment, HealthCheck_HTTPCheckInfo, Parameter } from "../../../wire/gen/mesos/v1/mesos.ts";
 
 /**
  * Redaction functions by field name. Map keys, which callers choose, are looked up here too. Each function must therefore accept any
@@ -14,6 +14,10 @@ const redactors: Readonly<Record<string, (value: unknown) => unknown>> = {
     return Array.isArray(variables) ? { variables: variables.map(({ name }) => ({ name })) } : value;
   },
   uris: each((uri: CommandInfo_URI) => ({ ...uri, value: uri.value && uriWithoutSecrets(uri.value) })),
+  http: (value) => {
+    const { path } = value as HealthCheck_HTTPCheckInfo;
+    return typeof path === "string" && path.includes("?") ? { ...(value as object), path: pathWithoutSecrets(path) } : value;
+  },
   // A volume's secret.
   secret: () => undefined,
   // The credentials of a CSI volume.
@@ -33,7 +37,7 @@ function each<T>(redact: (item: T) => unknown): (value: unknown) => unknown {
 
 /** Returns the redacted value of a field, at any depth of a message. */
 export function redactField(field: string, value: unknown): unknown {
-  return value !== undefined && Object.hasOwn(redactors, field) ? redactors[field]!(value) : value;
+  return value !== undefined && value !== null && Object.hasOwn(redactors, field) ? redactors[field]!(value) : value;
 }
 
 /** Returns a redacted copy, or the message itself if it has nothing to redact. */

@@ -1,8 +1,8 @@
 import test from "ava";
-import { jsonOf } from "../../../src/core/views/registry-dump.ts";
-import { withoutSecrets } from "../../../src/core/views/without-secrets.ts";
-import { uriWithoutSecrets } from "../../../src/util/base/uri-secrets.ts";
-import { FrameworkInfo, TaskInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import { jsonOf } from "../../../../src/core/views/registry-dump.ts";
+import { withoutSecrets } from "../../../../src/core/model/redaction/tasks.ts";
+import { uriWithoutSecrets } from "../../../../src/util/base/redaction.ts";
+import { FrameworkInfo, TaskInfo } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 
 test("a task's secrets are redacted in variables, volumes and image credentials", (t) => {
   const secret = { type: 2, value: { data: Buffer.from("hunter2") } };
