@@ -96,6 +96,11 @@ const CAPABILITIES: Readonly<Record<Capability, Row>> = {
   canary: { since: "0.8.0", message: `${OLD}, which has no canary releases; nothing was changed` },
   openRoutes: { since: "0.10.0", refused: /routes\[\d+\]\.(open): /, message: `${OLD}, in which a route cannot have %s; nothing was changed` },
   dataDefaults: { since: "0.10.0", message: `${OLD}, which keeps data in host paths and images only on request` },
+  listenPorts: {
+    since: "0.10.0",
+    ignored: /\]\.listenPorts: /,
+    message: `${OLD}, in which every source reaches all ports of a service on the host's network. ${REAPPLY}`,
+  },
   duplicateWrites: {
     since: "0.6.0",
     refused: /\]\.(allowDuplicateWrites): /,

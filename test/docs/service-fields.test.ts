@@ -41,6 +41,7 @@ const SAMPLES = [
       { host: "a.example", path: "/x", stripPrefix: true },
     ],
   },
+  { listenPorts: [{ port: 1, public: true }] },
   { container: { docker: { ...docker, parameters: [{ key: "x" }] } }, loopbackPorts: [{ port: 1, service: "x" }] },
   {
     container: { docker },

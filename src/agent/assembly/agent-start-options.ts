@@ -131,6 +131,8 @@ export interface AgentOptions {
   readonly swaps?: boolean;
   /** Whether a task without a CPU limit is limited to its `cpus`. Requires cgroups. Default false. */
   readonly capsCpus?: boolean;
+  /** Whether a task starts although the agent cannot close its ports (19.6). Default false. */
+  readonly acceptsOpenPorts?: boolean;
   /** For the environment of executors and of commands on the host. */
   readonly executorVariables?: Readonly<Record<string, string>> | undefined;
   /** A file in Docker's format that replaces the built-in seccomp filter of containers. */
@@ -191,6 +193,7 @@ export interface CompiledAgentOptions {
   readonly seccompProfile: SeccompProfile | undefined;
   readonly commonLimits: CommonLimits;
   readonly capsCpus: boolean;
+  readonly acceptsOpenPorts: boolean;
   readonly executorVariables: AgentOptions["executorVariables"];
   readonly allowDrills: boolean;
   readonly allowExec: boolean;
@@ -257,6 +260,7 @@ export async function compileAgentOptions(
     dnsDefaults: options.defaultContainerDns === undefined ? [] : required("default container DNS", parseDnsDefaults(options.defaultContainerDns)),
     serviceNames: options.serviceNames ?? "containers",
     capsCpus: options.capsCpus ?? false,
+    acceptsOpenPorts: options.acceptsOpenPorts ?? false,
     executorVariables: options.executorVariables,
     commonLimits: { swaps: options.swaps ?? true, processes: (options.processesPerTask ?? (await processesPerTask())) || undefined },
     seccompProfile: options.seccompProfile === undefined ? undefined : await readSeccompProfile(options.seccompProfile),

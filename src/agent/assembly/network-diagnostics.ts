@@ -21,7 +21,7 @@ export interface NetworkDiagnostics {
   readonly servicesPaths: () => Promise<ServicesPath[]>;
 }
 
-export function networkDiagnostics({ paths, clock, agent, services }: Assembly, { member }: ClusterNetwork): NetworkDiagnostics {
+export function networkDiagnostics({ options, paths, clock, agent, services }: Assembly, { member }: ClusterNetwork): NetworkDiagnostics {
   const connections = async (): Promise<TaskConnections[]> => {
     if (agent.agent === undefined) throw new MesarchError("unavailable", "this agent is still recovering its tasks; try again");
     if (member.range === undefined) return [];
@@ -40,7 +40,7 @@ export function networkDiagnostics({ paths, clock, agent, services }: Assembly, 
       if (task === undefined) return [];
       return { name: displayName(task) || (task.executor?.executorId?.value ?? ""), framework: framework?.name ?? "", ports };
     });
-    return { problem: await agent.privatePorts?.problem(), tasks };
+    return { problem: await agent.privatePorts?.problem(), acceptsOpenPorts: options.acceptsOpenPorts, tasks };
   };
   return { connections: shared(connections), openPorts: shared(openPorts), servicesPaths: shared(() => testServicesPaths(services, clock)) };
 }

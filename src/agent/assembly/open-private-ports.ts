@@ -29,7 +29,7 @@ export interface PrivatePorts {
 const NO_GROUPS = "its tasks have no control groups of version 2";
 
 export async function openPrivatePorts(assembly: Assembly, { controlGroups }: TaskHost, firewall: HostFirewall): Promise<PrivatePorts> {
-  const { paths, scope, clock, log, agent } = assembly;
+  const { options, paths, scope, clock, log, agent } = assembly;
   const runsIn = (directory: string): Promise<string[]> =>
     readdir(directory).catch((error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? [] : Promise.reject(error)));
   const listRuns = async (): Promise<string[]> => [...(await runsIn(paths.runs)), ...(await runsIn(paths.launched))];
@@ -87,11 +87,11 @@ export async function openPrivatePorts(assembly: Assembly, { controlGroups }: Ta
     close: async (runId) => {
       if (!filter.isRestricted || isExempt(runId)) return;
       await update();
-      if (!filter.isRestricted || filter.isClosed(runId)) return;
+      if (!filter.isRestricted || filter.isClosed(runId) || options.acceptsOpenPorts) return;
       // The rules of iptables recognize a tenant by its uid.
       if ((await firewall.obstacle()) === undefined && (await tenantOf(runId)) !== undefined) return;
       throw new MesarchError("refused", `this agent cannot close the task's ports to outsiders, because ${(await problem()) ?? NO_GROUPS}`, {
-        remedy: "Correct that on its host, or let every source reach the ports of tasks: mesarch network unrestrict",
+        remedy: "Correct that on its host. To leave the ports of its tasks open instead, start the agent with --no-require-protection.",
       });
     },
     openPorts: async () => {

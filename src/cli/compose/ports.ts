@@ -13,7 +13,7 @@ export interface ComposePort {
   /** Empty for all addresses. */
   readonly hostIp: string;
   readonly protocol: string;
-  /** `x-mesarch.public`: the hosts of the instances publish it themselves, instead of the ingress. */
+  /** `x-mesarch.public`: the hosts of the instances publish it themselves, instead of the ingress. Undefined if it is not set. */
   readonly isPublic?: boolean;
 }
 
@@ -36,14 +36,14 @@ export function describePort({ target, count, protocol }: ComposePort): string {
 
 function readLongSyntax(keys: Keys): ComposePort {
   keys.ignore("name", "app_protocol");
-  const isPublic = keys.object("x-mesarch", (extension) => extension.flag("public")) === true;
+  const isPublic = keys.object("x-mesarch", (extension) => extension.flag("public"));
   if (keys.get("mode")?.oneOf(["host", "ingress"]) === "host" && !isPublic)
     keys.withoutEffect("mode", "To publish it on the hosts of the instances, add x-mesarch: { public: true } to this entry.");
   const [published, hostIp, protocol] = ["published", "host_ip", "protocol"].map((key) => keys.get(key)?.string());
   const port = portOf(keys.self, keys.require("target").string(), published, hostIp, protocol);
-  if (!isPublic) return port;
-  if (port.hostIp !== "" || port.count > 1 || port.protocol === "sctp") {
-    keys.self.refuse("cannot be public", "Make it a single TCP or UDP port without host_ip, or remove x-mesarch.public.");
+  if (isPublic === undefined) return port;
+  if (isPublic && (port.hostIp !== "" || port.protocol === "sctp")) {
+    keys.self.refuse("cannot be public", "Make it a TCP or UDP port without host_ip, or remove x-mesarch.public.");
   }
   return { ...port, isPublic };
 }

@@ -7,6 +7,7 @@ import { readUnlessUnrelated } from "../../frameworks/services/definitions/read-
 import { ANY_HOST, featuresOf, type Route, routeKey } from "../../frameworks/services/definitions/routes.ts";
 import type { Port } from "../../frameworks/services/definitions/app.ts";
 import type { Draft } from "./draft.ts";
+import { readHostPorts } from "./host-ports.ts";
 import { type ComposePort, describePort, publishes, readPort } from "./ports.ts";
 import { idPartOf } from "./values.ts";
 import { plainValueOf } from "../../frameworks/common/documents/document.ts";
@@ -48,7 +49,7 @@ export function readPorts(draft: Draft): Partial<Port>[] {
   if (draft.network !== "project" || draft.kind === "step") {
     if (explicit?.isEmpty === false)
       project.report.refuse(explicit, "a release step or a service with the network_mode host or none cannot have routes", "Remove them.");
-    if (draft.network === "host") draft.notes.push("public: every port that it opens, on its host's addresses (network_mode: host)");
+    if (draft.network === "host" && draft.kind !== "step") readHostPorts(draft);
     else for (const { field } of direct) project.report.refuse(field, "cannot be public in a release step or without a network", "Remove it.");
     return [];
   }
@@ -89,7 +90,8 @@ function noteTraefikLabels({ fields, keys, notes }: Draft): void {
   );
 }
 
-function publicMapping({ notes }: Draft, { target, published = 0, protocol }: ComposePort): Partial<Port> {
+function publicMapping({ notes, project }: Draft, { field, target, count, published = 0, protocol }: ComposePort): Partial<Port> {
+  if (count > 1) project.report.refuse(field, "cannot be public", "List each port by itself, or give the service network_mode: host.");
   const hostPort = published === 0 ? "a free port" : `port ${published}`;
   notes.push(`public: port ${target}${protocol === "tcp" ? "" : "/udp"}, on ${hostPort} of each instance's host`);
   return { containerPort: target, hostPort: published, protocol: protocol === "udp" ? "udp" : "tcp", public: true };
@@ -114,7 +116,7 @@ function notePrivate(draft: Draft, port: ComposePort, hasRoutes: boolean): void 
 /** Returns why `--publish` leaves the port private. */
 function obstacleOf({ project, id, webRival }: Draft, port: ComposePort): Obstacle | undefined {
   const { hostIp, protocol, count, target, published = target } = port;
-  const onHost = "give the service network_mode: host";
+  const onHost = "give the service network_mode: host and this entry x-mesarch: { public: true }";
   if (hostIp !== "") {
     const canForward = isLoopback(hostIp) && protocol === "tcp";
     const remedy = canForward ? `run mesarch service forward ${project.name}/${id} ${published}:${target}` : "remove the address";

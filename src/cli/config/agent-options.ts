@@ -112,6 +112,11 @@ export const agentOptions = {
     also: { off: "off" },
     group: tasks,
   }),
+  requireProtection: onOff({
+    doc: "While the cluster restricts access, refuse to start a task whose ports this host cannot close to outsiders",
+    default: true,
+    group: tasks,
+  }),
   isolation: list({
     doc: "Isolators to apply to every task, named as in Apache Mesos, for example namespaces/pid,linux/seccomp; default: only the isolation that a task requests",
     default: [],

@@ -121,6 +121,7 @@ async function serve(
       frameworksHome: config.frameworksHome,
       hadoopHome: config.hadoopHome,
     },
+    acceptsOpenPorts: !config.requireProtection,
     ...(config.cgroups === "off" ? { controlGroup: undefined } : {}),
     swaps: !config.cgroupsLimitSwap,
     capsCpus: config.cgroupsEnableCfs,

@@ -82,6 +82,7 @@ export function agentSettings(record: HostRecord, paths: HostPaths, masters: rea
       // An installation below another root must not change the host's resolver.
       ...(paths.root === "/" && { "service-names": "host" }),
       ...(isolatesTenants === true && MASTER_HOST_AGENT),
+      ...(record.acceptsOpenPorts === true && { "require-protection": false }),
       ...listenOn(address),
     },
   };

@@ -49,8 +49,8 @@ export function publicAddressNote(address: string): string | undefined {
   if (!isPublic(address)) return undefined;
   return `warning: ${address} is a public address. Unless a firewall blocks them, anyone can reach:
   - the ports of this host's daemons, which require credentials, and those of its ingress
-  - public ports of tasks, and any port that a task on the host's network opens without declaring it
-  - all ports of tasks (31000-32000) and the DNS of services (8053), if the cluster does not restrict access
+  - public ports of tasks
+  - all ports of tasks and the DNS of services (8053), if the cluster does not restrict access
   Prefer a private network, with --address. See docs/network/private-ports.md.`;
 }
 

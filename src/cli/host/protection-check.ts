@@ -11,6 +11,14 @@ export async function gainsAgent({ record, paths }: Host): Promise<boolean> {
   return record.daemons.includes("agent") && (await readRecord(paths))?.daemons.includes("agent") !== true;
 }
 
+/** An agent that cannot close ports refuses tasks. A new one starts them if the user has accepted that, or if this is a trial without root. */
+export async function withAcceptedPorts(host: Host, isProtectionRequired: boolean): Promise<Host> {
+  const isRoot = process.geteuid?.() === 0;
+  if ((isRoot && isProtectionRequired) || !(await gainsAgent(host))) return host;
+  const canClose = isRoot && (await protectionObstacles(host.paths)).accessObstacle === undefined;
+  return canClose ? host : host.withRecord({ acceptsOpenPorts: true });
+}
+
 /** Checks a host that is about to get an agent in an existing cluster. `read` is called only if the host lacks something. */
 export async function checkNewAgentHost({ paths }: Host, read: () => Promise<HostProtection | undefined>): Promise<void> {
   const obstacles = await protectionObstacles(paths);

@@ -17,6 +17,8 @@ export interface HostRecord {
   readonly etcd?: string | undefined;
   /** Setup and join write `separate-users` and `operator-exec`. This is decided when the host gets its master. */
   readonly isolatesTenants?: boolean | undefined;
+  /** This run writes `require-protection: false` for a new agent that cannot close ports. Later runs do not keep the field. */
+  readonly acceptsOpenPorts?: boolean | undefined;
   /** The range of the cluster network until setup has enabled it, so that an interrupted setup still does. */
   readonly pendingNetwork?: string | undefined;
   /** Likewise, its isolation and encryption. */

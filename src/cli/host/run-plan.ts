@@ -22,7 +22,7 @@ import { planNewHost } from "./new-host.ts";
 import { type Admin, planAgentJoin, planMasterJoin, planSetup } from "./plans.ts";
 import { lockHost, prepareHost } from "./preflight.ts";
 import { publicIngressNote } from "./private-address.ts";
-import { checkJoiningHost, gainsAgent } from "./protection-check.ts";
+import { checkJoiningHost, gainsAgent, withAcceptedPorts } from "./protection-check.ts";
 import { readRecord } from "./record.ts";
 import { explainIfSuperseded } from "./superseded-host.ts";
 import { waitForMasters } from "./wait-for-masters.ts";
@@ -34,7 +34,7 @@ const AGENT_TOKEN_LIFE_MS = 86_400_000;
 
 export async function runSetup(config: FirstHostConfig, io: Io): Promise<void> {
   await using _lock = config.dryRun ? undefined : await lockHost(hostPaths(config.root));
-  const host = await prepareHost("first", config, io);
+  const host = await withAcceptedPorts(await prepareHost("first", config, io), config.requireProtection);
   const admin = adminOf(config, io);
   const prefix = (await host.setting("master", "etcd-prefix")) ?? DEFAULT_PREFIX;
   const backup = config.snapshot && {
@@ -52,7 +52,7 @@ export async function runJoin(masters: readonly string[], config: JoinConfig, io
   const role = config.master ? "master" : "agent";
   const token = await readToken(config.token!, "token", role);
   if (config.newHost && !(await leaveOriginal(masters, token, config, io))) return;
-  const host = await prepareHost(role, config, io, masters);
+  const host = await withAcceptedPorts(await prepareHost(role, config, io, masters), config.requireProtection);
   if (config.requireProtection && (await gainsAgent(host))) await waitForMasters(host, () => checkJoiningHost(host, masters, token));
   const steps = await waitForMasters(host, () =>
     config.master ? planMasterJoin(host, adminOf(config, io), masters, token) : planAgentJoin(host, masters, token, config.dryRun),

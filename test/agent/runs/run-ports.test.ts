@@ -15,12 +15,12 @@ function portsOf(runs: readonly any[], entries: readonly object[] = []): Record<
   return Object.fromEntries([...publicPorts, ["private", privatePorts]].map(([id, ranges]) => [id, text(ranges)]));
 }
 
-test("19.6 a declaration never opens a port that is allocated to another task", (t) => {
+test("19.6 a label opens no allocated port, of its own task or of another", (t) => {
   const labels = { labels: [{ key: PUBLIC_PORTS_LABEL, value: "31000-31002,invalid" }] };
   t.deepEqual(portsOf([run("greedy", "a", 31_000, { labels }), run("db", "b", 31_001)]), {
-    greedy: "31000-31000/tcp 31002-31002/tcp",
+    greedy: "31002-31002/tcp",
     db: "",
-    private: "31000-31000/udp 31001-31001/both",
+    private: "31000-31000/both 31001-31001/both",
   });
 });
 

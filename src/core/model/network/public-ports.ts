@@ -3,7 +3,7 @@ import type { FrameworkPorts } from "../../../wire/gen/mesarch/v1/network.ts";
 import type { TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { labelOf } from "../labels.ts";
 import { isServiceInstance } from "../task-name.ts";
-import type { PortRange } from "./private-ports.ts";
+import { allocatedPortsOf, type PortRange, withoutPorts } from "./private-ports.ts";
 
 /** A task label: ports in the format of `parsePortRange`, separated by commas. It may be empty. */
 export const PUBLIC_PORTS_LABEL = "mesarch.public_ports";
@@ -20,6 +20,8 @@ export const OPEN_PORTS_ENDPOINT = "/network/open-ports";
 export interface OpenPortsReport {
   /** Why the agent cannot close the ports of tasks. */
   readonly problem?: string | undefined;
+  /** Whether it starts them all the same. */
+  readonly acceptsOpenPorts?: boolean;
   /** The tasks that outsiders reach on ports that are not public. */
   readonly tasks: readonly { readonly name: string; readonly framework: string; readonly ports: readonly string[] }[];
 }
@@ -50,9 +52,12 @@ export function frameworkPortsError({ framework, taskName, ports }: FrameworkPor
 
 /** Returns the ports that the task's label and the operators' entries declare. It omits invalid ones, so they stay private. */
 export function declaredPortsOf(task: TaskInfo, framework: string, entries: readonly FrameworkPorts[]): PortRange[] {
-  const own = labelOf(task, PUBLIC_PORTS_LABEL)?.split(",", MAX_DECLARED_PORTS) ?? [];
+  const parse = (texts: readonly string[]): PortRange[] => texts.flatMap((text) => parsePortRange(text) ?? []);
+  const labelled = parse(labelOf(task, PUBLIC_PORTS_LABEL)?.split(",", MAX_DECLARED_PORTS) ?? []);
+  // A range must not open an allocated port, which a route may protect with a password.
+  const own = labelled.length === 0 ? [] : withoutPorts(labelled, allocatedPortsOf([task]));
   const matching = entries.filter((entry) => entry.framework === framework && ["", task.name].includes(entry.taskName));
-  return [...own, ...matching.flatMap(({ ports }) => ports)].flatMap((text) => parsePortRange(text) ?? []);
+  return [...own, ...parse(matching.flatMap(({ ports }) => ports))];
 }
 
 /** Whether the task runs a definition that release 0.9.0 or an earlier one stored. Its unallocated ports stay open. */

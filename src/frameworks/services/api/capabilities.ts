@@ -5,6 +5,7 @@ export const CAPABILITIES = [
   ...["passthrough", "rewrites", "loopbackPorts", "dockerNames", "openFiles", "runVolumes", "duplicateWrites", "hostPaths", "canary"],
   "openRoutes",
   "dataDefaults",
+  "listenPorts",
 ] as const;
 
 export type Capability = (typeof CAPABILITIES)[number];

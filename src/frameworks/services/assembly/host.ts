@@ -56,6 +56,8 @@ export interface ServicesHostOptions {
 interface CurrentTerm {
   /** Set while this instance is the active one. */
   services: Services | undefined;
+  /** Set while the masters let every source reach the ports of tasks. */
+  isUnrestricted?: boolean;
 }
 
 /** Resolvers give up after a few seconds. */
@@ -90,7 +92,10 @@ export async function hostServices(options: HostOptions, settings: ServicesHostO
     operator,
     clock: systemClock,
     knownHosts: () => [options.advertiseHost, ...(current.services?.machine.read(liveIngresses) ?? []).map(({ host }) => host)],
-    setSources: (sources) => clients.set(sources),
+    setSources: (sources) => {
+      clients.set(sources);
+      current.isUnrestricted = sources === "all";
+    },
     onError: (error) => options.reporting.log.warn("cannot update the list of the cluster's hosts; the last one stays in effect", { error }),
   });
   await using images = await ImageStore.open({
@@ -148,6 +153,7 @@ export function servicesFramework(
       const dnsDomain = dnsPort === 0 ? undefined : domains[0];
       const findTask = (taskId: string): Promise<TaskView> => operator.task(taskId, { signal });
       const settings = { dnsServer, dnsDomain, volumeRetentionMs, exportsSpans: spans.isEnabled, imageWarning: images.warningFor.bind(images) };
+      const isAccessRestricted = (): boolean => current.isUnrestricted !== true;
       const clusterId = async (): Promise<string> => (await operator.status({ allowStale: true, signal })).clusterId;
       const [channels, jobImages, services] = await Promise.all([
         StoredChannels.load(term, { log, clock: systemClock, clusterId, isEtcdFull: () => isEtcdFull(operator, signal) }),
@@ -157,7 +163,7 @@ export function servicesFramework(
           findCron: () => findCron(operator, { signal, timeoutMs: LOOKUP_TIMEOUT_MS }),
           isEtcdFull: () => isEtcdFull(operator, signal),
         }),
-        Services.start(term, { features, log, count, principal, findTask, settings }),
+        Services.start(term, { features, log, count, principal, findTask, settings: { ...settings, isAccessRestricted } }),
       ]);
       const usage = usageStore.lead(url, services, signal);
       const names = new ServiceNames(services);

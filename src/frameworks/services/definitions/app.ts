@@ -100,6 +100,10 @@ export interface App {
   readonly stableAddresses?: true | undefined;
   /** Ports on the loopback interface of each instance's host that lead to services of its group. */
   readonly loopbackPorts?: readonly LoopbackPort[] | undefined;
+  /** Only on the host's network. */
+  readonly listenPorts?: readonly ListenPort[] | undefined;
+  /** Release 0.9.0 or an earlier one stored it, so every source reaches the ports that its instances were not allocated. See open-ports.ts. */
+  readonly opensAllPorts?: true | undefined;
   /** The id of a service with one instance. This service runs on that instance's host, and mounts its volumes by `sharedPath`. */
   readonly volumesFrom?: string | undefined;
   /** An instance that exits with 0 stays ended until the service is changed or restarted. Absent: every instance is restarted. */
@@ -237,6 +241,14 @@ export interface Port {
   readonly servicePort: number;
   /** The host port accepts every source, also while access is restricted. It is never false, so that older definitions stay equal. */
   readonly public?: true;
+}
+
+/** A fixed port, or a range, that the program chooses itself. It is not allocated. */
+export interface ListenPort {
+  readonly port: number;
+  readonly endPort?: number | undefined;
+  readonly protocol: Port["protocol"];
+  readonly public: boolean;
 }
 
 export const HEALTH_PROTOCOLS = ["HTTP", "HTTPS", "TCP", "COMMAND", "MESOS_HTTP", "MESOS_HTTPS", "MESOS_TCP"] as const;

@@ -66,6 +66,8 @@ const FIELDS: Readonly<Record<keyof App, FieldTraits>> = {
   imageVolumes: { restarts: false, inMarathon: false },
   imageDigest: { restarts: true, inMarathon: false },
   stableAddresses: { restarts: true, inMarathon: false },
+  listenPorts: { restarts: true, inMarathon: false },
+  opensAllPorts: { restarts: false, inMarathon: false },
   loopbackPorts: { restarts: true, inMarathon: false },
   volumesFrom: { restarts: true, inMarathon: false },
   restartPolicy: { restarts: false, inMarathon: false },

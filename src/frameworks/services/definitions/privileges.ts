@@ -14,6 +14,7 @@ import { isIdleHolder } from "./idle-holder.ts";
 import { isWithin, parentOf } from "./ids.ts";
 import { imageReferencesOf } from "./image-references.ts";
 import { describeClient, hasOwnAddress, networkGroupsOf } from "./isolation.ts";
+import { publicListenPorts } from "./listen-ports.ts";
 import { type Route, routeKey } from "./routes.ts";
 import { parseTemplate } from "./templates.ts";
 
@@ -30,6 +31,8 @@ const HARMLESS_FIELDS: ReadonlySet<string> = new Set<keyof App>([
   ...(["aliasGroups", "links", "dockerNames", "raiseOpenFileLimit", "hostPathPolicy", "expectsErrors", "canary"] as const),
   // A service on the host's network could forward these ports itself.
   "loopbackPorts",
+  // Only a stored definition has it.
+  "opensAllPorts",
 ]);
 
 const HARMLESS_PARAMETERS: ReadonlySet<string> = new Set([
@@ -63,6 +66,7 @@ const RULES: FieldRules = {
       .filter((client) => client === "*" || client.owner !== undefined || !isProjectGroup(project, client.group!))
       .map((client) => `connections from ${describeClient(client)} to ${id}`),
   ports: (ports, app) => ports.flatMap((port) => [...ofPort(port), ...ofMapping(port, app)]),
+  listenPorts: (_ports, app) => publicListenPorts(app).map((port) => `the public port ${port} for ${app.id}`),
   routes: (routes, _app, project) => routes.flatMap((route) => [...ofRoute(route), ...ofRouteFeatures(route, project)]),
   labelRoutes: (routes) => routes.flatMap(ofRoute),
   dependencies: (ids, _app, project) => dependencyPrivileges(project, ids),

@@ -17,6 +17,7 @@ import { readFiles } from "./read-files.ts";
 import { readImageUse } from "./read-image-use.ts";
 import { readIsolation } from "./read-isolation.ts";
 import { readNames } from "./read-names.ts";
+import { readListenPorts } from "./listen-ports.ts";
 import { readLoopbackPorts } from "./read-loopback-ports.ts";
 import { readNetworking } from "./read-networking.ts";
 import { checkStep, readRelease } from "./read-release.ts";
@@ -28,7 +29,7 @@ import { readTemplates } from "./templates.ts";
 /** Marathon adds these to its responses, which people save and post again. */
 const READ_ONLY = [
   ...["version", "versionInfo", "deployments", "tasks", "taskStats", "lastTaskFailure", "readinessCheckResults"],
-  ...["tasksStaged", "tasksRunning", "tasksHealthy", "tasksUnhealthy", "owner", "labelRoutes", "imageDigest"],
+  ...["tasksStaged", "tasksRunning", "tasksHealthy", "tasksUnhealthy", "owner", "labelRoutes", "imageDigest", "opensAllPorts"],
 ];
 const AMOUNT = { max: 1e12 } as const;
 const FRACTION = { max: 1 } as const;
@@ -94,6 +95,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     files: readFiles(fields.nonEmpty("files"), container, secrets),
     ...readNames(fields, id),
     stableAddresses: fields.get("stableAddresses")?.boolean() || undefined,
+    listenPorts: readListenPorts(fields.get("listenPorts"), { networks, container, ports }),
     loopbackPorts: readLoopbackPorts(fields.nonEmpty("loopbackPorts"), { networks, container }),
     raiseOpenFileLimit: fields.get("raiseOpenFileLimit")?.boolean() || undefined,
     marathonVariables: fields.get("marathonVariables")?.boolean() === false ? false : undefined,

@@ -131,7 +131,9 @@ class DefinitionsReader {
     if (earlier !== undefined) this.rollbacks.add(earlier.id);
     if (current !== undefined && hasOnlyInstances(field)) this.scalings.add(current.id);
     const stored = history.versions[0]?.app;
-    const app = earlier ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base, routesReaderFor(stored)));
+    const read = earlier ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base, routesReaderFor(stored)));
+    // Scaling must not close the ports of a stored definition, and a document cannot have this field.
+    const app: App = current?.opensAllPorts === true && this.scalings.has(current.id) ? { ...read, opensAllPorts: true } : read;
     if (earlier === undefined) refuseProtectionGaps(field, app, stored);
     this.#register(field, app.id, base);
     if (earlier === undefined && !field.has("instances")) this.uncounted.add(app.id);

@@ -6,12 +6,14 @@ import { LOOPBACK_PORTS_LABEL } from "../../../core/model/containers/loopback-po
 import { HELD_LABEL, INSTANCE_LABEL, START_INTERVAL_LABEL, VERSION_LABEL } from "../../../core/model/labels.ts";
 import { STOPS_LAST_LABEL } from "../../../core/model/machines.ts";
 import { INTERNAL_NETWORK_LABEL } from "../../../core/model/network/network-policy.ts";
+import { PUBLIC_PORTS_LABEL } from "../../../core/model/network/public-ports.ts";
 import { GUEST_LABEL } from "../../../core/model/volumes/shared-volumes.ts";
 import { instanceName } from "../../../core/model/task-name.ts";
 import { DiscoveryInfo_Visibility, type LaunchRequest, type TaskInfo } from "../../../sdk/index.ts";
 import { scalarsOf, urisOf } from "../../common/task-parts.ts";
-import { type App, isStateful, type Limit, roleOf } from "../definitions/app.ts";
+import { type App, isStateful, type Labels, type Limit, roleOf } from "../definitions/app.ts";
 import { segmentsOf } from "../definitions/ids.ts";
+import { publicListenPorts } from "../definitions/listen-ports.ts";
 import { checksOf } from "./checks.ts";
 import { containerOf, labelsOf } from "./container.ts";
 import { diagnosisRequestOf } from "./diagnosis.ts";
@@ -31,7 +33,7 @@ export function taskInfoOf(launch: Launch, shownName?: string): TaskInfo {
   const { app, taskId } = launch;
   const grace = app.taskKillGracePeriodSeconds;
   // The agent trusts these labels. New definitions cannot have them, but stored ones may.
-  const { [COPY_LABEL]: _instruction, [GUEST_LABEL]: _mounts, ...ownLabels } = app.labels;
+  const { [COPY_LABEL]: _instruction, [GUEST_LABEL]: _mounts, [PUBLIC_PORTS_LABEL]: _ports, ...ownLabels } = app.labels;
   const fixedPorts = wantedHostPorts(app).filter((port) => port !== 0);
   const task: TaskInfo = {
     name: taskName(app.id),
@@ -55,6 +57,7 @@ export function taskInfoOf(launch: Launch, shownName?: string): TaskInfo {
       ...(app.dockerNames && { [NAMES_OF_LABEL]: app.id }),
       ...(app.loopbackPorts && { [LOOPBACK_PORTS_LABEL]: JSON.stringify(app.loopbackPorts) }),
       ...(fixedPorts.length > 0 && { [FIXED_PORTS_LABEL]: fixedPorts.join(",") }),
+      ...publicPortsRequestOf(app, shownName === undefined),
       ...(launch.facts && { [LAUNCH_FACTS_LABEL]: JSON.stringify(launch.facts) }),
       ...(app.outbound === false && { [INTERNAL_NETWORK_LABEL]: "true" }),
       ...(app.everyHost && { [STOPS_LAST_LABEL]: "true" }),
@@ -94,6 +97,12 @@ export function launchRequestOf(app: App): LaunchRequest {
 /** `/shop/web` is `web.shop`, as in Marathon. */
 export function taskName(serviceId: string): string {
   return segmentsOf(serviceId).reverse().join(".");
+}
+
+/** An instance without the label stays open. A task that is not an instance has none of the service's public ports. */
+function publicPortsRequestOf(app: App, isInstance: boolean): Labels {
+  if (isInstance && app.opensAllPorts === true) return {};
+  return { [PUBLIC_PORTS_LABEL]: isInstance ? publicListenPorts(app).join(",") : "" };
 }
 
 function commandOf(launch: Launch): TaskInfo["command"] {

@@ -41,10 +41,11 @@ export class Meter {
   recordTasks(state: State, { agentId, tasks }: TaskUsageReport): ReportResponse {
     const intervalMs = agentInterval(state);
     const expiresAt = state.now + validFor(intervalMs);
-    for (const { volumes = [], ...usage } of tasks) {
+    for (const { volumes = [], openPorts, ...usage } of tasks) {
       const instance = state.instances.byTaskId.get(usage.taskId);
       if (instance?.record.launch?.agentId !== agentId) continue;
       this.#tasks.set(instance, { ...usage, expiresAt });
+      instance.openPorts = openPorts;
       recordVolumeUsage(state, instance, volumes);
     }
     return { intervalMs };

@@ -1,4 +1,5 @@
 /** Reads the bodies of usage reports. They are frequent and can be large, so they do not go through the reader of definitions. */
+import { portsError } from "../../../../core/model/network/public-ports.ts";
 import type { Hang, InstanceTotals, Outcomes, TaskUsageReport, TrafficReport, VolumeUsage } from "../../../../core/model/usage-reports.ts";
 import { type ApiRequest, MesarchError } from "../../../../sdk/index.ts";
 
@@ -13,11 +14,12 @@ export function readTaskUsageReport(request: ApiRequest): TaskUsageReport {
   const { agentId, tasks } = readBody(request);
   return {
     agentId: text(agentId),
-    tasks: list(tasks).map(({ taskId, cpus, memoryBytes, volumes }) => ({
+    tasks: list(tasks).map(({ taskId, cpus, memoryBytes, volumes, openPorts }) => ({
       taskId: text(taskId),
       cpus: optionalAmount(cpus),
       memoryBytes: optionalAmount(memoryBytes),
       ...(volumes !== undefined && { volumes: list(volumes).map(readVolumeUsage) }),
+      ...(openPorts !== undefined && { openPorts: readPorts(openPorts) }),
     })),
   };
 }
@@ -68,6 +70,11 @@ function readHang({ unansweredPerSecond, hasAnswered }: Fields): Hang {
 
 function readVolumeUsage({ id, usedBytes, isLimited, isUnreserved }: Fields): VolumeUsage {
   return { id: text(id), usedBytes: amount(usedBytes), isLimited: isLimited === true, ...(isUnreserved === true && { isUnreserved }) };
+}
+
+function readPorts(value: unknown): string[] {
+  const ports = Array.isArray(value) ? value.map(text) : refuse("a list");
+  return portsError(ports) === undefined ? ports : refuse("a list of ports");
 }
 
 function readBody({ method, body }: ApiRequest): Fields {

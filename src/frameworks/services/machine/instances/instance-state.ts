@@ -37,6 +37,8 @@ export interface Instance {
   /** The result of its last failure. */
   healthMessage?: string | undefined;
   diagnosis?: Diagnosis | undefined;
+  /** As in `TaskUsage`. Undefined until its agent has reported them in this term. */
+  openPorts?: readonly string[] | undefined;
   /** A health check has reached its limit of failures. */
   needsRestart: boolean;
   hold?: InstanceView["hold"];

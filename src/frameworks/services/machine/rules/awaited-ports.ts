@@ -4,7 +4,7 @@ import { partsOf, routesOf } from "../../definitions/routes.ts";
 import type { Instance } from "../instances/instance-state.ts";
 
 /** Linux gives a program that asks for any port one from here on, so the next instance gets another. */
-const FIRST_EPHEMERAL_PORT = 32_768;
+export const FIRST_EPHEMERAL_PORT = 32_768;
 
 /**
  * The ports of the routes come first. Without any and without declared ports, the ports on which all old instances listen count: those

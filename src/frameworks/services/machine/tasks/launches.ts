@@ -13,6 +13,7 @@ import { scalarsOf } from "../../../common/task-parts.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../../definitions/app.ts";
 import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
 import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
+import { withClosedPorts } from "../changes/open-ports.ts";
 import { checkNewVolume } from "../volumes/inventory/empty-volumes.ts";
 import { inventoryAllows, isLaunchHeld } from "../volumes/inventory/stage.ts";
 import { isRecovered, writerLaunch } from "../volumes/copies/writers.ts";
@@ -260,7 +261,7 @@ function place(state: State, instance: Instance, { offer, ports }: LaunchContext
   const writer = volume && writerLaunch(state, instance, volume);
   const task = (reservesOnly ? reservingTaskOf : (instance.buildTask ?? taskInfoOf))({
     ...record,
-    app: { ...app, ...isolationOf(service, record.runVersion) },
+    app: { ...withClosedPorts(app, service), ...isolationOf(service, record.runVersion) },
     ...launchContextOf(state, service, location),
     hostPorts,
     facts: { stagedAt: state.now, isRouted: service.wasRouted === true },

@@ -2,6 +2,8 @@
  * Writes and reads version records. Release 0.2.0 knows no release steps, and may take over during an upgrade. So a version whose step
  * is pending is stored with a dependency on its own service, which no user can define. That release then waits instead of rolling it out.
  */
+import { isOnHostNetwork } from "../../definitions/isolation.ts";
+import { closesPorts, lastClosingApp } from "../changes/open-ports.ts";
 import { keys, type VersionRecord } from "../records.ts";
 import { closedKeysOf, withOriginalRoutes, withStoredRoutes } from "./stored-routes.ts";
 import type { Service, State } from "../state.ts";
@@ -11,6 +13,8 @@ export interface StoredVersion extends VersionRecord {
   readonly imageDigest?: string | undefined;
   /** So is `hostPathPolicy: auto`, which releases up to 0.9.0 would treat as `replace`. */
   readonly hasAutoPolicy?: true | undefined;
+  /** Releases up to 0.9.0 do not write it, so a definition on the host's network that lacks it gets `opensAllPorts`. */
+  readonly closesPorts?: true | undefined;
 }
 
 /** The service must have the version already. */
@@ -30,18 +34,21 @@ export function writeVersion(state: State, service: Service, record: VersionReco
 }
 
 function put(state: State, service: Service, record: VersionRecord, isStepPending: boolean, closedKeys: readonly string[]): void {
-  const { imageDigest, ...app } = withStoredRoutes(record.app, closedKeys);
+  const { imageDigest, opensAllPorts: _opens, ...app } = withStoredRoutes(record.app, closedKeys);
   const hasAutoPolicy = app.hostPathPolicy === "auto" || undefined;
   const dependencies = isStepPending ? [...app.dependencies, app.id] : app.dependencies;
   const stored = { ...record, app: { ...app, dependencies, ...(hasAutoPolicy && { hostPathPolicy: undefined }) }, imageDigest, hasAutoPolicy };
-  state.put(service.record.owner.principal, keys.version(app.id, record.version), stored, { secret: true });
+  state.put(service.record.owner.principal, keys.version(app.id, record.version), { ...stored, closesPorts: closesPorts(record.app) || undefined }, { secret: true });
 }
 
 /** `service` has the earlier versions. The digest is that of the run version, because an earlier release scales without it. */
-export function readVersion({ imageDigest: own, hasAutoPolicy, ...stored }: StoredVersion, service: Service | undefined): VersionRecord {
+export function readVersion({ imageDigest: own, hasAutoPolicy, closesPorts: isClosed, ...stored }: StoredVersion, service: Service | undefined): VersionRecord {
   const app = withOriginalRoutes(stored.app);
   const imageDigest = service?.versions.get(stored.runVersion)?.app.imageDigest ?? own;
   const dependencies = app.dependencies.filter((id) => id !== app.id);
   const policy = hasAutoPolicy && ({ hostPathPolicy: "auto" } as const);
-  return { ...stored, app: { ...app, dependencies, ...policy, ...(imageDigest !== undefined && { imageDigest }) } };
+  // Such a release may also have scaled a later definition during the upgrade.
+  const isOpen = isClosed !== true && isOnHostNetwork(app) && lastClosingApp(service) === undefined;
+  const ports = isOpen && ({ opensAllPorts: true } as const);
+  return { ...stored, app: { ...app, dependencies, ...policy, ...ports, ...(imageDigest !== undefined && { imageDigest }) } };
 }

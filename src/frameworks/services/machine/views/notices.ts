@@ -7,6 +7,7 @@ import { isHalted, isHeldForLoopback, isYetToListen, LISTEN_TIMEOUT_MS } from ".
 import { currentVersion, isDeploying, type Service } from "../state.ts";
 import { needsGrowth } from "../volumes/reservation-plan.ts";
 import { checkNotices } from "../history/check-results.ts";
+import { openPortNotices } from "../changes/open-ports.ts";
 import { imageNotices } from "./image-notices.ts";
 
 const LOOPBACK = "answers only on loopback, not at the address that discovery publishes";
@@ -70,7 +71,7 @@ export function noticesOf(service: Service): Notice[] {
     ({ app, record }) => needsGrowth(service.volumes.get(record.index), app),
     `a volume has kept its old size, because it could not grow on its host. Make room on that disk, and run mesarch service restart ${id}`,
   );
-  return [...notices, ...imageNotices(service, running)];
+  return [...notices, ...openPortNotices(service), ...imageNotices(service, running)];
 }
 
 /** Without a check, an instance is ready whether or not it listens. */
