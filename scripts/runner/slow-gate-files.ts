@@ -25,6 +25,7 @@ export const SLOW_GATE_FILES: readonly string[] = [
   "chaos/sim/pinned",
   "chaos/sim/seeds",
   "cli/images/provide",
+  "cli/launchers",
   "cli/program",
   "core/allocator/quota",
   "core/authorization/rules",
