@@ -1,6 +1,7 @@
 /** Tells a registry that it comes out of a backup, or is all that is left (13.2). */
 import { NO_EPOCH } from "../util/base/epoch.ts";
 import { MesarchError } from "../util/base/errors.ts";
+import { afterRestore } from "../core/model/access/recalled-revocations.ts";
 import { idError, newNameError } from "../core/model/ids.ts";
 import type { RestorePort } from "../core/interfaces/registry.ts";
 import { HeadRecord, MetaRecord } from "../wire/gen/mesarch/v1/registry.ts";
@@ -49,6 +50,7 @@ export async function restoreRegistry(port: RestorePort, options: RestoreOptions
   const generation = Math.max((present?.generation ?? 0) + 1, options.nowSeconds);
   const meta: MetaRecord = {
     ...old,
+    ...(old && afterRestore(old, undefined, options.nowSeconds * 1_000)),
     clusterId: old?.clusterId ?? emptyClusterId!,
     generation,
     format: old?.format ?? FIRST_FORMAT,

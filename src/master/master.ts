@@ -43,6 +43,7 @@ import { TaskSites } from "../api/master/task-sites.ts";
 import { taskSite } from "../core/views/task-site.ts";
 import type { CredentialPage, IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
 import type { OperatorResponse } from "../wire/gen/mesarch/v1/operator.ts";
+import type { RevocationSigner } from "../core/interfaces/revocations.ts";
 import { RevocationFeed } from "../api/master/revocation-feed.ts";
 import type { MasterCondition } from "./reporting/readiness.ts";
 import type { HostProber } from "../core/interfaces/host-prober.ts";
@@ -74,6 +75,8 @@ export interface MasterDeps {
   readonly mesos?: OwnFacts | undefined;
   /** Of rows. Absent: secrets of tasks are stored as they are. */
   readonly seal?: TaskSeal | undefined;
+  /** Absent without an authority key. */
+  readonly revocationSigner?: RevocationSigner | undefined;
   /** Adds which CA each credential depends on. Absent without a built-in CA. */
   readonly completeCredentials?: ((page: CredentialPage, issued: readonly IssuedCredential[]) => CredentialPage) | undefined;
 }
@@ -124,7 +127,7 @@ export class Master implements AsyncDisposable {
     const own = new OwnCandidate({ self, store, clock, telemetry, lease: this.#lease });
     this.schedulers = new SchedulerSessions(this.#numbers, clock, deps.random, telemetry, options.rateLimits);
     const { policy } = options.machine;
-    this.revocations = new RevocationFeed(clock);
+    this.revocations = new RevocationFeed(clock, deps.revocationSigner);
     this.agents = new AgentSessions(this.#numbers, policy, this.revocations, clock, { settings: options.sessionQueue, log: telemetry.log });
     this.views = new LeaderViews(options.name, clock, policy);
     const addressOf = (agentId: string): string | undefined => this.#follower.tables.agents.get(agentId)?.address;

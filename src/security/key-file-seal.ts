@@ -1,5 +1,5 @@
 /** Encrypts the secrets of tasks with a key derived from the --authority-key file. */
-import { createHash, createSecretKey, type KeyObject } from "node:crypto";
+import { createHash, createSecretKey, hkdfSync, type KeyObject } from "node:crypto";
 import type { SplitInfo, TaskSeal } from "../core/interfaces/task-seal.ts";
 import { type StoreEntryRecord, type TaskRecord, TaskSecrets } from "../wire/gen/mesarch/v1/registry.ts";
 import { Credential, type Secret, type TaskInfo } from "../wire/gen/mesos/v1/mesos.ts";
@@ -35,6 +35,11 @@ export class KeyFileSeal implements TaskSeal {
   static async of(keyFile: string, previousKeyFile?: string): Promise<KeyFileSeal> {
     const previousKey = previousKeyFile === undefined ? undefined : await deriveKey(previousKeyFile, SALT);
     return new KeyFileSeal(await deriveKey(keyFile, SALT), previousKey);
+  }
+
+  /** Derives a key for another purpose. A second derivation from the key file would slow down the master's start. */
+  keyFor(purpose: string): Uint8Array {
+    return new Uint8Array(hkdfSync("sha256", this.#key, "", purpose, 32));
   }
 
   sealed(record: TaskRecord): TaskRecord {

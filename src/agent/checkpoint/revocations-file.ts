@@ -2,6 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { backgroundClock, type Clock } from "../../util/async/clock.ts";
 import { replaceFile } from "../../util/files/replace-file.ts";
+import { afterUpdateKeeping } from "../../core/model/access/recalled-revocations.ts";
 import { afterUpdate, type Revocations } from "../../core/model/access/revocations.ts";
 import type { RevocationStore } from "../../core/interfaces/revocations.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
@@ -49,7 +50,7 @@ export class RevocationsFile implements RevocationStore {
 
   apply(update: RevocationUpdate): void {
     const before = this.#current;
-    this.#current = afterUpdate(before, update);
+    this.#current = afterUpdateKeeping(before, update);
     if (this.#current !== before && !this.#isFailing) this.#store();
   }
 

@@ -23,6 +23,7 @@ import { HeldParts } from "./held-parts.ts";
 import { HostAccessFeed } from "./host-access-feed.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
 import { admit } from "../permission.ts";
+import type { RecalledRevocations } from "../../wire/gen/mesarch/v1/credentials.ts";
 import type { RevocationFeed } from "./revocation-feed.ts";
 import { defaultSessionQueue, SessionQueue, type SessionQueueDeps } from "./session-queue.ts";
 import { boundedDisks } from "../../core/model/volumes/disk-report.ts";
@@ -60,6 +61,7 @@ interface Stream {
   readonly parts: HeldParts;
   /** Bytes of the present batch: the parts of a list in it count once, together. */
   uncounted: number;
+  hasRecalled?: boolean;
   stopRevocations?: (() => void) | undefined;
   linksReportedAt?: number;
   /** Its last knock, which can overtake a greeting that waits for the agent's disk. */
@@ -258,6 +260,7 @@ export class AgentSessions {
     if (body === undefined) return;
     if (body.$case === "greeting") return this.#greeted(stream, body.value);
     if (body.$case === "linkReport") return this.#receiveLinkReport(stream, body.value);
+    if (body.$case === "recalledRevocations") return this.#receiveRecalled(stream, body.value);
     if (body.$case === "knock") return this.#knocked(stream, body.value.hasNews);
     // Words of another session, or to a master that no longer leads, are nobody's.
     if (this.#leadership === undefined || this.#bySession.get(message.session) !== stream) return;
@@ -275,6 +278,13 @@ export class AgentSessions {
     if (input === undefined) return;
     // What is not taken any more, as this leadership is passed on, the agent says again in the next session.
     this.#leadership.submit(input, bytes);
+  }
+
+  /** One report has all that the agent remembers, so a stream gets no second one examined. */
+  #receiveRecalled(stream: Stream, report: RecalledRevocations): void {
+    if (stream.hasRecalled === true) return;
+    stream.hasRecalled = true;
+    this.#revocations?.recall(report);
   }
 
   #receiveLinkReport(stream: Stream, report: LinkReport): void {

@@ -11,6 +11,7 @@ import { authentication, type Credential } from "../../security/authentication.t
 import { ClusterAuthority } from "../../security/cluster-authority.ts";
 import { SessionTokens } from "../../security/sessions/session-tokens.ts";
 import type { EndedSessions } from "../../wire/gen/mesarch/v1/credentials.ts";
+import { revocationSigner } from "../../security/revocation-signer.ts";
 import { KeyFileSeal } from "../../security/key-file-seal.ts";
 import type { MasterSecurity } from "../../master/assembly/security.ts";
 import { etcdAccessForJoins } from "../daemons/etcd-upkeep.ts";
@@ -74,6 +75,7 @@ export async function masterSecurity(
     authority?.[Symbol.dispose]();
     external?.[Symbol.dispose]();
   };
+  const seal = keyFile ? await KeyFileSeal.of(keyFile, previousKeyFile) : undefined;
   const serverSecurity = { tls: { material, isOptional: !isRequired }, callerOf };
   return {
     server: serverSecurity,
@@ -83,7 +85,7 @@ export async function masterSecurity(
     sessions,
     useEndedSessions,
     useRevocations: (current) => void (revocations = current),
-    ...(keyFile && { seal: await KeyFileSeal.of(keyFile, previousKeyFile) }),
+    ...(seal && { seal, revocationSigner: revocationSigner(seal.keyFor("revocations")) }),
     ...(configuredTls && { doubts: () => tlsExpiryWarnings(configuredTls()) }),
     [Symbol.dispose]: dispose,
   };

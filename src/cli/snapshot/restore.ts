@@ -7,6 +7,7 @@
  *
  * So no master sees a partial registry, and an interrupted restore can be repeated.
  */
+import { afterRestore } from "../../core/model/access/recalled-revocations.ts";
 import { setTimeout as delay } from "node:timers/promises";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { SnapshotRestorePort } from "../../core/interfaces/registry.ts";
@@ -63,7 +64,9 @@ export async function restoreSnapshot(port: SnapshotRestorePort, snapshot: Snaps
   }
   // The generation also makes the marker unique, so a concurrent restore fences this one.
   const generation = Math.max((present?.generation ?? 0) + 1, meta.generation + 1, options.nowSeconds);
-  const marker = MetaRecord.encode(MetaRecord.fromPartial({ clusterId: meta.clusterId, generation, format: RESTORING_FORMAT })).finish();
+  const credentials = afterRestore(meta, present?.clusterId === meta.clusterId ? present : undefined, options.nowSeconds * 1_000);
+  // The marker has the revocations too, for the repetition of an interrupted restore.
+  const marker = MetaRecord.encode(MetaRecord.fromPartial({ ...credentials, clusterId: meta.clusterId, generation, format: RESTORING_FORMAT })).finish();
   requireReplaced(await timed((signal) => port.replaceMeta(found?.meta, marker, true, signal)));
   try {
     let done = 0;
@@ -71,7 +74,7 @@ export async function restoreSnapshot(port: SnapshotRestorePort, snapshot: Snaps
       if (!(await timed((signal) => port.putRows(marker, batch, signal)))) requireReplaced("changed");
       options.progress("restoring", (done += batch.length), rows.size);
     }
-    const restored = MetaRecord.encode({ ...meta, generation, lastEpochBefore: head.epoch, holdsMaintenance: true }).finish();
+    const restored = MetaRecord.encode({ ...meta, ...credentials, generation, lastEpochBefore: head.epoch, holdsMaintenance: true }).finish();
     requireReplaced(await timed((signal) => port.replaceMeta(marker, restored, false, signal)));
   } catch (cause) {
     throw new MesarchError("unavailable", "the restore has not finished, and no master can start until it has", {

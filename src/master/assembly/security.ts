@@ -3,6 +3,7 @@ import type { Revocations } from "../../core/model/access/revocations.ts";
 import type { ServerSecurity, TlsMaterial } from "../../core/interfaces/server-security.ts";
 import type { BrowserSessions } from "../../core/interfaces/browser-sessions.ts";
 import type { EndedSessions } from "../../wire/gen/mesarch/v1/credentials.ts";
+import type { RevocationSigner } from "../../core/interfaces/revocations.ts";
 import type { TaskSeal } from "../../core/interfaces/task-seal.ts";
 
 /** How a master authenticates itself and its callers. The command line builds it from the options. */
@@ -15,6 +16,7 @@ export interface MasterSecurity extends Disposable {
   readonly authority: ClusterAuthority | undefined;
   /** Encrypts the secrets of tasks in the registry. Without it they are stored in plain text. */
   readonly seal?: TaskSeal;
+  readonly revocationSigner?: RevocationSigner;
   /** Sets the source of revocations for authentication. Undefined if the daemon accepts neither certificates nor cluster tokens. */
   readonly useRevocations?: (current: () => Revocations | undefined) => void;
   readonly sessions?: BrowserSessions;

@@ -163,7 +163,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   const linkProbes = openLinkProbes(() => etcdTls, security?.material && agentTlsOptions(security.material));
   master = new Master(
     { ...options.master, address, http, uiUrl, clientWarnings },
-    { store, peers, hostProber: new TcpHostProber(), linkProbes, clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(store.commitStall()), etcdMembers: () => store.members(), expiredAgents, mesos, seal: security?.seal, completeCredentials: security?.authority?.completePage.bind(security.authority) },
+    { store, peers, hostProber: new TcpHostProber(), linkProbes, clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(store.commitStall()), etcdMembers: () => store.members(), expiredAgents, mesos, seal: security?.seal, revocationSigner: security?.revocationSigner, completeCredentials: security?.authority?.completePage.bind(security.authority) },
   );
   const running = master;
   options.onCreated?.(running);

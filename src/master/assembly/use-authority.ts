@@ -3,8 +3,16 @@ import { callLeader } from "../../api/grpc/leader-call.ts";
 import type { ClusterAuthority } from "../../security/cluster-authority.ts";
 import type { Master } from "../../master/master.ts";
 import { ITSELF } from "../../core/model/access/caller.ts";
+import { backgroundClock } from "../../util/async/clock.ts";
+import type { OperatorRequest } from "../../wire/gen/mesarch/v1/operator.ts";
+import { storeRecalled } from "./store-recalled.ts";
 
 export function useAuthority(authority: ClusterAuthority, master: Master, credentials?: Parameters<typeof callLeader>[2]): void {
+  const send = async (call: NonNullable<OperatorRequest["call"]>): Promise<void> => {
+    const request = { allowStale: false, call };
+    await (master.leading ? master.operators.call(request, ITSELF) : callLeader(master.operators.leaderAddress, request, credentials));
+  };
+  storeRecalled(master.revocations, backgroundClock, (value) => send({ $case: "recallRevocations", value }));
   authority.attach({
     current: () => master.authorities,
     get isLeading() {
@@ -13,10 +21,7 @@ export function useAuthority(authority: ClusterAuthority, master: Master, creden
     namesakesOf: (principal) => master.namesakesOf(principal),
     meta: () => master.meta,
     revocations: () => master.revocations.current,
-    recordIssued: async (entries) => {
-      const request = { allowStale: false, call: { $case: "recordIssued", value: { entries } } } as const;
-      await (master.leading ? master.operators.call(request, ITSELF) : callLeader(master.operators.leaderAddress, request, credentials));
-    },
+    recordIssued: (entries) => send({ $case: "recordIssued", value: { entries } }),
     write: async (authorities, before) => {
       await master.operators.call({ allowStale: false, call: { $case: "setAuthorities", value: { authorities, before } } }, ITSELF);
     },

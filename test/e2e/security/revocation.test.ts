@@ -10,6 +10,7 @@ import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { renew } from "../../../src/security/enrolment.ts";
 import { loadIdentity } from "../../../src/security/identity-file.ts";
 import { commandTask, OperatorClient, taskStateName } from "../../../src/sdk/index.ts";
+import { restoreData, saveData } from "../../support/clusters/etcd-backup.ts";
 import { eventually } from "../../support/time/eventually.ts";
 import { TestScheduler } from "../../support/test-scheduler.ts";
 import { WAIT_TIMEOUT_MS } from "../../support/time/timeouts.ts";
@@ -223,4 +224,23 @@ test.serial("1.7: an exec session and a followed log end with their identity, an
   }
   await eventually("the command has ended", () => !existsSync(`/proc/${pid}`));
   t.like(await cluster.command("task", "exec", `--identity=${file("ann")}`, "service", "--", "echo", "running"), { code: 0, out: "running\n" });
+});
+
+test.serial("1.13: a revocation that a restore of etcd has lost returns from the agent's disk", async (t) => {
+  const { cluster, file, admin, login, agent, startAgent, certificate, everywhere, httpPorts } = await securedCluster(t);
+  await login("eve", await admin("token", "create", "viewer", "eve"));
+  await saveData(cluster.etcd, file("backup"));
+  await admin("identity", "revoke", "--principal=eve");
+  await everywhere(401, certificate("eve"));
+  await eventually("the agent's file", () => readFileSync(join(agent.workDirectory, "revocations"), "latin1").includes("eve"));
+  await cluster.kill(...cluster.masters, agent);
+  await restoreData(cluster.etcd, file("backup"));
+  const restore = ["registry", "restore", "--yes", `--etcd-endpoints=${cluster.etcd.endpoints.join(",")}`];
+  await eventually("the restore", async () => (await cluster.command(...restore)).code === 0);
+  for (const master of cluster.masters) master.start();
+  await everywhere(200, certificate("eve"), httpPorts);
+  await login("new-eve", await admin("token", "create", "viewer", "eve"));
+  startAgent();
+  await everywhere(401, certificate("eve"));
+  for (const port of httpPorts) t.is(await statusAt(port, certificate("new-eve")), 200);
 });

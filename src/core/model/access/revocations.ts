@@ -65,7 +65,7 @@ export function afterAllTokensRevoked(list: RevocationList, nowMs: number): Revo
 }
 
 /** The wall clock keeps stamps rising when the registry is restored from a backup. */
-function nextStamp({ stamp }: RevocationList, nowMs: number): number {
+export function nextStamp({ stamp }: RevocationList, nowMs: number): number {
   return Math.max(stamp + 1, nowMs);
 }
 
@@ -84,10 +84,10 @@ export function utf8Bound(text: string): number {
 }
 
 /** Returns the update for an agent that has the given version, or undefined if the agent is up to date or ahead. */
-export function updateFor(current: Revocations, known: RevocationVersion): RevocationUpdate | undefined {
+export function updateFor(current: Revocations, known: RevocationVersion, recalledAt: number = 0): RevocationUpdate | undefined {
   const version = current.version!;
   if (!isNewer(version, known)) return undefined;
-  if (!isSameRegistry(version, known)) return current;
+  if (!isSameRegistry(version, known) || known.stamp < recalledAt || addsProofs(version, known)) return current;
   return { version, since: known.stamp, entries: current.entries.filter(({ stamp }) => stamp > known.stamp) };
 }
 
@@ -114,5 +114,10 @@ function isNewer(a: RevocationVersion, b: RevocationVersion): boolean {
   if (a.generation !== b.generation) return a.generation > b.generation;
   // A master of a release up to 0.9.0 does not pass this field on.
   const addsPrefix = a.prefixesJwts === true && b.prefixesJwts !== true && a.stamp === b.stamp && a.tokenGeneration === b.tokenGeneration;
-  return addsPrefix || a.stamp > b.stamp || a.tokenGeneration > b.tokenGeneration;
+  const isProven = addsProofs(a, b) && a.stamp === b.stamp && a.tokenGeneration === b.tokenGeneration;
+  return addsPrefix || isProven || a.stamp > b.stamp || a.tokenGeneration > b.tokenGeneration;
+}
+
+function addsProofs(a: RevocationVersion, b: RevocationVersion): boolean {
+  return a.proof !== undefined && b.proof === undefined;
 }

@@ -1,5 +1,7 @@
 /** Commands about credentials. They need an authenticated caller even while a cluster admits others, because their effect outlasts that time. */
 import { sameContent } from "../../../../util/base/same-content.ts";
+import { withRecalled } from "../../../model/access/recalled-revocations.ts";
+import { wallClock } from "../../state/state.ts";
 import { type CommandEntry, done, refuse } from "../command.ts";
 import * as credentials from "../credentials.ts";
 
@@ -18,6 +20,17 @@ export const recordIssued: CommandEntry<"recordIssued"> = {
   permissions: () => [["joinMasters"]],
   needsAuthentication: true,
   run: (state, tx, request) => ({ answer: credentials.recordIssued(state, tx, request) }),
+};
+
+export const recallRevocations: CommandEntry<"recallRevocations"> = {
+  fromGrpc: (request) => request,
+  permissions: () => [["joinMasters"]],
+  needsAuthentication: true,
+  run(state, tx, request) {
+    const changes = withRecalled(state.tables.meta!, request, Math.floor(wallClock(state, tx.now)));
+    if (changes !== undefined) credentials.putMeta(state, tx, changes);
+    return done("the revocations are stored");
+  },
 };
 
 export const setAuthorities: CommandEntry<"setAuthorities"> = {

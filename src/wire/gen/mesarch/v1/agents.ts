@@ -21,7 +21,7 @@ import {
 } from "@grpc/grpc-js";
 import { AgentInfo, FrameworkInfo, TaskInfo, TaskStatus } from "../../mesos/v1/mesos.ts";
 import { MasterAddress } from "./cluster.ts";
-import { HeldAuthority, RevocationUpdate, RevocationVersion } from "./credentials.ts";
+import { HeldAuthority, RecalledRevocations, RevocationUpdate, RevocationVersion } from "./credentials.ts";
 import { LinkPlan, LinkReport } from "./links.ts";
 import { HostAccess, NetworkClaim, NetworkUpdate } from "./network.ts";
 import { OperationFinished, OperationJournal, OperationRecord } from "./operations.ts";
@@ -76,6 +76,9 @@ export interface AgentMessage {
     | //
     /** To every master, outside any session (1.10). Older masters ignore it. */
     { $case: "heldAuthority"; value: HeldAuthority }
+    | //
+    /** To every master, outside any session (1.13). Older masters ignore it. */
+    { $case: "recalledRevocations"; value: RecalledRevocations }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -689,6 +692,9 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "heldAuthority":
         HeldAuthority.encode(message.body.value, writer.uint32(482).fork()).join();
         break;
+      case "recalledRevocations":
+        RecalledRevocations.encode(message.body.value, writer.uint32(490).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -780,6 +786,11 @@ export const AgentMessage: MessageFns<AgentMessage> = {
           case 60: {
             if (tag !== 482) break;
             message.body = { $case: "heldAuthority", value: HeldAuthority.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 61: {
+            if (tag !== 490) break;
+            message.body = { $case: "recalledRevocations", value: RecalledRevocations.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -886,6 +897,12 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "heldAuthority": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "heldAuthority", value: HeldAuthority.fromPartial(object.body.value) };
+        }
+        break;
+      }
+      case "recalledRevocations": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "recalledRevocations", value: RecalledRevocations.fromPartial(object.body.value) };
         }
         break;
       }

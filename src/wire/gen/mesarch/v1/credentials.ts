@@ -26,6 +26,8 @@ export interface Revocation {
   expiresMs: number;
   /** For a token: the certificates that were obtained with it stay valid. */
   keepsCertificates: boolean;
+  /** Only on the way to an agent and on its disk: shows that a master has sent the entry (1.13). */
+  proof?: Uint8Array | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -33,6 +35,8 @@ export interface RevocationList {
   /** Rises with each revocation. A token carries the value at its creation, and passes it on to certificates. */
   stamp: number;
   entries: Revocation[];
+  /** The stamp at which entries with older stamps were added. An agent that is behind it needs the whole list (1.13). */
+  recalledAt?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -44,7 +48,11 @@ export interface RevocationVersion {
   tokenGeneration: number;
   stamp: number;
   /** As in MetaRecord. Agents verify JWTs themselves, also while no master runs, so they store it with the revocations. */
-  prefixesJwts?: boolean | undefined;
+  prefixesJwts?:
+    | boolean
+    | undefined;
+  /** The proof of `token_generation`. Absent if the masters have no authority key. */
+  proof?: Uint8Array | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -56,6 +64,17 @@ export interface RevocationUpdate {
   /** The update has the entries with a higher stamp. 0: it has all entries, and replaces the agent's copy. */
   since: number;
   entries: Revocation[];
+  /** Only on an agent's disk: its copy may have revocations that the restored registry lacks. */
+  isAhead?: boolean | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The revocations that a restore of etcd has lost (1.13): from an agent to a master with their proofs, and from there to the leader. */
+export interface RecalledRevocations {
+  entries: Revocation[];
+  /** 0 if the registry has the agent's. */
+  tokenGeneration: number;
+  proof?: Uint8Array | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -217,7 +236,14 @@ export interface EndedSession {
 }
 
 function createBaseRevocation(): Revocation {
-  return { id: "", principal: "", stamp: 0, expiresMs: 0, keepsCertificates: false };
+  return {
+    id: "",
+    principal: "",
+    stamp: 0,
+    expiresMs: 0,
+    keepsCertificates: false,
+    proof: undefined,
+  };
 }
 
 export const Revocation: MessageFns<Revocation> = {
@@ -236,6 +262,9 @@ export const Revocation: MessageFns<Revocation> = {
     }
     if (message.keepsCertificates !== false) {
       writer.uint32(40).bool(message.keepsCertificates);
+    }
+    if (message.proof !== undefined) {
+      writer.uint32(50).bytes(message.proof);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -274,6 +303,11 @@ export const Revocation: MessageFns<Revocation> = {
             message.keepsCertificates = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) break;
+            message.proof = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -294,12 +328,13 @@ export const Revocation: MessageFns<Revocation> = {
     message.stamp = object.stamp ?? 0;
     message.expiresMs = object.expiresMs ?? 0;
     message.keepsCertificates = object.keepsCertificates ?? false;
+    message.proof = object.proof ?? undefined;
     return message;
   },
 };
 
 function createBaseRevocationList(): RevocationList {
-  return { stamp: 0, entries: [] };
+  return { stamp: 0, entries: [], recalledAt: undefined };
 }
 
 export const RevocationList: MessageFns<RevocationList> = {
@@ -309,6 +344,9 @@ export const RevocationList: MessageFns<RevocationList> = {
     }
     for (const v of message.entries) {
       Revocation.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.recalledAt !== undefined) {
+      writer.uint32(24).uint64(message.recalledAt);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -332,6 +370,11 @@ export const RevocationList: MessageFns<RevocationList> = {
             message.entries = appended(message.entries, Revocation.decode(reader, reader.uint32()));
             continue;
           }
+          case 3: {
+            if (tag !== 24) break;
+            message.recalledAt = reader.uint64Number();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -349,12 +392,20 @@ export const RevocationList: MessageFns<RevocationList> = {
     const message = createBaseRevocationList();
     message.stamp = object.stamp ?? 0;
     message.entries = object.entries?.map((e) => Revocation.fromPartial(e)) || [];
+    message.recalledAt = object.recalledAt ?? undefined;
     return message;
   },
 };
 
 function createBaseRevocationVersion(): RevocationVersion {
-  return { clusterId: "", generation: 0, tokenGeneration: 0, stamp: 0, prefixesJwts: undefined };
+  return {
+    clusterId: "",
+    generation: 0,
+    tokenGeneration: 0,
+    stamp: 0,
+    prefixesJwts: undefined,
+    proof: undefined,
+  };
 }
 
 export const RevocationVersion: MessageFns<RevocationVersion> = {
@@ -373,6 +424,9 @@ export const RevocationVersion: MessageFns<RevocationVersion> = {
     }
     if (message.prefixesJwts !== undefined) {
       writer.uint32(40).bool(message.prefixesJwts);
+    }
+    if (message.proof !== undefined) {
+      writer.uint32(50).bytes(message.proof);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -411,6 +465,11 @@ export const RevocationVersion: MessageFns<RevocationVersion> = {
             message.prefixesJwts = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) break;
+            message.proof = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -431,12 +490,13 @@ export const RevocationVersion: MessageFns<RevocationVersion> = {
     message.tokenGeneration = object.tokenGeneration ?? 0;
     message.stamp = object.stamp ?? 0;
     message.prefixesJwts = object.prefixesJwts ?? undefined;
+    message.proof = object.proof ?? undefined;
     return message;
   },
 };
 
 function createBaseRevocationUpdate(): RevocationUpdate {
-  return { version: undefined, since: 0, entries: [] };
+  return { version: undefined, since: 0, entries: [], isAhead: undefined };
 }
 
 export const RevocationUpdate: MessageFns<RevocationUpdate> = {
@@ -449,6 +509,9 @@ export const RevocationUpdate: MessageFns<RevocationUpdate> = {
     }
     for (const v of message.entries) {
       Revocation.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.isAhead !== undefined) {
+      writer.uint32(32).bool(message.isAhead);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -477,6 +540,11 @@ export const RevocationUpdate: MessageFns<RevocationUpdate> = {
             message.entries = appended(message.entries, Revocation.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 32) break;
+            message.isAhead = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -497,6 +565,71 @@ export const RevocationUpdate: MessageFns<RevocationUpdate> = {
       : undefined;
     message.since = object.since ?? 0;
     message.entries = object.entries?.map((e) => Revocation.fromPartial(e)) || [];
+    message.isAhead = object.isAhead ?? undefined;
+    return message;
+  },
+};
+
+function createBaseRecalledRevocations(): RecalledRevocations {
+  return { entries: [], tokenGeneration: 0, proof: undefined };
+}
+
+export const RecalledRevocations: MessageFns<RecalledRevocations> = {
+  encode(message: RecalledRevocations, writer: Writer = new Writer()): Writer {
+    for (const v of message.entries) {
+      Revocation.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.tokenGeneration !== 0) {
+      writer.uint32(16).uint64(message.tokenGeneration);
+    }
+    if (message.proof !== undefined) {
+      writer.uint32(26).bytes(message.proof);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): RecalledRevocations {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseRecalledRevocations();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.entries = appended(message.entries, Revocation.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.tokenGeneration = reader.uint64Number();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.proof = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<RecalledRevocations>): RecalledRevocations {
+    return RecalledRevocations.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RecalledRevocations>): RecalledRevocations {
+    const message = createBaseRecalledRevocations();
+    message.entries = object.entries?.map((e) => Revocation.fromPartial(e)) || [];
+    message.tokenGeneration = object.tokenGeneration ?? 0;
+    message.proof = object.proof ?? undefined;
     return message;
   },
 };

@@ -24,7 +24,14 @@ import {
 } from "@grpc/grpc-js";
 import { AgentInfo, FrameworkInfo, Resource, TaskInfo, TaskStatus, Unavailability } from "../../mesos/v1/mesos.ts";
 import { BackupStatuses } from "./backup.ts";
-import { CredentialPage, EndSession, ListCredentials, RecordIssued, Revoke } from "./credentials.ts";
+import {
+  CredentialPage,
+  EndSession,
+  ListCredentials,
+  RecalledRevocations,
+  RecordIssued,
+  Revoke,
+} from "./credentials.ts";
 import { ListQuery, ListScan } from "./lists.ts";
 import {
   AcceptMaintenance,
@@ -88,6 +95,9 @@ export interface OperatorRequest {
     | //
     /** From a master to the leader. */
     { $case: "recordIssued"; value: RecordIssued }
+    | //
+    /** From a master to the leader. */
+    { $case: "recallRevocations"; value: RecalledRevocations }
     | { $case: "updateMaintenanceSchedule"; value: UpdateMaintenanceSchedule }
     | { $case: "setMachinesDown"; value: SetMachinesDown }
     | { $case: "drainAgent"; value: DrainAgent }
@@ -1030,6 +1040,9 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "recordIssued":
         RecordIssued.encode(message.call.value, writer.uint32(178).fork()).join();
         break;
+      case "recallRevocations":
+        RecalledRevocations.encode(message.call.value, writer.uint32(186).fork()).join();
+        break;
       case "updateMaintenanceSchedule":
         UpdateMaintenanceSchedule.encode(message.call.value, writer.uint32(242).fork()).join();
         break;
@@ -1235,6 +1248,11 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
           case 22: {
             if (tag !== 178) break;
             message.call = { $case: "recordIssued", value: RecordIssued.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 23: {
+            if (tag !== 186) break;
+            message.call = { $case: "recallRevocations", value: RecalledRevocations.decode(reader, reader.uint32()) };
             continue;
           }
           case 30: {
@@ -1526,6 +1544,12 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "recordIssued": {
         if (object.call?.value !== undefined && object.call?.value !== null) {
           message.call = { $case: "recordIssued", value: RecordIssued.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "recallRevocations": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "recallRevocations", value: RecalledRevocations.fromPartial(object.call.value) };
         }
         break;
       }
