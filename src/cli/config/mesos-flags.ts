@@ -26,7 +26,7 @@ function authenticated(endpoints: readonly string[], { requireSecurity }: { read
 /** Returns the master's options, plus the Mesos flags that have an equivalent here. `port` is added later, once the HTTP port is bound. */
 export function mesosFlags(config: MasterConfig & Running, env?: Environment): MesosFlag[] {
   return sorted({
-    ...ownFlags(masterOptions, config),
+    ...ownFlags<MasterConfig>(masterOptions, config),
     ...authenticated(["agents", "frameworks", "http_frameworks", "http_readonly", "http_readwrite"], config),
     exposure: config.exposure,
     jwt_default_prefix: config.jwtDefaultPrefix,
@@ -47,7 +47,7 @@ export function mesosFlags(config: MasterConfig & Running, env?: Environment): M
 /** Like `mesosFlags`, for an agent. */
 export function mesosAgentFlags(config: AgentConfig & Running): MesosFlag[] {
   return sorted({
-    ...ownFlags(agentOptions, config),
+    ...ownFlags<AgentConfig>(agentOptions, config),
     ...authenticated(["http_readonly", "http_readwrite"], config),
     exposure: config.exposure,
     master: config.masters.join(","),

@@ -45,7 +45,7 @@ const FACTS: { readonly [K in DaemonKind]: (config: DaemonConfigs[K]) => OwnFact
     addresses: [
       ...hostsOf("masters", config.masters),
       ...hostsOf("detected-address", config.detectedAddress === undefined ? [] : [config.detectedAddress]),
-      // A name in offers is only a label, but an address says where other hosts expect this agent.
+      // A name in offers is only a label, but an address determines where other hosts expect this agent.
       ...hostsOf("hostname", isIp(config.hostname) ? [config.hostname] : []),
     ],
     usesCloud: config.cloud !== undefined,
@@ -63,8 +63,9 @@ export function withExposure<K extends DaemonKind, T extends Configuration<Daemo
   if (decision.exposure === "refused") throw exposureError(daemon, decision.reason);
   const { exposure, impliedIp } = decision;
   const exposed: Exposed = { exposure, requireSecurity: exposure === "secured", isLoopbackImplied: impliedIp !== undefined };
-  if (impliedIp === undefined) return { ...compiled, values: { ...values, ...exposed } };
-  return { ...compiled, values: { ...values, ...exposed, ip: impliedIp }, origins: { ...origins, ip: "default without credentials" } };
+  const [ip, origin] = impliedIp === undefined ? [values.ip, origins.ip] : [impliedIp, "default without credentials"];
+  const effective: Configuration<Exposed & { readonly ip: string }> = { values: { ...values, ...exposed, ip }, origins: { ...origins, ip: origin } };
+  return { ...compiled, ...effective };
 }
 
 /** Returns the refusal of `withExposure` as a problem of the configuration. */

@@ -25,7 +25,7 @@ test("doctor names every daemon of an open cluster with several hosts, and the s
   t.regex(findings[0].remedy, /require-security: false/);
 });
 
-test("doctor tells a single host's daemons that move to loopback from those that refuse", (t) => {
+test("doctor distinguishes a single host's daemons that move to loopback from those that refuse", (t) => {
   const [refusing, confined] = messagesOf([master("m1", "192.0.2.1"), agent("a1", "192.0.2.1", { ip: "192.0.2.1" })]);
   t.regex(refusing, /will refuse to start: agent a1$/);
   t.regex(confined, /only on loopback.*: master m1$/);
