@@ -6,6 +6,7 @@ const CALLS = /\b(log|base)\??\.(warn|error)|alarm|warnings\.push|problems\.(not
 const WARNS = new RegExp(`(${CALLS.source})$`, "i");
 /** Functions and constants that put warnings into words for others to give. */
 export const speakers: Readonly<Record<string, readonly string[]>> = {
+  "src/cli/daemons/run-master.ts": ["OPEN_WARNING"],
   "src/master/assembly/etcd-troubles.ts": ["describe", "describeStall"],
   "src/agent/containers/host/host-tools.ts": ["shortcomingsOf"],
   "src/core/master/agents/sessions.ts": ["epochRefused"],

@@ -48,6 +48,7 @@ import type { ImpliedIpv6 } from "./listen-address.ts";
 import { ownCommand } from "../../util/programs/own-command.ts";
 
 const ETCD_CHECK_INTERVAL_MS = 1_000;
+const OPEN_WARNING = "anyone who can reach the leader can control this cluster: it runs with --no-require-security";
 
 /** Resolves after a clean stop. Otherwise rejects with an error for the operator. */
 export function runMaster(config: MasterConfig & Exposed & ImpliedIpv6, signals: DaemonSignals, configFile?: string): Promise<void> {
@@ -70,7 +71,7 @@ async function serve(
   const config = await withInstanceMetadata(given, { log, signal });
   const notifyReady = readinessNotifier(log);
   await using telemetry = await startTelemetry({ role: "master", version: version(), name: config.name, log, mayListenOn: listenerRule(config) });
-  const open = isOpenToOthers(config) ? "anyone who can reach the leader can control this cluster: it runs with --no-require-security" : undefined;
+  const open = isOpenToOthers(config) ? OPEN_WARNING : undefined;
   telemetry.instruments.open.observe((report) => report(open === undefined ? 0 : 1));
   if (config.requireSecurity && config.etcdCert === undefined)
     log.warn("this master connects to etcd without a client certificate: any process that reaches etcd, such as a task, can take over the cluster");
