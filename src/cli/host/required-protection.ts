@@ -13,7 +13,7 @@ const PROTECTIONS = [
     duty: "close the ports of tasks to outsiders",
     needs: ["iptables", "nftables"],
     option: "--restrict-access off",
-    otherwise: "starts no task on the host's network",
+    otherwise: "leaves the ports of its tasks open",
   },
   {
     setting: "isIsolated",
@@ -50,6 +50,6 @@ export function requireProtection(wanted: HostProtection, obstacles: ProtectionO
       ? `To run the cluster without that protection, add ${missing.map(({ option }) => option).join(" ")}`
       : `To add this host as it is, add --no-require-protection: it then ${consequences}.`;
   throw new MesarchError("invalid", `this host cannot:\n${causes.join("\n")}`, {
-    remedy: `Nothing was changed. Correct that, and repeat the command. The host needs root and these packages: apt install ${packages}\n${alternative}`,
+    remedy: `Nothing was changed. Correct that, and repeat the command. The host needs these packages: apt install ${packages}\n${alternative}`,
   });
 }

@@ -14,5 +14,5 @@ test("a host needs only the packages for the protections that its cluster has", 
   t.notThrows(() => requireProtection({ isIsolated: false, isEncrypted: false, isRestricted: false }, BARE, "cluster"));
   t.notThrows(() => requireProtection(DEFAULT_PROTECTION, { encryptionObstacle: "no wg" }, "cluster"));
   const { remedy } = t.throws(() => requireProtection({ ...DEFAULT_PROTECTION, isIsolated: false }, BARE, "cluster"));
-  t.regex(remedy, /apt install iptables nftables\n.*--no-require-protection: it then starts no task on the host's network\.$/);
+  t.regex(remedy, /apt install iptables nftables\n.*--no-require-protection: it then leaves the ports of its tasks open\.$/);
 });

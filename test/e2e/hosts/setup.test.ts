@@ -121,7 +121,7 @@ step("a user who is not root needs --root, and then gets a working cluster", asy
   const asNobody = (command: string): string => `cd /var/tmp/own; setpriv --reuid=65534 --regid=65534 --clear-groups env HOME=$PWD ${command}`;
   await h4.sh("install -d -o 65534 /var/tmp/own");
   t.regex((await h4.run(asNobody("mesarch setup"))).err, /must run as root\n.*--root/);
-  await h4.sh(asNobody("mesarch setup --root 'my cluster' --without services,cron"));
+  await h4.sh(asNobody("env AS_TYPED=1 mesarch setup --root 'my cluster' --without services,cron"));
   t.is(await until("a task", () => h4.sh(asNobody("mesarch run -- id -u"))), "65534");
   await h4.sh(asNobody("MESARCH_ROOT='my cluster' mesarch host stop"));
   t.false(existsSync(join(h4.disk, "etc/mesarch")));
