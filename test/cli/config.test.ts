@@ -45,7 +45,7 @@ test("config validate reads what options name or say: JSON in the file is part o
 
 test("config validate notes each missing file of an agent", async (t) => {
   const options = ["docker-config", "join-token", "resources", "jwt-keys"];
-  const { code, out } = await validate(t, options.map((option) => `${option}: /nowhere/file\n`).join(""));
+  const { code, out } = await validate(t, `${options.map((option) => `${option}: /nowhere/file\n`).join("")}jwt-issuer: sso\n`);
   t.is(code, 0);
   for (const option of options) t.regex(out, new RegExp(`on this host: ${option}: /nowhere/file cannot be read`));
 });
