@@ -23,7 +23,7 @@ const UNUSED_PAGES = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "docs/i
 const ALLOWED_SKIPS = ["--allowed-skips", ".ci/allowed-skips"];
 const SERVICES = "frameworks/services/machine";
 const HAPROXY_SUITES = ["bookworm", "trixie", "unstable", "experimental"];
-const GUEST_SUITES = ["package", "systemd", "shop", "encryption"];
+const GUEST_SUITES = ["package", "systemd", "shop", "encryption", "outside-scan"];
 const GUEST_PATHS = [
   "scripts/package",
   "src/agent/containers/cgroups",

@@ -69,7 +69,7 @@ export async function installEarlier(guest: Guest, checkout: string): Promise<vo
   });
 }
 
-async function writeImage(scratch: string, target: string): Promise<void> {
+export async function writeImage(scratch: string, target: string): Promise<void> {
   const script =
     "mkdir bin etc tmp; cp $BUSYBOX bin; for name in sh cat dd find sleep; do ln -s busybox bin/$name; done; echo root:x:0:0::/:/bin/sh > etc/passwd";
   const [config, layer] = buildImage([await makeLayer(script, "")], { Env: ["PATH=/bin"] }).blobs;
