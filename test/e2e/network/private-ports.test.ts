@@ -12,6 +12,7 @@ const [DATABASE, HTTPS] = [5_432, 443];
 const serverFor = (...ports: number[]): string =>
   `for (const port of [${ports}]) net.createServer((socket) => socket.on("error", () => {}).end("hello")).listen(port)`;
 const SERVER = serverFor(PRIVATE, DATABASE, HTTPS, PUBLIC);
+const RELOAD = "iptables -t mangle -F; iptables -t mangle -X; nft delete $(nft list tables | grep mesarch-ports)";
 const PORT_RULES = "{ iptables-save; ip6tables-save; nft list tables; } | grep -E 'MESARCH-[PS][0-9a-f]{8}|mesarch-ports' || :";
 
 let master: IsolatedHost, worker: IsolatedHost;
@@ -60,15 +61,13 @@ step("19.6 without a master, a restarted agent keeps the restriction, and restor
   await master.sh("mesarch host stop master");
   await worker.sh("mesarch host stop agent");
   t.deepEqual(await access(), [false, true, true]);
-  await worker.sh("iptables -t mangle -F; iptables -t mangle -X");
+  await worker.sh(RELOAD);
   t.true(await outsider.reaches(worker.address, PRIVATE));
   await worker.sh("mesarch host start agent");
-  await eventually("the stored restriction", () => outsider.isDropped(worker.address, PRIVATE));
+  for (const port of [PRIVATE, DATABASE]) await eventually("the stored restriction", () => outsider.isDropped(worker.address, port));
   t.deepEqual(await access(), [false, true, true]);
-  await worker.sh("iptables -t mangle -F; iptables -t mangle -X");
-  await eventually("the repair", () => outsider.isDropped(worker.address, PRIVATE));
-  await worker.sh("nft list tables | grep mesarch-ports | xargs nft delete");
-  await eventually("the repair of the table", () => outsider.isDropped(worker.address, DATABASE));
+  await worker.sh(RELOAD);
+  for (const port of [PRIVATE, DATABASE]) await eventually("the repair", () => outsider.isDropped(worker.address, port));
   t.deepEqual(await access(), [false, true, true]);
 });
 
