@@ -116,7 +116,7 @@ function notePrivate(draft: Draft, port: ComposePort, hasRoutes: boolean): void 
 /** Returns why `--publish` leaves the port private. */
 function obstacleOf({ project, id, webRival }: Draft, port: ComposePort): Obstacle | undefined {
   const { hostIp, protocol, count, target, published = target } = port;
-  const onHost = "give the service network_mode: host and this entry x-mesarch: { public: true }";
+  const onHost = "give the service network_mode: host and set x-mesarch.public in this entry";
   if (hostIp !== "") {
     const canForward = isLoopback(hostIp) && protocol === "tcp";
     const remedy = canForward ? `run mesarch service forward ${project.name}/${id} ${published}:${target}` : "remove the address";

@@ -38,10 +38,6 @@ export function overlap(a: PortSpan, b: PortSpan): boolean {
   return sharesProtocol && a.port <= (b.endPort ?? b.port) && b.port <= (a.endPort ?? a.port);
 }
 
-export function covers(outer: PortSpan, inner: PortSpan): boolean {
-  return outer.protocol.includes(inner.protocol) && outer.port <= inner.port && (inner.endPort ?? inner.port) <= (outer.endPort ?? outer.port);
-}
-
 function readEntry(fields: Fields): ListenPort {
   const port = fields.require("port").integer(PORT);
   const endPort = fields.get("endPort")?.integer({ ...PORT, min: port });

@@ -8,10 +8,10 @@ import { MesarchError } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
 import { isOnHostNetwork } from "../../definitions/isolation.ts";
 import { overlap } from "../../definitions/listen-ports.ts";
-import type { Notice, ServiceChange } from "../../views.ts";
+import type { Notice } from "../../views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { FIRST_EPHEMERAL_PORT } from "../rules/awaited-ports.ts";
-import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
+import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
 
 const MAX_NAMED = 16;
 
@@ -30,9 +30,10 @@ export function lastClosingApp(service: Service | undefined): App | undefined {
 }
 
 /** Throws if the change would close a port that outsiders reach now, and its definition does not say whether that port is public. */
-export function requireDeclaredPorts(state: State, { id, before, after }: ServiceChange): void {
-  if (before?.opensAllPorts !== true || after === undefined || !closesPorts(after)) return;
-  const running = runningInstances(state.services.get(id)!);
+export function requireDeclaredPorts(state: State, service: Service, after: App): void {
+  if (currentVersion(service).app.opensAllPorts !== true || isRemoving(service) || !closesPorts(after)) return;
+  const { id } = service.record;
+  const running = runningInstances(service);
   const undeclared = openPortsOf(running).filter((port) => !isDeclared(after, port));
   if (undeclared.length > 0) {
     throw new MesarchError("invalid", `every source reaches ${id} on ${named(undeclared)}, and the definition does not say whether that is intended`, {
