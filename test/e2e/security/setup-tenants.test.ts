@@ -42,7 +42,8 @@ step("setup and join refuse a host without the packages for isolation and privat
   t.deepEqual([setup.code, await files(h1)], [4, before]);
 
   await h1.sh("AS_TYPED=1 mesarch setup --restrict-access off --isolate-network off");
-  const joinAsTyped = async (kind, flag) => h2.run(`AS_TYPED=1 mesarch join ${h1.address} ${flag} --token ${await h1.sh(`mesarch token create ${kind}`)}`);
+  const joinAsTyped = async (kind, flag) =>
+    h2.run(`AS_TYPED=1 mesarch join ${h1.address} ${flag} --token ${await h1.sh(`mesarch token create ${kind}`)}`);
   t.like(await joinAsTyped("agent", "--dry-run"), { code: 0 });
   await h1.sh("mesarch network restrict");
   for (const { code, err } of [await joinAsTyped("agent", ""), await joinAsTyped("master", "--master")]) {
