@@ -1,4 +1,4 @@
-/** Known mistakes in resolving abbreviated ids, which unit tests must find. */
+/** Known mistakes about ids and the rights of identities, which unit tests must find. */
 import type { TestBug } from "../known-bug.ts";
 
 export const idBugs: readonly TestBug[] = [
@@ -9,5 +9,21 @@ export const idBugs: readonly TestBug[] = [
     replace: "false",
     testFile: "test/core/master/operator/forgotten-ids.test.ts",
     title: "has left the history",
+  },
+  {
+    name: "a leader does not store its restrictions when it takes over",
+    file: "src/core/master/leadership.ts",
+    find: "  liveness.noteConfirmed(state, tx);\n  storePolicy(state, tx);",
+    replace: "  liveness.noteConfirmed(state, tx);",
+    testFile: "test/cli/security/master-policy.test.ts",
+    title: "applies the restrictions of the last leader",
+  },
+  {
+    name: "a master without ACLs ignores the stored ones",
+    file: "src/cli/security/master-policy.ts",
+    find: "parse(stored()?.acls)",
+    replace: "parse(undefined)",
+    testFile: "test/cli/security/master-policy.test.ts",
+    title: "applies the restrictions of the last leader",
   },
 ];
