@@ -1,4 +1,4 @@
-/** Translates the `ports` of a service with `network_mode: host`. Nothing is mapped there, so an entry only says whether a port is public. */
+/** Translates the `ports` of a service with `network_mode: host`. Nothing is mapped there, so an entry only states whether a port is public. */
 import type { ListenPort } from "../../frameworks/services/definitions/app.ts";
 import type { Draft } from "./draft.ts";
 import { describePort } from "./ports.ts";
@@ -7,7 +7,8 @@ export function readHostPorts({ ports, fields, notes, project }: Draft): void {
   const listenPorts = ports.flatMap((entry): ListenPort[] => {
     const { field, target, count, published = target, protocol, isPublic } = entry;
     if (isPublic === undefined || (protocol !== "tcp" && protocol !== "udp")) return [];
-    if (published !== target) project.report.refuse(field, "cannot map a port with network_mode: host", "Remove published, or make it equal to target.");
+    if (published !== target)
+      project.report.refuse(field, "cannot map a port with network_mode: host", "Remove published, or make it equal to target.");
     if (isPublic) notes.push(`public: port ${describePort(entry)} of each instance's host`);
     return [{ port: target, ...(count > 1 && { endPort: target + count - 1 }), protocol, public: isPublic }];
   });

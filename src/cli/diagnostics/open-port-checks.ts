@@ -46,16 +46,13 @@ export async function examineOpenPorts(operator: OperatorClient, facts: ClusterF
 export function checkOpenPorts(agents: readonly AgentPorts[]): Finding[] {
   const reports = agents.flatMap(({ name, report }) => (report === "earlier" || report instanceof Error ? [] : [{ host: name, ...report }]));
   const failing = reports.filter(({ problem }) => problem !== undefined);
-  const findings = Array.from(
-    Map.groupBy(failing, ({ problem, acceptsOpenPorts }) => `${acceptsOpenPorts} ${problem}`).values(),
-    (some) => {
-      const [{ problem = "", acceptsOpenPorts }, hosts] = [some[0]!, someOf(some.map(({ host }) => host))];
-      const message = `the agent of ${hosts} cannot close the ports of tasks on the host's network, because ${printable(problem)}`;
-      return acceptsOpenPorts === true
-        ? warning(CHECK, message, `It runs with --no-require-protection, so every source reaches those ports. Correct that on the host. ${PAGE}`)
-        : failure(CHECK, message, `It refuses to start such tasks. Correct that on the host, or start the agent with --no-require-protection. ${PAGE}`);
-    },
-  );
+  const findings = Array.from(Map.groupBy(failing, ({ problem, acceptsOpenPorts }) => `${acceptsOpenPorts} ${problem}`).values(), (some) => {
+    const [{ problem = "", acceptsOpenPorts }, hosts] = [some[0]!, someOf(some.map(({ host }) => host))];
+    const message = `the agent of ${hosts} cannot close the ports of tasks on the host's network, because ${printable(problem)}`;
+    return acceptsOpenPorts === true
+      ? warning(CHECK, message, `It runs with --no-require-protection, so every source reaches those ports. Correct that on the host. ${PAGE}`)
+      : failure(CHECK, message, `It refuses to start such tasks. Correct that on the host, or start the agent with --no-require-protection. ${PAGE}`);
+  });
   const open = reports.flatMap(({ host, tasks }) =>
     tasks.map(({ name, framework, ports }) => printable(`${name} of ${framework} on ${host} (${ports.join(" ")})`)),
   );
@@ -66,7 +63,13 @@ export function checkOpenPorts(agents: readonly AgentPorts[]): Finding[] {
   const earlier = agents.filter(({ report }) => report === "earlier").map(({ name }) => name);
   if (earlier.length > 0) {
     const message = `the agent of ${someOf(earlier)} runs an earlier release, which leaves the unallocated ports of tasks open`;
-    findings.push(warning(CHECK, message, `Install nftables there, and upgrade it. Without that package, root or Linux 5.15, the new agent needs --no-require-protection to start tasks. ${PAGE}`));
+    findings.push(
+      warning(
+        CHECK,
+        message,
+        `Install nftables there, and upgrade it. Without that package, root or Linux 5.15, the new agent needs --no-require-protection to start tasks. ${PAGE}`,
+      ),
+    );
   }
   const unread = agents.flatMap(({ name, report }) => (report instanceof Error ? [`${name} (${report.message})`] : []));
   if (unread.length > 0) findings.push(skipped(CHECK, `the open ports of ${someOf(unread)} cannot be read`, "Run this command again, as an admin."));

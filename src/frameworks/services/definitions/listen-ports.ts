@@ -18,7 +18,8 @@ export function readListenPorts(field: Field | undefined, app: Pick<App, "networ
   const ports = entries.map((entry) => entry.object(readEntry));
   const allocated = app.ports.flatMap(({ hostPort, protocol }) => (hostPort ? [{ port: hostPort, protocol }] : []));
   for (const [index, port] of ports.entries()) {
-    if (ports.slice(0, index).some((other) => overlap(port, other))) entries[index]!.refuse("repeats a port of an earlier entry", "Remove one of them.");
+    if (ports.slice(0, index).some((other) => overlap(port, other)))
+      entries[index]!.refuse("repeats a port of an earlier entry", "Remove one of them.");
     if (allocated.some((other) => overlap(port, other))) entries[index]!.refuse("repeats a port of portDefinitions", "Set public there instead.");
   }
   return ports;

@@ -29,22 +29,30 @@ export function lastClosingApp(service: Service | undefined): App | undefined {
   return [...(service?.versions.values() ?? [])].findLast(({ app }) => closesPorts(app))?.app;
 }
 
-/** Throws if the change would close a port that outsiders reach now, and its definition does not say whether that port is public. */
+/** Throws if the change would close a port that outsiders reach now, and its definition does not state whether that port is public. */
 export function requireDeclaredPorts(state: State, service: Service, after: App): void {
   if (currentVersion(service).app.opensAllPorts !== true || isRemoving(service) || !closesPorts(after)) return;
   const { id } = service.record;
   const running = runningInstances(service);
   const undeclared = openPortsOf(running).filter((port) => !isDeclared(after, port));
   if (undeclared.length > 0) {
-    throw new MesarchError("invalid", `every source reaches ${id} on ${named(undeclared)}, and the definition does not say whether that is intended`, {
-      remedy: declarationAdvice(undeclared[0]!),
-    });
+    throw new MesarchError(
+      "invalid",
+      `every source reaches ${id} on ${named(undeclared)}, and the definition does not say whether that is intended`,
+      {
+        remedy: declarationAdvice(undeclared[0]!),
+      },
+    );
   }
   const isUnseen = running.length > 0 && running.every(({ openPorts }) => openPorts === undefined);
   if (isUnseen && after.listenPorts === undefined && state.settings.isAccessRestricted?.() === true) {
-    throw new MesarchError("conflict", `applying ${id} closes its undeclared ports to outsiders, but no agent has reported on which ports it listens`, {
-      remedy: "Upgrade its agents, and try again in a few seconds. Or list its ports in listenPorts, which may be empty.",
-    });
+    throw new MesarchError(
+      "conflict",
+      `applying ${id} closes its undeclared ports to outsiders, but no agent has reported on which ports it listens`,
+      {
+        remedy: "Upgrade its agents, and try again in a few seconds. Or list its ports in listenPorts, which may be empty.",
+      },
+    );
   }
 }
 
@@ -58,7 +66,9 @@ export function openPortNotices(service: Service): Notice[] {
     currentVersion(service).app.opensAllPorts === true
       ? `The next apply must say whether that is intended. ${declarationAdvice(ports[0]!)}`
       : `New instances accept only the cluster there, unless listenPorts makes the port public. To replace them, run mesarch service restart ${service.record.id}`;
-  return [{ code: "ports_open", message: `every source reaches it on ${named(ports)}. ${advice}`, indexes: affected.map(({ record }) => record.index) }];
+  return [
+    { code: "ports_open", message: `every source reaches it on ${named(ports)}. ${advice}`, indexes: affected.map(({ record }) => record.index) },
+  ];
 }
 
 function runningInstances({ instances }: Service): Instance[] {

@@ -38,11 +38,19 @@ function put(state: State, service: Service, record: VersionRecord, isStepPendin
   const hasAutoPolicy = app.hostPathPolicy === "auto" || undefined;
   const dependencies = isStepPending ? [...app.dependencies, app.id] : app.dependencies;
   const stored = { ...record, app: { ...app, dependencies, ...(hasAutoPolicy && { hostPathPolicy: undefined }) }, imageDigest, hasAutoPolicy };
-  state.put(service.record.owner.principal, keys.version(app.id, record.version), { ...stored, closesPorts: closesPorts(record.app) || undefined }, { secret: true });
+  state.put(
+    service.record.owner.principal,
+    keys.version(app.id, record.version),
+    { ...stored, closesPorts: closesPorts(record.app) || undefined },
+    { secret: true },
+  );
 }
 
 /** `service` has the earlier versions. The digest is that of the run version, because an earlier release scales without it. */
-export function readVersion({ imageDigest: own, hasAutoPolicy, closesPorts: isClosed, ...stored }: StoredVersion, service: Service | undefined): VersionRecord {
+export function readVersion(
+  { imageDigest: own, hasAutoPolicy, closesPorts: isClosed, ...stored }: StoredVersion,
+  service: Service | undefined,
+): VersionRecord {
   const app = withOriginalRoutes(stored.app);
   const imageDigest = service?.versions.get(stored.runVersion)?.app.imageDigest ?? own;
   const dependencies = app.dependencies.filter((id) => id !== app.id);
