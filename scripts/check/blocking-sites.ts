@@ -5,7 +5,7 @@ export type BlockingSites = Readonly<Record<string, Readonly<Record<string, numb
 export const BLOCKING_SITES: BlockingSites = {
   "the kernel: it is below /proc or /sys": {
     "src/agent/checkpoint/file-disk-probe.ts": 1,
-    "src/agent/containers/cgroups/control-groups.ts": 9,
+    "src/agent/containers/cgroups/control-groups.ts": 11,
     "src/agent/containers/cgroups/hierarchies.ts": 9,
     "src/agent/containers/cgroups/host-memory.ts": 4,
     "src/agent/containers/cgroups/memory-guard.ts": 1,
@@ -36,6 +36,7 @@ export const BLOCKING_SITES: BlockingSites = {
     "src/agent/health-checks/namespace-connector.ts": 1,
     "src/agent/names/unbound.ts": 1,
     "src/agent/networks/firewall/firewall.ts": 2,
+    "src/agent/networks/firewall/group-filter.ts": 1,
     "src/api/host/ui-files.ts": 1,
     "src/util/programs/run-program.ts": 1,
   },

@@ -62,6 +62,7 @@ const SERVICE_FEATURES: Readonly<Record<string, readonly string[]>> = {
   backups: [],
   capacity: [],
   isolation: ["backups"],
+  ports: [],
   traces: [],
   routes: ["traces"],
   names: [],

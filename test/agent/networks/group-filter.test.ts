@@ -12,7 +12,8 @@ import { firewallSite, type Machine, type Site } from "./firewall-site.ts";
 import { IsolatedHost, PLUGINS } from "./isolated-host.ts";
 
 const MOUNT = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"].find((path) => existsSync(join(path, "cgroup.controllers")));
-const onSite = test.serial.skipIf(IsolatedHost.missing ?? missingUnless(MOUNT !== undefined, "cgroup v2"));
+const GroupSite = { missing: IsolatedHost.missing ?? missingUnless(MOUNT !== undefined, "cgroup v2") };
+const onSite = test.serial.skipIf(GroupSite.missing);
 const PROTOCOLS = ["tcp", "udp"] as const;
 const [DATABASE, WEB, OTHER] = [5_432, 443, 8_080];
 

@@ -102,7 +102,7 @@ export interface App {
   readonly loopbackPorts?: readonly LoopbackPort[] | undefined;
   /** Only on the host's network. */
   readonly listenPorts?: readonly ListenPort[] | undefined;
-  /** Release 0.9.0 or an earlier one stored it, so every source reaches the ports that its instances were not allocated. See open-ports.ts. */
+  /** Release 0.9.0 or an earlier one stored it, so every source reaches the ports that its instances were not allocated. See closed-ports.ts. */
   readonly opensAllPorts?: true | undefined;
   /** The id of a service with one instance. This service runs on that instance's host, and mounts its volumes by `sharedPath`. */
   readonly volumesFrom?: string | undefined;

@@ -1,6 +1,7 @@
 /** Checks each change of a definition that release 0.9.0 stored with open ports (19.6). */
-import { requireDeclaredPorts, withClosedPorts } from "../../machine/changes/open-ports.ts";
+import { requireDeclaredPorts } from "../../machine/changes/open-ports.ts";
 import type { Feature } from "../../machine/feature.ts";
+import { withClosedPorts } from "../../machine/versions/closed-ports.ts";
 
 export const ports: Feature = {
   admit: (state, edits) =>

@@ -13,7 +13,7 @@ import { scalarsOf } from "../../../common/task-parts.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../../definitions/app.ts";
 import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
 import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
-import { withClosedPorts } from "../changes/open-ports.ts";
+import { withClosedPorts } from "../versions/closed-ports.ts";
 import { checkNewVolume } from "../volumes/inventory/empty-volumes.ts";
 import { inventoryAllows, isLaunchHeld } from "../volumes/inventory/stage.ts";
 import { isRecovered, writerLaunch } from "../volumes/copies/writers.ts";

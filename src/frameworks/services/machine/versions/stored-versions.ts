@@ -3,7 +3,7 @@
  * is pending is stored with a dependency on its own service, which no user can define. That release then waits instead of rolling it out.
  */
 import { isOnHostNetwork } from "../../definitions/isolation.ts";
-import { closesPorts, lastClosingApp } from "../changes/open-ports.ts";
+import { closesPorts, lastClosingApp } from "./closed-ports.ts";
 import { keys, type VersionRecord } from "../records.ts";
 import { closedKeysOf, withOriginalRoutes, withStoredRoutes } from "./stored-routes.ts";
 import type { Service, State } from "../state.ts";

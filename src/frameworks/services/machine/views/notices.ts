@@ -7,7 +7,7 @@ import { isHalted, isHeldForLoopback, isYetToListen, LISTEN_TIMEOUT_MS } from ".
 import { currentVersion, isDeploying, type Service } from "../state.ts";
 import { needsGrowth } from "../volumes/reservation-plan.ts";
 import { checkNotices } from "../history/check-results.ts";
-import { openPortNotices } from "../changes/open-ports.ts";
+import { openPortNotices } from "./open-port-notices.ts";
 import { imageNotices } from "./image-notices.ts";
 
 const LOOPBACK = "answers only on loopback, not at the address that discovery publishes";
