@@ -20,10 +20,15 @@ export function inventoryAnswer(state: Readonly<AgentState>, store: SnapshotStor
   const { frameworkId, session, request } = asked;
   const own = Resources.of(state.reservations.reserved.volumes())
     .toMesos({ reservations: "refined" })
-    .filter((resource) => ownershipOf(resource).principal === asked.principal);
+    .filter((resource) => ownershipOf(resource).principal === asked.principal || (asked.listsOpenVolumes === true && isOpenVolume(resource)));
   const volumes = request.from === undefined ? listedVolumes(own, (resource) => store?.find(volumeSpecOf(resource)!)?.state) : undefined;
   const page = { ...request, address: state.settings.address, volumes, ...(store === undefined ? { sets: [] } : pageOf(state, store, own, asked)) };
   return { session, body: { $case: "frameworkMessage", value: { frameworkId, executorId: INVENTORY_EXECUTOR, data: encodeInventory(page) } } };
+}
+
+/** A static reservation has no principal either, but a tenant's volume on it has one. */
+function isOpenVolume(resource: Resource): boolean {
+  return ownershipOf(resource).principal === "" && resource.disk?.persistence?.principal === undefined;
 }
 
 function pageOf(

@@ -44,8 +44,8 @@ function sendReport(state: AgentState, step: Step, task: AgentTask): void {
 }
 
 /** A master of release 0.5.0 does not name the framework's principal, so its request gets no answer (21.7). */
-export function listSets(step: Step, { frameworkId, principal, data }: ExecutorMessage, { link, session }: Leader): void {
+export function listSets(step: Step, { frameworkId, principal, listsOpenVolumes, data }: ExecutorMessage, { link, session }: Leader): void {
   const request = parseInventoryRequest(data);
   if (request === undefined || principal === undefined) return;
-  step.output({ kind: "listSets", link, session, frameworkId, principal, request: { id: request.id, from: request.from } });
+  step.output({ kind: "listSets", link, session, frameworkId, principal, listsOpenVolumes, request: { id: request.id, from: request.from } });
 }

@@ -50,6 +50,8 @@ export type Output =
       readonly session: number;
       readonly frameworkId: string;
       readonly principal: string;
+      /** Also those that were made without a principal. */
+      readonly listsOpenVolumes?: boolean | undefined;
       readonly request: InventoryRequest;
     }
   /** Something an operator must know; logged once per cause. */

@@ -16,6 +16,11 @@ export function delegateDenial(policy: Policy, caller: Caller): string | undefin
   return denied && `${denied}: an operator can allow it with --trusted-frameworks on the masters`;
 }
 
+/** The services framework keeps the volumes from before the cluster was secured, which have no principal (15.2). */
+export function keepsOpenVolumes({ trustedFrameworks }: Policy, principal: string): boolean {
+  return trustedFrameworks?.get("services") === principal;
+}
+
 /** Returns why a framework of this principal may not have this name, or undefined. */
 export function reservedNameDenial({ trustedFrameworks }: Policy, principal: string, name: string): string | undefined {
   const bound = trustedFrameworks?.get(name) ?? principal;

@@ -24,7 +24,7 @@ export function willCreateSet({ instruction, isRunning }: SetUser): boolean {
   return instruction.action === "write" && instruction.seed === undefined && !isRunning;
 }
 
-export function listedSet(set: VolumeSet, { role, owner }: Ownership, sizes: ListedSet["sizes"], user: SetUser | undefined): ListedSet {
+export function listedSet(set: VolumeSet, { role, principal, owner }: Ownership, sizes: ListedSet["sizes"], user: SetUser | undefined): ListedSet {
   const { followers, source, handedOver } = set.state;
   const writer = user?.instruction.action === "write" ? user : undefined;
   return {
@@ -32,6 +32,7 @@ export function listedSet(set: VolumeSet, { role, owner }: Ownership, sizes: Lis
     name: set.state.name,
     role,
     owner,
+    isOpen: principal === "" || undefined,
     sizes,
     state: stateOf(set.state),
     snapshots: historyOf(set),

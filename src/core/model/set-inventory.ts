@@ -22,7 +22,7 @@ export interface InventoryRequest {
 export interface InventoryPage extends InventoryRequest {
   /** `HOST:PORT` at which other agents reach this one. */
   readonly address: string;
-  /** Only those whose reservation has the framework's principal. */
+  /** Only those whose reservation has the framework's principal. The services framework also gets those without one. */
   readonly sets: readonly ListedSet[];
   /** The ids of tasks that are about to create a set, so that the list is not final. */
   readonly creators?: readonly string[] | undefined;
@@ -52,6 +52,8 @@ export interface ListedSet {
   /** The role and the owner of its reservation. */
   readonly role: string;
   readonly owner: string;
+  /** Its reservation has no principal. Releases up to 0.9.0 do not report that. */
+  readonly isOpen?: boolean | undefined;
   /** The MiB of each volume, in the order of their ids. */
   readonly sizes: readonly number[];
   readonly state: SetState;

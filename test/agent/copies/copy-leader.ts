@@ -88,13 +88,14 @@ export class CopyLeader {
   }
 
   /** Creates a volume at each of the paths. */
-  createVolumes(paths: readonly string[] = ["data"], owner: string = "alice", mebibytes: number = 64): void {
+  createVolumes(paths: readonly string[] = ["data"], owner: string = "alice", mebibytes: number = 64, { isOpen = false } = {}): void {
+    const principal = isOpen ? undefined : "services";
     const disk = (size: number): Resource => {
-      const { reservations, ...rest } = reserved("disk", size, ["db"], "services");
+      const { reservations, ...rest } = reserved("disk", size, ["db"], principal);
       return { ...rest, reservations: [{ ...reservations[0]!, labels: { labels: [{ key: OWNER_LABEL, value: owner }] } }] };
     };
     this.volumes = paths.map((containerPath) => {
-      const made = volume(`${this.agentId}-${containerPath}`, mebibytes, "services", disk(mebibytes));
+      const made = volume(`${this.agentId}-${containerPath}`, mebibytes, principal, disk(mebibytes));
       return { ...made, disk: { ...made.disk, volume: { ...made.disk!.volume!, containerPath } } };
     });
     this.operate(reserve([disk(mebibytes * paths.length)]));

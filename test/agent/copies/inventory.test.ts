@@ -32,6 +32,17 @@ test("21.7: a framework learns nothing of the sets of another principal, and an 
   t.is(await list(world, a, {}), undefined);
 });
 
+test("21.7: the sets from before the cluster was secured are listed only if the masters ask for them", async (t) => {
+  await using world = new MemoryHosts();
+  const { a } = await copiedPair(world);
+  a.createVolumes(["open"], "", 8, { isOpen: true });
+  await a.once({ action: "write", name: "open" });
+  const kinds = async (caller) => (await list(world, a, caller)).sets.map(({ isOpen }) => isOpen === true).sort();
+  t.deepEqual(await kinds({ principal: "services", listsOpenVolumes: true }), [false, true]);
+  t.deepEqual(await kinds({ principal: "other", listsOpenVolumes: true }), [true]);
+  t.deepEqual(await kinds({ principal: "eve" }), []);
+});
+
 test("21.7: many sets are listed in pages, each with the name from its instruction", async (t) => {
   await using world = new MemoryHosts();
   const host = await world.add("a");

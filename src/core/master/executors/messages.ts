@@ -1,5 +1,6 @@
 /** Messages between frameworks and executors: best effort both ways, as in Mesos. */
 import { type Call_Message, Event_Type as EventType } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { keepsOpenVolumes } from "../../authorization/delegation.ts";
 import { limits } from "../../model/bounds/limits.ts";
 import { INVENTORY_EXECUTOR } from "../../model/set-inventory.ts";
 import { inSteps, ITEMS_AT_ONCE } from "../state/in-steps.ts";
@@ -21,7 +22,9 @@ export function toExecutor(state: MasterState, tx: Tx, { frameworkId }: Subscrip
   if (data.length > limits.callBytes) return;
   const number = data.length > PART_BYTES ? (state.counters.message += 1) : undefined;
   const starts = Array.from({ length: Math.max(1, Math.ceil(data.length / PART_BYTES)) }, (_, at) => at * PART_BYTES);
-  const caller = executorId === INVENTORY_EXECUTOR ? { principal: state.tables.frameworks.get(frameworkId)?.info?.principal ?? "" } : {};
+  const principal = state.tables.frameworks.get(frameworkId)?.info?.principal ?? "";
+  const openVolumes = keepsOpenVolumes(state.policy, principal) && { listsOpenVolumes: true };
+  const caller = executorId === INVENTORY_EXECUTOR ? { principal, ...openVolumes } : {};
   const cost = number === undefined ? 1 : ITEMS_AT_ONCE;
   inSteps(
     state,

@@ -121,12 +121,12 @@ function replacedLevels(side: Resources, { consumed, converted }: Conversion): R
   return side.entries.flatMap((entry) => reservationsOf(entry).slice(shared)).filter(({ type }) => type === "dynamic");
 }
 
-/** A caller with a principal must name it in each reservation and volume that it makes. */
-export function principalError(request: OperationRequest, principal: string): string | undefined {
+/** A caller with a principal must name it in each reservation and volume that it makes. With `mayOmit`, it may also name none. */
+export function principalError(request: OperationRequest, principal: string, mayOmit: boolean = false): string | undefined {
   if (principal === "") return undefined;
   const isCreate = request.info.type === OperationType.CREATE;
   const named = isCreate ? request.conversion.converted.volumes().map(({ traits }) => traits.volume) : reservationsMade(request);
-  const other = named.find((each) => each.principal !== principal);
+  const other = named.find((each) => each.principal !== principal && !(mayOmit && each.principal === undefined));
   if (other === undefined) return undefined;
   const found = other.principal === undefined ? "is not set" : `is '${printable(other.principal).slice(0, MAX_ID_BYTES)}'`;
   return `'${isCreate ? "disk.persistence.principal" : "reservation.principal"}' must be the caller's principal '${printable(principal)}', and ${found}`;

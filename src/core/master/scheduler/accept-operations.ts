@@ -1,7 +1,7 @@
 /** An operation in an ACCEPT, other than a launch. A repeated ACCEPT is answered from the operation's row (15.6). */
 import { sameContent } from "../../../util/base/same-content.ts";
 import { type Offer_Operation, Offer_Operation_Type as OperationType, OperationState } from "../../../wire/gen/mesos/v1/mesos.ts";
-import { launcherFor } from "../../authorization/delegation.ts";
+import { keepsOpenVolumes, launcherFor } from "../../authorization/delegation.ts";
 import { type ActionTarget, denial } from "../../authorization/policy.ts";
 import type { Caller } from "../../model/access/caller.ts";
 import { isRefined, isShared } from "../../model/resources/resource-traits.ts";
@@ -47,7 +47,8 @@ export function applyToOffers(
   const request = readRequest(state.tables, grant.agentId, operation);
   if (!request.ok) return reject(request.error);
   const { principal } = subscription.caller;
-  const error = frameworkError(subscription, operation, request.value, grant.role) ?? principalError(request.value, principal);
+  const mayOmitPrincipal = keepsOpenVolumes(state.policy, principal);
+  const error = frameworkError(subscription, operation, request.value, grant.role) ?? principalError(request.value, principal, mayOmitPrincipal);
   if (error !== undefined) return reject(error);
   const denied = operationDenial(state, subscription, request.value);
   if (denied !== undefined) {

@@ -152,6 +152,7 @@ const listedSet = fields({
   name: optional(setName),
   role: shortText,
   owner: shortText,
+  isOpen: optional(flag),
   sizes: listOf(when(Number.isFinite), COPY_LIMITS.snapshots),
   state,
   snapshots,

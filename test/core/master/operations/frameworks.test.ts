@@ -137,6 +137,17 @@ test("15.2 a reservation and a volume must name the caller's principal", (t) => 
   t.is(reservationsOf(s, agent), 'disk(db dynamic by "alice"):10');
 });
 
+test("15.2 only the trusted services framework may name no principal, and it may not name another", (t) => {
+  for (const principal of ["services", "cron"]) {
+    const s = new Scenario();
+    Object.assign(s.state.policy, { trustedFrameworks: new Map(["services", "cron"].map((name) => [name, name])) });
+    const agent = b.joinAgent(s);
+    const framework = b.subscribe(s, "db", user(principal));
+    operate(framework, reserve([reserved("disk", 20, ["db"], "bob")]), reserve([reserved("disk", 10)]));
+    t.is(reservationsOf(s, agent), principal === "services" ? "disk(db dynamic):10" : "");
+  }
+});
+
 /** Alice has a volume and spare disk, and Bob, in the same role, holds the offer. */
 function sharedRole(s: Scenario): { agent: ReturnType<typeof b.joinAgent>; bob: ReturnType<typeof b.subscribe> } {
   const agent = b.joinAgent(s);

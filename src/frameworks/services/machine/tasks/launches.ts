@@ -16,6 +16,7 @@ import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
 import { withClosedPorts } from "../versions/closed-ports.ts";
 import { checkNewVolume } from "../volumes/inventory/empty-volumes.ts";
 import { inventoryAllows, isLaunchHeld } from "../volumes/inventory/stage.ts";
+import { sourceOf } from "../volumes/copies/seeds.ts";
 import { isRecovered, writerLaunch } from "../volumes/copies/writers.ts";
 import { runningHolder } from "../volumes/guests/holders.ts";
 import {
@@ -184,7 +185,8 @@ function withNewVolume(state: State, instance: Instance, reservesOnly: boolean):
       serviceId: record.serviceId,
       index: record.index,
       role: roleOf(app),
-      principal: state.settings.principal,
+      // An agent gives a snapshot only to a volume with the same principal (21.1).
+      principal: (sourceOf(state, service) ?? state.settings).principal,
       owner: service.record.owner.principal,
       amounts: Object.fromEntries(scalars.map(({ name, scalar }) => [name, scalar!.value])),
       ports: canReservePorts ? portsByKey(app, context.ports) : undefined,

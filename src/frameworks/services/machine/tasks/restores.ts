@@ -5,6 +5,7 @@ import type { Orphan } from "../instances/orphan-state.ts";
 import { currentLineage } from "../instances/task-ids.ts";
 import { keys, type RestoreRecord } from "../records.ts";
 import type { State } from "../state.ts";
+import { holdOutdatedVolumes } from "../volumes/inventory/outdated-volumes.ts";
 
 /** Until an agent has connected, the masters report the backup's tasks, and lack the newer ones. Agents that the backup lacks get this long. */
 const SETTLE_MS = 10_000;
@@ -34,6 +35,7 @@ export function settleRestore(state: State): number | undefined {
     state.orphans.agentCheckAt = state.now + AGENT_CHECK_MS;
     return state.orphans.agentCheckAt;
   }
+  holdOutdatedVolumes(state);
   save(state, false);
   return undefined;
 }

@@ -195,7 +195,8 @@ function unreportedAdvice(state: State, writer: Writer): string {
   const copy = writer.set.copies.find((each) => !isListedAsEmpty(state, writer, each));
   if (copy === undefined) return "Its copy has no snapshot";
   const unlisted = hasOtherPrincipal(state, writer)
-    ? "its agent cannot list it, because it was made under another principal, as before the cluster was secured"
+    ? "its agent has not listed it. It was made under another principal, as before the cluster was secured. " +
+      "If that lasts, upgrade the masters and that agent, and check --trusted-frameworks"
     : "its agent has not listed it yet. If that lasts, check the disk of that host, or upgrade that agent";
   const step = isVolumeAway(state, copy) ? `${absenceOf(state, copy)}. Waiting for it loses nothing` : unlisted;
   return `Its copy on ${copy.host} has not reported a snapshot. It may still have the data, but ${step}`;

@@ -2,6 +2,7 @@
  * Remembers the volumes that were lost with their agents. An empty database passes its checks, so the instance on a replacement is held:
  * it runs, but is not ready and not in discovery, until its owner accepts the replacement.
  */
+import { LINEAGE_LENGTH } from "../../../routing/feed.ts";
 import { isStateful } from "../../definitions/app.ts";
 import type { Launch } from "../../launch/launch.ts";
 import type { Instance } from "../instances/instance-state.ts";
@@ -45,6 +46,13 @@ export function isHeld(service: Service, index: number): boolean {
   return isStateful(app) && app.refillsVolumes !== true;
 }
 
+/** Whether the index is held on a volume from before a restore of etcd. The hold of an empty volume has the same lineage as that volume. */
+export function mayBeOutdated({ volumes, lostVolumes }: Service, index: number): boolean {
+  const [volume, loss] = [volumes.get(index), lostVolumes.get(index)];
+  if (volume === undefined || loss?.isUnrecorded !== true || loss.isInferred !== true) return false;
+  return !volume.token.startsWith(loss.token.slice(0, LINEAGE_LENGTH));
+}
+
 export function isImporting({ volumes }: Service, index: number): boolean {
   const volume = volumes.get(index);
   return volume !== undefined && stageOf(volume) === "importing";
@@ -67,7 +75,7 @@ export function finishRefill(state: State, { service, record, isReady }: Instanc
 
 /** Call it before the launch changes the volume's record. */
 export function volumeStateOf(service: Service, index: number): NonNullable<Launch["volumeState"]> {
-  if (service.lostVolumes.has(index)) return "replaced";
+  if (service.lostVolumes.has(index) && !mayBeOutdated(service, index)) return "replaced";
   const volume = service.volumes.get(index);
   return volume !== undefined && hasData(volume) ? "kept" : "new";
 }

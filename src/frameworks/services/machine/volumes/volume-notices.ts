@@ -8,7 +8,8 @@ import { isDiverged, rollbackAdvice } from "./index-views.ts";
 import { awaitsChoice } from "./copies/rollbacks.ts";
 import { isVerified } from "./copies/sets.ts";
 import { describeEarlierData, keptFinds, lateDataNotices, unrecordedVolumeNotices } from "./inventory/empty-volumes.ts";
-import { indexesAwaitingOwner, isHeld, isImporting } from "./losses.ts";
+import { describeOutdatedVolume } from "./inventory/outdated-volumes.ts";
+import { indexesAwaitingOwner, isHeld, isImporting, mayBeOutdated } from "./losses.ts";
 import { expiryOf } from "./removals.ts";
 import { unmetConstraints } from "./volume-constraints.ts";
 import { persistenceId } from "./volume-resources.ts";
@@ -52,7 +53,9 @@ function ownerNotices(state: State, service: Service): Notice[] {
     notices.push({ code: "volume_importing", message, indexes: importing });
   }
   if (lost !== undefined) {
-    const cause = describeLoss(state, service.lostVolumes.get(lost[0]!)!);
+    const cause = mayBeOutdated(service, lost[0]!)
+      ? describeOutdatedVolume(state, service.volumes.get(lost[0]!)!)
+      : describeLoss(state, service.lostVolumes.get(lost[0]!)!);
     const message = `${cause}. To serve clients with the data that it has then, run mesarch data accept ${id} ${lost[0]}`;
     notices.push({ code: "volume_lost", message, indexes: lost });
   }

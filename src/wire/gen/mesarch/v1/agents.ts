@@ -579,7 +579,11 @@ export interface ExecutorMessage {
     | Part
     | undefined;
   /** The framework's principal, which is empty if it has none. Only in a request for the agent's volume sets (21.7). */
-  principal?: string | undefined;
+  principal?:
+    | string
+    | undefined;
+  /** In such a request: the framework also keeps the volumes from before the cluster was secured, which have no principal. */
+  listsOpenVolumes?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3872,6 +3876,7 @@ function createBaseExecutorMessage(): ExecutorMessage {
     data: NO_BYTES,
     part: undefined,
     principal: undefined,
+    listsOpenVolumes: undefined,
   };
 }
 
@@ -3891,6 +3896,9 @@ export const ExecutorMessage: MessageFns<ExecutorMessage> = {
     }
     if (message.principal !== undefined) {
       writer.uint32(42).string(message.principal);
+    }
+    if (message.listsOpenVolumes !== undefined) {
+      writer.uint32(48).bool(message.listsOpenVolumes);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3929,6 +3937,11 @@ export const ExecutorMessage: MessageFns<ExecutorMessage> = {
             message.principal = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 48) break;
+            message.listsOpenVolumes = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -3949,6 +3962,7 @@ export const ExecutorMessage: MessageFns<ExecutorMessage> = {
     message.data = object.data ?? NO_BYTES;
     message.part = (object.part !== undefined && object.part !== null) ? Part.fromPartial(object.part) : undefined;
     message.principal = object.principal ?? undefined;
+    message.listsOpenVolumes = object.listsOpenVolumes ?? undefined;
     return message;
   },
 };

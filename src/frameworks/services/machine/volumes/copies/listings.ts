@@ -5,7 +5,7 @@
  *   the agent lists            the copy
  *   a set with snapshots       is confirmed with those, so a recovery can use it
  *   a set without snapshots    is confirmed, and is listed as empty
- *   no set                     is listed as empty, unless it was reserved for another principal, whose sets the agent omits
+ *   no set                     is listed as empty, unless it was reserved for another principal, whose sets the agent may omit
  *   a set that it cannot read  is asked for again, also if that may be another volume's set
  */
 import { encodeInventory, INVENTORY_EXECUTOR, type InventoryPage, parseInventoryPage } from "../../../../../core/model/set-inventory.ts";
@@ -61,7 +61,7 @@ export function awaitsListing(state: State, writer: Writer, copy: CopyRecord): b
   return !copy.isConfirmed && isUnreported(copy) && (listingOf(state, writer, copy)?.attempts ?? 0) <= ATTEMPTS_OF_OLD_AGENT;
 }
 
-/** A framework gets its principal when the cluster is secured, but its earlier reservations do not. Agents then omit their sets. */
+/** A framework gets its principal when the cluster is secured, but its earlier reservations do not. Releases up to 0.9.0 then omit their sets. */
 export function hasOtherPrincipal(state: State, writer: Writer): boolean {
   return (writer.principal ?? "") !== (state.settings.principal ?? "");
 }

@@ -75,8 +75,8 @@ export function lateDataNotices(state: State, service: Service): Notice[] {
 }
 
 /**
- * The volume that the backup has for an index may have been replaced since. A plain volume shows neither its index nor its age, and even an
- * instance on it does not prove that the owner stayed with it. So the framework warns, and holds nothing. It shows later sets as kept.
+ * The volume that the backup has for an index may have been replaced since. This warns of the later plain volumes, also where
+ * outdated-volumes.ts holds nothing, or the owner has accepted the index. Later sets are shown as kept.
  */
 export function unrecordedVolumeNotices(state: State, service: Service): Notice[] {
   if (state.settings.isRestored !== true) return [];
@@ -90,13 +90,13 @@ export function unrecordedVolumeNotices(state: State, service: Service): Notice[
 }
 
 /** Names the earlier data of the volume's index, and the command that uses it. Undefined if none is known. */
-export function describeEarlierData(state: State, volume: VolumeRecord): string | undefined {
+export function describeEarlierData(state: State, volume: VolumeRecord, subject: string = "earlier data of the service is"): string | undefined {
   const kept = keptFinds(state, volume);
   const found = [...kept.map((each) => ({ volumeId: persistenceId(each, 0), agentId: each.agentId })), ...unrecordedVolumes(state, volume)];
   if (found.length === 0) return undefined;
   const version = kept[0] && state.volumes.removals.get(kept[0].serviceId)!.record.version;
   const step = version === undefined ? "copy it with mesarch data restore directory" : `run mesarch data restore kept ${volume.serviceId} ${version}`;
-  return `earlier data of the service is in ${nameVolumes(state, found)}. To use that data, ${step}`;
+  return `${subject} in ${nameVolumes(state, found)}. To use that data, ${step}`;
 }
 
 function nameVolumes(state: State, found: readonly Pick<FoundVolume, "volumeId" | "agentId">[]): string {
@@ -121,6 +121,6 @@ function hasUnrecordedData(state: State, volume: VolumeRecord): boolean {
 }
 
 /** One volume can hold several indexes, so each loss has a token of its own. */
-function holdIndex(state: State, service: Service, volume: VolumeRecord): void {
+export function holdIndex(state: State, service: Service, volume: VolumeRecord): void {
   recordLoss(state, service, { ...volume, token: state.newId(), set: undefined, emptyStart: undefined, isUnrecorded: true, isInferred: true });
 }

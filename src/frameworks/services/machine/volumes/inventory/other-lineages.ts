@@ -20,7 +20,8 @@ export function keepUnknownLineages(state: State, service: Service, volume: Volu
     const others = state.copies.inventory.setsOf(lineage).filter((set) => set.state.role === "copy" && set.agentId !== found.agentId);
     const copies = Array.from(Map.groupBy(others, ({ agentId }) => agentId).values(), ([set]) => copyFor(state, volume, set!));
     const set = { lineage, generation, verifiedIn: NOT_VERIFIED, copies, ...reportedBy(found) };
-    const kept = { ...volumeOf(volume, copyFor(state, volume, found)), amounts: volume.amounts, ports: volume.ports, set };
+    const principal = found.isOpen === true ? undefined : state.settings.principal;
+    const kept = { ...volumeOf(volume, copyFor(state, volume, found)), principal, amounts: volume.amounts, ports: volume.ports, set };
     setAside(state, service, { index: volume.index, untilPurged: true }, kept);
   }
 }

@@ -150,7 +150,7 @@ test("21.12: a copy that its agent cannot read stays, and can be recovered once 
   checkRecovery(t, cluster);
 });
 
-test("21.12: a copy from before the cluster was secured stays, although its agent lists only the sets of the new principal", (t) => {
+test("21.12: a copy from before the cluster was secured stays, although an earlier agent lists only the sets of the new principal", (t) => {
   const cluster = withUnreportedCopy();
   loseWriter(cluster);
   wipeAndSwitchBack(cluster);
@@ -158,7 +158,7 @@ test("21.12: a copy from before the cluster was secured stays, although its agen
   cluster.listSets = () => [];
   returnCopyHost(cluster);
   t.deepEqual([hasCopy(cluster), cluster.instances()], [true, []]);
-  t.regex(waitsFor(cluster), /before the cluster was secured\. To start empty instead, run mesarch data wipe/);
+  t.regex(waitsFor(cluster), /before the cluster was secured\. .*upgrade.*\. To start empty instead, run mesarch data wipe/);
 });
 
 test("21.12: neither an incomplete page, nor one that has a successor, nor the answer to another request shows that a copy is empty", (t) => {

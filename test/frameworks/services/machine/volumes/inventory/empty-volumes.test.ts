@@ -74,7 +74,7 @@ test("21.14 a volume that an operator has destroyed holds nothing", (t) => {
   t.is(cluster.service().counts.ready, 1);
 });
 
-test("21.7 an index returns to the plain volume that the backup has, and a problem names the later one until that is destroyed", (t) => {
+test("21.7 an index is held on the plain volume that the backup has, and a problem names the later one until that is destroyed", (t) => {
   const cluster = new CopyCluster(3);
   const volume = () => cluster.machine.queries.volumes("/web")[0];
   const problems = () => serviceProblems(cluster.service(), cluster.now).filter(({ title }) => title.includes("outdated data"));
@@ -88,6 +88,8 @@ test("21.7 an index returns to the plain volume that the backup has, and a probl
   cluster.run(MINUTE);
   cluster.takeOver();
   cluster.run(MINUTE);
+  t.is(cluster.service().counts.ready, 0);
+  cluster.act(accept, 0);
   t.deepEqual([cluster.service().counts.ready, volume().persistenceId], [1, older.persistenceId]);
   t.regex(problems()[0].cause, new RegExp(`lacks the volume ${later.persistenceId} on ${later.host},.* data restore directory`));
 
