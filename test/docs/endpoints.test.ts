@@ -3,6 +3,7 @@ import test from "ava";
 import { chronosRoutes } from "../../src/frameworks/cron/api/chronos.ts";
 import { nativeRoutes } from "../../src/frameworks/cron/api/native.ts";
 import { pageRoutes } from "../../src/frameworks/cron/api/pages.ts";
+import { secretUserRoutes } from "../../src/frameworks/cron/api/secret-users.ts";
 import { allRoutes } from "../../src/frameworks/services/assembly/endpoints.ts";
 import { missingFrom, readReference, rowsOf } from "./reference-page.ts";
 
@@ -13,7 +14,7 @@ const patternOf = (request: string): string => request.replace(/ (?:\/v1)?\/sche
 
 for (const [name, text, routes] of [
   ["services", services, allRoutes],
-  ["cron", cron, { ...nativeRoutes, ...pageRoutes, ...chronosRoutes }],
+  ["cron", cron, { ...nativeRoutes, ...pageRoutes, ...secretUserRoutes, ...chronosRoutes }],
 ]) {
   test(`the reference has every endpoint of the ${name} framework, and no others`, (t) => {
     const documented = rowsOf(text, "request").flatMap(({ names }) => names.map(patternOf));

@@ -7,9 +7,9 @@ import { missingProgram } from "../../support/hosts/host-programs.ts";
 import { isolatedHosts } from "../../support/hosts/isolated-hosts.ts";
 import { assertOnlyDocumentedPorts, startListeners } from "../../support/hosts/outside-scan/scan.ts";
 
-const missing = ContainerHosts.missing ?? missingProgram("haproxy", "unbound");
+const Host = { missing: ContainerHosts.missing ?? missingProgram("haproxy", "unbound") };
 
-test.skipIf(missing)("19.6 an outsider finds only the documented and the public ports, whatever a task's owner and network", async (t) => {
+test.skipIf(Host.missing)("19.6 an outsider finds only the documented and the public ports, whatever a task's owner and network", async (t) => {
   const site = await isolatedHosts(1, { runsContainers: true });
   t.teardown(site.end);
   const [host] = site.hosts;
