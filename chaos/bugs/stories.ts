@@ -140,4 +140,12 @@ export const storyBugs: readonly StoryBug[] = [
     replace: "",
     breaks: ["I72"],
   },
+  {
+    name: "21.16: a service that is applied again leaves its kept volumes behind",
+    file: `${VOLUMES}/kept-volumes.ts`,
+    find: "restores: removal.key, ",
+    replace: "",
+    breaks: ["I65"],
+    depth: 2,
+  },
 ];

@@ -57,6 +57,7 @@ function guide(name: string, follow: (page: Guide, t) => Promise<string[] | unde
     t.timeout(600_000);
     t.teardown(async () => {
       for (const { id } of (await json("service list")).items) await sh(`mesarch service remove --yes ${id}`);
+      for (const { id, version } of (await json("data kept")).items) await sh(`mesarch data purge --yes ${id} ${version}`);
     });
     const page = new Guide(host, name);
     const leftOut = await follow(page, t);

@@ -20,7 +20,7 @@ const DAY = 24 * HOUR;
 const VOLUME = { container: { volumes: [{ containerPath: "data", persistent: { size: 100 } }] } };
 
 function running(fields: object, { errorMs = 0, hasClusterClock = true } = {}): SimulatedCluster {
-  const cluster = new SimulatedCluster(2);
+  const cluster = new SimulatedCluster(2, { volumeRetentionMs: DAY });
   cluster.hasClusterClock = hasClusterClock;
   cluster.takeOverWithClock(errorMs);
   cluster.command((state) => putSecret(state, "", "key", Buffer.from("first")));

@@ -106,4 +106,12 @@ export const machineBugs: readonly TestBug[] = [
     testFile: "test/frameworks/services/machine/volumes/copies/rollbacks.test.ts",
     title: "has taken a later snapshot",
   },
+  {
+    name: "21.16: a probe that fails counts as an empty repository",
+    file: "src/frameworks/services/features/backups/machine/backup-tasks.ts",
+    find: "if (isSuccess) return updateBackups(state, entry, { task: undefined, attempt: undefined, restore: undefined });",
+    replace: "if (code !== EXIT.hasBackups) return updateBackups(state, entry, { task: undefined, attempt: undefined, restore: undefined });",
+    testFile: "test/frameworks/services/features/backups/backups.test.ts",
+    title: "does not count as empty",
+  },
 ];

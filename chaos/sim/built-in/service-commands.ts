@@ -10,7 +10,7 @@ import { BROKEN, definitionOf, type SimService } from "./service-definitions.ts"
 type Released = { readonly volumes: readonly string[]; readonly copies: readonly string[] };
 type Handler = (services: Services, target: number) => Promise<unknown> | undefined;
 
-const FORCE = { force: true, owner: { principal: "" } };
+const FORCE = { force: true, owner: { principal: "" }, usesKeptVolumes: (): boolean => true };
 const DATABASE = "/db";
 
 export class ServiceCommands {
@@ -92,10 +92,18 @@ export class ServiceCommands {
     });
   }
 
-  /** Applies a new release. */
+  /** Applies a new release. A removed service continues with its kept volumes. */
   async update(services: Services, service: SimService, suffix: string = ""): Promise<void> {
     const change = this.#changes + 1;
     const release = `${change}${suffix}`;
+    const { queries } = services;
+    const isAbsent = (queries.service(service.id)?.status ?? "removing") === "removing";
+    const removals = isAbsent ? queries.removals(service.id).filter(({ setAside }) => setAside === undefined) : [];
+    const latest = removals
+      .map(({ version }) => version)
+      .sort()
+      .at(-1);
+    if (latest !== undefined) this.#framework.observe("returnRequested", { volumes: queries.removal(service.id, latest)!.volumes.map(tokenOf) });
     const { deploymentId } = await this.#change(services, service.id, () => services.apply(definitionOf(service, release, this.volumeMb), FORCE));
     this.#updates.set(deploymentId, change);
   }

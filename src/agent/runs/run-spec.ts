@@ -2,7 +2,7 @@ import { hasNetworks } from "../../core/agent/networks.ts";
 import { livingIn, type Run, runIdOf } from "../../core/agent/state.ts";
 import type { AgentSettings } from "../../core/agent/settings.ts";
 import { COPY_LABEL } from "../../core/model/volumes/copy-tasks.ts";
-import { labelOf } from "../../core/model/labels.ts";
+import { KEEP_OWNERS_LABEL, labelOf } from "../../core/model/labels.ts";
 import { type NetworkIdentity, projectOfService } from "../../core/model/network/network-policy.ts";
 import { effectiveUser } from "../../core/model/access/run-user.ts";
 import { valueOf } from "../../core/model/access/secrets.ts";
@@ -79,6 +79,7 @@ export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: stri
     ...(owner && { owner }),
     ...((accepted.grant !== undefined || tenant.groups.length > 0) && { tenant }),
     ...(accepted.holder !== undefined && { holder: accepted.holder }),
+    ...(labelOf(task, KEEP_OWNERS_LABEL) !== undefined && { keepsVolumeOwners: true }),
     ...(project && { project }),
     limits: limitsOf(task),
     ...(ttyInfo && { terminal: terminalOf(ttyInfo) }),

@@ -21,6 +21,8 @@ export interface AccessRequest extends Guest {
   readonly gid: number;
   /** Requests with the same holder use the volume together. A request with another holder takes the volume over. */
   readonly holder: string;
+  /** The holder does not use the files itself, so a volume that has had a user stays that user's. */
+  readonly keepsOwners?: boolean | undefined;
 }
 
 /** An ACL must fit into one block of the file system. */
@@ -39,6 +41,7 @@ export async function grantAccess(directory: string, before: Access | undefined,
   const { holder, uid, gid, isReadOnly } = request;
   if (before?.holder !== holder) {
     if (before !== undefined && before.guests.length > 0) await setGuests(directory, []);
+    if (before !== undefined && request.keepsOwners === true) return { holder, uid: before.uid, guests: [] };
     // With the same user as before, owners and modes stay as the last task left them: a database may have given its files to another user.
     if (before?.uid !== uid) await transfer(directory, before?.uid ?? (await stat(directory)).uid, uid, gid);
     return { holder, uid, guests: [] };

@@ -65,11 +65,11 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
     if (container !== undefined) return { ...spec, container: await this.#withMounts(spec, container, volumes, fills) };
     if (volumes.own.length === 0) return spec;
     await makeSandbox(sandbox, await findRunAccount(spec, this.#options.tools.changeUser));
-    for (const mount of volumes.own) await this.attach({ runId, sandbox }, mount);
+    for (const mount of volumes.own) await this.attach({ runId, sandbox }, mount, spec.keepsVolumeOwners);
     return spec;
   }
 
-  async attach({ runId, sandbox }: RunningRun, mount: VolumeMount): Promise<void> {
+  async attach({ runId, sandbox }: RunningRun, mount: VolumeMount, keepsOwners?: boolean): Promise<void> {
     checkContainerPaths([mount.path]);
     const shared = await this.#options.runtime?.sharedMountsOf(runId);
     if (shared === undefined && mount.isReadOnly) {
@@ -83,7 +83,7 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
     }
     // The sandbox belongs to the run's user, wherever that was looked up.
     const { uid, gid } = await stat(sandbox);
-    const directory = await this.#use(mount, { uid, gid }, runId);
+    const directory = await this.#use(mount, { uid, gid }, runId, keepsOwners);
     if (shared !== undefined) {
       await mountInContainer(shared, mount, directory).catch((error: unknown) => Promise.reject(failure(mount.volume, "mounted", error)));
     }
@@ -197,7 +197,12 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
     if (fills !== undefined) await this.#fill(fills, writable, { ...container, volumes: redirected }, user, spec.grant !== undefined);
     const mounts: RunVolume[] = [];
     for (const mount of own.filter(({ path }) => !redirected.some(({ target }) => target === path))) {
-      mounts.push({ within: await this.#use(mount, user, spec.runId), source: ".", target: mount.path, isReadOnly: mount.isReadOnly });
+      mounts.push({
+        within: await this.#use(mount, user, spec.runId, spec.keepsVolumeOwners),
+        source: ".",
+        target: mount.path,
+        isReadOnly: mount.isReadOnly,
+      });
     }
     return { ...container, volumes: [...mounts, ...redirected] };
   }
@@ -226,8 +231,8 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
   }
 
   /** `runId` is the run whose resources include the volume. */
-  #use({ volume, isReadOnly }: VolumeMount, { uid, gid }: User, runId: string): Promise<string> {
-    return this.#options.volumes.use(volume, { uid, gid, isReadOnly, holder: volume.isShared ? "shared" : runId });
+  #use({ volume, isReadOnly }: VolumeMount, { uid, gid }: User, runId: string, keepsOwners?: boolean): Promise<string> {
+    return this.#options.volumes.use(volume, { uid, gid, isReadOnly, holder: volume.isShared ? "shared" : runId, keepsOwners });
   }
 }
 

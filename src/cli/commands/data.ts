@@ -45,7 +45,7 @@ After copy --from, the replaced data is a snapshot, and the last five of those s
 After directory, the replaced files are in volumes-before-import, in the agent's work directory.
 
 Other cases:
-  The service was removed. This loses nothing while its volumes are kept, by default for a day:
+  The service was removed. This loses nothing until its volumes are purged:
       mesarch service restore shop/db
   The service or its whole cluster is gone. This loses the writes since the last backup of its volumes:
       mesarch service apply compose.yaml --from-backup

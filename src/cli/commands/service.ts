@@ -84,7 +84,8 @@ export const define: Define = (command, io) => {
   const apply = change(
     "apply <file...>",
     "create or update the services in Compose files or in a file of definitions (- for standard input), and follow the rollout",
-    async (paths, { prune, fromBackup, pull, ...flags }, client) => {
+    async (paths, { pull, ...flags }, client) => {
+      const { prune, fromBackup, startEmpty } = flags;
       const from = fromBackup === undefined ? undefined : parseBackupChoice(fromBackup === true ? "latest" : String(fromBackup), "--from-backup");
       const files = await (await loadFileReader()).prepareFiles(client, paths, flags);
       const mayRemove = prune === true;
@@ -94,14 +95,19 @@ export const define: Define = (command, io) => {
         method: "PUT",
         path,
         keptImages: pull === undefined ? files.keptImages : pull === "missing" ? ["*"] : [],
-        query: { prune: String(mayRemove), resolveImages: "true", ...(from !== undefined && { from }) },
+        query: {
+          prune: String(mayRemove),
+          resolveImages: "true",
+          ...(startEmpty === true && { startEmpty: "true" }),
+          ...(from !== undefined && { from }),
+        },
         source: paths[0]!,
         mayRemove,
       };
     },
   );
   withFileOptions(apply)
-    .option("--prune", "remove the services in the file's groups that the file does not list")
+    .option("--prune", "remove the services in the file's groups that the file does not list, in any profile")
     .option(
       "--overwrite <path>",
       "Compose: send the edits of this writable local path although a container has changed the same files; may be repeated",
@@ -119,6 +125,11 @@ export const define: Define = (command, io) => {
       ]),
     )
     .option("--from-backup [time or id]", "start new services with the data of their backups; default: the latest")
+    .addOption(
+      new Option("--start-empty", "start new services with empty volumes, although kept volumes or backups exist, or a volume is external").conflicts(
+        "fromBackup",
+      ),
+    )
     .option("-y, --yes", YES_HELP);
 
   withFileOptions(command.command("convert <file...>").description("print the definitions that apply would send for these files; needs no cluster"))
@@ -148,7 +159,7 @@ export const define: Define = (command, io) => {
     path: pathOf("rollback", id),
     ...(version !== undefined && { query: { version } }),
   }));
-  change("remove <id>", "remove a service or a group; its persistent volumes are kept, by default for a day", ([id = ""]) => ({
+  change("remove <id>", "remove a service or a group; its persistent volumes are kept until they are purged", ([id = ""]) => ({
     method: "DELETE",
     path: pathOf("services", id),
     mayRemove: true,
@@ -264,12 +275,14 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             needsCanary,
             feature = query?.["from"] === undefined ? undefined : "backups",
             keptImages,
+            spared = [],
             ...rest
           } = await request(command.args, flags, client);
           const api = frameworkApi(client, "services");
           const send = async (dryRun: boolean): Promise<[report: ChangeReport, reply: ApiReply]> => {
             const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(dryRun), requestId: randomUUID() });
             for (const id of keptImages ?? []) parameters.append("keepImage", id);
+            if (mayRemove === true) for (const id of spared) parameters.append("spare", id);
             const body = dryRun ? (dryRunBody ?? rest.body) : rest.body;
             const reply = await api.call({ ...rest, body, path: `${path}?${parameters}` }).catch(async (error: unknown) => {
               if (source !== undefined && error instanceof MesarchError && error.code === "invalid") {
@@ -283,6 +296,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           const [preview, previewReply] = needsDurability === true || needsCanary === true ? await send(true) : [];
           if (needsDurability === true && preview!.uncopied === undefined) throw missingFeature("durability");
           if (needsCanary === true && (await lacksFeature(api, "canary", previewReply))) throw missingFeature("canary");
+          if (mayRemove === true && spared.length > 0) requireSpared((await send(true))[0], spared);
           for (const warning of preview?.fullVolumes ?? []) client.note(`warning: ${warning}`);
           if (mayRemove === true && flags.yes !== true && flags.dryRun !== true && isInteractive(io)) await confirmRemoval(io, (await send(true))[0]);
           if (storeSecrets !== undefined && flags.dryRun !== true) await send(true).then(storeSecrets);
@@ -327,13 +341,22 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
     );
 }
 
+/** Releases up to 0.9.0 ignore the parameter `spare`. */
+function requireSpared({ changes }: ChangeReport, spared: readonly string[]): void {
+  const removed = changes.find(({ id, action }) => action === "stop" && spared.includes(id));
+  if (removed === undefined) return;
+  throw new MesarchError("conflict", `the services framework is of an earlier release, whose --prune would remove ${removed.id}`, {
+    remedy: "Enable its profile with --profile, or leave out --prune until the upgrade.",
+  });
+}
+
 function defineServe(command: Command, io: Io): void {
   addOptions(command, servicesOptions, sources)
     .addHelpText("after", "\nSIGTERM and SIGINT hand over to a standby and stop the process. Services keep running.")
     .action(async () => {
       const compiled = withExposure("services", await compileOptions(command, servicesOptions, io, checkFramework, sources));
       if (showConfig(command, servicesOptions, compiled, io)) return;
-      const { logFile, auditLog, dnsPort: port, dnsDomains: domains, volumeRetention: volumeRetentionMs } = compiled.values;
+      const { logFile, auditLog, dnsPort: port, dnsDomains: domains, volumeRetention: volumeRetentionMs = Infinity } = compiled.values;
       await refuseUnwritable({ files: { "log-file": logFile, "audit-log": auditLog } });
       using signals = daemonSignals(io);
       if (!(await waitWhileClone("services", command.opts<{ config?: string }>().config, io, signals.signal))) return;

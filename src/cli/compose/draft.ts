@@ -49,6 +49,14 @@ export interface Project {
   readonly isLocal: boolean;
   /** The definitions in the cluster, by the last part of their ids. Some of their values may be redacted. */
   readonly deployed: ReadonlyMap<string, App>;
+  /** Those of `deployed` that have been removed. Their volumes are kept, and return if they are defined again. */
+  readonly kept: ReadonlySet<App>;
+  /** The last parts of the ids of all services in the files, active or not. */
+  readonly listed: ReadonlySet<string>;
+  /** `--prune`: the files are the whole project. */
+  readonly prunes?: boolean | undefined;
+  /** How a volume may start that the file expects to exist. Undefined if it must exist. */
+  readonly newVolumes?: "empty" | "backup" | undefined;
   /** The setting in the top-level `x-mesarch`. */
   readonly stableAddresses: boolean | undefined;
   /** In MiB, from the top-level `x-mesarch`. */

@@ -1,12 +1,12 @@
 /** Groups the services that share volumes, and chooses the store of each group. Data never moves from one store to another. */
 import { basename } from "node:path";
-import { type App, isStateful } from "../../frameworks/services/definitions/app.ts";
+import { type App, isStateful, persistentVolumes } from "../../frameworks/services/definitions/app.ts";
 import { listedVolumesOf } from "../../frameworks/services/definitions/default-sizes.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { keptImagePaths } from "../../frameworks/services/definitions/image-volumes.ts";
 import type { Draft, Project } from "./draft.ts";
-import { describeKey, isGeneratedHolder, keysIn, overlaps } from "./stores.ts";
-import { idPartOf } from "./values.ts";
+import { isOmitted, isRenamed, type Problem, renameProblemOf, startAgainAdvice } from "./renames.ts";
+import { describeKey, HOLDER_VOLUME, isGeneratedHolder, keysIn, overlaps } from "./stores.ts";
 import type { VolumeUse } from "./volume-uses.ts";
 
 export interface Store {
@@ -15,20 +15,21 @@ export interface Store {
   /** Undefined for a generated holder, and for a deployed service that the files do not have. */
   readonly owner: Draft | undefined;
   readonly deployed: App | undefined;
+  /** `deployed` was renamed, and becomes a generated holder; see renames.ts. */
+  readonly becomesHolder?: boolean;
   readonly guests: readonly Draft[];
   readonly uses: readonly VolumeUse[];
 }
 
-/** `names` are those of all services of the files, active or not. */
-export function chooseStores(project: Project, all: readonly VolumeUse[], drafts: readonly Draft[], names: readonly string[]): Store[] {
+export function chooseStores(project: Project, all: readonly VolumeUse[], drafts: readonly Draft[]): Store[] {
   const uses = all.filter((use) => use.host === undefined && use.draft.check(() => canBeStored(use, all)));
   const connected = groupsOf(uses, (a, b) => a.draft === b.draft || areShared(a, b));
-  const abandoned = [...project.deployed.values()].filter((app) => isAbandoned(project, app, drafts));
-  for (const use of uses) warnOfAbandonedData(use, abandoned);
-  const available = [...project.deployed.values()].filter((app) => !abandoned.includes(app));
-  const homes = new Map(connected.flatMap((group) => group.map((use) => [use, homesOf(available, use, group)])));
+  for (const use of uses) checkPerInstance(use);
+  const byRank = Object.values(Object.groupBy(project.deployed.values(), (app) => rankOf(project, app, drafts))) as App[][];
+  const candidatesFor = (use: VolumeUse): App[] => byRank.find((apps) => apps.some((app) => hasKey(app, use))) ?? [];
+  const homes = new Map(connected.flatMap((group) => group.map((use) => [use, homesOf(candidatesFor(use), use, group)])));
   const groups = groupsOf(uses, (a, b) => a.draft === b.draft || areShared(a, b) || homes.get(a)!.some((app) => homes.get(b)!.includes(app)));
-  const taken = new Set([...names.map(idPartOf), ...project.deployed.keys()]);
+  const taken = new Set([...project.listed, ...project.deployed.keys()]);
   const stores = groups.flatMap((group): Store[] => {
     const members = [...new Set(group.map(({ draft }) => draft))];
     const found = new Set([...group.flatMap((use) => homes.get(use)!), ...members.flatMap(({ deployed }) => (hasData(deployed) ? [deployed] : []))]);
@@ -40,8 +41,9 @@ export function chooseStores(project: Project, all: readonly VolumeUse[], drafts
     const owner = drafts.find((draft) => draft.id === id);
     // The framework keeps the anonymous volumes of a service that is no guest, like those of its image.
     const stored = group.filter((use) => use.kind !== "anonymous" || use.draft !== owner || all.some((other) => isSameVolume(use, other)));
-    const store = { id, owner, deployed, guests: members.filter((draft) => draft !== owner), uses: stored };
-    const problem = problemOf(store);
+    const becomesHolder = deployed !== undefined && isOmitted(project, deployed) && isRenamed(project, deployed, members);
+    const store = { id, owner, deployed, becomesHolder, guests: members.filter((draft) => draft !== owner), uses: stored };
+    const problem = problemOf(project, store);
     return problem === undefined ? [store] : refuse(group, members, problem);
   });
   // A service keeps its persistent volume when its last local path becomes read-only or is removed.
@@ -90,6 +92,10 @@ function needsHolder({ draft, perInstance }: VolumeUse): boolean {
   return perInstance !== true && (draft.kind === "step" || draft.replicas > 1);
 }
 
+function hasKey(app: App, use: VolumeUse): boolean {
+  return keysIn(app).some((key) => overlaps(key, use.key));
+}
+
 function hasData(app: App | undefined): app is App {
   return app !== undefined && isStateful(app);
 }
@@ -107,27 +113,26 @@ function groupsOf<T>(items: readonly T[], areConnected: (a: T, b: T) => boolean)
   return groups;
 }
 
-/** Whether a deployed service has been renamed or left out, and no other service uses its volumes. */
-function isAbandoned({ deployed }: Project, app: App, drafts: readonly Draft[]): boolean {
+/** The lower it is, the sooner a service's data is used. Earlier releases gave a renamed service a new volume of the same name. */
+function rankOf({ deployed, kept }: Project, app: App, drafts: readonly Draft[]): number {
   const isActive = drafts.some((draft) => draft.deployed === app);
-  return !isActive && !isGeneratedHolder(app) && !deployed.values().some(({ volumesFrom }) => volumesFrom === app.id);
+  if (kept.has(app)) return isActive ? 0 : 2;
+  return isActive || isGeneratedHolder(app) || deployed.values().some(({ volumesFrom }) => volumesFrom === app.id) ? 0 : 1;
 }
 
-function warnOfAbandonedData({ draft, mount, key, perInstance }: VolumeUse, abandoned: readonly App[]): void {
-  if (perInstance === true && draft.deployed !== undefined) return;
-  for (const { id } of abandoned.filter((app) => keysIn(app).some((stored) => overlaps(key, stored)))) {
-    draft.project.report.warn(
-      mount.field,
-      `${draft.name} does not get the data of ${describeKey(key)} that is kept in ${id.slice(1)}, which is not among the active services`,
-      `To use that data, name the service ${basename(id)} again. Otherwise copy out what you need: --prune removes ${id.slice(1)} with its data.`,
-    );
-  }
+/** A volume for each instance cannot be shared, so it stays behind when its service gets another name. */
+function checkPerInstance({ draft, mount, key, perInstance }: VolumeUse): void {
+  const { project } = draft;
+  if (perInstance !== true || draft.deployed !== undefined) return;
+  const old = project.deployed.values().find((app) => isOmitted(project, app) && keysIn(app).includes(key));
+  const problem = old && renameProblemOf(project, old, true);
+  if (problem !== undefined) draft.check(() => mount.field.refuse(problem.message, problem.remedy));
 }
 
 /** The deployed services that have data of the volume. After a rename, another service can have an older volume of the same name. */
 function homesOf(deployed: readonly App[], use: VolumeUse, group: readonly VolumeUse[]): App[] {
   if (use.perInstance === true) return [];
-  const all = deployed.filter((app) => keysIn(app).some((key) => overlaps(key, use.key)));
+  const all = deployed.filter((app) => hasKey(app, use));
   const users = group.filter(({ key }) => overlaps(key, use.key)).map(({ draft }) => draft.deployed);
   const inUse = all.filter((app) => users.some((user) => user === app || user?.volumesFrom === app.id));
   const holder = holderOfImageData(use.draft);
@@ -142,28 +147,42 @@ function holderOfImageData({ project, deployed, keys }: Draft): App | undefined 
   return project.deployed.get(basename(deployed.volumesFrom));
 }
 
-interface Problem {
-  readonly message: string;
-  readonly remedy: string;
-}
-
 function conflictOf(group: readonly VolumeUse[], first: App, second: App, homes: ReadonlyMap<VolumeUse, readonly App[]>): Problem {
   const describe = (app: App): string => {
     const use = group.find((each) => homes.get(each)!.includes(app) && keysIn(app).some((key) => overlaps(key, each.key)));
     return `${app.id.slice(1)} has ${use === undefined ? "other data of these services" : `the volume ${describeKey(use.key)}`}`;
   };
+  const name = second.id.slice(1);
+  const removal = group[0]!.draft.project.kept.has(second) ? "" : `mesarch service remove ${name} and `;
   return {
     message: `these volumes must be stored together, but ${describe(first)}, and ${describe(second)}`,
-    remedy: `Undo this sharing. Or copy out the data of one, run mesarch service remove ${second.id.slice(1)}, apply again, and copy the data in.`,
+    remedy: `Undo this sharing. Or copy out the data of one, run ${removal}mesarch data purge ${name}, apply again, and copy the data in.`,
   };
 }
 
-function problemOf({ owner, deployed, guests, uses }: Store): Problem | undefined {
+function problemOf(project: Project, { owner, deployed, becomesHolder, guests, uses }: Store): Problem | undefined {
   if (deployed === undefined || (isGeneratedHolder(deployed) && owner === undefined)) return undefined;
   const name = deployed.id.slice(1);
-  const startAgain = `To start with empty volumes, copy out the data that you need, and run mesarch service remove ${name}.`;
-  if (isGeneratedHolder(deployed)) return { message: `${name} holds the shared volumes`, remedy: `Rename the service ${owner!.name}.` };
+  const startAgain = startAgainAdvice(project, deployed);
+  if (becomesHolder === true) return renameProblemOf(project, deployed, false);
+  if (isGeneratedHolder(deployed)) {
+    if (persistentVolumes(deployed)[0]?.containerPath === HOLDER_VOLUME)
+      return { message: `${name} holds the shared volumes`, remedy: `Rename the service ${owner!.name}.` };
+    // It gets back the name that it had before a rename.
+    const rival = project.deployed.values().find((app) => app.volumesFrom === deployed.id && isOmitted(project, app));
+    if (rival !== undefined && project.prunes !== true)
+      return { message: `${rival.id.slice(1)} uses this data now`, remedy: "Add --prune, which removes that service." };
+  }
   if (owner === undefined) {
+    const hasGuests = project.deployed.values().some(({ volumesFrom }) => volumesFrom === deployed.id);
+    if (project.kept.has(deployed))
+      return { message: `the data is kept for ${name}, which is not among the active services`, remedy: `Enable its profile. ${startAgain}` };
+    if (isOmitted(project, deployed) && !hasGuests) {
+      return {
+        message: `the data is in ${name}, which the file does not list, and which has another image`,
+        remedy: `To share the volume, list that service too. To stop it and take over its data, add --prune. ${startAgain}`,
+      };
+    }
     const isKnown = uses.every(({ key }) => keysIn(deployed).some((stored) => overlaps(key, stored)));
     if (isKnown) return undefined;
     return { message: `the data is in ${name}, which is not among the active services`, remedy: `Keep that service and its name. ${startAgain}` };

@@ -1,16 +1,19 @@
 /** Decides where the volumes of a project are stored, before its services are translated, and defines the holders of shared volumes. */
+import { KEEP_OWNERS_LABEL } from "../../core/model/labels.ts";
 import { plainValueOf } from "../../frameworks/common/documents/document.ts";
 import { Field } from "../../frameworks/common/documents/field.ts";
 import type { App } from "../../frameworks/services/definitions/app.ts";
+import { VOLUMES_LABEL } from "../../frameworks/services/definitions/default-sizes.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { IDLE_COMMAND } from "../../frameworks/services/definitions/idle-holder.ts";
 import { readDurability } from "../../frameworks/services/definitions/read-durability.ts";
 import type { Json } from "../../frameworks/services/definitions/write-app.ts";
 import type { Draft, Project } from "./draft.ts";
+import { checkExternalVolumes } from "./external-volumes.ts";
 import { namesPath } from "./local-content.ts";
 import { chooseStores, type Store } from "./sharing.ts";
 import { type Layout, layOut } from "./store-layout.ts";
-import { isGeneratedHolder } from "./stores.ts";
+import { HOLDER_VOLUME, isGeneratedHolder } from "./stores.ts";
 import { findUses, readMounts } from "./volume-uses.ts";
 
 export interface Holder {
@@ -19,25 +22,32 @@ export interface Holder {
   readonly guests: readonly Draft[];
 }
 
-/** `names` are those of all services of the files, active or not. */
-export function planStorage(project: Project, drafts: readonly Draft[], names: readonly string[]): Holder[] {
+/** `inactive` are the deployed services that the files have in other profiles. */
+export function planStorage(project: Project, drafts: readonly Draft[], inactive: readonly Draft[], isClusterKnown: boolean): Holder[] {
   readMounts(drafts);
   const uses = findUses(drafts);
   for (const use of uses) use.draft.uses.set(use.mount, use);
   for (const given of project.overwrite?.filter((path) => !uses.some((use) => namesPath(path, use))) ?? []) {
     project.report.refuse(project.keys.require("services"), `--overwrite ${given} names no writable local path`, "Use the source of such a mount.");
   }
-  const stores = chooseStores(project, uses, drafts, names);
-  warnOfIdleHolders(project, stores);
+  const stores = chooseStores(project, uses, drafts);
+  checkExternalVolumes(project, uses, stores, isClusterKnown);
+  warnOfIdleHolders(project, stores, inactive);
   return stores.flatMap((store) => {
     const { id, owner, deployed, guests } = store;
     const layout = layOut(project, store);
     for (const [use, placement] of layout.placements) use.draft.placements.set(use.mount, placement);
-    const isGenerated = owner === undefined && (deployed === undefined || isGeneratedHolder(deployed));
-    const durability = guests.length === 0 ? undefined : commonDurability(project, store);
+    const isGenerated = owner === undefined && (deployed === undefined || isGeneratedHolder(deployed) || store.becomesHolder === true);
+    const unlisted = inactive.filter((draft) => deployed !== undefined && draft.deployed!.volumesFrom === deployed.id);
+    const durability = guests.length + unlisted.length === 0 ? undefined : commonDurability(project, store, unlisted);
     if (isGenerated && durability === undefined) warnOfLostDurability(project, store);
     for (const guest of guests) {
       guest.fields["volumesFrom"] = id;
+      // It must not start beside the instance that had its data before a rename.
+      if (isGenerated && wasRenamed(layout.volumes))
+        guest.fields["dependencies"] = [...((guest.fields["dependencies"] as string[] | undefined) ?? []), id];
+      if (store.becomesHolder === true)
+        guest.notes.push(`continues with the data of ${project.name}/${id}, which stops, and only holds the volumes from now on`);
       guest.notes.push(`runs on the host of ${project.name}/${id}, which holds its volumes${isGenerated ? "" : ", and restarts with it"}`);
     }
     if (owner !== undefined) {
@@ -51,6 +61,11 @@ export function planStorage(project: Project, drafts: readonly Draft[], names: r
   });
 }
 
+/** Whether these volumes of a holder were once those of a Compose service. */
+function wasRenamed(volumes: Layout["volumes"]): boolean {
+  return volumes[0]?.containerPath !== HOLDER_VOLUME;
+}
+
 function holderOf(id: string, { volumes, labels }: Layout, durability: Field | undefined): Json {
   return {
     id,
@@ -60,7 +75,7 @@ function holderOf(id: string, { volumes, labels }: Layout, durability: Field | u
     mem: 32,
     portDefinitions: [],
     routes: [],
-    labels,
+    labels: wasRenamed(volumes) ? { [VOLUMES_LABEL]: "{}", ...labels, [KEEP_OWNERS_LABEL]: "true" } : labels,
     container: { type: "MESOS", volumes },
     ...(durability !== undefined && { durability: plainValueOf(durability.node) }),
   };
@@ -87,8 +102,10 @@ function constraintsOf(guests: readonly Draft[]): string[][] {
   return [...new Set(choices.map((constraint) => JSON.stringify(constraint)))].sort().map((text) => JSON.parse(text) as string[]);
 }
 
-function commonDurability({ report }: Project, { owner, guests }: Store): Field | undefined {
-  const fields = [...(owner === undefined ? [] : [owner]), ...guests].flatMap(({ keys }) => fieldAt(keys.self, "x-mesarch.durability") ?? []);
+function commonDurability({ report }: Project, { owner, guests }: Store, inactive: readonly Draft[]): Field | undefined {
+  const fields = [...(owner === undefined ? [] : [owner]), ...guests, ...inactive].flatMap(
+    ({ keys }) => fieldAt(keys.self, "x-mesarch.durability") ?? [],
+  );
   const values = fields.map(({ node, path }) => {
     const field = new Field(node, path);
     const value = report.attempt(() => readDurability(field));
@@ -102,17 +119,21 @@ function commonDurability({ report }: Project, { owner, guests }: Store): Field 
   return fields[0];
 }
 
-/** The service that had the setting may only be left out, as with a profile. */
 function warnOfLostDurability({ report, keys }: Project, { deployed }: Store): void {
   if (deployed?.durability === undefined) return;
-  const message = `${deployed.id.slice(1)} will have no copy and no backups, because none of its active services has x-mesarch.durability`;
-  report.warn(keys.require("services"), message, "To keep them, add it to a service that is always active.");
+  const message = `${deployed.id.slice(1)} will have no copy and no backups, because none of its services has x-mesarch.durability`;
+  report.warn(keys.require("services"), message, "To keep them, add it to one of those services.");
 }
 
-function warnOfIdleHolders({ deployed, report, keys }: Project, stores: readonly Store[]): void {
+function warnOfIdleHolders({ deployed, kept, report, keys }: Project, stores: readonly Store[], inactive: readonly Draft[]): void {
   for (const app of deployed.values()) {
-    if (!isGeneratedHolder(app) || stores.some((store) => store.deployed === app)) continue;
+    if (!isGeneratedHolder(app) || kept.has(app) || stores.some((store) => store.deployed === app)) continue;
+    if (inactive.some((draft) => draft.deployed!.volumesFrom === app.id)) continue;
     const message = `${app.id.slice(1)} has the data of volumes that no active service mounts`;
-    report.warn(keys.require("services"), message, "Mount them under the same names again. Otherwise --prune removes it with that data.");
+    report.warn(
+      keys.require("services"),
+      message,
+      "Mount them under the same names again. Otherwise --prune removes it, and mesarch data kept lists that data.",
+    );
   }
 }

@@ -16,6 +16,7 @@ import { withLoopbackPorts } from "./loopback-ports.ts";
 import { reportNameDifferences } from "./name-differences.ts";
 import { readNetworks, warnUnlessIsolated } from "./network-groups.ts";
 import { checkFixedAddresses } from "./networks.ts";
+import { refuseOtherProject } from "./project-name.ts";
 import { planPorts } from "./publish.ts";
 import { describeProblems, entriesOf, Keys, Report } from "./report.ts";
 import { readDeploy, translateService } from "./service.ts";
@@ -25,7 +26,8 @@ import { holderDefinition, planStorage } from "./storage.ts";
 import { idPartOf, readMebibytes } from "./values.ts";
 import { keptImagesOf } from "./kept-images.ts";
 
-export interface ComposeInput extends Pick<Project, "publishes" | "httpsRefusal" | "isLocal" | "overwrite">, Omit<LocalFiles, "directory"> {
+export interface ComposeInput
+  extends Pick<Project, "publishes" | "httpsRefusal" | "isLocal" | "overwrite" | "prunes" | "newVolumes">, Omit<LocalFiles, "directory"> {
   /** Later files override earlier ones. Relative paths begin at the directory of the first. */
   readonly files: readonly SourceFile[];
   /** These replace `.env`. */
@@ -37,6 +39,8 @@ export interface ComposeInput extends Pick<Project, "publishes" | "httpsRefusal"
   readonly profiles: readonly string[];
   /** The definitions that the project has in the cluster. They decide what must stay as it is. */
   readonly deployed?: readonly App[] | undefined;
+  /** The last definitions of its removed services whose volumes are kept. */
+  readonly kept?: readonly App[] | undefined;
   /** Undefined if the cluster is not known. */
   readonly isIsolated?: boolean | undefined;
 }
@@ -48,6 +52,8 @@ export interface Translation extends Pick<Project, "httpPorts" | "localImages" |
   readonly secrets: ReadonlyMap<string, Uint8Array>;
   /** The ids of the services that keep their deployed images. */
   readonly keptImages: readonly string[];
+  /** The ids of the deployed services that the files have in other profiles, and of their holders. `--prune` must not remove them. */
+  readonly spared: readonly string[];
   /** Whether a service uses the network `cluster` without the file asking for it. */
   readonly needsClusterNetwork: boolean;
   /** The defaults that were chosen, and what is public and private. */
@@ -60,7 +66,7 @@ export interface Translation extends Pick<Project, "httpPorts" | "localImages" |
 /** Throws "invalid" with all problems of the project. */
 export function translateCompose(input: ComposeInput): Translation {
   const report = new Report();
-  const { root, name, variables } = load(input, report);
+  const { root, name, isNameChosen, variables } = load(input, report);
   // Without any services, the cause is a syntax error, or the file has another format.
   if (!root.has("services")) {
     if (report.errors.length === 0) report.refuse(root, "there are no services", "Indent them below a top-level key services.");
@@ -79,7 +85,8 @@ export function translateCompose(input: ComposeInput): Translation {
   keys.unsupported("models", "Run the model's server as a service.");
   keys.ignore("version", "name", "include", "services", "volumes", "configs", "secrets");
   keys.refuseUnknown();
-  const deployed = new Map(input.deployed?.map((app) => [basename(app.id), app]));
+  const deployed = new Map([...(input.kept ?? []), ...(input.deployed ?? [])].map((app) => [basename(app.id), app]));
+  const listed = new Set<string>();
   const project: Project = {
     ...input,
     name,
@@ -90,6 +97,8 @@ export function translateCompose(input: ComposeInput): Translation {
     network,
     networks,
     deployed,
+    kept: new Set(input.kept).intersection(new Set(deployed.values())),
+    listed,
     stableAddresses: settings?.stableAddresses,
     defaultMemReservation: settings?.defaultMemReservation,
     hasOldDefaults: hasOldDefaults(deployed, settings?.stableAddresses),
@@ -102,16 +111,15 @@ export function translateCompose(input: ComposeInput): Translation {
   };
   const profiles = input.profiles.length > 0 ? input.profiles : (variables.get("COMPOSE_PROFILES") ?? "").split(",").map((each) => each.trim());
   const all = keys.read("services", (field) => draftsOf(project, field)) ?? [];
+  for (const { id } of all) listed.add(id);
   const active = all.filter((draft) => isActive(draft, profiles));
   if (active.length === 0) report.refuse(keys.require("services"), "no service is active", "Define one, or enable its profile with --profile.");
   readDependencies(new Map(active.map((draft) => [draft.name, draft])));
   for (const draft of active) draft.fields["role"] = settings?.role;
   const deploys = active.map(readDeploy);
-  const holders = planStorage(
-    project,
-    active,
-    all.map((draft) => draft.name),
-  );
+  const inactive = all.filter((draft) => !active.includes(draft) && draft.deployed !== undefined && !project.kept.has(draft.deployed));
+  const holders = planStorage(project, active, inactive, input.deployed !== undefined);
+  if (!isNameChosen) refuseOtherProject(project, active);
   planPorts(active);
   const services = active.map((draft, index) => translateService(draft, deploys[index]));
   reportNameDifferences(active);
@@ -126,6 +134,7 @@ export function translateCompose(input: ComposeInput): Translation {
     localImages: project.localImages,
     writablePaths: project.writablePaths,
     keptImages: keptImagesOf(`/${name}`, active, services),
+    spared: [...new Set(inactive.flatMap(({ deployed: app }) => [app!.id, app!.volumesFrom ?? []].flat()))],
     needsClusterNetwork: settings?.network === undefined && active.some((draft) => draft.network === "project"),
     notes: notesOf(all),
     differences: describeDifferences(active),
@@ -143,7 +152,15 @@ function localFilesOf({ files, read, stat }: ComposeInput): LocalFiles {
   return { directory: dirname(files[0]!.path), read, stat };
 }
 
-function load(input: ComposeInput, report: Report): { readonly root: Field; readonly name: string; readonly variables: Variables } {
+interface LoadedFiles {
+  readonly root: Field;
+  readonly name: string;
+  /** False if the name is only that of the directory. */
+  readonly isNameChosen: boolean;
+  readonly variables: Variables;
+}
+
+function load(input: ComposeInput, report: Report): LoadedFiles {
   const local = localFilesOf(input);
   const loader = new Loader(local, report);
   const { directory } = local;
@@ -152,14 +169,15 @@ function load(input: ComposeInput, report: Report): { readonly root: Field; read
   // The files can use the name as a variable, so a first pass finds it. The second one reports the problems.
   const documents = input.files.flatMap((file) => new Loader(local, new Report()).documentsOf(file, scope));
   const written = documents.flatMap((document) => fieldAt(document, "name") ?? []).at(-1);
-  const chosen = input.projectName ?? (variables.get("COMPOSE_PROJECT_NAME") || report.attempt(() => written?.string()) || input.directoryName);
+  const given = input.projectName ?? (variables.get("COMPOSE_PROJECT_NAME") || report.attempt(() => written?.string()) || undefined);
+  const chosen = given ?? input.directoryName;
   variables.set("COMPOSE_PROJECT_NAME", chosen.toLowerCase().replaceAll(/[^\w-]/g, ""));
   const root = new Field(loader.load(input.files, scope));
   const name = idPartOf(chosen);
   if (name === "" || name.length > 63) {
     report.refuse(written ?? root, `${JSON.stringify(chosen)} cannot name a project`, "Give --project-name up to 63 letters, digits and dashes.");
   }
-  return { root, name, variables };
+  return { root, name, isNameChosen: given !== undefined, variables };
 }
 
 function draftsOf(project: Project, services: Field): Draft[] {

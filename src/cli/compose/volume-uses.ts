@@ -19,6 +19,8 @@ interface VolumeSettings {
   readonly host?: string | undefined;
   readonly perInstance?: boolean | undefined;
   readonly tmpfs?: TmpfsOptions | undefined;
+  /** The key `external`, if it says that the volume exists already. */
+  readonly external?: Field | undefined;
 }
 
 export interface VolumeUse extends VolumeSettings {
@@ -147,14 +149,7 @@ function readSettings(keys: Keys, report: Report): VolumeSettings {
   const tmpfs = readTmpfsOptions(keys.self, report);
   if (tmpfs === undefined) keys.unsupported("driver_opts", remedy);
   else keys.ignore("driver_opts");
-  keys.read("external", (field) => {
-    if (field.node.kind !== "object" && !field.boolean()) return;
-    report.warn(
-      field,
-      "the cluster has no volumes of Docker, so this one starts empty, and belongs to this project",
-      "Copy in the data that it needs.",
-    );
-  });
+  const external = keys.read("external", (field) => (field.node.kind === "object" || field.boolean() ? field : undefined));
   keys.withoutEffect("name", "A volume belongs to its project.");
   keys.ignore("labels");
   const settings = keys.object("x-mesarch", (own) => {
@@ -162,5 +157,5 @@ function readSettings(keys: Keys, report: Report): VolumeSettings {
     if (host !== undefined) for (const key of ["size", "perInstance"]) own.get(key)?.refuse("cannot be combined with host", "Remove one of them.");
     return { host, size: own.read("size", readMebibytes), perInstance: own.flag("perInstance") };
   });
-  return { ...settings, tmpfs };
+  return { ...settings, tmpfs, external };
 }

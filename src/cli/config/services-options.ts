@@ -6,7 +6,7 @@ import { frameworkOptions, NETWORK_GROUP as group } from "./framework-options.ts
 
 export const servicesOptions = {
   ...frameworkOptions,
-  volumeRetention: duration({ doc: "How long the volumes of a removed service are kept; 0s destroys them with it", default: "24h", min: 0 }),
+  volumeRetention: duration({ doc: "Destroy the volumes of a removed service after this time; default: they stay until they are purged", min: 0 }),
   imageDir: path({ doc: "Directory for uploaded images; default: uploaded-images beside the identity file, or else in ~/.local/state/mesarch" }),
   imageLimit: bytes({ doc: "Space that the uploaded images of one owner may take; 0 disables uploads", default: "20GiB", min: 0 }),
   usageFile: path({

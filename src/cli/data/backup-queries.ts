@@ -68,26 +68,27 @@ export async function chooseBackup(
 
 /** After an `apply`, opens each repository that is new to its service. Throws if one cannot be used. */
 export async function checkRepositories(client: Client, report: ChangeReport, signal: AbortSignal): Promise<void> {
-  const { changes, version, backups: changed = [] } = report;
-  for (const { id, action } of changes.filter((change) => changed.includes(change.id))) {
+  for (const id of report.backups ?? []) {
     client.note(`${id}: checking the repository of its backups`);
-    const backups = await listBackups(client, id, signal).catch((cause: unknown) => {
+    await listBackups(client, id, signal).catch((cause: unknown) => {
       signal.throwIfAborted();
       // The reason why the task did not start has been printed.
       if (cause instanceof Exit) throw new MesarchError("conflict", `the change is applied, but ${id} cannot be backed up: restic did not start`);
       const { code, message, remedy } = toMesarchError(cause);
       throw new MesarchError(code, `the change is applied, but ${id} cannot be backed up: ${message}`, { remedy, cause });
     });
-    const earlier = backups.findLast(({ takenAt }) => takenAt < Date.parse(version));
-    if (action !== "start" || earlier === undefined) continue;
-    client.note(
-      `warning: ${id} has started empty, but its repository has backups up to ${new Date(earlier.takenAt).toISOString()}. ` +
-        `They are kept. To use that one, run mesarch data restore backup ${id} ${earlier.index} --from ${printable(earlier.id)}`,
-    );
   }
 }
 
-export function restoreError(id: string, { index, problem }: Pick<IndexBackupsView, "index" | "problem">): MesarchError {
+export function restoreError(id: string, { index, problem, probe }: Pick<IndexBackupsView, "index" | "problem" | "probe">): MesarchError {
+  if (probe !== undefined) {
+    return new MesarchError("conflict", printable(`instance ${index} of ${id} does not start: ${problem}`), {
+      remedy:
+        probe === "found"
+          ? "To choose for all instances, apply the file again with --from-backup, or with --start-empty. The backups are kept in either case."
+          : "The search is repeated until it succeeds. To skip it for all instances, apply the file again with --start-empty.",
+    });
+  }
   const command = `mesarch data restore backup ${id} ${index}`;
   return new MesarchError("conflict", printable(`instance ${index} of ${id} does not start: ${problem}`), {
     remedy:

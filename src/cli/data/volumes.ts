@@ -105,17 +105,23 @@ function keptText({ keptUntil, awaitsHost, untilPurged }: RemovalView): string {
 }
 
 /** Asks if the change of this dry run removes a service that has volumes. */
-export async function confirmRemoval(io: Io, { changes, volumeRetentionMs }: ChangeReport): Promise<void> {
+export async function confirmRemoval(io: Io, { changes, volumeRetentionMs, keepsVolumes }: ChangeReport): Promise<void> {
   // A framework of release 0.2.0 does not list the volumes.
   const affected = changes.filter(({ action, volumes }) => action === "stop" && volumes?.length !== 0);
   if (affected.length === 0) return;
   for (const { id, volumes = [] } of affected) printVolumes(io, id, volumes);
-  const fate = volumeRetentionMs ? `kept for ${age(volumeRetentionMs)}, and then destroyed` : "destroyed";
+  const limited = volumeRetentionMs ? `kept for ${age(volumeRetentionMs)}, and then destroyed` : "destroyed";
+  const fate = keepsVolumes === true ? "kept until they are purged" : limited;
   await confirm(io, `Remove ${affected.map(({ id }) => id).join(", ")}? Persistent volumes are ${fate}.`);
 }
 
-export function removalNotes({ changes, volumeRetentionMs = 0 }: ChangeReport): string[] {
+export function removalNotes({ changes, volumeRetentionMs = 0, keepsVolumes }: ChangeReport): string[] {
   const affected = changes.filter(({ volumes = [] }) => volumes.length > 0);
+  if (keepsVolumes === true) {
+    return affected.map(
+      ({ id }) => `${id}: its volumes are kept until mesarch data purge ${id}; apply or mesarch service restore ${id} brings it back`,
+    );
+  }
   if (volumeRetentionMs === 0) return affected.map(({ id }) => `${id}: its volumes are destroyed with it`);
   return affected.map(({ id }) => `${id}: its volumes are kept for ${age(volumeRetentionMs)}; mesarch service restore ${id} brings it back`);
 }

@@ -11,7 +11,7 @@ import type { Translation } from "../compose/translate.ts";
 import { type ImageFlags, withLocalArchives, withProjectImages } from "../images/apply-images.ts";
 import type { Io } from "../io.ts";
 import { type ComposeFiles, readDefinitionFiles } from "./definition-files.ts";
-import { deployedServices, withoutForbiddenGroups } from "./deployed-project.ts";
+import { storedProject, withoutForbiddenGroups } from "./deployed-project.ts";
 import type { FileFlags } from "./file-options.ts";
 import { withHttpsIfAccepted } from "./https-fallback.ts";
 import { noteLocalEdits } from "./local-edits.ts";
@@ -36,6 +36,8 @@ export interface PreparedFiles {
   readonly needsCanary?: boolean;
   /** The services whose tags are not resolved again. */
   readonly keptImages?: readonly string[] | undefined;
+  /** The services that `--prune` must not remove, although the body lacks them. */
+  readonly spared?: readonly string[];
   readonly httpPorts?: Translation["httpPorts"];
   /** This many of the framework's first warnings have been printed already, with positions in the file instead of the generated body. */
   readonly printedWarnings?: number | undefined;
@@ -67,16 +69,17 @@ async function prepareCompose(
   flags: FileFlags & ImageFlags,
 ): Promise<PreparedFiles> {
   const id = groupId();
-  const readCluster = async () => ({ ...(await client.operator.status()), deployed: id === undefined ? [] : await deployedServices(client, id) });
-  const { leaderAddress, network, requiresMemoryLimit, deployed } = await readCluster().catch((error: unknown) => {
+  const readCluster = async () => ({ ...(await client.operator.status()), project: await storedProject(client, id, flags.startEmpty === true) });
+  const { leaderAddress, network, requiresMemoryLimit, project } = await readCluster().catch((error: unknown) => {
     // The files' problems are reported even if the cluster cannot be reached.
     translate(false);
     throw error;
   });
+  const { deployed, kept } = project;
   const isLocal = isLoopback(parseHostPort(leaderAddress)?.host ?? "");
   const isIsolated = network?.settings?.isIsolated === true;
   const translateFor = (httpsRefusal?: string): Translation => {
-    const translated = withRequiredMemoryLimits(translate(isLocal, deployed, isIsolated, httpsRefusal), requiresMemoryLimit);
+    const translated = withRequiredMemoryLimits(translate(isLocal, project, isIsolated, httpsRefusal), requiresMemoryLimit);
     return client.bearer === undefined || isIsolated ? translated : withoutForbiddenGroups(translated, deployed);
   };
   const translation = await withHttpsIfAccepted(translateFor, (each) => {
@@ -94,13 +97,14 @@ async function prepareCompose(
   const missing = new Set(secrets.keys()).difference(stored);
   const draft = withSecretsDigests(translation);
   const findUnresolved = (): Promise<readonly string[]> => unresolvedServices(client, withoutSecrets(draft, missing));
-  const group = await withProjectImages(client, draft, { localImages, deployed, findUnresolved }, flags);
+  const group = await withProjectImages(client, draft, { localImages, deployed: [...deployed, ...kept], findUnresolved }, flags);
   const applied = { group, writablePaths: translation.writablePaths, paths, flags };
   const common = {
     body: encode(group),
     noteLocalEdits: (isRolledOut: boolean) => noteLocalEdits(client, applied, isRolledOut),
     httpPorts,
     keptImages,
+    spared: translation.spared,
     isCompose: true,
     ...requiredFeatures(group),
   };

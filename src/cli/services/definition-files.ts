@@ -5,7 +5,6 @@ import { splitAssignment } from "../../core/model/containers/docker-values.ts";
 import { describeProblem, type DocumentNode, plainValueOf } from "../../frameworks/common/documents/document.ts";
 import { Field } from "../../frameworks/common/documents/field.ts";
 import { parseDocument } from "../../frameworks/common/documents/parse.ts";
-import type { App } from "../../frameworks/services/definitions/app.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { readDefinitions } from "../../frameworks/services/definitions/read-definitions.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
@@ -18,6 +17,7 @@ import { groupIdOf, translateCompose, type Translation } from "../compose/transl
 import { UsageError } from "../config/usage-error.ts";
 import { readInput } from "../input-file.ts";
 import type { Io } from "../io.ts";
+import type { StoredProject } from "./deployed-project.ts";
 import type { FileFlags } from "./file-options.ts";
 import { MAX_FILE_BYTES, readLocal, statLocal } from "./local-files.ts";
 import { fillVariables } from "./variables.ts";
@@ -25,7 +25,7 @@ import { fillVariables } from "./variables.ts";
 export interface ComposeFiles {
   readonly kind: "compose";
   readonly groupId: () => string | undefined;
-  readonly translate: (isLocal: boolean, deployed?: readonly App[], isIsolated?: boolean, httpsRefusal?: string) => Translation;
+  readonly translate: (isLocal: boolean, stored?: StoredProject, isIsolated?: boolean, httpsRefusal?: string) => Translation;
 }
 
 export interface DefinitionFile {
@@ -60,12 +60,14 @@ export async function readDefinitionFiles(paths: readonly string[], flags: FileF
       profiles: flags.profile ?? [],
       overwrite: flags.overwrite,
       publishes: flags.publish === true,
-    };
+      prunes: flags.prune,
+      newVolumes: flags.startEmpty === true ? "empty" : flags.fromBackup === undefined ? undefined : "backup",
+    } as const;
     return {
       kind: "compose",
       groupId: () => groupIdOf({ ...input, isLocal: false }),
-      translate: (isLocal, deployed, isIsolated, httpsRefusal) =>
-        withOverrideNote(translateCompose({ ...input, isLocal, deployed, isIsolated, httpsRefusal }), paths),
+      translate: (isLocal, stored, isIsolated, httpsRefusal) =>
+        withOverrideNote(translateCompose({ ...input, ...stored, isLocal, isIsolated, httpsRefusal }), paths),
     };
   }
   if (files.length > 1 || (flags.publish ?? flags.profile ?? flags.projectName ?? flags.overwrite) !== undefined) {

@@ -11,6 +11,10 @@ export interface FileFlags {
   readonly overwrite?: readonly string[];
   /** Only for `apply`. */
   readonly requireEdits?: boolean;
+  /** These three are only for `apply`. */
+  readonly prune?: boolean;
+  readonly startEmpty?: boolean;
+  readonly fromBackup?: unknown;
 }
 
 export function withFileOptions(command: Command): Command {

@@ -255,7 +255,7 @@ class Watch {
 
   /** Throws if the rollout will not finish by itself. */
   #checkNotices({ id, notices = [], volumeBackups = [] }: ServiceView): void {
-    const restore = volumeBackups.find(({ activity, problem }) => activity === "restore" && problem !== undefined);
+    const restore = volumeBackups.find(({ activity, problem, probe }) => activity === "restore" && problem !== undefined && probe !== "pending");
     if (restore !== undefined) throw restoreError(id, restore);
     const has = (code: Notice["code"]): boolean => notices.some((notice) => notice.code === code);
     if (has("cancelled") && this.#action === "restart") throw new MesarchError("conflict", `the rollout of ${id} was cancelled`);

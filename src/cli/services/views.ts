@@ -149,8 +149,9 @@ export function changesText({ changes, steps = [] }: ChangeReport): string {
     none: "unchanged",
   };
   const show = (value: unknown): string => (value === undefined ? "(none)" : JSON.stringify(value));
-  const lines = changes.flatMap(({ id, action, differences }) => [
+  const lines = changes.flatMap(({ id, action, differences, keptSince }) => [
     `${id}: ${steps.includes(id) ? `${action === "start" ? "create" : "new release"}, with a release step` : actions[action]}`,
+    ...(keptSince === undefined ? [] : [`  continues with the volumes that were kept at its removal of ${keptSince}`]),
     ...differences.map(({ field, from, to }) =>
       field === "imageDigest"
         ? imageChangeLine(from, to)

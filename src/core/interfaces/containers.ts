@@ -50,6 +50,8 @@ export interface RunSpec {
   readonly within?: string;
   /** The run of a guest's holder. This run is killed when that one or its lease ends, also without the agent (24.4). */
   readonly holder?: string;
+  /** Its persistent volumes are not given to its user. */
+  readonly keepsVolumeOwners?: boolean;
   /** For a run within a container: a user of that container. Default: the user of the container's own process. */
   readonly userInside?: string;
   /** What it has apart from its host; absent: nothing, so it is a plain process. Its environment and user are then the container's. */

@@ -9,6 +9,8 @@ export interface IndexBackupsView {
   readonly lastSuccessAt: number | undefined;
   /** Set while a backup or a restore is waiting for its host or running. */
   readonly activity?: "backup" | "restore" | undefined;
+  /** Set if that "restore" only searches for backups, before a new instance starts empty. `pending` needs no action yet. */
+  readonly probe?: "pending" | "found" | "failed" | undefined;
   /** The task of that activity, once it has been launched. */
   readonly taskId?: string | undefined;
   /** Why that task has had no offer for a while. */

@@ -508,6 +508,8 @@ export interface ServiceChange {
   readonly differences: readonly FieldChange[];
   /** Its release step runs first. */
   readonly runsStep?: true | undefined;
+  /** Set if it continues with the volumes that were kept at its removal. This is the time of that removal. */
+  readonly keptSince?: string | undefined;
   /** The volumes of a service that the command removes. */
   readonly volumes?: readonly VolumeView[] | undefined;
 }

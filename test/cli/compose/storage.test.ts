@@ -54,11 +54,12 @@ test("the holder gets the durability and the choice of hosts of its guests", (t)
   t.throws(() => apply({ web, cdn: "[a:/a], x-mesarch: { durability: { copies: 0 } }" }), { message: /differs from services.web/ });
 });
 
-test("apply warns when the service that gave a holder its durability is left out", (t) => {
+test("a holder keeps the durability of a service in another profile, and apply warns if the file drops that service", (t) => {
   const extra = "[a:/a], x-mesarch: { durability: { copies: 1 } }";
   const first = apply({ ...SHARING, extra });
   t.notRegex(apply({ ...SHARING, extra }, first).warnings.join(), /no copy/);
-  t.regex(apply({ ...SHARING, extra: `${extra}, profiles: [off]` }, first).warnings.join(), /shop\/volumes will have no copy and no backups/);
+  t.deepEqual(apply({ ...SHARING, extra: `${extra}, profiles: [off]` }, first).apps.volumes, first.apps.volumes);
+  t.regex(apply(SHARING, first).warnings.join(), /shop\/volumes will have no copy and no backups/);
 });
 
 test("holders and paths stay the same across edits", (t) => {
@@ -108,20 +109,6 @@ test("a guest whose image keeps data in the holder stays its guest", (t) => {
   for (const cdn of ["[]", "[c:/c]"]) t.is(apply({ ...SHARING, cdn }, deployed).apps.cdn.volumesFrom, "/shop/volumes");
   t.is(apply({ ...SHARING, cdn: "[], x-mesarch: { imageVolumes: false }" }, deployed).apps.cdn.volumesFrom, undefined);
   t.regex(apply({ ...SHARING, cdn: "[c:/cache]" }, deployed).warnings.join(), /hides the data that the service has kept at \/cache/);
-});
-
-test("a renamed service gets new volumes and a warning, and finds its data under the old name", (t) => {
-  for (const mounts of ["[a:/a]", "[./data:/data]"]) {
-    const first = apply({ web: mounts });
-    const renamed = apply({ site: mounts }, first);
-    t.deepEqual(renamed.apps, apply({ site: mounts }).apps);
-    const both = { apps: { ...first.apps, ...renamed.apps } };
-    const again = apply({ site: mounts }, both);
-    t.deepEqual(again.apps, renamed.apps);
-    for (const { warnings } of [renamed, again])
-      t.regex(warnings.join(), /data of (a|\.\/data) that is kept in shop\/web.*name the service web again/);
-    t.deepEqual(apply({ web: mounts }, both).apps, first.apps);
-  }
 });
 
 test("a checkout that lacks a copied path does not replace the deployed files with empty ones", (t) => {

@@ -217,9 +217,12 @@ test("a service stays ended after exit code 0 only if its file asks for that", (
   t.regex(translate(project('restart: "no"')).warnings.join(), /started again if it fails.*replicated-job/);
 });
 
-test("an external volume, and a fixed address that nothing uses, are accepted with a warning", (t) => {
+test("without a cluster, an external volume and a fixed address that nothing uses are accepted with a warning", (t) => {
   const keys = "volumes: [a:/a], networks: { default: { ipv4_address: 10.0.0.2 } }, command: ping 10.0.0.20";
-  t.regex(translate(project(keys, "volumes: { a: { external: true } }")).warnings.join("\n"), /ipv4_address: has no effect.*\n.*starts empty/);
+  t.regex(
+    translate(project(keys, "volumes: { a: { external: true } }")).warnings.join("\n"),
+    /ipv4_address: has no effect.*\n.*a new one is created/,
+  );
 });
 
 test("a new project gets stable addresses, and so do its later services", (t) => {

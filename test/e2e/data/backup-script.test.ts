@@ -316,3 +316,13 @@ test("the creation of a repository outlasts errors of the server, and a leftover
   await backUp(0, "good", { variables: { ...s3.at("bucket/new"), AWS_DEFAULT_REGION: "eu-central-1", BACKUP_KEEP: "" } });
   t.is(failures, 4);
 });
+
+test("a probe succeeds only if the instance is known to have no backup", async (t) => {
+  const { directory, expect, backUp } = setUp(t);
+  const probe = { action: "probe", index: 0 } as const;
+  await expect(0, probe, { RESTIC_REPOSITORY: join(directory, "absent") });
+  await backUp(0, "good");
+  await expect(EXIT.hasBackups, probe);
+  await expect(0, probe, {}, "/other");
+  await expect(EXIT.password, probe, { RESTIC_PASSWORD: "wrong" }, "/other");
+});

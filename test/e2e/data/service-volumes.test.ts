@@ -47,7 +47,7 @@ test.serial("a volume grows by its definition and by volume grow, and keeps its 
   await rowsAre("abb");
 });
 
-test.serial("a removal asks on a terminal, a new service starts empty, and the old one is restored after a takeover", async (t) => {
+test.serial("a removal asks on a terminal, a new service starts empty only on request, and the old one is restored after a takeover", async (t) => {
   for (const args of [
     ["remove", "shop"],
     ["apply", file(), "--prune"],
@@ -57,7 +57,8 @@ test.serial("a removal asks on a terminal, a new service starts empty, and the o
     t.deepEqual([code, (await read("services/shop/db")).status], [4, "running"]);
   }
   t.like(await runCliOnTerminal(cluster.addresses, "y\n", "service", "remove", "shop"), { code: 0 });
-  t.regex((await service("apply", database("c", 16))).err, /starts without the data/);
+  t.regex((await service("apply", database("c", 16))).err, /kept from the removal of \/shop\/db do not fit[^]*mesarch data purge/);
+  t.regex((await service("apply", database("c", 16), "--start-empty")).err, /starts without the data/);
   await rowsAre("c");
   t.regex((await service("apply", file(), "--prune")).err, /mesarch service restore \/shop\/db/);
   const [older, newer] = await read("removed");
@@ -71,6 +72,12 @@ test.serial("a removal asks on a terminal, a new service starts empty, and the o
   t.regex((await service("purge", "shop/db")).err, /add --yes/);
   t.like(await service("purge", "shop/db", "--yes"), { code: 0 });
   await eventually("the volume is destroyed", async () => !(await cluster.command("volume", "list")).out.includes(newer.volumes[0].persistenceId));
+});
+
+test.serial("a service that is removed and applied again continues with its data", async (t) => {
+  t.regex((await service("remove", "shop", "--yes")).err, /kept until mesarch data purge/);
+  t.regex((await service("apply", database("b", 32))).out, /continues with the volumes that were kept/);
+  await rowsAre("abbbb");
 });
 
 test.serial("the status names the command that replaces a destroyed volume", async (t) => {

@@ -132,18 +132,21 @@ test("one command restores both databases for a tenant, who can back them up aga
   t.regex(await host.sh(`${TENANT}mesarch data backup bank/postgres 2>&1`), /is backed up/);
 });
 
-test("a service without an image is backed up, and is warned when it starts empty beside its backups", async (t) => {
+test("a service without an image is backed up, and does not start empty beside its backups", async (t) => {
   t.timeout(600_000);
   const { durability } = JSON.parse(await host.sh("cat compose.yaml")).services.sqlite["x-mesarch"];
   const volumes = [{ containerPath: "data", persistent: { size: 64 } }];
   const cmd = "echo start >> data/starts; exec sleep 1d";
   host.write("/root/notes.json", JSON.stringify({ id: "notes", role: "bank", cmd, cpus: 0.1, mem: 64, container: { volumes }, durability }));
   const service = (command) => host.sh(`${TENANT}mesarch service ${command} 2>&1`);
-  t.notRegex(await service("apply notes.json"), /started empty/);
+  await service("apply notes.json");
   await service("backup notes");
   await service("remove notes --yes");
-  const [, advice] = /has started empty.* run (mesarch data restore backup .*)/.exec(await service("apply notes.json")) ?? [];
-  await host.sh(`${TENANT}${advice} --yes 2>&1`);
+  await host.sh(`${TENANT}mesarch data purge notes --yes`);
+  await t.throwsAsync(service("apply notes.json"), {
+    message: /would start empty, but its repository has backups[^]*--from-backup, or with --start-empty/,
+  });
+  await service("apply notes.json --from-backup");
   t.is(await service("exec notes -- cat data/starts"), "start\nstart");
 });
 

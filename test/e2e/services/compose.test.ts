@@ -55,6 +55,10 @@ volumes: { uploads: }`,
 services:
   server: { image: "plain:1", init: true, command: "sh -c 'test -f /data/config && exec sleep 9999'", restart: always, volumes: [data:/data] }
 volumes: { data: }`,
+  "notes.yaml": `
+services:
+  old: { image: "plain:1", init: true, user: "1000", command: "sh -c 'echo $$HOSTNAME >> /data/log; exec sleep 9999'", restart: always, volumes: [data:/data] }
+volumes: { data: }`,
   "site/css/a": "local",
   large: "x".repeat(70_000),
   "role.yaml": "x-mesarch: { role: ads }",
@@ -173,8 +177,25 @@ step("a tenant's services share volumes, and find their data again after a remov
   await t.throwsAsync(sh(apply), { message: /x-mesarch: \{ role: NAME \}/ });
   await sh(`${apply} shop/role.yaml`);
   await inside("ads-media/app", "echo kept > /site/css/a");
-  await sh(`${service} remove ads-media --yes && ${service} restore ads-media/volumes && ${apply} shop/role.yaml`);
+  await sh(`${service} remove ads-media --yes && ${apply} shop/role.yaml`);
   t.is(await inside("ads-media/cdn", "stat -c %u /css/a; cat /css/a"), `${await sh("id -u mesarch-t-ads")}\nkept`);
+});
+
+step("a named volume follows its service through a rename, a removal, and back to the first name", async (t) => {
+  const apply = (options = "") => sh(`mesarch service apply -p notes shop/notes.yaml ${options}`);
+  const starts = (name: string) => inside(`notes/${name}`, "wc -l < /data/log");
+  await apply();
+  await sh("sed -i s/old:/new:/ shop/notes.yaml");
+  t.regex(await apply(), /new: continues with the data of notes\/old/);
+  t.is(await starts("new"), "2");
+  t.regex(await apply(), /notes\/old: unchanged/);
+  await sh("mesarch service remove notes --yes");
+  t.regex(await apply(), /continues with the volumes that were kept/);
+  t.is(await starts("new"), "3");
+  await sh("sed -i s/new:/old:/ shop/notes.yaml");
+  await apply("--prune");
+  t.is(await starts("old"), "4");
+  await sh("mesarch service remove notes --yes --detach");
 });
 
 step("a tenant without a role for volumes is warned of its image's volume", async (t) => {

@@ -14,6 +14,7 @@ const SHARED_ROUTES: ReadonlySet<string> = new Set([
   "GET /mesarch/v1/services/*",
   "GET /mesarch/v1/events/*",
   "GET /mesarch/v1/routes",
+  "GET /mesarch/v1/kept-definitions/*",
   "PUT /mesarch/v1/services",
   "POST /mesarch/v1/restart/*",
   "POST /mesarch/v1/rollback/*",

@@ -1,16 +1,19 @@
 /** Explains from the state of the cluster why instances wait, or would wait after a change. */
+import { ancestorsOf } from "../../../core/model/offers/roles.ts";
 import { isUnhealthy } from "../../../core/model/workload-health.ts";
 import type { User } from "../../../sdk/index.ts";
 import { inTurns } from "../../common/turns.ts";
 import { describeFor, LAUNCH_PENDING, type Settings } from "../../common/waiting/describe.ts";
 import { type Cause, type Explanation, withRemedy } from "../../common/waiting/explanation.ts";
 import { type Shortfall, Trial } from "../../common/waiting/trial.ts";
-import { type App, usesHostNetwork } from "../definitions/app.ts";
+import { type App, roleOf, usesHostNetwork } from "../definitions/app.ts";
 import { silenceHoldOf } from "../definitions/strategies.ts";
 import { withHealth } from "../health.ts";
 import type { Finding } from "../machine/views/demands.ts";
 import type { Notice, ServiceChange, ServiceView, Waiting } from "../views.ts";
 import { type ApiContext, visibleServices } from "./access.ts";
+import { visibleRemovals } from "./removals.ts";
+import { keptAdvice } from "../kept-advice.ts";
 import { COMPOSE_RESERVATIONS } from "../definitions/compose-defaults.ts";
 
 /** One request explains at most this many services. The others keep the task tracker's reason. */
@@ -22,6 +25,7 @@ const MAX_DEPENDENCIES = 10;
 const FIRST_SERVICE_PORT = 10_000;
 /** Stopping the old instance first would remove these causes. */
 const CAUSES_OF_OVERLAP: ReadonlySet<Cause["code"]> = new Set(["quota_limit", "quota_guarantees", "port_held_by_old_instance", "in_use"]);
+const CAUSES_OF_KEPT_VOLUMES: ReadonlySet<Cause["code"]> = new Set(["quota_limit", "in_use", "reserved"]);
 const STOP_FIRST = "Or let the update stop old instances first: lower upgradeStrategy.minimumHealthCapacity, to 0 for a single instance.";
 const COMPOSE_MEMORY_DEFAULT =
   `A Compose service without mem_reservation reserves ${COMPOSE_RESERVATIONS.mem} MiB. ` +
@@ -59,7 +63,7 @@ export async function forecast(context: ApiContext, user: User, changes: readonl
     const { placed } = finding.outcome;
     const subject =
       placed === 0 || finding.volumeHost !== undefined ? "would wait" : `has room for ${placed} of ${change.after!.instances} instances`;
-    warnings.push(`${change.id} ${subject}: ${withRemedy(await explainFinding(user, change.after, finding))}`);
+    warnings.push(`${change.id} ${subject}: ${withRemedy(await explainFinding(context, user, change.after, finding))}`);
   }
   return warnings;
 }
@@ -119,11 +123,13 @@ async function dependencyNotices(context: ApiContext, user: User, { id }: Servic
   });
 }
 
-async function explainWaits({ services: { queries } }: ApiContext, user: User, trial: Trial, view: ServiceView): Promise<Partial<ServiceView>> {
+async function explainWaits(context: ApiContext, user: User, trial: Trial, view: ServiceView): Promise<Partial<ServiceView>> {
+  const { queries } = context.services;
   const { id, app, owner, releaseStep } = view;
   const waiting = [...view.waiting];
   for (const [position, wait] of view.waiting.slice(0, MAX_WAITS).entries()) {
-    if (wait.code === "offers") waiting[position] = await explainWait(user, app, wait, await inTurns(queries.tryWaiting(trial, id, wait.indexes)));
+    if (wait.code === "offers")
+      waiting[position] = await explainWait(context, user, app, wait, await inTurns(queries.tryWaiting(trial, id, wait.indexes)));
   }
   if (releaseStep?.state !== "waiting" || waiting.some(({ code }) => code === "holder")) return { waiting };
   const outcome = await inTurns(queries.tryStep(trial, app, owner.principal));
@@ -131,20 +137,36 @@ async function explainWaits({ services: { queries } }: ApiContext, user: User, t
   return outcome === "unknown" ? { waiting } : { waiting, releaseStep: { ...releaseStep, message } };
 }
 
-async function explainWait(user: User, app: App, wait: Waiting, finding: Finding | undefined): Promise<Waiting> {
+async function explainWait(context: ApiContext, user: User, app: App, wait: Waiting, finding: Finding | undefined): Promise<Waiting> {
   const { outcome = "fits", volumeHost, home, overlaps = false } = finding ?? {};
   if (typeof outcome === "string") return outcome === "fits" && (volumeHost ?? home) === undefined ? { ...wait, message: LAUNCH_PENDING } : wait;
-  return { ...wait, ...(await explainFinding(user, app, { outcome, volumeHost, home, overlaps })), indexes: wait.indexes.slice(outcome.placed) };
+  return {
+    ...wait,
+    ...(await explainFinding(context, user, app, { outcome, volumeHost, home, overlaps })),
+    indexes: wait.indexes.slice(outcome.placed),
+  };
 }
 
-async function explainFinding(user: User, app: App | undefined, { outcome, volumeHost, home, overlaps }: Finding<Shortfall>): Promise<Explanation> {
-  const { message, remedy, causes } = await describeShortfall(user, app, outcome);
+async function explainFinding(context: ApiContext, user: User, app: App | undefined, finding: Finding<Shortfall>): Promise<Explanation> {
+  const { outcome, volumeHost, home, overlaps } = finding;
+  const { message, remedy: general, causes } = await describeShortfall(user, app, outcome);
+  const remedy = general + (await keptVolumeAdvice(context, user, outcome));
   if (home !== undefined) return { message: `${home.message}: ${message}`, remedy: `${remedy} ${home.remedy}`, causes };
   return {
     message: volumeHost === undefined ? message : `waiting for its volume on ${volumeHost}: ${message}`,
     remedy: overlaps && causes.some(({ code }) => CAUSES_OF_OVERLAP.has(code)) ? `${remedy} ${STOP_FIRST}` : remedy,
     causes,
   };
+}
+
+/** Kept volumes hold only disk space. They count toward the quota of their own role and of its ancestors. */
+async function keptVolumeAdvice(context: ApiContext, user: User, { obstacles }: Shortfall): Promise<string> {
+  const lacks = obstacles.filter(({ code, subject }) => subject === "disk" && CAUSES_OF_KEPT_VOLUMES.has(code));
+  if (lacks.length === 0) return "";
+  const quotas = new Set(lacks.map(({ quota }) => quota?.role));
+  const counts = (role: string): boolean => [undefined, role, ...ancestorsOf(role)].some((each) => quotas.has(each));
+  const kept = (await visibleRemovals(context, user)).flatMap(({ app }) => (counts(roleOf(app)) ? [app.id] : []));
+  return keptAdvice(kept, "disk space");
 }
 
 /** A definition does not record that it came from a Compose file, but all of those have `resourceLimits.mem`. */

@@ -36,13 +36,15 @@ export interface ChangeReport {
   readonly deploymentId?: string | undefined;
   readonly version: string;
   /** The values of variables, files, commands and labels are hidden, unless the request has `showSecrets=true`. */
-  readonly changes: readonly Pick<ServiceChange, "id" | "action" | "differences" | "volumes">[];
+  readonly changes: readonly Pick<ServiceChange, "id" | "action" | "differences" | "volumes" | "keptSince">[];
   /** The services whose release steps the change runs. Absent if there are none. */
   readonly steps?: readonly string[];
   /** The services that are new and have backups, or whose settings for backups have changed. Absent if there are none. */
   readonly backups?: readonly string[];
-  /** How long the volumes of removed services are kept. Absent in the responses of release 0.2.0, which destroys them. */
+  /** How long the volumes of removed services are kept. Absent with `keepsVolumes`, and from release 0.2.0, which destroys them. */
   readonly volumeRetentionMs?: number;
+  /** The volumes of removed services stay until they are purged. */
+  readonly keepsVolumes?: true;
   readonly warnings: readonly string[];
   /** The routes of the listed services. Absent for a dry run, and if there are none. */
   readonly routes?: readonly RouteView[];
@@ -160,7 +162,13 @@ export async function report(context: ApiContext, request: ApiRequest, result: C
   const copyWarnings = [...conversionWarnings(changes), ...(await singleHostWarnings(context, changes))];
   const fullVolumes = compareSizes(services.queries, changes);
   const show = flag(request, "showSecrets") ? (change: FieldChange): FieldChange => change : changeForOutput;
-  const listed = changes.map(({ id, action, differences, volumes }) => ({ id, action, differences: differences.map(show), volumes }));
+  const listed = changes.map(({ id, action, differences, volumes, keptSince }) => ({
+    id,
+    action,
+    differences: differences.map(show),
+    volumes,
+    keptSince,
+  }));
   const steps = changes.flatMap(({ id, runsStep }) => (runsStep === true ? [id] : []));
   const backups = changes.filter(changesBackup).map(({ id }) => id);
   const { volumeRetentionMs } = services.queries;
@@ -176,7 +184,7 @@ export async function report(context: ApiContext, request: ApiRequest, result: C
     ...(steps.length > 0 && { steps }),
     unresolved: result.unresolved,
     ...(backups.length > 0 && { backups }),
-    volumeRetentionMs,
+    ...(Number.isFinite(volumeRetentionMs) ? { volumeRetentionMs } : { keepsVolumes: true }),
     warnings: [...earlier, ...warnings, ...unopenedPortWarnings(changes), ...copyWarnings, ...waits],
     uncopied: recommendedCopies(changes),
     ...(fullVolumes.length > 0 && { fullVolumes }),

@@ -1,6 +1,8 @@
 /** Lists, restores and purges removed services, as far as the caller may. */
+import { definitionWithoutSecrets } from "../../../core/model/redaction/definitions.ts";
 import { MesarchError, type User } from "../../../sdk/index.ts";
-import { resolveId } from "../definitions/ids.ts";
+import type { App } from "../definitions/app.ts";
+import { parentOf, resolveId } from "../definitions/ids.ts";
 import type { RemovalRecord } from "../machine/records.ts";
 import { nothingKept } from "../machine/commands/volume-commands.ts";
 import type { ChangeOptions, ChangeResult } from "../views.ts";
@@ -11,6 +13,19 @@ export async function visibleRemovals({ services }: ApiContext, user: User, id?:
   const removals = services.queries.removals(id);
   const mayView = await user.may("view", removals.map(targetOf));
   return removals.filter((_, i) => mayView[i]);
+}
+
+/** The last definitions of the removed services directly in a group whose volumes an `apply` of the caller would continue with. */
+export async function keptDefinitions(context: ApiContext, user: User, group: string): Promise<App[]> {
+  const { queries } = context.services;
+  const principal = user.project?.owner ?? user.principal;
+  const own = queries
+    .removals()
+    .filter(({ app, owner, setAside }) => setAside === undefined && owner.principal === principal && parentOf(app.id) === group);
+  const byId = new Map(own.sort((a, b) => (a.version < b.version ? -1 : 1)).map((record) => [record.app.id, record]));
+  const latest = [...byId.values()];
+  const [mayView, mayRead] = await Promise.all([user.may("view", latest.map(targetOf)), user.may("readSecrets", latest.map(targetOf))]);
+  return latest.flatMap(({ app }, i) => (mayView[i] === true ? [mayRead[i] === true ? app : definitionWithoutSecrets(app)] : []));
 }
 
 /** Returns a removal that the caller may change. The version may be omitted if the caller sees only one, or only one of the preferred kind. */

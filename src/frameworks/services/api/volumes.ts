@@ -1,8 +1,9 @@
-/** The endpoints for the volumes of a live service. Those that change something need the right to change the service. */
+/** The endpoints for the volumes of a service. Those that change something need the right to change the service. */
 import { MesarchError, type User } from "../../../sdk/index.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
+import { resolveId } from "../definitions/ids.ts";
 import { type ApiContext, requireOnServices, visibleService } from "./access.ts";
-import { chooseRemoval } from "./removals.ts";
+import { chooseRemoval, keptDefinitions } from "./removals.ts";
 import { flag } from "./requests.ts";
 
 export const volumeRoutes: Routes<ApiContext> = {
@@ -10,6 +11,7 @@ export const volumeRoutes: Routes<ApiContext> = {
     const { id } = await visibleService(context, user, name);
     return jsonList(context.services.queries.volumes(id));
   },
+  "GET /mesarch/v1/kept-definitions/*": async (context, { user }, name) => jsonList(await keptDefinitions(context, user, resolveId(name))),
   "POST /mesarch/v1/wipe/*": async (context, { user, query }, name) => {
     await context.services.wipe(await changeable(context, user, name), query.get("volume") ?? "");
     return { status: 204 };

@@ -15,7 +15,8 @@ import { applyWithImages, restartWithImages, type TagsContext } from "../feature
 import type { BackupChoice } from "../definitions/backup.ts";
 import { resolveId } from "../definitions/ids.ts";
 import { applyFromBackup } from "../features/backups/machine/backup-commands.ts";
-import { apply } from "../machine/commands/apply.ts";
+import { applyWithoutProbes, applyWithProbes } from "../features/backups/machine/first-starts.ts";
+import type { apply } from "../machine/commands/apply.ts";
 import { quotaWarnings } from "../api/quota-advice.ts";
 
 export type ApplyContext = TagsContext & IsolationContext;
@@ -30,8 +31,11 @@ export const applyRoutes: Routes<ApplyContext> = {
 
 async function applyBody(context: ApplyContext, request: ApiRequest, fromBackup?: BackupChoice): Promise<ApiResponse> {
   const definitions = await readBody(context, request, { keepsCounts: true });
-  const options = { ...changeOptions(request), prune: flag(request, "prune") };
-  const run: typeof apply = fromBackup === undefined ? apply : (state, all, checked) => applyFromBackup(state, all, fromBackup, checked);
+  const startsEmpty = flag(request, "startEmpty");
+  const spared = request.query.getAll("spare").map((id) => resolveId(id));
+  const options = { ...changeOptions(request), prune: flag(request, "prune"), spared, usesKeptVolumes: () => !startsEmpty };
+  const plain = startsEmpty ? applyWithoutProbes : applyWithProbes;
+  const run: typeof apply = fromBackup === undefined ? plain : (state, all, checked) => applyFromBackup(state, all, fromBackup, checked);
   const result = await applyWithImages(context, request, definitions.apps, (added) =>
     applyAs(context, request.user, definitions, { ...options, ...added }, run),
   );

@@ -37,7 +37,7 @@ export interface Settings {
   readonly rebalanceDelayMs: number;
   /** Instances leave an agent this long before its maintenance window. */
   readonly maintenanceLeadMs: number;
-  /** How long the volumes of a removed service are kept. */
+  /** How long the volumes of a removed service are kept. Infinity keeps them until they are purged. */
   readonly volumeRetentionMs: number;
   /** A copy that has been out of service for this long is replaced. A reboot of its host takes less. */
   readonly copyReplacementMs: number;
@@ -66,7 +66,7 @@ export const defaultSettings: Omit<Settings, "idPrefix" | "principal"> = {
   hostStableMs: 30_000,
   rebalanceDelayMs: 60_000,
   maintenanceLeadMs: 300_000,
-  volumeRetentionMs: 86_400_000,
+  volumeRetentionMs: Infinity,
   copyReplacementMs: 600_000,
   keptVersions: 10,
   capacity: { objects: 10_000, instances: 40_000, bytes: 48 * MIB, everyHost: 200 },

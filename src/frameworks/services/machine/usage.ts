@@ -2,6 +2,7 @@
 import { MesarchError } from "../../../sdk/index.ts";
 import { reserveFor } from "../../../util/base/reserve.ts";
 import { Accounts, recordBytes } from "../../common/accounts.ts";
+import { keptAdvice } from "../kept-advice.ts";
 import { Counter } from "./indexes.ts";
 import type { Capacity, Settings } from "./settings.ts";
 
@@ -49,14 +50,17 @@ export class Usage {
   /** Returns why the owner may not store another instance, or undefined. */
   launchRefusal(principal: string, { recordBytesPerOwner }: Settings): string | undefined {
     if (this.recordBytes(principal) < recordBytesPerOwner * LAUNCH_ALLOWANCE) return undefined;
-    return "the owner's records fill its share of the framework's store; remove or scale down other services";
+    return "the owner's records fill its share of the framework's store; remove or scale down other services, or purge what mesarch data kept lists";
   }
 
   /** Throws "exhausted" if `growth` would exceed a limit. */
   check(growth: Usage, settings: Settings, isAdmin: boolean = false): void {
     const exceeded = this.exceededBy(growth, settings, isAdmin);
-    if (exceeded !== undefined)
-      throw new MesarchError("exhausted", exceeded, { remedy: "Remove or scale down other services, or purge removed ones." });
+    if (exceeded === undefined) return;
+    const isFull = ([principal, { bytes }]: [string, Capacity]): boolean => this.recordBytes(principal) + bytes > settings.recordBytesPerOwner;
+    const [principal] = growth.#accounts.byOwner.entries().find(isFull) ?? [];
+    const advice = principal === undefined ? "" : keptAdvice(this.#keptIdsOf(principal), "a part of that");
+    throw new MesarchError("exhausted", exceeded, { remedy: `Remove or scale down other services.${advice}` });
   }
 
   /** Describes a limit that `growth` would exceed, if any. The owner "" of an open cluster has only the framework's limits. */
@@ -72,6 +76,13 @@ export class Usage {
     }
     const exceeded = exceededLimit(this.#accounts.total, growth.#accounts.total, capacity, "the services framework");
     return exceeded ?? (isAdmin ? undefined : this.#reserveTakenBy(growth, capacity));
+  }
+
+  /** The services of which the owner has kept volumes. The key of their record is `removedID@VERSION`. */
+  *#keptIdsOf(owner: string): Iterable<string> {
+    for (const [key, { principal }] of this.#records) {
+      if (principal === owner && key.startsWith("removed/")) yield key.slice("removed".length, key.lastIndexOf("@"));
+    }
   }
 
   #reserveTakenBy(growth: Usage, capacity: Capacity): string | undefined {

@@ -1,6 +1,7 @@
 /** Why instances wait or fail, as the API explains it from the state of a master. */
 import test from "ava";
 import { TaskState, TaskStatus_Reason } from "../../../../src/sdk/index.ts";
+import { remove } from "../../../../src/frameworks/services/machine/commands/commands.ts";
 import { SMALL, start } from "./with-master.ts";
 
 const FIXED_PORT = { portDefinitions: [{ port: 31005 }], requirePorts: true };
@@ -145,6 +146,18 @@ test(
   },
   "the quota guarantees of other roles hold back the free CPUs",
 );
+
+test("a quota or a disk that kept volumes fill names those that the caller may see", async (t) => {
+  for (const limits of [{ disk: 700 }, {}]) {
+    const { cluster, deploy, view, setQuota } = start();
+    setQuota("shop", { limits });
+    deploy({ id: "old", role: "shop/db", ...volume(600) }, { owner: { principal: "alice" } });
+    cluster.command((state) => remove(state, "/old", {}));
+    deploy({ role: "shop", ...volume(600) }, { owner: { principal: "bob" } });
+    t.regex((await view()).waiting[0].remedy, /kept volumes of \/old .*mesarch data purge/);
+    t.notRegex((await view("bob")).waiting[0].remedy, /old/);
+  }
+});
 
 test("a dry run adds up the services of a file", async (t) => {
   const apps = ["a", "b"].map((id) => ({ id, cmd: "serve", cpus: 0.1, mem: 300, instances: 2 }));

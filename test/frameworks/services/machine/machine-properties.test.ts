@@ -111,7 +111,7 @@ function watchVolumes(cluster: SimulatedCluster): void {
 
 test("after any commands and faults, exactly the defined instances run, and removing them leaves nothing", async (t) => {
   const property = fc.property(fc.array(actions, { minLength: 15, maxLength: 60, size: "max" }), strategies, (list, strategy) => {
-    const cluster = new SimulatedCluster(AGENTS);
+    const cluster = new SimulatedCluster(AGENTS, { volumeRetentionMs: 86_400_000 });
     watchVolumes(cluster);
     for (const serviceId of IDS) cluster.command(apply(serviceId, "a", 2, strategy));
     for (const action of list) perform(cluster, action);

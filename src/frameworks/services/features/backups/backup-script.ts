@@ -32,6 +32,7 @@ export const EXIT = {
   noConfig: 44,
   corrupt: 45,
   server: 46,
+  hasBackups: 47,
 } as const;
 
 const LOCKED = "another program has locked the repository. A lock that it has left behind is removed after 30 minutes";
@@ -66,6 +67,7 @@ const PROBLEMS: Readonly<Record<Exclude<keyof typeof EXIT, "otherData">, string>
     "if the repository has only the folder keys, delete that",
   corrupt: "the repository is damaged. Choose another backup to restore, or a new path to back up to. To repair it, see docs/data/volume-backups.md",
   server: "the S3 server responds with errors. Check its state",
+  hasBackups: "its repository has backups of it",
 };
 
 /** Whether the task has saved a complete backup. */
@@ -267,10 +269,19 @@ cat "$out"
 sync -f "$BACKUP_ROOT"/* || sync
 `;
 
+/** Succeeds only if the instance is known to have no backup. */
+const PROBE = String.raw`
+[ $opened = 10 ] && exit 0
+[ $opened = 0 ] || fail $opened
+run --no-lock snapshots --json --host "$BACKUP_HOST" || fail $?
+[ -z "$(rows)" ] || exit ${EXIT.hasBackups}
+`;
+
 /** `list` prints restic's JSON. `choose` prints the id and the time of the backup that `restore` would take. */
 export const BACKUP_SCRIPTS = {
   list: COMMON + LIST,
   choose: COMMON + CHOOSE,
+  probe: COMMON + PROBE,
   backup: COMMON + CHECK + BACK_UP,
   restore: COMMON + CHOOSE + RESTORE,
 } as const;

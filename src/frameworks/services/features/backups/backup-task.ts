@@ -13,6 +13,7 @@ import { taskInfoOf, taskName } from "../../launch/task-info.ts";
 
 export type BackupJob =
   | { readonly action: "list" }
+  | { readonly action: "probe"; readonly index: number }
   | { readonly action: "choose" | "restore"; readonly index: number; readonly from: BackupChoice }
   | { readonly action: "backup"; readonly index: number; readonly lineage: string; readonly isRestored: boolean; readonly check?: CheckPlan };
 
@@ -63,7 +64,7 @@ export function backupAppOf(service: App, job: BackupJob, hasGuests: boolean = f
         privileged: false,
         parameters: backupParameters(service),
       },
-      volumes: job.action === "restore" ? writableVolumes(service) : [],
+      volumes: job.action === "restore" || job.action === "probe" ? writableVolumes(service) : [],
     },
   };
 }

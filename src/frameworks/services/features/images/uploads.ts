@@ -241,7 +241,8 @@ export class Uploads {
   #refusal(excess: Excess): MesarchError {
     if (excess === "share") {
       return new MesarchError("exhausted", "the disk for uploaded images is nearly full, and the rest is kept for owners with fewer images", {
-        remedy: "See mesarch service images. Remove or purge services that you do not need, or ask an operator for a larger disk.",
+        remedy:
+          "See mesarch service images. Remove services that you do not need, purge those that mesarch data kept lists, or ask an operator for a larger disk.",
       });
     }
     if (excess === "project") {
@@ -255,7 +256,8 @@ export class Uploads {
     const limit = excess === "bytes" ? formatBytes(this.bytesPerOwner) : `${MAX_IMAGES_PER_OWNER} images or ${MAX_BLOBS_PER_OWNER} layers`;
     return new MesarchError("exhausted", `the owner's uploaded images would exceed ${limit}, even without those of earlier versions`, {
       remedy:
-        "See mesarch service images. Remove or purge services that you do not need, or ask an operator to raise --image-limit. " +
+        "See mesarch service images. Remove services that you do not need, purge those that mesarch data kept lists, " +
+        "or ask an operator to raise --image-limit. " +
         `An upload that was not applied gives way after ${PENDING_MS / 60_000} minutes.`,
     });
   }

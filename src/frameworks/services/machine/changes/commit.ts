@@ -14,6 +14,7 @@ import { returnPreviousSecrets } from "../secrets/released-secrets.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
 import { Usage } from "../usage.ts";
 import { recordEvent } from "../history/history.ts";
+import { indexesAfterReturn } from "../volumes/kept-volumes.ts";
 import { transferVolumes } from "../volumes/removals.ts";
 import { skipFutileRestarts } from "../volumes/volume-constraints.ts";
 import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
@@ -77,7 +78,8 @@ export function change(state: State, request: Request, options: ChangeOptions): 
 }
 
 function changeView(state: State, proposed: Proposed): ServiceChange {
-  const { edit: _edit, runVersion, ...view } = proposed;
+  const { edit, runVersion, ...rest } = proposed;
+  const view = edit.keptSince === undefined ? rest : { ...rest, keptSince: edit.keptSince };
   const isRollout = view.action === "start" || view.action === "restart";
   return isRollout && pendingStepsAfter(state.services.get(view.id), proposed)?.includes(runVersion) ? { ...view, runsStep: true } : view;
 }
@@ -123,7 +125,8 @@ function buildDeployment(
   const wasBlocked = service.record.deployment?.phase === "blocked";
   const waits = needsRollout && (action === "start" || action === "restart" || wasBlocked);
   const restored = state.volumes.removals.get(edit.restores ?? "")?.record.indexes;
-  const indexes = after === undefined ? [] : (restored ?? indexesFor(existing, after, edit.dropped));
+  const indexes =
+    after === undefined ? [] : restored === undefined ? indexesFor(existing, after, edit.dropped) : indexesAfterReturn(restored, after.instances);
   const isScaling = onlyScales(proposed);
   const rules = existing && after && rulesFor(state, existing, { app: after, runVersion, indexes, isRollback: edit.isRollback === true, isScaling });
   const pendingSteps = pendingStepsAfter(service, proposed);

@@ -45,6 +45,8 @@ export interface Edit {
   readonly resumes?: boolean | undefined;
   /** The key of a removal whose volumes the service gets back. */
   readonly restores?: string | undefined;
+  /** Set if those volumes return to a new definition. It is the time of their removal. */
+  readonly keptSince?: string | undefined;
   /** For a new service: the data with which it starts. */
   readonly seed?: SeedRecord | undefined;
   /** The command asks for the number of instances in `app`. Otherwise an autoscaled service keeps its own. */
@@ -236,7 +238,7 @@ function checkRunnable(state: State, { id, action, before, after, edit }: Propos
     for (const source of Object.values(backup.secrets)) readSecret(state, owner, source);
   if (after === undefined || (action !== "start" && action !== "restart")) return;
   for (const { source } of Object.values(after.secrets)) readSecret(state, owner, source);
-  const isStoredDefinition = edit.runVersion !== undefined || edit.restores !== undefined;
+  const isStoredDefinition = edit.runVersion !== undefined || (edit.restores !== undefined && edit.keptSince === undefined);
   const { deferLaunchCheck = (check: () => void): void => check() } = options;
   if (!isStoredDefinition) deferLaunchCheck(() => checkLaunchable(after, (source) => readSecret(state, owner, source), before));
   if (!isStoredDefinition && after.releaseStep !== undefined)

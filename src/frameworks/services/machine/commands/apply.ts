@@ -10,6 +10,7 @@ import { currentVersion, isRemoving, type State } from "../state.ts";
 import { change } from "../changes/commit.ts";
 import type { Edit } from "../changes/proposal.ts";
 import { countAfter } from "../changes/scaling.ts";
+import { withKeptVolumes } from "../volumes/kept-volumes.ts";
 
 export interface ApplyOptions extends ChangeOptions {
   /** The owner of the services and groups that are new. Existing ones keep theirs. */
@@ -20,12 +21,16 @@ export interface ApplyOptions extends ChangeOptions {
   readonly replaceLists?: boolean | undefined;
   /** Fails with "conflict" if one of the services or groups exists. Default false. */
   readonly createOnly?: boolean | undefined;
+  /** The ids of services that `prune` leaves alone, although the document does not define them. */
+  readonly spared?: readonly string[] | undefined;
+  /** Whether a service that was removed continues with its kept volumes. Without it, all get new ones, as in Marathon. */
+  readonly usesKeptVolumes?: ((app: App) => boolean) | undefined;
 }
 
 export function apply(state: State, { apps, groups, rollbacks, scalings, uncounted }: Definitions, options: ApplyOptions): ChangeResult {
   const taken = options.createOnly === true ? [...apps, ...groups].find(({ id }) => id !== ROOT && state.tree.has(id)) : undefined;
   if (taken !== undefined) throw new MesarchError("conflict", `${taken.id} already exists`, { remedy: "Update it, or use another id." });
-  const listed = new Set([...apps, ...groups].flatMap(({ id }) => [id, ...ancestorsOf(id)]));
+  const listed = new Set([...[...apps, ...groups].map(({ id }) => id), ...(options.spared ?? [])].flatMap((id) => [id, ...ancestorsOf(id)]));
   const below = groups.flatMap((group) => replacedChildren(state, group, listed, options)).flatMap((id) => [...state.tree.subtree(id)]);
   const removal = removalOf(state, new Set(below).difference(listed));
   const editOf = (app: App): Edit =>
@@ -39,7 +44,9 @@ export function apply(state: State, { apps, groups, rollbacks, scalings, uncount
     };
   const namedCountOf = ({ id, instances }: App): number | undefined =>
     uncounted?.has(id) === false && rollbacks?.has(id) !== true ? instances : undefined;
-  const edits = [...apps.map((app) => ({ ...editOf(app), namedCount: namedCountOf(app) })), ...removal.edits];
+  const withData = (edit: Edit): Edit =>
+    options.usesKeptVolumes?.(edit.app!) === true ? withKeptVolumes(state, edit, options.owner.principal, options.isAdmin === true) : edit;
+  const edits = [...apps.map((app) => withData({ ...editOf(app), namedCount: namedCountOf(app) })), ...removal.edits];
   const defined = groups.map(({ id, dependencies, omitted = [] }): [string, Group | undefined] => {
     const kept = omitted.includes("dependencies") && options.prune !== true ? state.groups.get(id)?.dependencies : undefined;
     return [id, { id, dependencies: kept ?? dependencies }];

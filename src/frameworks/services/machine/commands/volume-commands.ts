@@ -7,7 +7,7 @@ import { servesBesideData } from "../volumes/inventory/empty-volumes.ts";
 import { liveService, resetBackoff } from "./commands.ts";
 import { isWriter } from "../volumes/copies/copy-state.ts";
 import { requireInventory, requireUnused } from "../volumes/inventory/gate.ts";
-import { awaySuccessorOf } from "../volumes/copies/kept-sets.ts";
+import { requireNoLaterWriter } from "../volumes/kept-volumes.ts";
 import { type AcceptOptions, acceptWriter } from "./accept-writer.ts";
 import { isTransferring, isWriterAway, orphansOn, rivalsOf } from "../volumes/copies/sets.ts";
 import { isLaunchHeld } from "../volumes/inventory/stage.ts";
@@ -38,19 +38,14 @@ export function restore(state: State, id: string, version: string, options: Chan
           : `To return its instance to these volumes, run mesarch data restore kept ${id} ${version}.`,
     });
   }
-  const rival = awaySuccessorOf(state, findRemoval(state, id, version));
-  if (rival !== undefined) {
-    throw new MesarchError("conflict", `a later instance of ${id} may still be running on ${rival.host}, which is out of contact`, {
-      remedy: "Wait for that host, or switch it off and run mesarch agent gone.",
-    });
-  }
+  requireNoLaterWriter(state, findRemoval(state, id, version));
   // A load balancer must not send it the requests for a service that has taken its service port.
   const isTaken = (servicePort: number): boolean => existing === undefined && state.servicePorts.has(servicePort);
   const ports = record.app.ports.map((port) => (!port.hostPort && isTaken(port.servicePort) ? { ...port, servicePort: 0 } : port));
   return change(state, { edits: [{ id, app: { ...record.app, ports }, restores: key }], owner: record.owner }, { ...options, force: true });
 }
 
-/** Destroys the volumes of a removed service before they expire. */
+/** Destroys kept volumes. */
 export function purge(state: State, id: string, version: string): void {
   const removal = findRemoval(state, id, version);
   requireUnused(state, removal);

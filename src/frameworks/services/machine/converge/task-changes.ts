@@ -42,13 +42,12 @@ const IMMEDIATE_DROPS = 3;
 /** Keeps a service without a backoff from occupying the masters. */
 const MIN_DELAY_MS = 250;
 const HELD_PORT_DELAY_MS = 1_000;
-/** Any other state shows that the task had its volume, and may have written to it while no framework was listening. */
+/** Any other state means that the task may have had its volume, and written to it while no framework was listening. */
 const MAY_NOT_HAVE_LAUNCHED: ReadonlySet<TaskState | undefined> = new Set([
   undefined,
   TaskState.TASK_STAGING,
   TaskState.TASK_DROPPED,
   TaskState.TASK_ERROR,
-  TaskState.TASK_UNKNOWN,
   TaskState.TASK_UNREACHABLE,
 ]);
 /** The instance did nothing wrong, so its replacement is not delayed. */

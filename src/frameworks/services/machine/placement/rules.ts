@@ -27,7 +27,7 @@ export interface Task {
 }
 
 const DRAINED = "it is being drained for maintenance";
-const STORE_FULL = "the framework's store is full; remove or scale down services, or see `mesarch store list`";
+const STORE_FULL = "the framework's store is full; remove or scale down services, or see `mesarch data kept` and `mesarch store list`";
 const NO_DISK = "it has no free disk of the volume's type and size";
 
 export function rulesOf(state: State, { app, principal, siblings, isPinned, purpose }: Task): PlacementRule[] {

@@ -8,8 +8,8 @@
  *
  *   reason             it destroys                                       if
  *   requested          the volumes that a command names                  always
- *   removalExpired     the volumes of a removed service                  always
- *   setAsideExpired    the earlier volumes of an index                   their host is in contact, and their disk works
+ *   removalExpired     the volumes of a removed service                  the operator has set a retention
+ *   setAsideExpired    the earlier volumes of an index                   the same, their host is in contact, and their disk works
  *   firstLaunchEnded   the volumes of an instance that never started     they are unconfirmed
  *   switchedOff        the copies that the definition no longer wants    the writer is sound, and responds to the current leader
  *   dissolved          the copies of a set that is being switched off    the writer has reported that it runs on plain volumes

@@ -1,9 +1,9 @@
-/** Keeps the volumes of a removed service, until they expire, are purged, or return to the restored service. */
+/** Keeps the volumes of a removed service, until they are purged, return to their service, or reach the end of a retention. */
 import type { RemovalView } from "../../views.ts";
 import { resumeSet, suspendSet, watchKeptSet } from "./copies/kept-sets.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";
-import { keys, type RemovalRecord, type VolumeRecord } from "../records.ts";
+import { keys, type RemovalRecord, type SetAside, type VolumeRecord } from "../records.ts";
 import { withStoredRoutes } from "../versions/stored-routes.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { stageOf } from "../rules/lifecycle.ts";
@@ -60,12 +60,21 @@ export function removalKeyOf({ record }: Service): string {
 function storeRemoval(state: State, service: Service): Removal {
   const { owner, deployment } = service.record;
   const { id: deploymentId, version, removedIndexes: indexes } = deployment!;
-  const record = { app: currentVersion(service).app, owner, deploymentId, version, indexes, keptUntil: state.now + state.settings.volumeRetentionMs };
+  const record = { app: currentVersion(service).app, owner, deploymentId, version, indexes, keptUntil: endOfRetention(state) };
   return saveRemoval(state, record);
+}
+
+/** When a retention that begins now ends. Undefined unless the operator has set one. */
+export function endOfRetention({ now, settings }: State): number | undefined {
+  return Number.isFinite(settings.volumeRetentionMs) ? now + settings.volumeRetentionMs : undefined;
 }
 
 /** Continues a stored retention on this term's clock. If the cluster clock cannot show how much of it has passed, it begins again (11.3). */
 export function resumeRetention(state: State, record: RemovalRecord): void {
+  // Release 0.9.0 stored a deadline by default, and would still keep it if it took over.
+  if (record.keptUntil !== undefined && endOfRetention(state) === undefined && !state.isStoreFull) {
+    return void saveRemoval(state, { ...record, keptUntil: undefined });
+  }
   const stored = expiryOf(state, record);
   if (stored === undefined) return;
   // The earlier term may have had a longer retention.
@@ -97,9 +106,9 @@ export function addRemoval(state: State, record: RemovalRecord): Removal {
   return removal;
 }
 
-/** A removal in a backup does not expire, because its owner may have restored the service after the backup was made. */
+/** Nothing expires without a retention. Nor does a removal in a backup, because its owner may have restored the service since. */
 export function expiryOf(state: State, { deploymentId, keptUntil }: RemovalRecord): number | undefined {
-  return predatesRestore(state, deploymentId) ? undefined : keptUntil;
+  return endOfRetention(state) === undefined || predatesRestore(state, deploymentId) ? undefined : keptUntil;
 }
 
 /** Destroys the volumes that the removal still has, and deletes it. */
@@ -120,5 +129,11 @@ export function deleteRemoval(state: State, removal: Removal): void {
 export function removalView(state: State, removal: Removal): RemovalView {
   const { app, owner, version, setAside } = removal.record;
   const view = { id: app.id, owner, version, keptUntil: expiryOf(state, removal.record), volumes: volumesOf(removal) };
-  return setAside === undefined ? view : { ...view, index: setAside.index, awaitsHost: setAside.awaitsHost, untilPurged: setAside.untilPurged };
+  if (setAside === undefined) return view;
+  return { ...view, index: setAside.index, awaitsHost: setAside.awaitsHost, untilPurged: isKeptUntilPurged(state, setAside) || undefined };
+}
+
+/** Whether no retention begins when the host returns. */
+export function isKeptUntilPurged(state: State, { untilPurged, awaitsHost }: SetAside): boolean {
+  return untilPurged === true || (awaitsHost === true && endOfRetention(state) === undefined);
 }

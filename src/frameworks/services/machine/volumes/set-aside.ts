@@ -14,7 +14,7 @@ import { currentVersion, type Service, type State } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
 import { REQUESTED } from "./destruction.ts";
 import { forgetLoss } from "./losses.ts";
-import { deleteRemoval, keepVolume, purgeRemoval, saveRemoval } from "./removals.ts";
+import { deleteRemoval, endOfRetention, keepVolume, purgeRemoval, saveRemoval } from "./removals.ts";
 import { awaitHostAgain, CONFIRMATION_MS } from "./retention.ts";
 import { probeAgent } from "./volume-agents.ts";
 import { offeredVolumes } from "./volume-resources.ts";
@@ -23,7 +23,7 @@ import { detachVolume, retireVolume, saveVolume } from "./volumes.ts";
 
 /**
  * Takes the volumes away from an index, whose next instance gets empty ones. They are kept until a purge if the owner asks for that.
- * They are kept for the retention if their host is out of contact or their disk has failed: the owner then needs a running instance,
+ * They are also kept, for the retention if there is one, if their host is out of contact or their disk has failed: the owner then needs a running instance,
  * and may still want the data.
  */
 export function giveUpVolume(state: State, service: Service, index: number, keeps: boolean): Removal | undefined {
@@ -69,7 +69,7 @@ export function beginRetentions(state: State, offer: Offer): void {
     const { index, host, agentId } = volume;
     // The masters offer a silent host until they declare it unreachable.
     if (state.instances.silentHosts.get(agentId) !== undefined) return;
-    const keptUntil = record.setAside.untilPurged === true ? undefined : state.now + state.settings.volumeRetentionMs;
+    const keptUntil = record.setAside.untilPurged === true ? undefined : endOfRetention(state);
     saveRemoval(state, { ...record, setAside: { ...record.setAside, awaitsHost: undefined }, keptUntil });
     const service = state.services.get(record.app.id);
     if (service?.record.owner.principal !== record.owner.principal) continue;

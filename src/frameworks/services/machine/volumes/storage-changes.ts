@@ -9,9 +9,13 @@ import type { VolumeHolder } from "./volume-state.ts";
 
 /** Throws "invalid" unless the service's volumes can serve the new definition. A rollback leaves them as large as they have grown. */
 export function checkStorageChange(service: Service, after: App, isRollback: boolean): void {
-  if (service.volumes.size === 0) return;
-  const before = currentVersion(service).app;
-  const startAgain = `To start with empty volumes, copy out the data that you need, run mesarch service remove ${after.id}, and apply the change again.`;
+  checkVolumesFit(service, currentVersion(service).app, after, isRollback);
+}
+
+/** `before` is the definition that has used the volumes last. */
+export function checkVolumesFit({ volumes }: VolumeHolder, before: App, after: App, isRollback: boolean): void {
+  if (volumes.size === 0) return;
+  const startAgain = `To start with empty volumes, copy out the data that you need, run mesarch service remove ${after.id}, and apply the change with --start-empty.`;
   if (addedVolumeOf(before) !== undefined && !hasSameStorage(before, after)) {
     const kept = `${after.id} keeps its image's volume ${keptImagePaths(before).join(", ")} in a persistent volume`;
     throw new MesarchError("invalid", `${kept}, so it cannot change its role, run on every host, get a separate volume, or give this one up`, {
@@ -22,7 +26,7 @@ export function checkStorageChange(service: Service, after: App, isRollback: boo
     throw new MesarchError(
       "invalid",
       `${after.id} has persistent volumes, so its role, the size of a mount disk, and the names and types of these volumes cannot change`,
-      { remedy: "Define a new service and copy the data, or remove this one first." },
+      { remedy: `Define a new service and copy the data. ${startAgain}` },
     );
   }
   if (isRollback) return;
@@ -39,7 +43,7 @@ export function checkStorageChange(service: Service, after: App, isRollback: boo
     });
   }
   for (const [position, { containerPath, persistent }] of persistentVolumes(after).entries()) {
-    const largest = Math.max(...service.volumes.values().map(({ disks }) => disks[position]!.size));
+    const largest = Math.max(...volumes.values().map(({ disks }) => disks[position]!.size));
     if (persistent.size >= Math.min(largest, persistentVolumes(before)[position]!.persistent.size)) continue;
     throw new MesarchError("invalid", `the volume ${containerPath} of ${after.id} has ${largest} MiB, and cannot shrink`, {
       remedy: `Set its size to ${largest} or more, or define a new service and copy the data.`,
@@ -76,7 +80,7 @@ export function volumesOf({ volumes }: VolumeHolder): VolumeView[] {
   });
 }
 
-/** Warns an owner that defines a removed service again, because it may expect its data. */
+/** For the services that were asked to start empty or from a backup. */
 export function keptVolumeWarnings(state: State, changes: readonly ServiceChange[], creator: Owner | undefined): string[] {
   const recreated = changes.filter(({ id, after }) => {
     const service = state.services.get(id);

@@ -10,7 +10,7 @@ import { isVerified } from "./copies/sets.ts";
 import { describeEarlierData, keptFinds, lateDataNotices, unrecordedVolumeNotices } from "./inventory/empty-volumes.ts";
 import { describeOutdatedVolume } from "./inventory/outdated-volumes.ts";
 import { indexesAwaitingOwner, isHeld, isImporting, mayBeOutdated } from "./losses.ts";
-import { expiryOf } from "./removals.ts";
+import { expiryOf, isKeptUntilPurged } from "./removals.ts";
 import { unmetConstraints } from "./volume-constraints.ts";
 import { persistenceId } from "./volume-resources.ts";
 
@@ -100,10 +100,10 @@ function keptNotices(state: State, { record: { id, owner } }: Service): Notice[]
   // protection.ts warns of diverged data.
   const others = own.filter(({ record, volumes }) => !isDiverged(state, volumes.get(record.setAside!.index)));
   return Array.from(others.take(MAX_KEPT_NOTICES), ({ record, volumes }): Notice => {
-    const { index, awaitsHost, untilPurged } = record.setAside!;
+    const { index, awaitsHost } = record.setAside!;
     const expiry = expiryOf(state, record);
     const until =
-      awaitsHost === true && untilPurged !== true
+      awaitsHost === true && !isKeptUntilPurged(state, record.setAside!)
         ? "for the return of that host"
         : `until ${expiry === undefined ? "it is purged" : new Date(expiry).toISOString()}`;
     const message =

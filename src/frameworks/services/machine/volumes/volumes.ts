@@ -1,5 +1,5 @@
 /**
- * The life of the volumes of an index: stored, then created with the first launch, confirmed when a task starts, kept for a time after
+ * The life of the volumes of an index: stored, then created with the first launch, confirmed when a task starts, kept after
  * its service is removed, and finally retired and destroyed.
  *
  * destruction.ts decides what may be retired.

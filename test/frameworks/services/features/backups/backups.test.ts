@@ -14,6 +14,7 @@ import {
   requestBackup,
   restoreBackup,
 } from "../../../../../src/frameworks/services/features/backups/machine/backup-commands.ts";
+import { applyWithoutProbes, applyWithProbes } from "../../../../../src/frameworks/services/features/backups/machine/first-starts.ts";
 import { putSecret } from "../../../../../src/frameworks/services/machine/secrets/secrets.ts";
 import { remove } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { restore, switchVolumes, wipe } from "../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
@@ -52,12 +53,12 @@ class BackupCluster extends CopyCluster {
     return this.service().volumeBackups![0]!;
   }
 
-  restic(action: "backup" | "restore") {
+  restic(action: "backup" | "restore" | "probe") {
     return [...this.live].filter(({ info }) => info.command?.value === BACKUP_SCRIPTS[action]);
   }
 
   /** Waits for a task, and ends it with this exit status. */
-  finish(action: "backup" | "restore", status = 0) {
+  finish(action: "backup" | "restore" | "probe", status = 0) {
     const find = () => this.restic(action).find((task) => task.status.state === TaskState.TASK_RUNNING);
     this.runUntil(() => find() !== undefined, 15 * MINUTE);
     const task = find()!;
@@ -69,6 +70,10 @@ class BackupCluster extends CopyCluster {
 
   applyFromBackup(json = definition(), from = "latest", requestId = "first") {
     return this.tryCommand((state) => applyFromBackup(state, definitions(json), from, { owner: { principal: "" }, requestId, force: true }));
+  }
+
+  applyWith(run, json = definition()) {
+    return this.tryCommand((state) => run(state, definitions(json), { owner: { principal: "" }, force: true, usesKeptVolumes: () => true }));
   }
 
   launches(command: string) {
@@ -519,4 +524,64 @@ test("21.15 a volume that returns to the time before its last backup is neither 
   cluster.finish("restore");
   cluster.run(10 * SECOND);
   t.deepEqual([cluster.service().counts.ready, cluster.machine.queries.removals().length], [1, 1]);
+});
+
+test("21.16 a new service starts when its repository has no backup of it, wherever the framework crashes", (t) => {
+  for (let effects = 0; effects < 8; effects++) {
+    const cluster = new BackupCluster();
+    cluster.crashAfter(effects);
+    while (cluster.service() === undefined) cluster.applyWith(applyWithProbes);
+    cluster.run(MINUTE);
+    t.deepEqual(cluster.launches("serve"), []);
+    cluster.finish("probe");
+    t.notRegex(cluster.finish("backup").env.BACKUP_TAGS, /restored/);
+    t.is(cluster.service().counts.ready, 1);
+  }
+});
+
+const CHOICES = {
+  "--from-backup": (cluster) => (cluster.applyFromBackup(), cluster.finish("restore")),
+  "data restore backup": (cluster) => (cluster.command((state) => restoreBackup(state, "/web", 0, "latest", {})), cluster.finish("restore")),
+  "--start-empty": (cluster) => cluster.applyWith(applyWithoutProbes),
+  "--cancel": (cluster) => cluster.command((state) => cancelRestore(state, "/web", 0, {})),
+  "a definition without backups": (cluster) => cluster.applyWith(applyWithProbes, definition({}, { durability: undefined })),
+};
+
+for (const [name, choose] of Object.entries(CHOICES)) {
+  test(`21.16 a new service whose repository has its backups waits for ${name}`, (t) => {
+    const cluster = new BackupCluster();
+    cluster.applyWith(applyWithProbes);
+    cluster.finish("probe", EXIT.hasBackups);
+    cluster.takeOver();
+    cluster.applyWith(applyWithProbes);
+    cluster.run(5 * SECOND);
+    t.deepEqual([cluster.launches("serve"), cluster.backups.probe], [[], "found"]);
+    t.regex(cluster.service().health.reason, /run mesarch data restore backup \/web 0\. To start empty, run .* --cancel/);
+    choose(cluster);
+    cluster.run(MINUTE);
+    t.deepEqual([cluster.service().counts.ready, cluster.machine.queries.removals()], [1, []]);
+  });
+}
+
+test("21.16 a repository that cannot be read does not count as empty", (t) => {
+  const cluster = new BackupCluster();
+  cluster.applyWith(applyWithProbes);
+  for (const probe of ["pending", "pending", "failed"]) {
+    cluster.finish("probe", EXIT.address);
+    t.is(cluster.backups.probe, probe);
+    t.regex(cluster.backups.problem, /unknown whether it has earlier backups: the S3 server cannot be reached.*--cancel/);
+  }
+  t.deepEqual(cluster.launches("serve"), []);
+});
+
+test("21.16 a service that continues with its kept volumes needs no probe, and --from-backup leaves them kept", (t) => {
+  for (const isFromBackup of [false, true]) {
+    const cluster = BackupCluster.backedUp();
+    cluster.command((state) => remove(state, "/web", {}));
+    cluster.run(MINUTE);
+    cluster.applyWith(isFromBackup ? (state, all, options) => applyFromBackup(state, all, "latest", options) : applyWithProbes);
+    if (isFromBackup) cluster.finish("restore");
+    cluster.run(MINUTE);
+    t.deepEqual([cluster.service().counts.ready, cluster.machine.queries.removals().length], [1, Number(isFromBackup)]);
+  }
 });

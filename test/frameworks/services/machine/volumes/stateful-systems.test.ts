@@ -8,6 +8,7 @@ import { definitionJson } from "../../../../../src/frameworks/services/api/marat
 import type { App } from "../../../../../src/frameworks/services/definitions/app.ts";
 import { launchRequestOf } from "../../../../../src/frameworks/services/launch/task-info.ts";
 import * as commands from "../../../../../src/frameworks/services/machine/commands/commands.ts";
+import { purge } from "../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
 import { putSecret } from "../../../../../src/frameworks/services/machine/secrets/secrets.ts";
 import type { TaskInfo } from "../../../../../src/sdk/index.ts";
 import { definitions } from "../../definitions.ts";
@@ -75,7 +76,7 @@ test("an index keeps its ports by name through updates, no other task gets them,
   cluster.command((state) => commands.remove(state, "/web", {}));
   cluster.run(MINUTE);
   t.is(cluster.liveTasks().length, 3);
-  cluster.skip(86_400_000);
+  cluster.command((state) => purge(state, "/web", cluster.machine.queries.removals()[0]!.version));
   cluster.run(MINUTE);
   t.is(String(cluster.agents[0]!.total), unreserved);
 });

@@ -12,7 +12,7 @@ const DAY = 86_400_000;
 const VOLUME = { container: { volumes: [{ containerPath: "data", persistent: { size: 100 } }] } };
 
 function running(fields = {}, agents: any = 2) {
-  const cluster = new SimulatedCluster(agents);
+  const cluster = new SimulatedCluster(agents, { volumeRetentionMs: DAY });
   cluster.apply({ ...VOLUME, ...fields }, { isAdmin: true });
   cluster.run(MINUTE);
   return cluster;

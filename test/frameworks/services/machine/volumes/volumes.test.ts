@@ -8,8 +8,8 @@ const MINUTE = 60_000;
 const DAY = 86_400_000;
 const sized = (size, type = "root") => ({ container: { volumes: [{ containerPath: "data", persistent: { size, type } }] } });
 
-function running(fields = {}, agents: any = 2) {
-  const cluster = new SimulatedCluster(agents);
+function running(fields = {}, agents: any = 2, settings = {}) {
+  const cluster = new SimulatedCluster(agents, settings);
   cluster.apply({ ...sized(100), ...fields });
   cluster.run(MINUTE);
   return cluster;
@@ -32,8 +32,8 @@ const removals = (cluster) => cluster.machine.queries.removals().map(({ version 
 const reserved = (cluster) => cluster.agents[0].total.dynamic().entries.map(({ name }) => name);
 const idleVolume = ({ agents: [agent] }) => agent.total.toMesos({ reservations: "refined" }).find(({ disk }) => disk?.persistence);
 
-test("a removal releases everything but the volumes, and destroys these after a day", (t) => {
-  const cluster = running({ disk: 5 });
+test("a removal releases everything but the volumes, and destroys these after a retention", (t) => {
+  const cluster = running({ disk: 5 }, 2, { volumeRetentionMs: DAY });
   const volumes = existing(cluster);
   t.like(act(cluster, commands.remove).changes, [{ volumes: [{ index: 0, host: "agent0", size: 100 }] }]);
   t.deepEqual(reserved(cluster), ["disk"]);
@@ -46,7 +46,7 @@ test("a removal releases everything but the volumes, and destroys these after a 
 });
 
 for (const pauseMs of [0, MINUTE]) {
-  test(`a service that is defined again ${pauseMs} ms after its removal starts empty, and either can be restored`, (t) => {
+  test(`a service can start empty ${pauseMs} ms after its removal, and either can be restored`, (t) => {
     const cluster = running();
     const first = mounted(cluster);
     cluster.machine.command(cluster.now, (state) => commands.remove(state, "/web", {}));
@@ -102,7 +102,7 @@ test("a restored service gets other ports if its own were taken", (t) => {
 });
 
 test("a removal in a backup does not expire, because the service may have been restored since", (t) => {
-  const cluster = running();
+  const cluster = running({}, 2, { volumeRetentionMs: DAY });
   const volumes = mounted(cluster);
   act(cluster, commands.remove);
   const restoreBackup = cluster.backUp();

@@ -26,7 +26,7 @@ export function checkAutoscaled({ id, after }: Proposed): void {
   // The reader has refused the volumes that the definition itself names.
   if (isStateful(after)) {
     throw new MesarchError("invalid", `${id} keeps the data of its image's VOLUME in a persistent volume, so it cannot be autoscaled`, {
-      remedy: "If that data is disposable, remove the service, and apply it again with autoscale.",
+      remedy: "If that data is disposable, remove the service, and apply it again with autoscale and --start-empty.",
     });
   }
 }

@@ -1,5 +1,6 @@
 /** The commands for backups. Each throws `MesarchError` before it changes anything. The caller checks permissions. */
 import { MesarchError } from "../../../../../sdk/index.ts";
+import type { App } from "../../../definitions/app.ts";
 import { type BackupChoice, isBackupId } from "../../../definitions/backup.ts";
 import type { Definitions } from "../../../definitions/read-definitions.ts";
 import type { ChangeOptions, ChangeResult } from "../../../views.ts";
@@ -11,7 +12,7 @@ import { isRemoving, type Service, type State } from "../../../machine/state.ts"
 import { recordEvent } from "../../../machine/history/history.ts";
 import { giveUpVolume, stopIndex } from "../../../machine/volumes/set-aside.ts";
 import { saveVolume } from "../../../machine/volumes/volumes.ts";
-import { BackupState, type IndexBackups } from "./backup-state.ts";
+import { type BackupRecord, BackupState, type IndexBackups } from "./backup-state.ts";
 import { interruptTask, setRecord, storeBackups, updateBackups } from "./backup-tasks.ts";
 import { backupOf, obstacleOf } from "./due-times.ts";
 import { advanceRestore } from "./restores.ts";
@@ -58,7 +59,8 @@ export function cancelRestore(state: State, id: string, index: number, { author 
 }
 
 /** Like `apply`, but the new services that have a backup start with its data. Restores that have not finished begin again. */
-export function applyFromBackup(state: State, definitions: Definitions, from: BackupChoice, options: ApplyOptions): ChangeResult {
+export function applyFromBackup(state: State, definitions: Definitions, from: BackupChoice, given: ApplyOptions): ChangeResult {
+  const options = { ...given, usesKeptVolumes: (app: App) => app.durability?.backup === undefined && given.usesKeptVolumes?.(app) === true };
   const planned = apply(state, definitions, { ...options, dryRun: true });
   const apps = planned.changes.flatMap(({ after }) => (after?.durability?.backup === undefined ? [] : [after]));
   if (apps.length === 0)
@@ -86,15 +88,20 @@ export function applyFromBackup(state: State, definitions: Definitions, from: Ba
       restore: { id: state.newId(), requestId, from },
     })),
   );
-  raiseFormat(state);
-  // These are stored before their services, so that no takeover finds a service that would start empty.
-  for (const record of records) storeBackups(state, options.owner.principal, record);
-  const result = apply(state, definitions, options);
-  for (const record of records) setRecord(state, state.of(BackupState).getOrAdd(state.services.get(record.serviceId)!, record.index), record);
+  const result = applyWithRestores(state, definitions, records, options);
   for (const entry of unfinished) {
     if (requestId === undefined || entry.record.restore!.requestId !== requestId) beginRestore(state, entry, from, requestId);
   }
   return { ...result, warnings: [...result.warnings, ...warnings] };
+}
+
+/** Call it after a dry run. The records are stored before their services, so that no takeover finds a service that would start empty. */
+export function applyWithRestores(state: State, definitions: Definitions, records: readonly BackupRecord[], options: ApplyOptions): ChangeResult {
+  raiseFormat(state);
+  for (const record of records) storeBackups(state, options.owner.principal, record);
+  const result = apply(state, definitions, options);
+  for (const record of records) setRecord(state, state.of(BackupState).getOrAdd(state.services.get(record.serviceId)!, record.index), record);
+  return result;
 }
 
 function isFilledBy(state: State, service: Service, { requestId }: ChangeOptions): boolean {

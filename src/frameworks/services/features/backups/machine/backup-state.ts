@@ -1,6 +1,6 @@
 /** The stored record of the backups of one index, and the part of the machine's state that concerns backups. */
 import type { LaunchOrigin } from "../../../../../sdk/index.ts";
-import type { BackupAttemptView } from "../../../backup-views.ts";
+import type { BackupAttemptView, IndexBackupsView } from "../../../backup-views.ts";
 import type { BackupChoice } from "../../../definitions/backup.ts";
 import { MultiMap } from "../../../machine/indexes.ts";
 import type { Service } from "../../../machine/state.ts";
@@ -44,6 +44,8 @@ export interface RestoreRequest {
   readonly id: string;
   readonly requestId?: string | undefined;
   readonly from: BackupChoice;
+  /** Nothing is restored. The new index only waits until its repository is known to have no backup of it; see first-starts.ts. */
+  readonly isProbe?: true | undefined;
   /** The token of the volume that the index had, until that has been set aside. */
   readonly replaces?: string | undefined;
 }
@@ -67,6 +69,8 @@ export interface BackupTask {
 
 /** The latest task that has ended. */
 export interface Attempt extends BackupAttemptView, Pick<BackupTask, "token" | "version"> {
+  /** Set if it was a probe. */
+  readonly probe?: IndexBackupsView["probe"];
   /** Releases up to 0.5.0 do not store it. */
   readonly repository?: string | undefined;
   /** How many in a row have failed. */

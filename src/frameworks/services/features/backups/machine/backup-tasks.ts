@@ -28,6 +28,9 @@ interface Result {
 
 const MAX_MESSAGE_LENGTH = 500;
 const RELAUNCH_DELAY_MS = 1_000;
+/** The S3 server may be a service of the same `apply`, so the first probes may fail in these ways. */
+const MAY_BE_STARTING: ReadonlySet<number | undefined> = new Set([EXIT.address, EXIT.bucket, EXIT.server]);
+const EARLY_PROBES = 3;
 
 export function taskOf({ waiting, record }: IndexBackups): BackupTask | undefined {
   return waiting ?? record.task;
@@ -182,6 +185,12 @@ export function endTask(state: State, entry: IndexBackups, { isSuccess, problem,
   const launched = waiting === undefined ? taskId : undefined;
   const attempt = { action, taskId: launched, token, version, repository, startedAt, endedAt: state.now, isSuccess, problem, failures };
   const note = (message: string): void => recordEvent(state, service, { kind: "move", message, indexes: [index], taskId: launched });
+  if (action === "restore" && restore!.isProbe === true) {
+    if (isSuccess) return updateBackups(state, entry, { task: undefined, attempt: undefined, restore: undefined });
+    if (problem !== record.attempt?.problem) note(`it does not start empty: ${problem}`);
+    const probe = code === EXIT.hasBackups ? "found" : MAY_BE_STARTING.has(code) && failures < EARLY_PROBES ? "pending" : "failed";
+    return updateBackups(state, entry, { task: undefined, attempt: { ...attempt, probe } });
+  }
   if (problem !== undefined) note(isSuccess ? problem : `the ${action} failed: ${problem}`);
   if (action === "backup") {
     const isFirst = record.success?.lineage !== lineage && record.restored?.lineage !== lineage;

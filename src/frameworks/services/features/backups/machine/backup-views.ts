@@ -12,6 +12,8 @@ import { attemptOf, backupOf, dueAt, obstacleOf, retryAt, scheduledTimes, succes
 
 /** Most tasks get their offer before this. */
 const QUIET_WAIT_MS = 10_000;
+const RESTORING = "its volumes are being restored from a backup";
+const PROBING = "its repository is being searched for earlier backups of it";
 
 export function backupViews(state: State, service: Service): IndexBackupsView[] | undefined {
   const entries = service.record.indexes.flatMap((index) => state.of(BackupState).get(service, index) ?? []);
@@ -26,7 +28,7 @@ export function restoreWaits(state: State, service: Service): Waiting[] {
     .allOf(service)
     .filter(({ record }) => record.restore !== undefined && service.record.indexes.includes(record.index));
   return Array.from(
-    Map.groupBy(restoring, (entry) => restoreProblem(state, entry) ?? "its volumes are being restored from a backup"),
+    Map.groupBy(restoring, (entry) => restoreProblem(state, entry) ?? (entry.record.restore!.isProbe === true ? PROBING : RESTORING)),
     ([message, entries]) => ({ code: "volume", message, indexes: entries.map(({ record }) => record.index) }),
   );
 }
@@ -40,12 +42,13 @@ function indexView(state: State, entry: IndexBackups): IndexBackupsView {
   const isLongWait = entry.waiting !== undefined && state.now - entry.waiting.startedAt >= QUIET_WAIT_MS;
   const check = checkOf(entry);
   const damage = check?.isDamaged === true ? backupProblemOf(EXIT.damaged) : undefined;
-  const { token: _token, version: _version, repository: _repository, failures: _failures, ...lastAttempt } = attempt ?? {};
+  const { token: _token, version: _version, repository: _repository, failures: _failures, probe: _probe, ...lastAttempt } = attempt ?? {};
   return {
     index,
     state: success === undefined ? "missing" : isOld ? "old" : "current",
     lastSuccessAt: success?.at,
     activity: restore === undefined ? task && "backup" : "restore",
+    probe: restore?.isProbe === true ? (predatesRestore(state, restore.id) ? "failed" : (attemptOf(entry)?.probe ?? "pending")) : undefined,
     taskId: entry.record.task?.taskId,
     waitsFor: isLongWait ? briefReason(state.tracker, entry.waiting!.taskId)?.message : undefined,
     nextAt: task !== undefined || next === Infinity ? undefined : next,
@@ -66,10 +69,19 @@ function backupProblem(state: State, entry: IndexBackups): string | undefined {
 function restoreProblem(state: State, entry: IndexBackups): string | undefined {
   const { serviceId, index, restore } = entry.record;
   const command = `mesarch data restore backup ${serviceId} ${index}`;
+  if (restore!.isProbe === true) return probeProblem(state, entry, command);
   if (predatesRestore(state, restore!.id)) {
     return `etcd was restored, so it is unknown whether the restore of the volumes has finished. To repeat it, run ${command}. To use the volumes as they are, add --cancel`;
   }
   if (backupOf(entry.service) === undefined) return `the restore needs durability.backup. To start empty instead, run ${command} --cancel`;
   const attempt = attemptOf(entry);
   return attempt?.action === "restore" && attempt.problem !== undefined ? `the restore failed: ${attempt.problem}` : undefined;
+}
+
+function probeProblem(state: State, entry: IndexBackups, command: string): string | undefined {
+  const { problem, probe } = attemptOf(entry) ?? {};
+  if (probe === "found")
+    return `it would start empty, but ${problem}. To start with the latest, run ${command}. To start empty, run ${command} --cancel`;
+  const reason = predatesRestore(state, entry.record.restore!.id) ? "etcd was restored" : problem;
+  return reason && `it is unknown whether it has earlier backups: ${reason}. To start without them, run ${command} --cancel`;
 }

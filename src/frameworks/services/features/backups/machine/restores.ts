@@ -11,7 +11,7 @@ import { hasData, stageOf } from "../../../machine/rules/lifecycle.ts";
 import { giveUpVolume } from "../../../machine/volumes/set-aside.ts";
 import { BackupState, type IndexBackups } from "./backup-state.ts";
 import { requestBackupTask, taskOf, updateBackups } from "./backup-tasks.ts";
-import { retryAt } from "./due-times.ts";
+import { backupOf, retryAt } from "./due-times.ts";
 
 /** A service whose image has the volumes gets them at its first launch, which its agent refuses; see tasks/images.ts. */
 export function awaitsRestore(state: State, service: Service, index: number): boolean {
@@ -39,16 +39,18 @@ export function advanceRestore(state: State, entry: IndexBackups, isWanted: bool
     if (volume?.token === restore.replaces) giveUpVolume(state, service, index, hasData(volume) || predatesRestore(state, volume.token));
     return updateBackups(state, entry, { restore: { ...restore, replaces: undefined } });
   }
+  if (restore.isProbe === true && backupOf(service) === undefined) return abandon(state, entry, "the service has no backups now");
   if (volume !== undefined && hasData(volume)) return abandon(state, entry, "the instance has returned to volumes with data");
   if (!isStateful(currentVersion(service).app) && service.readyCount > 0) return abandon(state, entry, "the service has no volumes");
   if (!isWanted || volume === undefined || stageOf(volume) !== "reserved" || taskOf(entry) !== undefined) return;
   const dueAt = Math.max(retryAt(entry) ?? 0, entry.pausedUntil ?? 0);
   if (dueAt > state.now) return state.deadlines.setEarlier(`service:${service.record.id}`, dueAt);
-  requestBackupTask(state, entry, volume, { action: "restore", index, from: restore.from });
+  requestBackupTask(state, entry, volume, restore.isProbe === true ? { action: "probe", index } : { action: "restore", index, from: restore.from });
   state.dirty.add(service);
 }
 
 function abandon(state: State, entry: IndexBackups, reason: string): void {
+  const subject = entry.record.restore!.isProbe === true ? "the search for earlier backups" : "the restore";
   updateBackups(state, entry, { restore: undefined, attempt: undefined });
-  recordEvent(state, entry.service, { kind: "move", message: `the restore was given up, because ${reason}`, indexes: [entry.record.index] });
+  recordEvent(state, entry.service, { kind: "move", message: `${subject} was given up, because ${reason}`, indexes: [entry.record.index] });
 }

@@ -75,6 +75,7 @@ function possibleSteps(world: World, user: User): Step[] {
     [hasService, world.wantsCopy ? "switch copies off" : "switch copies on"],
     [hostState !== undefined, hostState === "up" ? "move" : "recover"],
     [user.versions.length > 0, hasService ? "switch back" : "restore the service", FORCED],
+    [user.removal !== undefined && (world.service()?.status ?? "removing") === "removing", "apply the removed service"],
   ];
   return candidates.flatMap(([isPossible, action, choice = 0]): Step[] => (isPossible ? [[action, choice, STEP_SECONDS]] : []));
 }

@@ -39,6 +39,7 @@ const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choi
   "back up etcd": [0, (scene) => (scene.restore = scene.world.backUp())],
   "restore etcd": [0, restoreEtcd],
   "apply again": [0, ({ world, user }) => user.attempt(() => applyAgain(world, user))],
+  "apply the removed service": [0, command((user) => user.applyRemoved())],
   "turn to an index": [0, ({ world }, choice) => (world.index = choice % world.indexes.length)],
   "save the machines": [0, (scene) => (scene.restoreMachines = new Map(scene.world.agents.map((agent) => [agent, scene.world.saveMachine(agent)])))],
   "restore the writer's machine": [0, (scene, choice) => restoreMachine(scene, writerOf(scene.world), choice)],
@@ -236,6 +237,7 @@ function restoreEtcd({ world, restore }: Scene): void {
 
 function applyAgain(world: World, user: User): void {
   if (world.service() !== undefined) return;
+  if (user.removal !== undefined) return user.applyRemoved();
   world.mayChangeLineage = true;
   user.define();
 }

@@ -1,12 +1,15 @@
 /** The user of a story. It knows only what the commands show, and its statements that a host is off are true. */
 import { isVerified } from "../../../../../../src/frameworks/services/machine/volumes/copies/sets.ts";
 import { cancelRestore, requestBackup, restoreBackup } from "../../../../../../src/frameworks/services/features/backups/machine/backup-commands.ts";
+import { apply } from "../../../../../../src/frameworks/services/machine/commands/apply.ts";
 import * as commands from "../../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { purgeCopy } from "../../../../../../src/frameworks/services/machine/commands/copy-commands.ts";
 import * as volumeCommands from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
 import { putSecret } from "../../../../../../src/frameworks/services/machine/secrets/secrets.ts";
 import { serviceProblems } from "../../../../../../src/frameworks/services/problems.ts";
 import { MesarchError } from "../../../../../../src/sdk/index.ts";
+import { definitions } from "../../../definitions.ts";
+import { VOLUME } from "../copies/copy-cluster.ts";
 import { HOURLY, Violation, type World } from "./world.ts";
 
 export interface Setup {
@@ -30,14 +33,41 @@ export class User {
   }
 
   define(copies: 0 | 1 = 1): void {
-    const { recoversAutomatically, hasBackups } = this.#setup;
-    const lease = recoversAutomatically && copies === 1 && { onHostLoss: "recover", leaseSeconds: 20 };
-    if (hasBackups) this.#world.command((state) => putSecret(state, "", "key", Buffer.from("key")));
+    if (this.#setup.hasBackups) this.#world.command((state) => putSecret(state, "", "key", Buffer.from("key")));
     if (copies === 1 && this.#world.areCopiesOff) for (const id of idsOf(this.#world.recorded)) this.#world.requested.delete(id);
     this.#world.areCopiesOff = copies === 0;
-    this.#world.define({
+    this.#world.define(this.#fields(copies));
+  }
+
+  #fields(copies: 0 | 1): object {
+    const { recoversAutomatically, hasBackups } = this.#setup;
+    const lease = recoversAutomatically && copies === 1 && { onHostLoss: "recover", leaseSeconds: 20 };
+    return {
       instances: this.#world.indexes.length,
       durability: { copies, everySeconds: 10, keep: { hourly: HOURLY, daily: 1 }, ...lease, ...(hasBackups && { backup: BACKUP }) },
+    };
+  }
+
+  /** The time of the latest removal of the whole service, if its volumes are kept. */
+  get removal(): string | undefined {
+    const removals = this.#world.machine.queries.removals("/web").filter(({ setAside }) => setAside === undefined);
+    return removals
+      .map(({ version }) => version)
+      .sort()
+      .at(-1);
+  }
+
+  /** Applies the file of a removed service again, which must continue with the volumes of its latest removal. */
+  applyRemoved(): void {
+    const [world, version] = [this.#world, this.removal];
+    if (version === undefined || (world.service()?.status ?? "removing") !== "removing") return;
+    const kept = this.#kept(version);
+    const document = definitions({ id: "web", cmd: "serve", cpus: 1, mem: 512, ...VOLUME, ...this.#fields(world.areCopiesOff ? 0 : 1) });
+    this.#bringBack(version, (state) => {
+      apply(state, document, { owner: { principal: "" }, isAdmin: true, force: true, usesKeptVolumes: () => true });
+      const { volumes } = state.services.get("/web");
+      if (kept.some(({ index, token }) => volumes.get(index)?.token !== token))
+        throw new Violation("I65", "the service is applied without its kept volumes");
     });
   }
 
@@ -117,10 +147,13 @@ export class User {
   }
 
   restoreRemoved(version: string | undefined): void {
-    if (version === undefined) return;
+    if (version !== undefined) this.#bringBack(version, (state) => volumeCommands.restore(state, "/web", version, {}));
+  }
+
+  #bringBack(version: string, run): void {
     const kept = this.#kept(version);
     const isEarly = this.#world.machine.command(this.#world.now, (state) => kept.some((each) => each.set && !isVerified(state, each)));
-    this.#change((state) => volumeCommands.restore(state, "/web", version, {}), [], true);
+    this.#change(run, [], true);
     this.#world.hasRestoredEarly ||= isEarly;
     for (const id of kept.flatMap(idsOf)) this.#world.requested.delete(id);
     for (const { set } of kept) if (set?.replacedBy !== undefined) this.#world.stateLoss(set.lineage);
