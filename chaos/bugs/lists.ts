@@ -10,6 +10,7 @@ import { clockBugs } from "./tests/clocks.ts";
 import { homeBugs } from "./tests/homes.ts";
 import { idBugs } from "./tests/ids.ts";
 import { machineBugs } from "./tests/machines.ts";
+import { rollbackBugs } from "./tests/rollbacks.ts";
 import { roomBugs } from "./tests/room.ts";
 import { secretBugs } from "./tests/secrets.ts";
 import { taskOutputBugs } from "./tests/task-output.ts";
@@ -25,6 +26,6 @@ export const LISTS: Readonly<Record<string, readonly KnownBug[]>> = {
   stories: storyBugs.map(byStories),
   room: [...roomBugs, ...homeBugs].map(byTest),
   clocks: clockBugs.map(byTest),
-  machines: [...machineBugs, ...taskOutputBugs, ...idBugs, ...secretBugs, ...traceBugs].map(byTest),
+  machines: [...machineBugs, ...taskOutputBugs, ...idBugs, ...secretBugs, ...traceBugs, ...rollbackBugs].map(byTest),
   real: [...clusterBugs, ...frameworkBugs, ...userFrameworkBugs].map(byRealRun),
 };

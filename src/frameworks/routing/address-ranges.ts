@@ -22,12 +22,6 @@ export function parseRange(text: string): AddressRange | undefined {
   return prefix.startsWith(MAPPED_IPV4) ? { family: 4, prefix: prefix.slice(MAPPED_IPV4.length) } : { family, prefix };
 }
 
-/** Both must be valid. */
-export function containsRange(outer: string, inner: string): boolean {
-  const [large, small] = [parseRange(outer)!, parseRange(inner)!];
-  return large.family === small.family && small.prefix.startsWith(large.prefix);
-}
-
 function familyOf(address: string): AddressRange["family"] | undefined {
   if (/^[0-9a-f:.]+$/i.test(address) && isIpv6(address)) return 6;
   const octets = address.split(".");

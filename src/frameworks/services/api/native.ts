@@ -68,7 +68,11 @@ export const nativeRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/services/*": async (context, { user }, name) => json(await serviceDetails(context, user, name)),
   "DELETE /mesarch/v1/services/*": command((services, id, options) => services.remove(id, options)),
   "PUT /mesarch/v1/scale/*": command((services, id, options, query) => services.scale(id, Number(query.get("instances") || NaN), options)),
-  "POST /mesarch/v1/rollback/*": command((services, id, options, query) => services.rollback(id, query.get("version") ?? undefined, options)),
+  "POST /mesarch/v1/rollback/*": (context, request, name) => {
+    // The dry run that precedes each command must recognize a repeated request too.
+    const [version, { requestId }] = [request.query.get("version") ?? undefined, changeOptions(request)];
+    return command((services, id, options) => services.rollback(id, version, { ...options, requestId }))(context, request, name);
+  },
   "GET /mesarch/v1/drain-impact": drainImpactResponse,
   "GET /mesarch/v1/removed": async (context, { user }) => {
     const visible = await visibleRemovals(context, user);

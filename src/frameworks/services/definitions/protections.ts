@@ -1,5 +1,5 @@
 /**
- * Decides whether a change leaves a project less protected. A deploy token may not make such a change.
+ * Decides whether a change leaves a project less protected. A deploy token may not make such a change. Rollbacks use the same comparisons.
  *
  * The decision needs no history: each accepted change keeps every protection for the next one to be compared with. The only exception
  * is a route that disappears together with its requests. A token cannot add such a route again (privileges.ts), and the routes that an
@@ -8,12 +8,13 @@
 import { CLUSTER_NETWORK } from "../../../core/model/network/cluster-network.ts";
 import { sameContent } from "../../../sdk/index.ts";
 import { describeConstraint } from "../../common/constraints.ts";
-import { containsRange } from "../../routing/address-ranges.ts";
 import { secretName } from "../machine/records.ts";
 import { type App, isStateful, persistentVolumes, usesHostNetwork } from "./app.ts";
 import { backupParameters } from "./backup.ts";
+import type { Durability } from "./durability.ts";
 import { isOnHostNetwork } from "./isolation.ts";
-import { ANY_HOST, partKey, partsOf, portIndexOf, type Route, routeKey, type RoutePart, routesOf } from "./routes.ts";
+import { isAsStrict, isProtected, targetAt, targetOf } from "./route-comparisons.ts";
+import { ANY_HOST, partKey, partsOf, type Route, routeKey, type RoutePart, routesOf } from "./routes.ts";
 
 export interface Outcome {
   /** All services of the project. */
@@ -77,9 +78,9 @@ export function protectionInSecret(app: App, name: string): string | undefined {
 }
 
 /** A service that is removed or renamed leaves its volumes behind, and they expire. */
-export function lostDurability(before: App, after: App | undefined): string | undefined {
+function lostDurability(before: App, after: App | undefined): string | undefined {
   const { id, durability: old } = before;
-  if (old === undefined || (old.backup === undefined && old.copies === 0)) return undefined;
+  if (!protectsData(old)) return undefined;
   // Without a volume there is no data yet. The settings stay protected, because a later image may bring one.
   const hasData = isStateful(before);
   if (after === undefined) return hasData ? `remove or rename ${id}, which has ${old.backup === undefined ? "copies" : "backups"}` : undefined;
@@ -105,6 +106,10 @@ export function weakensCanary({ canary: before }: App, { canary: after }: App): 
   if (before === undefined) return false;
   if (after === undefined || after.instances > before.instances || after.maxErrorRate > before.maxErrorRate) return true;
   return (after.seconds ?? Infinity) < (before.seconds ?? Infinity);
+}
+
+export function protectsData(durability: Durability | undefined): durability is Durability {
+  return durability !== undefined && (durability.backup !== undefined || durability.copies > 0);
 }
 
 export function hasCopies({ durability }: App): boolean {
@@ -184,7 +189,7 @@ function weakeningOf(route: Route, before: App, after: App | undefined, routes: 
 }
 
 /** The routes that get the requests of a removed one, best match first. A wildcard gets them when the host name has lost its last route. */
-function fallbackKeysOf({ host, path = "" }: Route): string[] {
+export function fallbackKeysOf({ host, path = "" }: Route): string[] {
   if (host === undefined) return [];
   const paths = path.split("/").map((_, at, segments) => segments.slice(0, segments.length - at).join("/"));
   return [host, host.replace(/^[^.]+/, "*"), ANY_HOST].flatMap((name) => paths.map((prefix) => name + prefix));
@@ -228,25 +233,9 @@ function entrancesOf(app: App): Entrance[] {
     .flatMap(partsOf)
     .flatMap((route) => {
       if (route.redirect !== undefined) return [];
-      const [key, index] = [partKey(route), portIndexOf(app, route)];
-      return [{ key, description: `the route ${key}`, target: index < 0 ? String(route.port) : targetAt(app, index), protection: route }];
+      const key = partKey(route);
+      return [{ key, description: `the route ${key}`, target: targetOf(app, route), protection: route }];
     });
   const targets = app.ports.flatMap((port, index) => (port.public ? [targetAt(app, index)] : []));
   return [...routes, ...targets.map((target, at) => ({ key: `public ${at}`, description: "a public port", target, protection: {} }))];
-}
-
-/** Identifies the port on which the program listens. No route leads to a UDP port, so those are all alike. */
-function targetAt({ ports }: App, index: number): string {
-  if (ports[index]!.protocol === "udp") return "udp";
-  return String(ports[index]!.containerPort || ports[index]!.hostPort || `index ${index}`);
-}
-
-function isProtected({ allow, basicAuth }: Route): boolean {
-  return allow !== undefined || basicAuth !== undefined;
-}
-
-function isAsStrict(route: Route, { allow, basicAuth }: Route): boolean {
-  if (basicAuth !== undefined && route.basicAuth?.secret !== basicAuth.secret) return false;
-  if (allow === undefined) return true;
-  return route.allow?.every((range) => allow.includes(range) || allow.some((outer) => containsRange(outer, range))) === true;
 }

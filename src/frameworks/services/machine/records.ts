@@ -67,7 +67,7 @@ export interface ServiceRecord {
   readonly addressProbe?: number | undefined;
   /** The indexes that should have an instance, in ascending order. */
   readonly indexes: readonly number[];
-  /** The last two run versions that had a ready instance, newest first. */
+  /** The last two run versions that had a ready instance, newest first. If they differ only in protections, an earlier one follows. */
   readonly proven: readonly string[];
   /** The latest one, which may be done. */
   readonly deployment?: DeploymentPart | undefined;
@@ -114,7 +114,7 @@ export interface RolloutAttempt {
   readonly wasScaled?: boolean | undefined;
   /** The routes of `rollbackTo` that the rollout has given up; see released-routes.ts. */
   readonly released?: ReleasedRoutes | undefined;
-  /** Set if a deploy token has changed the service since `rollbackTo` was current. A rollback then keeps this project's protections. */
+  /** Set if a deploy token has changed the service since `rollbackTo` was current. A rollback then keeps the limits of that token. */
   readonly tokenProject?: Project | undefined;
   /** A lower number of instances takes effect only after the release step. */
   readonly defersScaling?: true | undefined;

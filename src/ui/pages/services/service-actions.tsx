@@ -99,7 +99,8 @@ export function RollBack({
   const { id, may, versions, status } = service;
   const run = async (fields: FormData): Promise<string> => {
     const { changes, warnings } = (await change("POST", "rollback", id, fields)) as ChangeReport;
-    return (changes[0]?.action === "none" && warnings[0]) || `Rolling back ${id}.`;
+    if (changes[0]?.action === "none" && warnings.length > 0) return warnings.join(" ");
+    return [`Rolling back ${id}.`, ...warnings].join(" ");
   };
   const permitted = may.change && versions.length > 1 && status !== "removing";
   return (

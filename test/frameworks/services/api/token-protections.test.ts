@@ -276,13 +276,16 @@ test("a token cannot leave a protected path to another project's route", async (
   await refuse(APPLY, documentOf({ ...SHOP, web: undefined, admin: undefined }), /requests would go to the route shop.example$/);
 });
 
-test("a token cannot roll back to a version with less protection", async (t) => {
+test("a token's rollback to a version with less protection keeps the current one", async (t) => {
   const earlier = { admin: routed({ ...ADMIN, basicAuth: undefined }), db: stateful(undefined, { instances: 2 }), queue: stateful(undefined) };
-  const { succeed, refuse, queries } = await start(t, { ...SHOP, ...earlier });
+  const { succeed, queries } = await start(t, { ...SHOP, ...earlier });
   const { version } = queries.definition("/shop/db")!;
   await succeed(APPLY, documentOf(SHOP));
   for (const name of Object.keys(earlier)) {
-    await refuse(`POST /mesarch/v1/rollback/shop/${name}?force=true&version=${version}`, undefined, /may not (remove or weaken|turn off)/);
+    const before = queries.definition(`/shop/${name}`);
+    const { warnings } = await succeed(`POST /mesarch/v1/rollback/shop/${name}?force=true&version=${version}`, undefined, "ci");
+    t.regex(warnings[0], /the rollback keeps (the password|its backups|its copies)/);
+    t.deepEqual(queries.definition(`/shop/${name}`), before);
   }
 });
 
@@ -335,10 +338,10 @@ function afterRollback(...deploys: [string, string[] | undefined, object][]): un
   return [app.cmd, app.routes![0]!.allow];
 }
 
-test("the automatic rollback of a rollout that a token has changed keeps the protections", (t) => {
+test("an automatic rollback keeps the protections, whether a token or the owner has changed the rollout", (t) => {
   t.deepEqual(afterRollback(["sick", allow, OWNER], ["crash", allow, TOKEN]), ["v1", allow]);
   t.deepEqual(afterRollback(["sick", undefined, TOKEN], ["sick", allow, OWNER]), ["v1", allow]);
-  t.deepEqual(afterRollback(["sick", allow, OWNER]), ["v1", undefined]);
+  t.deepEqual(afterRollback(["sick", allow, OWNER]), ["v1", allow]);
 });
 
 const SHOP_TOKEN = { ...TOKEN, project: { id: "/shop", owner: "alice" }, prune: true };

@@ -25,6 +25,7 @@ import { pullsAgain, withImageDigest } from "./image-digests.ts";
 import { withInheritedMounts } from "./image-edits.ts";
 import { checkRoles } from "./owners.ts";
 import { requireProtections } from "./project-protections.ts";
+import { keptWarnings, requireEffect, withKeptProtections } from "./rollback-edits.ts";
 import { readSecret } from "../secrets/secrets.ts";
 import { servicePortAssigner, withServicePorts } from "./service-ports.ts";
 
@@ -41,6 +42,10 @@ export interface Edit {
   readonly isRollback?: boolean | undefined;
   /** The failure that causes this automatic rollback. */
   readonly rolledBack?: RolloutFailure | undefined;
+  /** Describes the protections that a rollback has added to its target. */
+  readonly kept?: readonly string[] | undefined;
+  /** The run version of that target, if those protections need other instances. Its release step and its canary are not repeated. */
+  readonly basedOn?: string | undefined;
   /** If the definition is unchanged, a rollout of it that was cancelled or has stopped continues. */
   readonly resumes?: boolean | undefined;
   /** The key of a removal whose volumes the service gets back. */
@@ -63,6 +68,8 @@ export interface Request {
   readonly groups?: ReadonlyMap<string, Group | undefined>;
   /** The owner of the services and groups that are new. */
   readonly owner?: Owner;
+  /** The change is a rollback that fails if the protections that it keeps leave nothing to replace. */
+  readonly needsEffect?: boolean;
 }
 
 export interface Proposed extends ServiceChange {
@@ -93,11 +100,12 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     state,
     request.edits.flatMap(({ app }) => app ?? []),
   );
-  const edits = [...request.edits, ...bystanders(state, request)].map((requested) => {
+  const completed = [...request.edits, ...bystanders(state, request)].map((requested) => {
     const edit = withInheritedMounts(state, requested, options);
     const service = state.services.get(edit.id);
     return { ...edit, app: edit.app && withServicePorts(assignPorts(edit.app, service && currentVersion(service).app)) };
   });
+  const edits = withKeptProtections(state, completed, options);
   const ownerOf = (id: string): string => (state.services.get(id)?.record.owner ?? request.owner!).principal;
   const admission: Admission = { options, ownerOf, warnings: [] };
   const admitted = state.features.reduce<readonly Edit[]>((result, feature) => feature.admit?.(state, result, admission) ?? result, edits);
@@ -105,6 +113,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     const service = state.services.get(edit.id);
     return effectOf(service, withImageDigest(service, edit), version);
   });
+  if (request.needsEffect === true) requireEffect(changes);
   const overlay: Overlay = { apps: new Map(changes.map(({ id, after }) => [id, after])), groups };
   checkNames(state, overlay);
   const order = dependencyOrder(state, overlay, overlay.apps.keys());
@@ -116,6 +125,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     changes,
     groups: Array.from(groups.keys(), (id) => ({ id, owner: state.groups.get(id)?.owner })),
     warnings: [
+      ...keptWarnings(edits),
       ...admission.warnings,
       ...missingDependencies(state, overlay),
       ...imageVolumeWarnings(state, changes),
@@ -238,7 +248,7 @@ function checkRunnable(state: State, { id, action, before, after, edit }: Propos
     for (const source of Object.values(backup.secrets)) readSecret(state, owner, source);
   if (after === undefined || (action !== "start" && action !== "restart")) return;
   for (const { source } of Object.values(after.secrets)) readSecret(state, owner, source);
-  const isStoredDefinition = edit.runVersion !== undefined || (edit.restores !== undefined && edit.keptSince === undefined);
+  const isStoredDefinition = (edit.runVersion ?? edit.basedOn) !== undefined || (edit.restores !== undefined && edit.keptSince === undefined);
   const { deferLaunchCheck = (check: () => void): void => check() } = options;
   if (!isStoredDefinition) deferLaunchCheck(() => checkLaunchable(after, (source) => readSecret(state, owner, source), before));
   if (!isStoredDefinition && after.releaseStep !== undefined)

@@ -78,15 +78,17 @@ function rollbackTargetOf(service: Service, { after, edit, runVersion }: Propose
 }
 
 /** Only a new run version gets a step, so a rollback does not repeat one that has succeeded. */
-export function pendingStepsAfter(service: Service | undefined, { after, runVersion }: Proposed): string[] | undefined {
+export function pendingStepsAfter(service: Service | undefined, { after, runVersion, edit }: Proposed): string[] | undefined {
   const kept = service?.record.pendingSteps?.filter((each) => service.versions.has(each));
-  return after?.releaseStep === undefined || service?.versions.has(runVersion) ? kept : [...(kept ?? []), runVersion];
+  const hasRun = service?.versions.has(runVersion) || (edit.basedOn !== undefined && kept?.includes(edit.basedOn) !== true);
+  return after?.releaseStep === undefined || hasRun ? kept : [...(kept ?? []), runVersion];
 }
 
 /** Only a new run version gets a canary, so a rollback skips it, unless that returns to a version which was never promoted. */
-export function unpromotedAfter(service: Service, { after, runVersion }: Proposed): string[] | undefined {
+export function unpromotedAfter(service: Service, { after, runVersion, edit }: Proposed): string[] | undefined {
   const { unpromoted, proven, indexes } = service.record;
   const kept = unpromoted?.filter((each) => service.versions.has(each));
-  const begins = after?.canary !== undefined && !service.versions.has(runVersion) && proven.length > 0 && indexes.length > 0;
+  const isNew = !service.versions.has(runVersion) && (edit.basedOn === undefined || kept?.includes(edit.basedOn) === true);
+  const begins = after?.canary !== undefined && isNew && proven.length > 0 && indexes.length > 0;
   return begins ? [...(kept ?? []), runVersion] : kept;
 }

@@ -12,6 +12,7 @@ import { confirmDefinition } from "../tasks/orphan-replacement.ts";
 import { stopInstance } from "../instances/instances.ts";
 import type { VersionRecord } from "../records.ts";
 import { dependenciesOf, leaveDeployment } from "../rollout/deployments.ts";
+import { runsSameProgram } from "../rules/canary.ts";
 import { isStopped, needsStep } from "../rules/rollout-view.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
@@ -43,16 +44,20 @@ export interface RollbackOptions extends ChangeOptions {
   readonly restoresCount?: boolean | undefined;
 }
 
-/** Without a version, returns to the last other one that had a ready instance. */
+/** Without a version, returns to the last other one that had a ready instance. It keeps the protections; see rollback-edits.ts. */
 export function rollback(state: State, id: string, version: string | undefined, options: RollbackOptions): ChangeResult {
   const service = liveService(state, id);
+  // Repeating a request after a lost response must not undo its rollback.
+  if (options.requestId !== undefined && options.requestId === service.record.deployment?.requestId)
+    return change(state, { edits: [{ id, app: currentVersion(service).app }] }, options);
   const found = version === undefined ? lastWorking(service) : storedVersion(service, version);
   const isDone = version === undefined && wasRejected(service, found);
   const { app, runVersion } = isDone ? currentVersion(service) : found;
   const kept = countAfter(currentVersion(service).app, app);
   // Naming a version resumes a suspended service.
   const instances = options.restoresCount === true || (version !== undefined && kept === 0) ? app.instances : kept;
-  const result = change(state, { edits: [{ id, app: { ...app, instances }, runVersion, isRollback: true }] }, options);
+  const edit = { id, app: { ...app, instances }, runVersion, isRollback: true };
+  const result = change(state, { edits: [edit], needsEffect: version === undefined }, options);
   const warning = `${id} has been rolled back already, and no other version has worked. To deploy the rejected one, name its version ${found.version}.`;
   return isDone ? { ...result, warnings: [...result.warnings, warning] } : result;
 }
@@ -72,7 +77,7 @@ export function cancelDeployment(state: State, deploymentId: string, options: Ch
     const restores = isRemoving(service) ? removalKeyOf(service) : undefined;
     return { id, restores, app: previous?.app, runVersion: previous?.runVersion, isRollback: true };
   });
-  return change(state, { edits }, { ...options, force: true });
+  return change(state, { edits, needsEffect: true }, { ...options, force: true });
 }
 
 /**
@@ -158,10 +163,16 @@ function servicesOf(state: State, deploymentId: string): Service[] {
 
 function lastWorking(service: Service): VersionRecord {
   const { runVersion } = currentVersion(service);
-  const target = service.record.proven.find((each) => each !== runVersion);
+  const { proven } = service.record;
+  // While a new protection is being rolled out, the user means to undo that, and not the version before it.
+  const isOther = (each: string): boolean => each !== runVersion && (proven[0] !== runVersion || !runsSameProgram(service, each));
+  const target = proven.find(isOther);
   // Returning to a version whose release step has failed would run that step again.
   const candidates = [...service.versions.values()].filter((each) => service.record.pendingSteps?.includes(each.runVersion) !== true);
-  const found = candidates.findLast((each) => (target === undefined ? each.runVersion !== runVersion : each.runVersion === target));
+  const found =
+    candidates.findLast((each) => (target === undefined ? isOther(each.runVersion) : each.runVersion === target)) ??
+    // The refusal of such a version names the protections.
+    candidates.findLast((each) => each.runVersion !== runVersion && runsSameProgram(service, each.runVersion));
   if (found !== undefined) return found;
   throw new MesarchError("conflict", `${service.record.id} has no earlier version that runs something else`, {
     remedy: "Apply a corrected definition.",
@@ -171,7 +182,7 @@ function lastWorking(service: Service): VersionRecord {
 /** Whether the version was on trial and has never worked, whereas the current one has. */
 function wasRejected(service: Service, { app, runVersion }: VersionRecord): boolean {
   const { proven, unpromoted = [] } = service.record;
-  const wasOnTrial = unpromoted.includes(runVersion) || (app.autoRollback === true && runVersion > currentVersion(service).runVersion);
+  const wasOnTrial = unpromoted.includes(runVersion) || (app.autoRollback === true && runVersion > (proven.at(-1) ?? ""));
   return wasOnTrial && !proven.includes(runVersion) && proven[0] === currentVersion(service).runVersion;
 }
 

@@ -2,7 +2,6 @@
 import { MesarchError } from "../../../../sdk/index.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { change } from "../changes/commit.ts";
-import { withProtections } from "../changes/project-protections.ts";
 import { countAfter } from "../changes/scaling.ts";
 import { holderWait } from "../volumes/guests/guest-views.ts";
 import { backoffKey, currentVersion, type Service, type State, updateService } from "../state.ts";
@@ -124,10 +123,9 @@ export function rollBackIfAsked(state: State, service: Service): boolean {
   if (target === undefined) return false;
   const instances = wasScaledDuring(part) ? countAfter(app, target.app) : target.app.instances;
   const undo = { isRollback: true, rolledBack: part.failure };
-  const [earlier, project] = [{ ...target.app, instances }, part.tokenProject];
-  const edit = { ...undo, id: app.id, app: project ? withProtections(state, project, earlier, app) : earlier, runVersion: target.runVersion };
+  const edit = { ...undo, id: app.id, app: { ...target.app, instances }, runVersion: target.runVersion };
   try {
-    change(state, { edits: [edit] }, { force: true, requestId: part.requestId, project });
+    change(state, { edits: [edit], needsEffect: true }, { force: true, requestId: part.requestId, project: part.tokenProject });
     return true;
   } catch (error) {
     if (!(error instanceof MesarchError)) throw error;

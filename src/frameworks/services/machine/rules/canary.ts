@@ -2,6 +2,7 @@
  * Keeps a version on a few instances until it is promoted (30.1). Its promotion is the write that makes it `proven`, so until then the
  * version before it stays the one that fills empty indexes. features/canary decides when to promote.
  */
+import { differsOnlyInProtections } from "../../definitions/rollback-protections.ts";
 import { isStateful } from "../../definitions/app.ts";
 import { needsSoleUse, waitsForHome } from "./homes.ts";
 import { currentVersion, isRemoving, type Service, type State, updateService } from "../state.ts";
@@ -31,7 +32,16 @@ export function markProven(state: State, service: Service): void {
   const { runVersion } = currentVersion(service);
   const { proven, unpromoted } = service.record;
   if (proven[0] === runVersion) return;
-  updateService(state, service, { proven: [runVersion, ...proven.slice(0, 1)], unpromoted: unpromoted?.filter((each) => each !== runVersion) });
+  // A rollback skips the versions that differ only in protections, so it needs one that differs in more.
+  const other = proven.find((each) => !runsSameProgram(service, each));
+  const earlier = new Set([...proven.slice(0, 1), ...(other === undefined ? [] : [other])]);
+  updateService(state, service, { proven: [runVersion, ...earlier], unpromoted: unpromoted?.filter((each) => each !== runVersion) });
+}
+
+/** Whether a rollback to this run version would leave the current instances as they are. */
+export function runsSameProgram(service: Service, runVersion: string): boolean {
+  const [current, other] = [currentVersion(service), service.versions.get(runVersion)];
+  return runVersion === current.runVersion || (other !== undefined && differsOnlyInProtections(current.app, other.app));
 }
 
 /** One index is left to the earlier version, if there are several. An index that has the new version keeps it. */

@@ -30,7 +30,7 @@ export function returnPreviousSecrets(state: State, changes: readonly Proposed[]
     for (const name of launchSecretsOf(currentVersion(service).app)) {
       const previous = previousValueOf(state, principal, name);
       if (previous === undefined || !isOfRelease(currentVersion(service).runVersion, previous)) continue;
-      if (after !== undefined && isOfRelease(runVersion, previous)) continue;
+      if (after !== undefined && isOfRelease(edit.basedOn ?? runVersion, previous)) continue;
       if (isProtection(name, appsAround(state, principal, changes))) {
         forgetPreviousValue(state, principal, name);
         continue;

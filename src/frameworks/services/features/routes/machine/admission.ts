@@ -89,7 +89,8 @@ export class RouteAdmission {
     const { serviceId, principal, route } = candidate;
     const name = claimedName(route);
     const current = this.#state.of(RoutingState).names.get(name);
-    const isRegained = this.#regained.get(serviceId)?.includes(routeKey(route)) === true;
+    // A rollback may add a protected path below such a route.
+    const isRegained = this.#regained.get(serviceId)?.some((key) => `${routeKey(route)}/`.startsWith(`${key}/`)) === true;
     const isAllowed = this.#options.isAdmin === true || isRegained || principal === "" || current?.principal === principal;
     if (!isAllowed && route.host === ANY_HOST) {
       const remedy = "Give the route a host in a domain that is granted to you.";

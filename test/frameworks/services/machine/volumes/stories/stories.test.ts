@@ -490,3 +490,12 @@ test("I65 accepts a start on earlier data only while the index is held for its p
   const showReady = (name, world) => name.startsWith("restore etcd") && (world.instances = () => [{ index: 0, isReady: true }]);
   t.is(play(story, undefined, showReady), "I65: an instance gets traffic on other data without a request");
 });
+
+test("I72: a rollback destroys no copy that its version lacks, also after a crash or a restore of etcd", (t) => {
+  const conversion = [
+    ["switch copies off", 0, 12],
+    ["switch copies on", 0, 45],
+    ["back up etcd", 0, 0],
+  ];
+  for (const fault of ["crash the framework", "restore etcd"]) t.is(playSteps(...conversion, [fault, 1, 15], ["roll back", 1, 45]), undefined);
+});

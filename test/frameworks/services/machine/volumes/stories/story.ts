@@ -51,6 +51,7 @@ const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choi
   "take over": [0, ({ world }) => world.takeOver()],
   "switch copies off": [0, command((user) => user.define(0))],
   "switch copies on": [0, command((user) => user.define(1))],
+  "roll back": [0, command((user, choice) => user.rollBack(choice))],
   "switch off": [2, ({ world }, choice) => world.switchOff(hostOf(world, choice))],
   "switch off the writer": [5, ({ world }) => world.switchOff(writerOf(world))],
   "switch off a copy": [4, ({ world }, choice) => world.switchOff(copyOf(world, choice))],

@@ -71,6 +71,18 @@ export class User {
     });
   }
 
+  /** Returns to one of the stored versions. That is never a request to switch the copies off, but it may switch them on. */
+  rollBack(choice: number): void {
+    const world = this.#world;
+    const version = world.service() && pick(world.machine.queries.versions("/web"), choice);
+    if (version === undefined) return;
+    if (world.areCopiesOff && world.machine.queries.definition("/web", version)!.app.durability?.copies === 1) {
+      for (const id of idsOf(world.recorded)) world.requested.delete(id);
+      world.areCopiesOff = false;
+    }
+    world.command((state) => commands.rollback(state, "/web", version, { force: true }));
+  }
+
   /** The framework answers no request until it knows the state of its tasks. A refusal is a right answer. */
   attempt(act: () => unknown): void {
     if (!this.#world.machine.isReconciled) return;
