@@ -58,7 +58,7 @@ test("a faulty job file that contains a crontab keeps its own error", (t) => {
 });
 
 test("other encodings and line endings give the same commands, and a command that cannot be decoded is left out", (t) => {
-  const advice = (content: Buffer): string => t.throws(() => jobsOfFile("-", content)).remedy;
+  const advice = (content: Buffer): string => t.throws(() => jobsOfFile("-", content, { showSecrets: true })).remedy;
   const text = "# täglich\n0 3 * * * backup\n";
   for (const content of [Buffer.from(`\ufeff${text}`, "utf16le"), Buffer.from(text, "latin1"), Buffer.from(text.replaceAll("\n", "\r"))]) {
     t.is(advice(content), advice(Buffer.from(text)));

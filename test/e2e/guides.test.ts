@@ -74,7 +74,7 @@ guide("apps/services.md", async (page) => {
   host.write("/root/production.env", "TIER=production\nTAG=1.3\n");
   await page.run("mesarch service apply web.yaml --var TAG=1.4 --env-file production.env", /3\/3 ready/);
   await sh(`test "$(mesarch service exec web -- sh -c 'echo $TAG $TIER')" = "1.4 production"`);
-  await page.run("mesarch service rollback web", /env.TAG: "1.4" -> \(none\)[^]*^\/web: 3\/3 ready$/m);
+  await page.run("mesarch service rollback web", /env.TAG: \(hidden\) -> \(none\)[^]*^\/web: 3\/3 ready$/m);
   await page.run("mesarch service scale ID NUMBER", /1\/1 ready/, { values: { ID: "web", NUMBER: "1" } });
   await page.run("mesarch service restart web", /1\/1 ready/);
 

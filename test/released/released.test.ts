@@ -219,7 +219,8 @@ for (const { name } of folders) {
 /** Returns the rows of a list command. "definitions" stands for the definitions in `service list`, which include the routes. */
 async function listed(masters: string, command: string): Promise<Row[]> {
   if (command === "definitions") return (await listed(masters, "service list")).map(({ app }) => app);
-  const { code, out, err } = await runCliInProcess([masters], ...words(command), "-o", "json");
+  const flags = command === "service list" || command === "cron list" ? ["--show-secrets"] : [];
+  const { code, out, err } = await runCliInProcess([masters], ...words(command), ...flags, "-o", "json");
   if (code !== 0) throw new Error(`mesarch ${command}: ${err}`);
   // A role with the default weight is listed only while it is in use.
   return JSON.parse(out).items.filter((row) => command !== "weight list" || row.weight !== 1);

@@ -1,6 +1,8 @@
 /** `mesarch service`: runs the services framework, and manages services through it. */
 import { randomUUID } from "node:crypto";
 import { type Command, Option } from "commander";
+import { definitionsForOutput } from "../../core/model/redaction/output.ts";
+import { type SecretsFlags, showSecretsOption, unlessShown } from "../output/show-secrets.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
@@ -39,7 +41,7 @@ import { noteRoutes } from "../services/routes.ts";
 import { defineRun } from "../services/run.ts";
 import { noteSharing } from "../services/sharing.ts";
 import { defineUsageCommand } from "../services/usage.ts";
-import { changesText, services, statusText } from "../services/views.ts";
+import { changesText, reportForOutput, services, statusText } from "../services/views.ts";
 import { confirmRemoval, removalNotes } from "../data/volumes.ts";
 import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../task/exec-command.ts";
 import { type LogFlags, selectionOf, selectionOptions, withTimestampsOption } from "../task/print-logs.ts";
@@ -134,7 +136,8 @@ export const define: Define = (command, io) => {
 
   withFileOptions(command.command("convert <file...>").description("print the definitions that apply would send for these files; needs no cluster"))
     .addOption(new Option("-o, --output <format>", "format of the definitions").choices(["yaml", "json"]).default("yaml"))
-    .action(async (paths: string[], flags: FileFlags & { output: string }) => (await loadFileReader()).convertFiles(io, paths, flags));
+    .addOption(showSecretsOption())
+    .action(async (paths: string[], flags: FileFlags & SecretsFlags & { output: string }) => (await loadFileReader()).convertFiles(io, paths, flags));
 
   change("scale <id> <instances>", "change the number of instances", ([id = "", instances = ""]) => {
     if (!/^\d+$/.test(instances)) throw new UsageError(`"${instances}" must be a whole number of instances`);
@@ -178,25 +181,29 @@ export const define: Define = (command, io) => {
 
   command.commandsGroup("Inspect:");
   const list = command.command("list").alias("ls").description("list services");
-  clientCommand(list).action(() =>
-    withClient(list, io, async (client) => {
-      const found = (await call(client, { path: `${API}/services` })) as ServiceView[];
-      await client.list(services, found);
-      noteReasons(
-        client,
-        found.map(({ id, health }) => ({ name: id, health })),
-      );
-    }),
-  );
+  clientCommand(list)
+    .addOption(showSecretsOption())
+    .action((flags: SecretsFlags) =>
+      withClient(list, io, async (client) => {
+        const found = (await call(client, { path: `${API}/services` })) as ServiceView[];
+        await client.list(services, unlessShown(flags, found, definitionsForOutput));
+        noteReasons(
+          client,
+          found.map(({ id, health }) => ({ name: id, health })),
+        );
+      }),
+    );
 
   const status = command.command("status <id>").description("show a service's instances and versions, and why an instance is waiting or failing");
-  clientCommand(status).action((id: string) =>
-    withClient(status, io, async (client) => {
-      const found = await details(client, id);
-      if (isForPeople(client)) io.stdout.write(statusText(found, await failureOutput(client, found)));
-      else await client.document({ kind: "Service", ...found });
-    }),
-  );
+  clientCommand(status)
+    .addOption(showSecretsOption())
+    .action((id: string, flags: SecretsFlags) =>
+      withClient(status, io, async (client) => {
+        const found = unlessShown(flags, await details(client, id), definitionsForOutput);
+        if (isForPeople(client)) io.stdout.write(statusText(found, await failureOutput(client, found)));
+        else await client.document({ kind: "Service", ...found });
+      }),
+    );
 
   defineEventsCommand(command, io);
   defineUsageCommand(command, io);
@@ -254,12 +261,13 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
   return clientCommand(command, undefined, rolloutOptions)
     .option("--dry-run", "show what would change, and change nothing")
     .option("-d, --detach", "return when the change is stored, without waiting for the rollout")
+    .addOption(showSecretsOption())
     .action(() =>
       withClient(
         command,
         io,
         async (client, { wait: waitMs }) => {
-          const flags = command.opts<{ dryRun?: boolean; detach?: boolean; yes?: boolean; wait?: unknown }>();
+          const flags = command.opts<SecretsFlags & { dryRun?: boolean; detach?: boolean; yes?: boolean; wait?: unknown }>();
           const {
             path,
             query,
@@ -281,6 +289,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           const api = frameworkApi(client, "services");
           const send = async (dryRun: boolean): Promise<[report: ChangeReport, reply: ApiReply]> => {
             const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(dryRun), requestId: randomUUID() });
+            if (flags.showSecrets === true) parameters.set("showSecrets", "true");
             for (const id of keptImages ?? []) parameters.append("keepImage", id);
             if (mayRemove === true) for (const id of spared) parameters.append("spare", id);
             const body = dryRun ? (dryRunBody ?? rest.body) : rest.body;
@@ -291,7 +300,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
               }
               return feature === undefined ? Promise.reject(error) : explainMissing(api, feature)(error);
             });
-            return [reply.body as ChangeReport, reply];
+            return [unlessShown(flags, reply.body as ChangeReport, reportForOutput), reply];
           };
           const [preview, previewReply] = needsDurability === true || needsCanary === true ? await send(true) : [];
           if (needsDurability === true && preview!.uncopied === undefined) throw missingFeature("durability");

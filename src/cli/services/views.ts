@@ -1,4 +1,7 @@
 /** How services, their instances and their changes are shown to people. */
+import { wordsText } from "../output/show-secrets.ts";
+import { changeForOutput } from "../../core/model/redaction/output.ts";
+import { HIDDEN } from "../../util/base/redaction.ts";
 import { shortDigest } from "../../core/model/images/image-pins.ts";
 import { describeClient, hasOwnAddress, networkGroupsOf } from "../../frameworks/services/definitions/isolation.ts";
 import { isUnhealthy } from "../../core/model/workload-health.ts";
@@ -31,7 +34,7 @@ export const services: Kind<ServiceView> = {
     { header: "MEM", value: ({ app }) => `${app.mem}MiB`, align: "right" },
     { header: "CHANGED", value: ({ version }) => `${age(Date.now() - Date.parse(version))} ago` },
     { header: "OWNER", value: ({ owner }) => owner.principal, wide: true },
-    { header: "RUNS", value: ({ app }) => (app.container?.docker?.image ?? app.cmd ?? app.args?.join(" "))?.slice(0, 60) },
+    { header: "RUNS", value: ({ app }) => (app.container?.docker?.image ?? app.cmd ?? wordsText(app.args ?? [])).slice(0, 60) },
   ],
 };
 
@@ -148,7 +151,7 @@ export function changesText({ changes, steps = [] }: ChangeReport): string {
     update: "update without a restart",
     none: "unchanged",
   };
-  const show = (value: unknown): string => (value === undefined ? "(none)" : JSON.stringify(value));
+  const show = (value: unknown): string => (value === undefined ? "(none)" : value === HIDDEN ? HIDDEN : JSON.stringify(value));
   const lines = changes.flatMap(({ id, action, differences, keptSince }) => [
     `${id}: ${steps.includes(id) ? `${action === "start" ? "create" : "new release"}, with a release step` : actions[action]}`,
     ...(keptSince === undefined ? [] : [`  continues with the volumes that were kept at its removal of ${keptSince}`]),
@@ -161,6 +164,11 @@ export function changesText({ changes, steps = [] }: ChangeReport): string {
     ),
   ]);
   return lines.map((line) => `${printable(line)}\n`).join("");
+}
+
+/** A framework of release 0.9.0 or earlier sends every value. */
+export function reportForOutput(report: ChangeReport): ChangeReport {
+  return { ...report, changes: report.changes.map((change) => ({ ...change, differences: change.differences.map(changeForOutput) })) };
 }
 
 function imageChangeLine(from: unknown, to: unknown): string {

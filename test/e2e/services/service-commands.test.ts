@@ -54,7 +54,7 @@ test.serial("apply waits for the rollout, and scale, dry run, update and rollbac
 
   t.is((await service("scale", "shop/web", "1")).code, 0);
   const next = file(webService("shop/web", { env: { TEXT: "two" } }));
-  t.is((await service("apply", next, "--dry-run")).out, '/shop/web: replace all instances\n  env.TEXT: "one" -> "two"\n');
+  t.is((await service("apply", next, "--dry-run")).out, "/shop/web: replace all instances\n  env.TEXT: (hidden) -> (hidden)\n");
   t.deepEqual(await texts("web.shop"), ["one"]);
   t.is((await service("apply", next)).code, 0);
   t.deepEqual(await texts("web.shop"), ["two"]);
