@@ -153,6 +153,8 @@ function nextStepOf(view: ServiceView): NextStep | undefined {
     const remedy = "Start it again. To have that done after every exit, give it the restart policy always.";
     return { remedy, commands: [command("service restart", id)] };
   }
+  const homeWait = health.state === "failing" ? undefined : waiting.find(({ isForHome }) => isForHome);
+  if (homeWait !== undefined) return { remedy: homeWait.remedy!, commands: [command("data release", id, homeWait.indexes[0]!)] };
   const remedy = health.state === "failing" ? lastFailure?.remedy : waiting[0]?.remedy;
   return remedy === undefined ? undefined : { remedy, commands: [command("service status", id)] };
 }

@@ -327,6 +327,8 @@ export interface Waiting {
   readonly indexes: readonly number[];
   /** For `holder`, if the volumes are lent: the task of that one-off command. */
   readonly commandTaskId?: string | undefined;
+  /** For `volume`: the data is in host paths, so `mesarch data release` ends the wait. */
+  readonly isForHome?: true | undefined;
   /** For `backoff`: when the next launch is due. */
   readonly until?: number | undefined;
   /** For `offers`: the rejected offers, counted by `role`, `placement` or the missing resource. */

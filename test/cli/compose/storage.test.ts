@@ -211,3 +211,12 @@ test("read-only files that a definition cannot carry are mounted from an image",
   ]);
   t.deepEqual([apps.web.files, parametersOf(apps.web).filter((each) => !each.startsWith("annotation="))], [undefined, []]);
 });
+
+test("a file without imageVolumes gives no consent to delete the data of a service that runs without them", (t) => {
+  const replicas = apply({ db: "[], scale: 2" });
+  const choices = [apply({ db: "[]" }), apply({ db: "[]" }, replicas), apply({ db: "[], x-mesarch: { imageVolumes: true }" }, replicas)];
+  t.deepEqual(
+    choices.map(({ apps }) => apps.db.imageVolumes !== undefined),
+    [true, false, true],
+  );
+});

@@ -85,7 +85,7 @@ export function lateReplacementWarnings(changes: readonly ServiceChange[]): stri
   return changes.flatMap(({ id, action, after: app }) => {
     if (app === undefined || action === "none" || app.instances === 0 || app.everyHost === true || app.volumesFrom !== undefined) return [];
     if (app.unreachableStrategy === "disabled" || app.unreachableStrategy.replaceWhenSilent === false) return [];
-    if (app.hostPathPolicy === "wait") return [];
+    if (app.hostPathPolicy === "wait" || app.hostPathPolicy === "auto") return [];
     const hold = silenceHoldOf(app);
     if (hold === undefined) return [];
     const [cause, remedy] =

@@ -33,7 +33,7 @@ async function applyBody(context: ApplyContext, request: ApiRequest, fromBackup?
   const definitions = await readBody(context, request, { keepsCounts: true });
   const startsEmpty = flag(request, "startEmpty");
   const spared = request.query.getAll("spare").map((id) => resolveId(id));
-  const options = { ...changeOptions(request), prune: flag(request, "prune"), spared, usesKeptVolumes: () => !startsEmpty };
+  const options = { ...changeOptions(request), hasDataDefaults: true, prune: flag(request, "prune"), spared, usesKeptVolumes: () => !startsEmpty };
   const plain = startsEmpty ? applyWithoutProbes : applyWithProbes;
   const run: typeof apply = fromBackup === undefined ? plain : (state, all, checked) => applyFromBackup(state, all, fromBackup, checked);
   const result = await applyWithImages(context, request, definitions.apps, (added) =>

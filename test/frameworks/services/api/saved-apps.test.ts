@@ -130,6 +130,7 @@ const PRIVATE = {
   templates: [{ env: "KEY", text: "swordfish" }],
   healthChecks: [{ protocol: "HTTP", port: 80, path: "/health?token=swordfish" }],
   startOrder: "SEQUENTIAL",
+  imageVolumes: false,
   minReadySeconds: 3,
 };
 

@@ -20,6 +20,7 @@ import { orphanVolumeWarnings } from "../volumes/orphan-volumes.ts";
 import { checkStorageChange, keptVolumeWarnings, volumesOf } from "../volumes/storage-changes.ts";
 import { constraintWarnings } from "../volumes/volume-constraints.ts";
 import { groupBytes, storedBytes } from "./catalog.ts";
+import { checkImageData, hasIdleDefault, withDataDefaults } from "./data-defaults.ts";
 import { dependenciesAfter, dependencyOrder, type Overlay } from "./dependency-order.ts";
 import { pullsAgain, withImageDigest } from "./image-digests.ts";
 import { withInheritedMounts } from "./image-edits.ts";
@@ -58,6 +59,8 @@ export interface Edit {
   readonly setsCount?: boolean | undefined;
   /** The number of instances that the document names, which `app` may not have. */
   readonly namedCount?: number | undefined;
+  /** The definition as its file has it. Set only if the defaults of data-defaults.ts apply. */
+  readonly file?: App | undefined;
   /** The indexes to give up when scaling down. */
   readonly dropped?: readonly number[] | undefined;
 }
@@ -101,7 +104,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     request.edits.flatMap(({ app }) => app ?? []),
   );
   const completed = [...request.edits, ...bystanders(state, request)].map((requested) => {
-    const edit = withInheritedMounts(state, requested, options);
+    const edit = withInheritedMounts(state, withDataDefaults(state, requested), options);
     const service = state.services.get(edit.id);
     return { ...edit, app: edit.app && withServicePorts(assignPorts(edit.app, service && currentVersion(service).app)) };
   });
@@ -111,7 +114,8 @@ export function propose(state: State, request: Request, options: ChangeOptions):
   const admitted = state.features.reduce<readonly Edit[]>((result, feature) => feature.admit?.(state, result, admission) ?? result, edits);
   const changes = admitted.map((edit) => {
     const service = state.services.get(edit.id);
-    return effectOf(service, withImageDigest(service, edit), version);
+    const change = effectOf(service, withImageDigest(service, edit), version);
+    return hasIdleDefault(change) ? effectOf(service, { ...change.edit, app: { ...change.after!, imageVolumes: undefined } }, version) : change;
   });
   if (request.needsEffect === true) requireEffect(changes);
   const overlay: Overlay = { apps: new Map(changes.map(({ id, after }) => [id, after])), groups };
@@ -146,6 +150,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
   for (const change of changes) checkRunnable(state, change, change.owner ?? request.owner!, options);
   for (const change of changes) for (const feature of state.features) feature.check?.(change);
   checkGuests(state, changes, request.owner);
+  for (const change of changes) checkImageData(state, change);
   if (options.force !== true) checkLocks(state, changes);
   checkCapacity(state, changes, groups, request.owner, options.isAdmin === true);
   checkRoles(state, changes, request.owner);

@@ -19,6 +19,8 @@ export interface ApplyOptions extends ChangeOptions {
   readonly prune?: boolean | undefined;
   /** As in Marathon, a group's `apps` replace its own services, and its `groups` its subgroups. An omitted list stays. Default false. */
   readonly replaceLists?: boolean | undefined;
+  /** Data in host paths and in the volumes of images is kept unless a definition declines that. Default false, as in Marathon's API. */
+  readonly hasDataDefaults?: boolean | undefined;
   /** Fails with "conflict" if one of the services or groups exists. Default false. */
   readonly createOnly?: boolean | undefined;
   /** The ids of services that `prune` leaves alone, although the document does not define them. */
@@ -37,6 +39,7 @@ export function apply(state: State, { apps, groups, rollbacks, scalings, uncount
     repeatedEdit(state, app.id, options) ?? {
       id: app.id,
       app: uncounted?.has(app.id) === true ? withCurrentCount(state, app) : app,
+      file: options.hasDataDefaults === true ? app : undefined,
       image: options.images?.get(app.id),
       resumes: scalings?.has(app.id) !== true,
       setsCount: scalings?.has(app.id),

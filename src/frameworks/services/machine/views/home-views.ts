@@ -104,7 +104,7 @@ export function homeWaits(state: State, service: Service): Waiting[] {
     const obstacle = home && obstacleAt(state, service, home, runVersion);
     if (obstacle === undefined || (obstacle !== "lost" && phase !== "waiting" && record.runVersion === runVersion)) continue;
     const message = `${describeHomeWait(state, home!)}, ${OBSTACLES[obstacle]}`;
-    waits.set(record.index, { code: "volume", message, remedy: releaseAdvice(home!), indexes: [record.index] });
+    waits.set(record.index, { code: "volume", message, remedy: releaseAdvice(home!), isForHome: true, indexes: [record.index] });
   }
   return [...waits.values()];
 }

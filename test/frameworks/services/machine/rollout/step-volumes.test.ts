@@ -43,7 +43,7 @@ test("a release step shares the volumes of the running instance, and runs once w
   }
 });
 
-test("a release step waits for an instance that is starting, and says so", (t) => {
+test("a release step waits for an instance that is starting, and shows the reason", (t) => {
   const cluster = deploy(new SimulatedCluster(3), SHOP);
   cluster.crash(cluster.liveTasks()[0]!);
   deploy(cluster, RELEASE, 1_000);

@@ -3,6 +3,7 @@ import { imageFactsOf } from "../../../../../src/agent/runs/image-facts.ts";
 import { IMAGE_LABEL, labelOf, OPEN_PORTS_LABEL, REQUIRES_VOLUMES_LABEL } from "../../../../../src/core/model/labels.ts";
 import { remove, restart, rollback } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { TaskState, TaskStatus_Reason } from "../../../../../src/sdk/index.ts";
+import { Volume_Mode as VolumeMode } from "../../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { SimulatedCluster, type SimulatedTask } from "../../driver.ts";
 
 const COMPOSE = { imageHealthCheck: true, imageVolumes: true };
@@ -325,4 +326,61 @@ test("the status says that edits were left out, which a rollback would otherwise
   cluster.report(task, { state: TaskState.TASK_RUNNING, labels: { labels: [{ key: IMAGE_LABEL, value: JSON.stringify(facts) }] } });
   cluster.run(15_000);
   t.regex(cluster.notice("edits_left_out"), /the files in \/app are not those of this version/);
+});
+
+const FILE = { hasDataDefaults: true };
+const V2 = { env: { V: "2" } };
+
+test("a file without imageVolumes keeps its image's volumes, and is unchanged when it is applied again", (t) => {
+  const cluster = new ImageCluster({ volumes: ["/data"] });
+  cluster.deploy({}, FILE);
+  const storage = cluster.storageOf("/data");
+  t.truthy(storage);
+  t.like(cluster.deploy({}, FILE).changes, [{ action: "none" }]);
+  cluster.deploy(V2, FILE);
+  t.deepEqual([cluster.storageOf("/data"), cluster.liveTasks()[0].env.V], [storage, "2"]);
+});
+
+test("an update of a service that runs without its image's volumes is refused until its file sets imageVolumes", (t) => {
+  for (const imageVolumes of [true, false]) {
+    const cluster = new ImageCluster({ volumes: ["/data"] });
+    cluster.deploy({});
+    t.like(cluster.deploy({}, FILE).changes, [{ action: "none" }]);
+    t.throws(() => cluster.deploy(V2, FILE), { code: "invalid", message: /would delete the data in its image's volume \/data/ });
+    t.is(cluster.tasks.size, 1);
+    cluster.deploy({ ...V2, imageVolumes }, FILE);
+    t.deepEqual([cluster.liveTasks()[0].env.V, cluster.storageOf("/data") !== undefined], ["2", imageVolumes]);
+  }
+});
+
+test("where an image's volumes cannot be kept, an update needs imageVolumes: false or a mount, and other commands still work", (t) => {
+  for (const fields of [{ instances: 2 }, { role: "*" }, { everyHost: true }]) {
+    const cluster = new ImageCluster({ volumes: ["/data"] });
+    cluster.deploy(fields, FILE);
+    for (const choice of [{}, COMPOSE]) t.throws(() => cluster.deploy({ ...fields, ...V2, ...choice }, FILE), { code: "invalid" });
+    const dryRun = (more: object): string => cluster.deploy({ ...fields, ...V2, ...more }, { ...FILE, dryRun: true }).changes[0].action;
+    t.is(dryRun({ imageVolumes: false }), "restart");
+    t.is(dryRun({ imageVolumes: true, container: { docker: { image: "db" }, volumes: [{ containerPath: "/data", hostPath: "/srv" }] } }), "restart");
+    t.like(cluster.command((state) => restart(state, "/web", {})).changes, [{ action: "restart" }]);
+  }
+});
+
+test("the first release step does not write to a VOLUME that would be deleted with it", (t) => {
+  const cluster = new ImageCluster({ volumes: ["/data"] });
+  cluster.deploy({ releaseStep: "migrate" }, FILE);
+  t.like(cluster.service().releaseStep, { state: "running" });
+  t.like(cluster.liveTasks()[0].info.container.volumes, [{ containerPath: "/data", mode: VolumeMode.RO }]);
+  cluster.report(cluster.liveTasks()[0], { state: TaskState.TASK_FINISHED });
+  cluster.run(15_000);
+  t.truthy(cluster.storageOf("/data"));
+});
+
+test("a file without imageVolumes continues with its image's volumes after a removal", (t) => {
+  const cluster = new ImageCluster({ volumes: ["/data"] });
+  cluster.deploy({}, FILE);
+  const storage = cluster.storageOf("/data");
+  cluster.command((state) => remove(state, "/web", {}));
+  cluster.run(15_000);
+  cluster.deploy({}, { ...FILE, usesKeptVolumes: () => true });
+  t.is(cluster.storageOf("/data"), storage);
 });
