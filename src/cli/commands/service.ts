@@ -146,6 +146,7 @@ export const define: Define = (command, io) => {
   change("restart <id>", "replace all instances of a service or a group in a rolling update", ([id = ""]) => ({
     method: "POST",
     path: pathOf("restart", id),
+    isIdempotent: true,
   }));
   change(
     "promote <id> [version]",
@@ -165,6 +166,7 @@ export const define: Define = (command, io) => {
   change("remove <id>", "remove a service or a group; its persistent volumes are kept until they are purged", ([id = ""]) => ({
     method: "DELETE",
     path: pathOf("services", id),
+    isIdempotent: true,
     mayRemove: true,
   }))
     .alias("rm")

@@ -278,6 +278,7 @@ export interface Notice {
     | "check_failing"
     | "wrong_port"
     | "port_closed"
+    | "ports_open"
     | "dependency_unhealthy"
     | "loopback"
     | "loopback_holds_rollout"

@@ -16,7 +16,7 @@ import { drainImpactResponse } from "./drain-impact.ts";
 import { explainServices, forecast, unopenedPortWarnings } from "./explain.ts";
 import { servicesWithin } from "./hidden-names.ts";
 import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
-import { changeOptions, flag } from "./requests.ts";
+import { changeOptions, flag, requestIdIn } from "./requests.ts";
 import { listSecrets, removeSecret, storeSecret } from "./secrets.ts";
 import { compareSizes } from "./volume-sizes.ts";
 import { volumeRoutes } from "./volumes.ts";
@@ -66,7 +66,10 @@ export const nativeRoutes: Routes<ApiContext> = {
     return jsonList(await explainServices(context, user, await inTurns(viewsOf(context.services, visible))));
   },
   "GET /mesarch/v1/services/*": async (context, { user }, name) => json(await serviceDetails(context, user, name)),
-  "DELETE /mesarch/v1/services/*": command((services, id, options) => services.remove(id, options)),
+  "DELETE /mesarch/v1/services/*": command((services, id, options, query) =>
+    // The dry run needs the request's id too, because the services of a repeated removal may be gone.
+    services.remove(id, { ...options, requestId: requestIdIn(query) }),
+  ),
   "PUT /mesarch/v1/scale/*": command((services, id, options, query) => services.scale(id, Number(query.get("instances") || NaN), options)),
   "POST /mesarch/v1/rollback/*": (context, request, name) => {
     // The dry run that precedes each command must recognize a repeated request too.

@@ -16,7 +16,11 @@ export function flag({ query }: ApiRequest, name: string, absent: boolean = fals
 export function changeOptions(request: ApiRequest): ChangeOptions {
   // An invalid value must be refused before the change, although only its report needs the parameter.
   flag(request, "showSecrets");
-  return { force: flag(request, "force"), dryRun: flag(request, "dryRun"), requestId: request.query.get("requestId")?.slice(0, 64) || undefined };
+  return { force: flag(request, "force"), dryRun: flag(request, "dryRun"), requestId: requestIdIn(request.query) };
+}
+
+export function requestIdIn(query: URLSearchParams): string | undefined {
+  return query.get("requestId")?.slice(0, 64) || undefined;
 }
 
 export async function bodyOf({ body }: ApiRequest): Promise<Field> {

@@ -3,6 +3,7 @@ import { type LaunchOrigin, MesarchError } from "../../../sdk/index.ts";
 import { earliestOrigin } from "../../common/tracking.ts";
 import type { Failure } from "../views.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./changes/catalog.ts";
+import { loadReceipt } from "./changes/repeats.ts";
 import { loadSecretHistory, type SecretHistory } from "./secrets/secret-history.ts";
 import { rememberSecret } from "./secrets/secrets.ts";
 import { readVersion, type StoredVersion } from "./versions/stored-versions.ts";
@@ -58,6 +59,7 @@ const loaders: Readonly<Record<string, Loader>> = {
     rememberSecret(state, decodeURIComponent(principal), name.join("/"), new Uint8Array(value));
     return decodeURIComponent(principal);
   },
+  "receipt/": loadReceipt,
   "changed/": (state, value) => loadSecretHistory(state, parseRecord<SecretHistory>(value)),
   "service/": (state, value) => {
     const record = parseTimedRecord<ServiceRecord>(state, value);

@@ -19,6 +19,8 @@
  *     failure/<id>               Failure, encrypted because its message can quote the definition
  *     history/<id>               HistoryRecord, encrypted for the same reason; release 0.2.0 ignores it
  *     past/<id>@<number>         PastPage, written before the history that no longer has its instances; releases up to 0.3.0 ignore it
+ *     receipt/<author>           the services that the author's latest removal has removed; see changes/repeats.ts
+ *     journal/<number>           see ../journal.ts
  *     secret/<owner>/<name>      the value, encrypted
  *     changed/<owner>/<name>     SecretHistory, encrypted; releases up to 0.3.0 ignore it
  */

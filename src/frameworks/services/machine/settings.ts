@@ -15,6 +15,8 @@ export interface Settings {
   readonly dnsDomain?: string | undefined;
   /** Returns why an uploaded image of the definition is at risk. It affects only views. */
   readonly imageWarning?: ((owner: string, app: App) => string | undefined) | undefined;
+  /** Whether only the cluster's hosts may reach private ports. It is true while that is unknown. Default: false. */
+  readonly isAccessRestricted?: (() => boolean) | undefined;
   /** Without it, the loss of a host gets no span. */
   readonly exportsSpans?: boolean | undefined;
   /** An instance without checks is ready when it has run this long, so that a command that fails at its start never counts. */

@@ -23,6 +23,7 @@ import { summarizeChange } from "./change-summary.ts";
 import { pinVersion } from "./image-digests.ts";
 import { renewOwner } from "./owners.ts";
 import { onlyGivesUp, type Proposed, propose, type Request } from "./proposal.ts";
+import { storeReceipt, unlessRepeated, withEarlierEffects } from "./repeats.ts";
 import { indexesFor, onlyScales } from "./scaling.ts";
 import { writeVersion } from "../versions/stored-versions.ts";
 
@@ -49,9 +50,11 @@ interface NextDeployment {
 
 /** Throws before it changes anything. */
 export function change(state: State, request: Request, options: ChangeOptions): ChangeResult {
-  const proposal = propose(state, request, options);
+  const proposal = propose(state, { ...request, edits: request.edits.map((edit) => unlessRepeated(state, edit, options)) }, options);
   const result = { ...proposal, changes: proposal.changes.map((proposed) => changeView(state, proposed)) };
   if (options.dryRun === true) return result;
+  const changes = withEarlierEffects(state, result.changes, options);
+  storeReceipt(state, result.changes, options);
   if (options.renewedOwner !== undefined) renewOwner(state, options.renewedOwner);
   for (const [id, group] of request.groups ?? []) {
     const record = group && { ...group, owner: state.groups.get(id)?.owner ?? request.owner! };
@@ -72,9 +75,9 @@ export function change(state: State, request: Request, options: ChangeOptions): 
     recordEvent(state, state.services.get(proposed.id)!, { kind: "rollout", message: summarizeChange(proposed), author: options.author });
   }
   const deployment = state.rollouts.deployments.get(deploymentId);
-  if (deployment === undefined) return { ...result, ...unchanged(state, result, deploymentId) };
+  if (deployment === undefined) return { ...result, changes, ...unchanged(state, result, deploymentId) };
   emitDeployment(state, deployment, "started");
-  return { ...result, deploymentId };
+  return { ...result, changes, deploymentId };
 }
 
 function changeView(state: State, proposed: Proposed): ServiceChange {

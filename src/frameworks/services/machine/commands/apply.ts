@@ -35,16 +35,15 @@ export function apply(state: State, { apps, groups, rollbacks, scalings, uncount
   const listed = new Set([...[...apps, ...groups].map(({ id }) => id), ...(options.spared ?? [])].flatMap((id) => [id, ...ancestorsOf(id)]));
   const below = groups.flatMap((group) => replacedChildren(state, group, listed, options)).flatMap((id) => [...state.tree.subtree(id)]);
   const removal = removalOf(state, new Set(below).difference(listed));
-  const editOf = (app: App): Edit =>
-    repeatedEdit(state, app.id, options) ?? {
-      id: app.id,
-      app: uncounted?.has(app.id) === true ? withCurrentCount(state, app) : app,
-      file: options.hasDataDefaults === true ? app : undefined,
-      image: options.images?.get(app.id),
-      resumes: scalings?.has(app.id) !== true,
-      setsCount: scalings?.has(app.id),
-      isRollback: rollbacks?.has(app.id) === true,
-    };
+  const editOf = (app: App): Edit => ({
+    id: app.id,
+    app: uncounted?.has(app.id) === true ? withCurrentCount(state, app) : app,
+    file: options.hasDataDefaults === true ? app : undefined,
+    image: options.images?.get(app.id),
+    resumes: scalings?.has(app.id) !== true,
+    setsCount: scalings?.has(app.id),
+    isRollback: rollbacks?.has(app.id) === true,
+  });
   const namedCountOf = ({ id, instances }: App): number | undefined =>
     uncounted?.has(id) === false && rollbacks?.has(id) !== true ? instances : undefined;
   const withData = (edit: Edit): Edit =>
@@ -64,13 +63,6 @@ function withCurrentCount(state: State, app: App): App {
   const service = state.services.get(app.id);
   if (service === undefined || isRemoving(service)) return app;
   return { ...app, instances: countAfter(currentVersion(service).app, app) || app.instances };
-}
-
-/** A service that this request has changed already stays as it is, even if its rollout has failed or was rolled back since. */
-function repeatedEdit(state: State, id: string, { requestId }: ApplyOptions): Edit | undefined {
-  const service = state.services.get(id);
-  if (requestId === undefined || service?.record.deployment?.requestId !== requestId) return undefined;
-  return { id, app: currentVersion(service).app };
 }
 
 function replacedChildren(state: State, { id, omitted = [] }: GroupUpdate, listed: ReadonlySet<string>, options: ApplyOptions): string[] {

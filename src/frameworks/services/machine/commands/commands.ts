@@ -6,6 +6,7 @@ import { limits } from "../../definitions/limits.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange } from "../../views.ts";
 import { change } from "../changes/commit.ts";
 import type { Edit } from "../changes/proposal.ts";
+import { changedBy, removedEarlier } from "../changes/repeats.ts";
 import { countAfter } from "../changes/scaling.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { confirmDefinition } from "../tasks/orphan-replacement.ts";
@@ -48,8 +49,7 @@ export interface RollbackOptions extends ChangeOptions {
 export function rollback(state: State, id: string, version: string | undefined, options: RollbackOptions): ChangeResult {
   const service = liveService(state, id);
   // Repeating a request after a lost response must not undo its rollback.
-  if (options.requestId !== undefined && options.requestId === service.record.deployment?.requestId)
-    return change(state, { edits: [{ id, app: currentVersion(service).app }] }, options);
+  if (changedBy(state, id, options.requestId) !== undefined) return change(state, { edits: [{ id, app: currentVersion(service).app }] }, options);
   const found = version === undefined ? lastWorking(service) : storedVersion(service, version);
   const isDone = version === undefined && wasRejected(service, found);
   const { app, runVersion } = isDone ? currentVersion(service) : found;
@@ -64,8 +64,9 @@ export function rollback(state: State, id: string, version: string | undefined, 
 
 /** Removes a service, or a group with everything below it. Their persistent volumes are kept for a time. */
 export function remove(state: State, id: string, options: ChangeOptions): ChangeResult {
-  if (!state.tree.has(id)) throw notFound("service or group", id);
-  return change(state, removalOf(state, state.tree.subtree(id)), options);
+  if (state.tree.has(id)) return change(state, removalOf(state, state.tree.subtree(id)), options);
+  if (removedEarlier(state, options).length === 0) throw notFound("service or group", id);
+  return change(state, { edits: [] }, options);
 }
 
 /** Returns the deployment's services to their definitions before it, and removes those that it created. */
