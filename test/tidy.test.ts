@@ -34,7 +34,7 @@ test("every rule is cited by the title of a test", (t) => {
 });
 
 test("pages name files and headings that exist", (t) => {
-  const pages = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", ...["docs", "chaos"].flatMap((folder) => filesIn(folder, ".md"))];
+  const pages = ["README.md", "CHANGELOG.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", ...["docs", "chaos"].flatMap((folder) => filesIn(folder, ".md"))];
   t.deepEqual(pages.flatMap((file) => deadEnds(root, file).map((target) => `${file}: ${target}`)), []);
 });
 

@@ -99,7 +99,7 @@ function addProgram(tree: Tree, root: string, architecture: Architecture): void 
 function addManual(tree: Tree, root: string, build: Build): void {
   // Only tracked files: an example that was run leaves downloads behind.
   const tracked = (folder: string, ...paths: string[]): string[] => run("git", ["ls-files", ...paths], { cwd: join(root, folder) }).split("\n");
-  tree.copyBelow(DOC, root, tracked(".", "README.md", "SECURITY.md", "docs", "examples", "proto"));
+  tree.copyBelow(DOC, root, tracked(".", "CHANGELOG.md", "README.md", "SECURITY.md", "docs", "examples", "proto"));
   tree.copyBelow("usr/share/mesarch", join(root, "examples"), tracked("examples", "monitoring"));
   tree.write("usr/share/man/man1/mesarch.1.gz", gzipSync(template("mesarch.1"), { level: 9 }));
   const date = new Date(build.time * 1000).toUTCString().replace("GMT", "+0000");

@@ -7,7 +7,10 @@ const sh = (script: string): string => execFileSync("/bin/sh", ["-c", script], {
 const POLICIES = ["--overlap", "allow", "--catch-up", "none"];
 
 function translate(t, path: string, ...lines: string[]) {
-  const { remedy } = t.throws(() => jobsOfFile(path, Buffer.from(lines.join("\n")), { showSecrets: true }), { code: "invalid", message: /is a crontab/ });
+  const { remedy } = t.throws(() => jobsOfFile(path, Buffer.from(lines.join("\n")), { showSecrets: true }), {
+    code: "invalid",
+    message: /is a crontab/,
+  });
   const calls = sh(`mesarch() { printf '%s\\0' "$@"; echo; }\n${remedy}`).split("\0\n").slice(0, -1);
   return { remedy, commands: calls.map((call) => call.split("\0").slice(2)) };
 }

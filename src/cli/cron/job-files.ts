@@ -40,7 +40,11 @@ const OPTION_NAMES: Readonly<Record<string, string>> = {
 };
 
 /** Reads the whole file before anything is sent, and puts parents before their dependent jobs. */
-export function jobsOfFile(path: string, content: Uint8Array, flags: SecretsFlags = {}): { readonly jobs: JobDefinition[]; readonly warnings: string[] } {
+export function jobsOfFile(
+  path: string,
+  content: Uint8Array,
+  flags: SecretsFlags = {},
+): { readonly jobs: JobDefinition[]; readonly warnings: string[] } {
   const source = path === "-" ? "standard input" : path;
   try {
     const { jobs, warnings } = readJobs(parseDocument(content));

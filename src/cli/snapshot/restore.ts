@@ -66,7 +66,9 @@ export async function restoreSnapshot(port: SnapshotRestorePort, snapshot: Snaps
   const generation = Math.max((present?.generation ?? 0) + 1, meta.generation + 1, options.nowSeconds);
   const credentials = afterRestore(meta, present?.clusterId === meta.clusterId ? present : undefined, options.nowSeconds * 1_000);
   // The marker has the revocations too, for the repetition of an interrupted restore.
-  const marker = MetaRecord.encode(MetaRecord.fromPartial({ ...credentials, clusterId: meta.clusterId, generation, format: RESTORING_FORMAT })).finish();
+  const marker = MetaRecord.encode(
+    MetaRecord.fromPartial({ ...credentials, clusterId: meta.clusterId, generation, format: RESTORING_FORMAT }),
+  ).finish();
   requireReplaced(await timed((signal) => port.replaceMeta(found?.meta, marker, true, signal)));
   try {
     let done = 0;

@@ -5,11 +5,7 @@ import type { RecalledRevocations } from "../../wire/gen/mesarch/v1/credentials.
 
 const RETRY_MS = 1_000;
 
-export function storeRecalled(
-  feed: RevocationFeed,
-  clock: Clock,
-  send: (recalled: RecalledRevocations) => Promise<unknown>,
-): void {
+export function storeRecalled(feed: RevocationFeed, clock: Clock, send: (recalled: RecalledRevocations) => Promise<unknown>): void {
   let isBusy = false;
   const attempt = async (): Promise<void> => {
     const recalled = feed.recalled;

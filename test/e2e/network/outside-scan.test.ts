@@ -18,6 +18,12 @@ test.skipIf(Host.missing)("19.6 an outsider finds only the documented and the pu
   await installContainerTools(host, ["containerd", "haproxy", "unbound"]);
   await writeImage(join(host.disk, "root/image"), join(host.disk, "var/images"));
   await host.sh("mesarch setup");
-  const scanned = { address: host.address, image: "file:/var/images/busybox.tar", isSlow: false, sh: host.sh.bind(host), write: host.write.bind(host) };
+  const scanned = {
+    address: host.address,
+    image: "file:/var/images/busybox.tar",
+    isSlow: false,
+    sh: host.sh.bind(host),
+    write: host.write.bind(host),
+  };
   await assertOnlyDocumentedPorts(t, scanned, await startListeners(scanned));
 });

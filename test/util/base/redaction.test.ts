@@ -24,7 +24,13 @@ test("credentials are removed from any text, and JSON stays valid", (t) => {
 });
 
 test("prose and examples are not taken for credentials", (t) => {
-  for (const text of ["Basic authentication is off.", "such as smtp://USER@mail.example.com", "http://a:80/b: refused", '"web:1@sha256:0a"', "GET /health: 404"]) {
+  for (const text of [
+    "Basic authentication is off.",
+    "such as smtp://USER@mail.example.com",
+    "http://a:80/b: refused",
+    '"web:1@sha256:0a"',
+    "GET /health: 404",
+  ]) {
     t.is(redactText(text), text);
   }
 });

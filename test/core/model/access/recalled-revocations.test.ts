@@ -62,7 +62,11 @@ test("1.13 an agent brings lost revocations back, also if the first master dies,
 test("1.13 a master accepts no revocation that no master of its cluster has sent", (t) => {
   const { entries, version } = masterWith(LATER).current;
   const master = masterWith(RESTORED);
-  const altered = entries.flatMap((entry) => [{ ...entry, principal: "admin" }, { ...entry, stamp: 9_999 }, { ...entry, proof: undefined }]);
+  const altered = entries.flatMap((entry) => [
+    { ...entry, principal: "admin" },
+    { ...entry, stamp: 9_999 },
+    { ...entry, proof: undefined },
+  ]);
   master.recall({ entries: altered, tokenGeneration: 3, proof: version.proof });
   master.recall({ entries: masterWith({ ...LATER, clusterId: "other" }).current.entries, tokenGeneration: 0 });
   t.is(master.recalled, undefined);

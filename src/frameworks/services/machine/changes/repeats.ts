@@ -48,9 +48,7 @@ export function withEarlierEffects(state: State, changes: readonly ServiceChange
       const service = change.action === "none" ? changedBy(state, change.id, options.requestId) : undefined;
       return service === undefined ? change : { ...change, ...effectOn(service) };
     }),
-    ...gone.map(
-      (id): ServiceChange => ({ id, action: "stop", owner: undefined, before: undefined, after: undefined, differences: [] }),
-    ),
+    ...gone.map((id): ServiceChange => ({ id, action: "stop", owner: undefined, before: undefined, after: undefined, differences: [] })),
   ];
 }
 

@@ -73,7 +73,7 @@ export function awaitsImageVolumes(instance: Instance): boolean {
 
 /** Call this for an instance that has ended. Returns whether it was refused for its image's volumes, and is launched again. */
 export function addImageVolumes(state: State, instance: Instance, status: TaskStatus | undefined): boolean {
-  const { service, record } = instance;
+  const { record } = instance;
   const paths = (status && instanceImageOf(status)?.volumes) ?? [];
   if (paths.length === 0 || record.startedAt !== undefined || record.stopReason !== undefined || !awaitsImageVolumes(instance)) return false;
   addMounts(state, instance, record.runVersion, paths);
