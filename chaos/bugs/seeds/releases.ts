@@ -30,9 +30,9 @@ const bugs: readonly Bug[] = [
   },
   {
     name: "a repeated request begins another attempt",
-    file: "src/frameworks/services/machine/commands/apply.ts",
-    find: "repeatedEdit(state, app.id, options)",
-    replace: "undefined",
+    file: "src/frameworks/services/machine/changes/commit.ts",
+    find: "unlessRepeated(state, edit, options)",
+    replace: "edit",
   },
 ];
 

@@ -30,9 +30,9 @@ export const rollbackBugs: readonly TestBug[] = [
   inMachine(
     "a repeated rollback undoes itself",
     "recognized after a takeover",
-    "commands/commands.ts",
-    "options.requestId !== undefined &&",
-    "false &&",
+    "changes/repeats.ts",
+    "return requestId !== undefined &&",
+    "return false &&",
   ),
   inMachine("a rollback repeats a release step", "neither the release step", "changes/rollback-edits.ts", ", basedOn: edit.runVersion", ""),
   {
