@@ -4,6 +4,7 @@ import { documentOf, type DocumentNode, type Problem } from "../../common/docume
 import { Field } from "../../common/documents/field.ts";
 import { runToEnd, type Steps } from "../../common/steps.ts";
 import type { App, Group } from "./app.ts";
+import { differences } from "./difference.ts";
 import { fieldAt } from "./field-paths.ts";
 import { isWithin, readDependencies, readId, resolveId, ROOT } from "./ids.ts";
 import { limits } from "./limits.ts";
@@ -99,6 +100,13 @@ function hasOnlyInstances(field: Field): boolean {
   return field.has("instances") && field.entries(limits.entries).every(([name]) => name === "id" || name === "instances");
 }
 
+/** Some autoscalers read the whole app, and send it back with another number of instances. */
+function changesOnlyCount(current: App, read: App): boolean {
+  const { opensAllPorts, imageDigest, labelRoutes } = current;
+  const [first, ...others] = differences(current, { ...read, opensAllPorts, imageDigest, labelRoutes });
+  return first?.field === "instances" && others.length === 0;
+}
+
 /** In a partial update, a field on the left replaces the current value of those on the right, which are other forms of it. */
 const REPLACES: Readonly<Record<string, readonly string[]>> = {
   cmd: ["args"],
@@ -133,7 +141,8 @@ class DefinitionsReader {
     const stored = history.versions[0]?.app;
     const read = earlier ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base, routesReaderFor(stored)));
     // Scaling must not close the ports of a stored definition, and a document cannot have this field.
-    const app: App = current?.opensAllPorts === true && this.scalings.has(current.id) ? { ...read, opensAllPorts: true } : read;
+    const staysOpen = current?.opensAllPorts === true && (this.scalings.has(current.id) || changesOnlyCount(current, read));
+    const app: App = staysOpen ? { ...read, opensAllPorts: true } : read;
     if (earlier === undefined) refuseProtectionGaps(field, app, stored);
     this.#register(field, app.id, base);
     if (earlier === undefined && !field.has("instances")) this.uncounted.add(app.id);

@@ -4,6 +4,7 @@ import { labelOf } from "../../../../../src/core/model/labels.ts";
 import { PUBLIC_PORTS_LABEL } from "../../../../../src/core/model/network/public-ports.ts";
 import { documentOf } from "../../../../../src/frameworks/common/documents/document.ts";
 import { readDefinitions } from "../../../../../src/frameworks/services/definitions/read-definitions.ts";
+import { writeAppWithLegacyFields } from "../../../../../src/frameworks/services/definitions/write-app.ts";
 import { Meter } from "../../../../../src/frameworks/services/features/usage/meter.ts";
 import { apply } from "../../../../../src/frameworks/services/machine/commands/apply.ts";
 import { restart, rollback, scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
@@ -69,6 +70,21 @@ test("19.6 a stored definition stays open through a restart, scaling, a rollback
   const [first] = cluster.command((state) => [...state.services.get("/web")!.versions.keys()]);
   cluster.command((state) => rollback(state, "/web", first, {}));
   t.deepEqual(exposure(cluster), ["open", "open", "open"]);
+});
+
+test("19.6 a client that sends back the whole app with another number of instances only scales it", (t) => {
+  const cluster = upgradedCluster();
+  report(cluster, "80/tcp");
+  const sendBack = (fields: object): unknown => {
+    const { app, version } = cluster.service();
+    const response = { ...writeAppWithLegacyFields(app), opensAllPorts: undefined, version, ...fields };
+    const history = { versions: [{ version, app }], isRedacted: false };
+    const definitions = readDefinitions(documentOf(response), { current: () => app, history: () => history });
+    return cluster.command((state) => apply(state, definitions, { owner: { principal: "" } }));
+  };
+  t.throws(() => sendBack({ instances: 2, cmd: "other" }), { code: "invalid", message: /80\/tcp/ });
+  sendBack({ instances: 2 });
+  t.deepEqual(exposure(cluster), ["open", "open"]);
 });
 
 test("19.6 status lists the open ports, and apply is refused until the file declares each", (t) => {
