@@ -87,6 +87,6 @@ function message(value: unknown): unknown {
   return typeof value === "string" ? redactText(value) : redactFields(value, MESSAGE_FIELDS);
 }
 
-function isPublicParameter(key: unknown): boolean {
+export function isPublicParameter(key: unknown): boolean {
   return typeof key === "string" && !PRIVATE_PARAMETER.test(dockerParameterName(key.trim()).toLowerCase());
 }

@@ -3,7 +3,7 @@ import { MesarchError, type OwnedTarget, type Owner, type Project, type User } f
 import { printable } from "../../../util/base/printable.ts";
 import type { App } from "../definitions/app.ts";
 import { ancestorsOf, isWithin } from "../definitions/ids.ts";
-import { dependencyPrivileges, privilegesOf } from "../definitions/privileges.ts";
+import { dependencyPrivileges, privilegeForOutput, privilegesOf } from "../definitions/privileges.ts";
 import type { Definitions } from "../definitions/read-definitions.ts";
 import type { Queries } from "../machine/views/queries.ts";
 import type { ChangeResult } from "../views.ts";
@@ -93,7 +93,7 @@ function requireNoGain(queries: Queries, project: Project, apps: readonly App[])
 }
 
 function gainRefusal({ id: projectId, owner }: Project, id: string, privilege: string): MesarchError {
-  const shown = printable(privilege.slice(0, MAX_QUOTED_CHARACTERS).toWellFormed());
+  const shown = printable(privilegeForOutput(privilege).slice(0, MAX_QUOTED_CHARACTERS).toWellFormed());
   return new MesarchError("refused", `${id}: a deploy token may not add what ${projectId} does not have yet: ${shown}`, {
     remedy: `The project's owner '${printable(owner)}' or an admin can apply this change once. After that, the token can deploy it too.`,
   });

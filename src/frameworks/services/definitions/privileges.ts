@@ -8,6 +8,7 @@ import { dockerParameterName } from "../../../core/model/containers/docker-param
 import { splitAssignment } from "../../../core/model/containers/docker-values.ts";
 import { serverOf } from "../../../core/model/fetch-uri.ts";
 import { isHarmlessSysctl } from "../../../core/model/containers/sysctls.ts";
+import { isPublicParameter } from "../../../core/model/redaction/output.ts";
 import { secretName } from "../machine/records.ts";
 import { type App, type Container, type Image, type Labels, type Port, usesHostNetwork, type Volume } from "./app.ts";
 import { isIdleHolder } from "./idle-holder.ts";
@@ -18,7 +19,7 @@ import { publicListenPorts } from "./listen-ports.ts";
 import { type Route, routeKey } from "./routes.ts";
 import { parseTemplate } from "./templates.ts";
 
-/** Two privileges are the same if their descriptions are equal. A description follows "may not add". */
+/** Two privileges are the same if their descriptions are equal. `privilegeForOutput` returns the part that may be shown. */
 type Privileges = readonly string[];
 type FieldRules = { readonly [Field in keyof App]?: (value: NonNullable<App[Field]>, app: App, project: string) => Privileges };
 
@@ -40,6 +41,9 @@ const HARMLESS_PARAMETERS: ReadonlySet<string> = new Set([
   ...["hostname", "domainname", "add-host", "dns", "dns-search", "dns-opt", "dns-option", "expose", "shm-size"],
 ]);
 
+/** The rest of a description is a value that can be a secret. */
+const HIDDEN_REST = "\0";
+
 /** External proxies publish services by these labels. */
 const PROXY_LABEL = /^(?:haproxy_|traefik\.|vip_)/i;
 
@@ -59,7 +63,7 @@ const RULES: FieldRules = {
   networks: (networks, app) =>
     hasNoNetwork(app) || isIdleHolder(app)
       ? []
-      : networks.map(({ mode, name, labels }) => `the network ${name ?? mode}${labels ? ` with ${JSON.stringify(labels)}` : ""}`),
+      : networks.map(({ mode, name, labels }) => `the network ${name ?? mode}${labels ? ` with these labels${HIDDEN_REST}${JSON.stringify(labels)}` : ""}`),
   networkGroups: (groups, _app, project) => groups.flatMap((group) => (isProjectGroup(project, group) ? [] : [`the network group ${group}`])),
   allowFrom: (clients, { id }, project) =>
     clients
@@ -92,6 +96,11 @@ export function privilegesOf(app: App, project: string): string[] {
   });
   const archives = imageReferencesOf(app).flatMap((image) => (image.startsWith("file:") ? [`the image ${image}`] : []));
   return [...(isIdleHolder(app) ? [] : ofRuntime(app)), ...ofFields, ...archives];
+}
+
+/** The result follows "may not add". */
+export function privilegeForOutput(privilege: string): string {
+  return privilege.split(HIDDEN_REST, 1)[0]!;
 }
 
 export function isProjectSecret(project: string, source: string): boolean {
@@ -129,7 +138,7 @@ function ofImage({ image: _image, forcePullImage: _force, pullConfig: _config, p
   const others = named.filter(([name, value]) => !isHarmlessParameter(name, value));
   return [
     ...(privileged ? ["privileged mode"] : []),
-    ...others.map(([name, value]) => `the Docker parameter ${name}=${value}`),
+    ...others.map(([name, value]) => `the Docker parameter ${name}${isPublicParameter(name) ? "=" : ` with this value${HIDDEN_REST}`}${value}`),
     ...ofUnknown(unknown),
   ];
 }
@@ -188,7 +197,7 @@ function ofRouteFeatures(route: Route, project: string): Privileges {
 }
 
 function ofLabels(labels: Labels): Privileges {
-  return Object.entries(labels).flatMap(([key, value]) => (PROXY_LABEL.test(key) ? [`the label ${key}=${value}`] : []));
+  return Object.entries(labels).flatMap(([key, value]) => (PROXY_LABEL.test(key) ? [`the label ${key} with this value${HIDDEN_REST}${value}`] : []));
 }
 
 function ofUnknown(fields: object): Privileges {

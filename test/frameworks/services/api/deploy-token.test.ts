@@ -69,7 +69,7 @@ const GAINS: Readonly<Record<string, object>> = {
   ),
   "volume=/srv:/x": parameter("v", "/srv:/x"),
   "volume=named:/x": parameter("volume", "named:/x"),
-  "env-file=/srv/env": parameter("env-file", "/srv/env"),
+  "the Docker parameter env-file": parameter("env-file", "/srv/env"),
   "the host path /srv": hostPath("/srv"),
   "the network host": boxed("web", { networks: [{ mode: "host" }] }),
   "a process on the host": idle("web"),
@@ -104,6 +104,22 @@ for (const [privilege, app] of Object.entries(GAINS)) {
     t.like(await call(`POST /mesarch/v1/rollback/shop/web?force=true&version=${version}`, undefined, "ci"), { code: "refused" });
   });
 }
+
+test("a refusal names a label or a parameter, but not a value that can be a secret", async (t) => {
+  const { call, succeed } = await start(t);
+  const uses = (value: string): Record<string, object> => ({
+    "the label traefik.users": boxed("web", { labels: { "traefik.users": `ann:${value}` } }),
+    "the Docker parameter env-file": parameter("env-file", `/srv/${value}`),
+    "the network mesarch": boxed("web", { networks: [{ name: "mesarch", labels: { key: value } }] }),
+  });
+  for (const [name, app] of Object.entries(uses("old"))) {
+    await succeed(APPLY, shop(app));
+    await succeed(APPLY, shop({ ...app, mem: 64 }), "ci");
+    const { message } = await call(APPLY, shop(uses("SECRET")[name]!), "ci");
+    t.regex(message, new RegExp(`may not add .*: ${name} with`));
+    t.notRegex(message, /SECRET/);
+  }
+});
 
 test("a privilege covers neither another user nor a longer path, and the idle holder grants none", async (t) => {
   const { call, succeed } = await start(t);
