@@ -60,7 +60,7 @@ function gapOf({ route, guarded, path }: Bypass): ProtectionGap {
   };
 }
 
-function isolationGaps(app: App): ProtectionGap[] {
+export function isolationGaps(app: App): ProtectionGap[] {
   const remedy = `Remove it, or run the service only in the network ${CLUSTER_NETWORK}.`;
   const gapsIn = (place: string, ...fields: readonly ("allowFrom" | "outbound")[]): ProtectionGap[] =>
     fields.filter((field) => app[field] !== undefined).map((field) => ({ field, message: `has no effect ${place}`, remedy }));

@@ -22,6 +22,7 @@ import { needsRestart } from "./difference.ts";
 import type { Durability } from "./durability.ts";
 import { wantsImageVolumes } from "./image-volumes.ts";
 import { hasOwnAddress, isOnHostNetwork, networkGroupsOf } from "./isolation.ts";
+import { isolationGaps } from "./protection-gaps.ts";
 import { hasCopies, protectsData } from "./protections.ts";
 import { mergePorts } from "./rollback-ports.ts";
 import { mergeRoutes, type Neighbors } from "./rollback-routes.ts";
@@ -80,6 +81,9 @@ function isolationOf(current: App, target: App): Partial<App> {
     throw refusal(current, "that version runs on the host's network, where the service's isolation has no effect");
   }
   if (!hasOwnAddress(target)) return {};
+  const ineffective = new Set(isolationGaps(current).map(({ field }) => field));
+  const lost = isolationGaps({ ...target, allowFrom: current.allowFrom, outbound: current.outbound }).find(({ field }) => !ineffective.has(field));
+  if (lost !== undefined) throw refusal(current, `in that version, ${lost.field} ${lost.message}`);
   const hasFewerGroups = networkGroupsOf(target).every((group) => networkGroupsOf(current).includes(group));
   const hasFewerClients = (target.allowFrom ?? []).every((client) => current.allowFrom?.some((each) => includesClient(each, client)));
   return {

@@ -149,6 +149,14 @@ test("a rollback keeps the stricter isolation, and does not take an isolated ser
   t.deepEqual(restore(app(CLUSTER), app()).app.networks, app().networks);
 });
 
+test("a rollback does not take an isolated service to a network that is never isolated", (t) => {
+  const own = app({ networks: [{ name: "own" }] });
+  for (const fields of [{ outbound: false }, { allowFrom: ["/a"] }]) {
+    t.throws(() => restore(app({ ...CLUSTER, ...fields }), own), { code: "conflict", message: /has no effect in the network own/ });
+  }
+  t.deepEqual(restore({ ...own, outbound: false }, own).app.networks, own.networks);
+});
+
 test("a rollback makes a port public only if it is public now, or another port has taken its place", (t) => {
   const mapped = (...portMappings: object[]) => app({ ...CLUSTER, container: { portMappings } });
   const target = mapped({ containerPort: 5432, hostPort: 5432, public: true });
