@@ -63,7 +63,9 @@ const RULES: FieldRules = {
   networks: (networks, app) =>
     hasNoNetwork(app) || isIdleHolder(app)
       ? []
-      : networks.map(({ mode, name, labels }) => `the network ${name ?? mode}${labels ? ` with these labels${HIDDEN_REST}${JSON.stringify(labels)}` : ""}`),
+      : networks.map(
+          ({ mode, name, labels }) => `the network ${name ?? mode}${labels ? ` with these labels${HIDDEN_REST}${JSON.stringify(labels)}` : ""}`,
+        ),
   networkGroups: (groups, _app, project) => groups.flatMap((group) => (isProjectGroup(project, group) ? [] : [`the network group ${group}`])),
   allowFrom: (clients, { id }, project) =>
     clients
