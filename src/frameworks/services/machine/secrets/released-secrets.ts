@@ -27,10 +27,13 @@ export function returnPreviousSecrets(state: State, changes: readonly Proposed[]
     const service = state.services.get(id);
     if (edit.isRollback !== true || service === undefined) continue;
     const { principal } = service.record.owner;
+    const target = edit.basedOn ?? runVersion;
+    // A rollback that keeps the mounts of an image gets a new run version, which does not belong to the release.
+    const isStored = service.versions.has(target);
     for (const name of launchSecretsOf(currentVersion(service).app)) {
       const previous = previousValueOf(state, principal, name);
       if (previous === undefined || !isOfRelease(currentVersion(service).runVersion, previous)) continue;
-      if (after !== undefined && isOfRelease(edit.basedOn ?? runVersion, previous)) continue;
+      if (after !== undefined && isStored && isOfRelease(target, previous)) continue;
       if (isProtection(name, appsAround(state, principal, changes))) {
         forgetPreviousValue(state, principal, name);
         continue;

@@ -2,6 +2,7 @@ import test from "ava";
 import { imageFactsOf } from "../../../../../src/agent/runs/image-facts.ts";
 import { IMAGE_LABEL, labelOf, OPEN_PORTS_LABEL, REQUIRES_VOLUMES_LABEL } from "../../../../../src/core/model/labels.ts";
 import { remove, restart, rollback } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
+import { putSecret } from "../../../../../src/frameworks/services/machine/secrets/secrets.ts";
 import { TaskState, TaskStatus_Reason } from "../../../../../src/sdk/index.ts";
 import { Volume_Mode as VolumeMode } from "../../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { SimulatedCluster, type SimulatedTask } from "../../driver.ts";
@@ -383,4 +384,20 @@ test("a file without imageVolumes continues with its image's volumes after a rem
   cluster.run(15_000);
   cluster.deploy({}, { ...FILE, usesKeptVolumes: () => true });
   t.is(cluster.storageOf("/data"), storage);
+});
+
+test("a rollback that keeps the mounts of a failed release still returns the previous secret", (t) => {
+  const cluster = new ImageCluster({});
+  const fields = { secrets: { key: { source: "key" } }, env: { KEY: { secret: "key" } } };
+  const store = (value: string) => cluster.command((state) => putSecret(state, "", "key", Buffer.from(value), { isRelease: true }));
+  store("A");
+  cluster.deploy(fields, FILE);
+  store("B");
+  cluster.image = { volumes: ["/data"] };
+  cluster.deploy({ ...fields, cmd: "sick", healthChecks: [{ protocol: "COMMAND", command: { value: "check" }, maxConsecutiveFailures: 0 }] }, FILE);
+  cluster.command((state) => rollback(state, "/web", undefined, { force: true }));
+  cluster.run(15_000);
+  t.truthy(cluster.storageOf("/data"));
+  const { secret } = cluster.liveTasks()[0].info.command.environment.variables.find(({ name }) => name === "KEY");
+  t.is(Buffer.from(secret.value.data).toString(), "A");
 });
