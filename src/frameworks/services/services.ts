@@ -186,7 +186,7 @@ export class Services {
     return this.#command((state) => commands.rollback(state, id, version, options));
   }
 
-  /** Removes a service, or a group with everything below it. Their persistent volumes are kept for a time. */
+  /** Removes a service, or a group with everything below it. Their persistent volumes are kept. */
   remove(id: string, options: ChangeOptions = {}): Promise<ChangeResult> {
     return this.#command((state) => commands.remove(state, id, options));
   }
@@ -196,7 +196,7 @@ export class Services {
     return this.#command((state) => restore(state, id, version, options));
   }
 
-  /** Destroys the volumes of a removed service before they expire. */
+  /** Destroys the kept volumes of a removed service. */
   purge(id: string, version: string): Promise<void> {
     return this.#command((state) => purge(state, id, version));
   }

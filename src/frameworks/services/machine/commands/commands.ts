@@ -62,7 +62,7 @@ export function rollback(state: State, id: string, version: string | undefined, 
   return isDone ? { ...result, warnings: [...result.warnings, warning] } : result;
 }
 
-/** Removes a service, or a group with everything below it. Their persistent volumes are kept for a time. */
+/** Removes a service, or a group with everything below it. Their persistent volumes are kept. */
 export function remove(state: State, id: string, options: ChangeOptions): ChangeResult {
   if (state.tree.has(id)) return change(state, removalOf(state, state.tree.subtree(id)), options);
   if (removedEarlier(state, options).length === 0) throw notFound("service or group", id);
