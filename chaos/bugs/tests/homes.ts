@@ -15,7 +15,7 @@ export const homeBugs: readonly TestBug[] = [
   bug("a writer of logs waits", "leaves a host that is gone", "rules/unset-policy.ts", "isVolume === true && ", ""),
   bug("several instances from Marathon wait", "leaves a host that is gone", "rules/unset-policy.ts", "return isSingle(app) && ", "return "),
   bug("the policy is ignored", "leaves a host that is gone", "rules/homes.ts", 'if (policy === "replace") return false;', ""),
-  bug("a file's host path is no data", "without a policy in its file", "changes/data-defaults.ts", "file !== undefined || hadAuto", "hadAuto"),
+  bug("a file's host path is no data", "without a policy in its file", "changes/data-defaults.ts", "file !== undefined || hasWaited", "hasWaited"),
   bug("a takeover forgets the default policy", "without a policy in its file", "versions/stored-versions.ts", "...policy, ", ""),
   bug("an instance waits for its logs", "logs, caches", "rules/homes.ts", "withoutDisposable(paths, app)", "paths"),
   bug("a release has no effect", "waits for a host that is gone", "commands/release-home.ts", ", isReleased: true", ""),

@@ -7,13 +7,14 @@ import { canHaveMounts, unmountedPaths, wantsImageVolumes } from "../../definiti
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import type { Edit, Proposed } from "./proposal.ts";
 
-/** A rollback does not end the default policy for host paths, once a service has it. */
+/** A service that waits for its host paths gets the default policy in a rollback to a version without one. */
 export function withDataDefaults(state: State, edit: Edit): Edit {
   const { app, file, isRollback } = edit;
   if (app === undefined) return edit;
   const service = state.services.get(edit.id);
-  const hadAuto = isRollback === true && service !== undefined && currentVersion(service).app.hostPathPolicy === "auto";
-  const getsAuto = (file !== undefined || hadAuto) && app.hostPathPolicy === undefined && hostPathsOf(app).data.length > 0;
+  const policy = service && currentVersion(service).app.hostPathPolicy;
+  const hasWaited = isRollback === true && (policy === "auto" || policy === "wait");
+  const getsAuto = (file !== undefined || hasWaited) && app.hostPathPolicy === undefined && hostPathsOf(app).data.length > 0;
   const getsVolumes = file !== undefined && app.imageVolumes === undefined && canHaveMounts(app);
   if (!getsAuto && !getsVolumes) return edit;
   return { ...edit, app: { ...app, ...(getsAuto && { hostPathPolicy: "auto" }), ...(getsVolumes && { imageVolumes: {} }) } };

@@ -71,6 +71,15 @@ test("a stored version keeps its behaviour until its next apply, which restarts 
   t.is(policy(), "wait");
 });
 
+test("a rollback from the policy wait to a version without a policy keeps the instance waiting", (t) => {
+  const cluster = HomeCluster.running(UPLOADS);
+  applyFile(cluster, { ...UPLOADS, ...V2, hostPathPolicy: "wait" });
+  cluster.command((state) => rollback(state, "/web", undefined, {}));
+  cluster.run(MINUTE);
+  loseHome(cluster);
+  t.false(cluster.hasStrayed());
+});
+
 test("a stored definition lacks the policy auto, which release 0.9.0 would treat as replace", (t) => {
   const cluster = applied(UPLOADS);
   const versions = [...cluster.store].filter(([key]) => key.startsWith("version/"));
