@@ -142,6 +142,7 @@ export const OPERATION_FILTER = { frameworkId: true, agentId: true, uuid: true, 
 export const LEADER_HISTORY = { ...READ, limit: true } as const;
 export const REGISTRY = { ...READ, kinds: true } as const;
 export const HOST_ACCESS = { ...READ, knownDigest: true, waitsForChange: true } as const;
+export const PUBLIC_PORTS = { framework: true, taskName: true, ports: true } as const;
 export const FIND_FRAMEWORK = { ...READ, waitsWhile: true } as const;
 export const EVENTS = { snapshot: true, signal: true } as const;
 export const LOGS = { stream: true, offset: true, follow: true, timeoutMs: true, times: true, signal: true } as const;

@@ -335,6 +335,7 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     declaration: { readonly framework: string; readonly taskName?: string | undefined; readonly ports: readonly string[] },
     options: CallOptions = {},
   ): Promise<string> {
+    checkOptions("OperatorClient.setPublicPorts", declaration, keys.PUBLIC_PORTS);
     checkOptions("OperatorClient.setPublicPorts", options, keys.CALL);
     const { framework, taskName = "", ports } = declaration;
     const value = { framework, taskName, ports: [...stringsOf("ports", ports)] };

@@ -23,12 +23,19 @@ export function mergePorts(current: App, target: App): MergedPorts {
   const kept = ports.flatMap((port, index) => (port === target.ports[index] ? [] : [`the port ${port.name ?? targetAt(target, index)} private`]));
   const { listenPorts: earlier, opensAllPorts } = target;
   if (current.opensAllPorts === true) return { fields: { ports, listenPorts: earlier, opensAllPorts }, kept };
-  if (opensAllPorts === true && isOnHostNetwork(current)) {
-    return { fields: { ports, listenPorts: current.listenPorts, opensAllPorts: undefined }, kept: [...kept, "its undeclared ports private"] };
+  if (opensAllPorts === true) {
+    const listenPorts = isOnHostNetwork(current) ? current.listenPorts : publicContainerPorts(current);
+    return { fields: { ports, listenPorts, opensAllPorts: undefined }, kept: [...kept, "its undeclared ports private"] };
   }
   const listenPorts = earlier && listenPortsOf(current, earlier);
   const closed = (earlier ?? []).filter((entry) => !listenPorts!.includes(entry)).map(({ port }) => `the port ${port} private`);
   return { fields: { ports, listenPorts, opensAllPorts }, kept: [...kept, ...closed] };
+}
+
+/** On the host's network, the program listens on these itself. */
+function publicContainerPorts({ ports }: App): ListenPort[] | undefined {
+  const entries = ports.flatMap(({ containerPort: port, protocol, public: isPublic }) => (isPublic && port ? [{ port, protocol, public: true }] : []));
+  return entries.length > 0 ? entries : undefined;
 }
 
 function allocatedPortsOf(current: App, target: App): Port[] {

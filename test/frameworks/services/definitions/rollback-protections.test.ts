@@ -178,6 +178,9 @@ test("a rollback opens no port that the program chooses itself, unless that is p
   const ofEarlierRelease = { ...app(), opensAllPorts: true };
   t.deepEqual(after(ofEarlierRelease, range), [[8000, 8099, true]]);
   t.like(restore(range, ofEarlierRelease), { app: { opensAllPorts: undefined, listenPorts: range.listenPorts } });
+  const bridged = app({ container: { docker: { image: "proxy" }, portMappings: [{ containerPort: 443, public: true }, { containerPort: 9000 }] } });
+  t.deepEqual(after(bridged, ofEarlierRelease), [[443, undefined, true]]);
+  t.is(restore(bridged, ofEarlierRelease).app.opensAllPorts, undefined);
   t.like(restore(ofEarlierRelease, ofEarlierRelease), { app: { opensAllPorts: true } });
 });
 
