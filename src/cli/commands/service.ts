@@ -136,8 +136,7 @@ export const define: Define = (command, io) => {
 
   withFileOptions(command.command("convert <file...>").description("print the definitions that apply would send for these files; needs no cluster"))
     .addOption(new Option("-o, --output <format>", "format of the definitions").choices(["yaml", "json"]).default("yaml"))
-    .addOption(showSecretsOption())
-    .action(async (paths: string[], flags: FileFlags & SecretsFlags & { output: string }) => (await loadFileReader()).convertFiles(io, paths, flags));
+    .action(async (paths: string[], flags: FileFlags & { output: string }) => (await loadFileReader()).convertFiles(io, paths, flags));
 
   change("scale <id> <instances>", "change the number of instances", ([id = "", instances = ""]) => {
     if (!/^\d+$/.test(instances)) throw new UsageError(`"${instances}" must be a whole number of instances`);

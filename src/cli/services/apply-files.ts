@@ -1,8 +1,6 @@
 /** Prepares the request of `mesarch service apply`, and prints the result of `mesarch service convert`. */
 import { stringify } from "yaml";
 import { PLACEHOLDER_REMEDY, placeholderField } from "../../core/model/redaction/definitions.ts";
-import { definitionsForOutput } from "../../core/model/redaction/output.ts";
-import { type SecretsFlags, unlessShown } from "../output/show-secrets.ts";
 import { isLoopback, parseHostPort } from "../../core/model/network/host-port.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { App } from "../../frameworks/services/definitions/app.ts";
@@ -56,16 +54,14 @@ export async function prepareFiles(client: Client, paths: readonly string[], fla
   return { body: original ?? encode(document), printedWarnings: files.readerWarnings, ...requiredFeatures(document) };
 }
 
-export async function convertFiles(io: Io, paths: readonly string[], flags: FileFlags & SecretsFlags & { readonly output: string }): Promise<void> {
+export async function convertFiles(io: Io, paths: readonly string[], flags: FileFlags & { readonly output: string }): Promise<void> {
   const files = await readDefinitionFiles(paths, flags, io);
   const result = files.kind === "compose" ? files.translate(false) : files;
   const [document, secrets] = "group" in result ? [result.group, result.secrets.keys()] : [result.document, []];
   printNotes(io, result);
   for (const name of secrets) io.stderr.write(`the secret ${name} is not printed; apply stores it from the Compose file\n`);
   if ("group" in result && result.localImages.size > 0) io.stderr.write("the images of this machine have no digests yet; apply uploads them\n");
-  const shown = unlessShown(flags, document, definitionsForOutput);
-  if (flags.showSecrets !== true && placeholderField(shown) !== undefined) io.stderr.write("values are hidden; --show-secrets prints them\n");
-  io.stdout.write(flags.output === "json" ? `${JSON.stringify(shown, undefined, 2)}\n` : stringify(shown, { lineWidth: 0 }));
+  io.stdout.write(flags.output === "json" ? `${JSON.stringify(document, undefined, 2)}\n` : stringify(document, { lineWidth: 0 }));
 }
 
 /** The framework keeps the hidden values of a response from Marathon's API, which has a version. Other output lacks values that it needs. */

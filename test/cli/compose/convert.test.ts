@@ -11,7 +11,7 @@ async function convert(t, files: Record<string, string>, ...args: string[]) {
   t.teardown(() => rmSync(directory, { recursive: true }));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
   const paths = args.map((each) => (each in files ? join(directory, each) : each));
-  const result = await runCliWithEnv({ A: "shell", B: "shell" }, "service", "convert", "--show-secrets", "-o", "json", ...paths);
+  const result = await runCliWithEnv({ A: "shell", B: "shell" }, "service", "convert", "-o", "json", ...paths);
   return { ...result, json: result.code === 0 ? JSON.parse(result.out) : undefined };
 }
 

@@ -18,7 +18,7 @@ async function convert(t, keys: string, links: Record<string, string>) {
   for (const [path, target] of Object.entries(links)) symlinkSync(target.replace("ROOT", directory), join(project, path));
   // The project itself may be reached through a link.
   symlinkSync("shop", join(directory, "current"));
-  return runCliWithEnv({}, "service", "convert", "--show-secrets", "-o", "json", join(directory, "current/compose.yaml"));
+  return runCliWithEnv({}, "service", "convert", "-o", "json", join(directory, "current/compose.yaml"));
 }
 
 const READ = "volumes: [./html:/www:ro]";

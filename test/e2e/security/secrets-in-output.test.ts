@@ -177,13 +177,11 @@ onHost("a deployment, a failed update and a rollback name the changed fields, an
 
 onHost("output with hidden values is refused as a definition, and the service keeps its values", async (t) => {
   const { app } = JSON.parse(await run("service", "status", "web", "-o", "json"));
-  const converted = (await secured.cluster.command("service", "convert", secured.file("old.json"))).out;
-  search(t, "convert", converted, /PASSWORD: \(hidden\)/);
-  for (const saved of [app, converted]) await searchCommand(t, /has a placeholder[^]*--show-secrets/, "service", "apply", write("saved", saved));
+  await searchCommand(t, /has a placeholder[^]*--show-secrets/, "service", "apply", write("saved", app));
   await t.throwsAsync(callFramework("services", "/v2/apps/copy", { method: "PUT", body: { id: "copy", args: app.args } }), {
     message: /has a placeholder/,
   });
-  const shown = (await secured.cluster.command("service", "convert", secured.file("old.json"), "--show-secrets")).out;
+  const shown = (await secured.cluster.command("service", "convert", secured.file("old.json"))).out;
   await searchCommand(t, /\/web: unchanged/, "service", "apply", write("saved", shown));
 });
 
@@ -217,8 +215,6 @@ secrets: { key: { environment: SECRET } }`,
   await searchAllForms(t, /env\.KEY/, "service", "apply", compose, "--dry-run");
   await expectShown(t, [old, changed], "service", "apply", compose, "--dry-run");
   await searchCommand(t, /its secrets have changed/, "service", "apply", compose);
-  const { out, err } = await secured.cluster.command("service", "convert", compose);
-  search(t, "convert", out + err, /KEY: \(hidden\)[^]*--show-secrets prints them/);
   await searchAllForms(t, /\/shop\/db/, "service", "status", "shop/db");
 });
 
