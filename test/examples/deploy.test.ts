@@ -7,7 +7,8 @@ import test, { type ExecutionContext } from "ava";
 
 const FILES = {
   "node_modules/.bin/node": `#!/bin/sh
-    shift
+    [ "$1" = -- ] || exit 64
+    shift 2
     echo "$*" >>calls
     case $2 in apply) cat "$3" ;; list) echo "\${SECRETS:-[]}" ;; esac`,
   "bin/apt-get": "#!/bin/sh\nexit 100\n",
