@@ -40,11 +40,12 @@ export const Isolation = {
 };
 
 /**
- * Most hosts have neither nftables nor iptables, so their `mesarch` adds the options with which setup and join accept that.
+ * Most hosts lack nftables, iptables or control groups, so their `mesarch` adds the options with which setup and join accept that.
  * It adds none if `AS_TYPED` is set, or if the release does not have the option.
  */
 const WITHOUT_PACKAGES = `case "$AS_TYPED$1" in setup | join)
-  if ! command -v iptables-restore > /dev/null && grep -qs requireProtection /run/checkout/src/cli/config/host-options.ts; then
+  if ! { command -v iptables-restore > /dev/null && [ -n "$(ls /sys/fs/cgroup)" ]; } &&
+    grep -qs requireProtection /run/checkout/src/cli/config/host-options.ts; then
     set -- "$@" --no-require-protection
     case "$*" in join* | *--snapshot*) ;; *) [ -e /etc/mesarch/host.json ] || set -- "$@" --isolate-network off --restrict-access off ;; esac
   fi
