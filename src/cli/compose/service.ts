@@ -96,7 +96,7 @@ function readImageUse({ keys, fields, kind, deployed }: Draft): void {
   const isUsed = imageHealthCheck !== false && fieldAt(keys.self, "x-mesarch.healthChecks") === undefined;
   fields["imageHealthCheck"] = isUsed && (hasSettings ? imageHealthCheck : true);
   // For a service that may run without its image's volumes, `true` would be its owner's consent to delete their data in this update.
-  const mayHaveUnkeptData = deployed !== undefined && (deployed.imageVolumes === undefined || deployed.instances > 1);
+  const mayHaveUnkeptData = deployed?.container?.docker !== undefined && (deployed.imageVolumes === undefined || deployed.instances > 1);
   if (!mayHaveUnkeptData || fieldAt(keys.self, "x-mesarch.durability") !== undefined) fields["imageVolumes"] ??= true;
 }
 

@@ -13,7 +13,7 @@ import { type FrameworkStore, type PipelineChange, WritePipeline } from "../../s
 
 type Entry = readonly [key: string, base64: string | null, isSecret: boolean];
 
-const PREFIX = "journal/";
+export const JOURNAL_PREFIX = "journal/";
 /**
  * A journal must never be written over the changes of a later term. This key is that of a failure without a service, so any term that
  * loads the state without completing the journal deletes the mark as a leftover.
@@ -31,17 +31,16 @@ export function withJournal(changes: readonly PipelineChange[], freeBytes: numbe
   if (journal.length + bytes > freeBytes) return changes;
   const { valueBytes } = storeLimits;
   const parts = Array.from({ length: Math.ceil(journal.length / valueBytes) }, (_, index) => ({
-    key: `${PREFIX}${String(index).padStart(6, "0")}`,
+    key: `${JOURNAL_PREFIX}${String(index).padStart(6, "0")}`,
     value: journal.subarray(index * valueBytes, (index + 1) * valueBytes),
     secret: true,
   }));
   return [...parts, { key: MARK, value: "{}" }, ...changes, ...deletionOf(parts)];
 }
 
-/** Call it before anything else in a term reads the store. */
+/** Call it if the store has a journal, and load the state afterwards. */
 export async function completeJournal(store: FrameworkStore): Promise<void> {
-  const parts = await Array.fromAsync(store.entries(PREFIX));
-  if (parts.length === 0) return;
+  const parts = await Array.fromAsync(store.entries(JOURNAL_PREFIX));
   const isMarked = (await store.get(MARK)) !== undefined;
   const entries = isMarked ? (JSON.parse(Buffer.concat(parts.map(({ value }) => value)).toString()) as Entry[]) : [];
   const changes = entries.map(([key, base64, secret]) => ({

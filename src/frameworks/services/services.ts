@@ -11,7 +11,7 @@ import { withRecordFormat } from "../common/record-format.ts";
 import { LINEAGE_LENGTH } from "../routing/feed.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
 import { CAPABILITIES } from "./api/capabilities.ts";
-import { completeJournal, withJournal } from "./journal.ts";
+import { completeJournal, JOURNAL_PREFIX, withJournal } from "./journal.ts";
 import { confirmTerm, lineageOf, startOf } from "./lineage.ts";
 import { apply, type ApplyOptions } from "./machine/commands/apply.ts";
 import * as commands from "./machine/commands/commands.ts";
@@ -94,7 +94,6 @@ export class Services {
   static async start(given: Term, options: ServicesOptions): Promise<Services> {
     const { clock = systemClock, newUuid = randomUUID } = options;
     const now = steadyWallTime(clock);
-    await completeJournal(given.store);
     let storedFormat = RECORD_FORMAT;
     const term = await withRecordFormat(given, "services", RECORD_FORMAT, CANARY_FORMAT, (stored) => (storedFormat = stored));
     const lineage = await lineageOf(term, newUuid, now());
@@ -110,7 +109,13 @@ export class Services {
     machine.clockOffset = clockOffsetOf(term, now());
     machine.storedFormat = storedFormat;
     machine.isStoreFull = term.store.usage.bytes > term.store.usage.maxBytes * FULL_SHARE_OF_STORE;
-    await loadStore(term.store, machine.loadOrder, machine, clock);
+    let hasJournal = false;
+    const load = (key: string, value: Uint8Array): void => {
+      hasJournal ||= key.startsWith(JOURNAL_PREFIX);
+      if (!hasJournal) machine.load(key, value);
+    };
+    await loadStore(term.store, [JOURNAL_PREFIX, ...machine.loadOrder], { load }, clock);
+    if (hasJournal) return completeJournal(term.store).then(() => Services.start(given, options));
     machine.finishLoading();
     const services = new Services(term, options, machine, now, startOf(term, lineage, now()));
     await Promise.race([services.#reconciled.promise, services.done]);

@@ -34,7 +34,9 @@ export function mergePorts(current: App, target: App): MergedPorts {
 
 /** On the host's network, the program listens on these itself. */
 function publicContainerPorts({ ports }: App): ListenPort[] | undefined {
-  const entries = ports.flatMap(({ containerPort: port, protocol, public: isPublic }) => (isPublic && port ? [{ port, protocol, public: true }] : []));
+  const entries = ports.flatMap(({ containerPort: port, protocol, public: isPublic }) =>
+    isPublic && port ? [{ port, protocol, public: true }] : [],
+  );
   return entries.length > 0 ? entries : undefined;
 }
 
