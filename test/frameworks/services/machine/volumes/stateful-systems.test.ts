@@ -151,7 +151,7 @@ test("invalid templates and start orders are refused with the reason", (t) => {
   const refused = (fields: object, message: RegExp): unknown => t.throws(() => launchRequestOf(appOf({ cmd: "serve", ...fields })), { message });
   for (const path of ["../a", "/etc/a", "a b", "a;b", "-p/a", "a//b"]) refused({ templates: [{ path, text: "" }] }, /not a valid path/);
   for (const text of ["{{", "{{}}", "{{port db 0}}", "{{address db x}}", "{{quote A B}}", "{{quote 1}}"])
-    refused({ templates: [{ env: "A", text }] }, /not a placeholder/);
+    refused({ templates: [{ env: "A", text }] }, /line 1 of the text does not begin a placeholder/);
   refused({ templates: [{ text: "" }] }, /either path or env/);
   refused({ templates: ["x", "y"].map((text) => ({ path: "a", text })) }, /another template/);
   refused({ templates: [{ env: "A", text: "{{PORT_HTPT}}" }] }, /variable PORT_HTPT/);
