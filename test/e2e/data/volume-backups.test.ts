@@ -84,7 +84,9 @@ test("apply and the first backup report a wrong bucket", async (t) => {
   t.timeout(600_000);
   await storeSecrets();
   writeProject("bakcups");
-  await t.throwsAsync(host.sh("mesarch service apply compose.yaml"), { message: /cannot be backed up: the bucket does not exist/ });
+  await t.throwsAsync(host.sh("mesarch service apply compose.yaml"), { message: /does not start: .*the bucket does not exist[^]*--start-empty/ });
+  writeProject("backpus");
+  await t.throwsAsync(host.sh("mesarch service apply compose.yaml --start-empty"), { message: /cannot be backed up: the bucket does not exist/ });
   t.regex(await eventually("the first backup", async () => (await backupsOf("sqlite")).problem), /the bucket does not exist/);
   t.regex((await host.run("mesarch status")).out, /backup +\/bank\/sqlite: .*the bucket does not exist/);
 });
