@@ -32,7 +32,8 @@ export async function addressesInEtcd(config: EtcdConfig, signal: AbortSignal): 
 /** Returns the addresses of the running masters, and of the agents that are not gone. */
 export async function addressesAtMasters(masters: readonly string[], signal: AbortSignal): Promise<string[]> {
   using operator = new OperatorClient({ masters, timeoutMs: MASTERS_TIMEOUT_MS });
-  const options = { allowStale: true, signal };
+  // Only a leader answers, because a master that is still loading the registry would list no agents.
+  const options = { signal };
   const [running, agents] = await Promise.all([operator.masters(options), operator.agents(options)]);
   return [...running.map(({ address }) => address), ...agents.flatMap(({ record }) => (record === undefined ? [] : addressUnlessGone(record)))];
 }
