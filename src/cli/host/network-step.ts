@@ -7,6 +7,7 @@ import { adminClient } from "./daemons.ts";
 import type { Host, Step } from "./host.ts";
 import { isPublic } from "./private-address.ts";
 import { chooseProtection, type ProtectionChoice, type ProtectionOptions } from "./protection-choice.ts";
+import { protectionObstacles } from "./protection-obstacles.ts";
 import { type ProtectionChange, readRecord } from "./record.ts";
 
 /** Returns the range to enable, if any. By default only a new cluster gets one, and not with --root, which leaves the host as it is. */
@@ -35,7 +36,8 @@ export async function protectionFor(
     if (!requests.includes("on")) return { change: undefined, notes: [] };
     throw new MesarchError("invalid", "there will be no cluster network to isolate or encrypt", { remedy: "Choose its --network-range." });
   }
-  const facts = { isNewCluster, isAddressPublic: isPublic(host.record.address) };
+  const { encryptionObstacle } = await protectionObstacles(host.paths);
+  const facts = { isNewCluster, isAddressPublic: isPublic(host.record.address), encryptionObstacle };
   // A change of an enabled network may have been refused. A later setup must not make it without being asked.
   const pending = range === undefined ? undefined : (await readRecord(host.paths))?.pendingProtection;
   return chooseProtection(options, facts, pending);

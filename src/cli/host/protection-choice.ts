@@ -8,6 +8,7 @@ export interface ProtectionFacts {
   /** The defaults apply only to a new cluster. */
   readonly isNewCluster: boolean;
   readonly isAddressPublic: boolean;
+  readonly encryptionObstacle: string | undefined;
 }
 
 export interface ProtectionChoice {
@@ -40,10 +41,16 @@ function defaultIsolation({ isNewCluster }: ProtectionFacts): Decision {
   return { isOn: true, note: "Projects will be isolated from each other, as on every new cluster. To decline, add --isolate-network off." };
 }
 
-function defaultEncryption({ isNewCluster, isAddressPublic }: ProtectionFacts): Decision {
+function defaultEncryption({ isNewCluster, isAddressPublic, encryptionObstacle }: ProtectionFacts): Decision {
   if (!isNewCluster) return {};
   const subject = "Traffic between containers on different hosts";
   if (!isAddressPublic)
     return { note: `${subject} will not be encrypted, because the address is not public. To encrypt it, add --encrypt-network on.` };
-  return { isOn: true, note: `${subject} will be encrypted, because the address is public. To decline, add --encrypt-network off.` };
+  if (encryptionObstacle === undefined) {
+    return { isOn: true, note: `${subject} will be encrypted, because the address is public. To decline, add --encrypt-network off.` };
+  }
+  const remedy = "Install wireguard-tools (apt install wireguard-tools) on a kernel with WireGuard, and then run: mesarch network encrypt";
+  return {
+    note: `warning: the address is public, but traffic between containers will not be encrypted, because ${encryptionObstacle}.\n  ${remedy}`,
+  };
 }

@@ -22,6 +22,13 @@ test("the options override the defaults", (t) => {
   t.deepEqual(chooseProtection({ isolateNetwork: "off", encryptNetwork: "off" }, unable, undefined).notes, []);
 });
 
+test("a public host without WireGuard encrypts only on request, and is told what to install", (t) => {
+  const { change, notes } = chooseProtection({}, unable, undefined);
+  t.deepEqual(change, { isIsolated: true, isEncrypted: undefined });
+  t.regex(notes[1], /^warning: .*no wg.*apt install wireguard-tools.*mesarch network encrypt$/s);
+  t.like(chooseProtection({ encryptNetwork: "on" }, unable, undefined).change, { isEncrypted: true });
+});
+
 test("join lists the protections that a host cannot enforce", (t) => {
   t.regex(missingProtection(unable).join("\n"), /isolated cluster network, because no nft.*\n.*encrypted cluster network, because no wg/);
   t.deepEqual(missingProtection(able), []);
@@ -39,7 +46,7 @@ test("a later setup repeats a failed choice only while it still has to enable th
   const directory = await mkdtemp(join(tmpdir(), "mesarch-protection-"));
   t.teardown(() => rm(directory, { recursive: true }));
   const record = { address: "10.0.0.1", daemons: ["master"], pendingProtection: { isIsolated: true } };
-  const host = { record, paths: { record: join(directory, "host.json") } } as unknown as Host;
+  const host = { record, paths: { record: join(directory, "host.json"), environment: join(directory, "environment") } } as unknown as Host;
   await writeFile(host.paths.record, JSON.stringify(record));
   t.like(await protectionFor(host, {}, false, "10.208.0.0/12"), { change: { isIsolated: true } });
   t.is((await protectionFor(host, {}, false, undefined)).change, undefined);
