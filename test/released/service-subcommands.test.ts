@@ -80,8 +80,8 @@ test.before("the framework starts", async () => {
   master = await FakeMaster.start("m1");
   master.lead(5);
   const value = FrameworkAddress.fromPartial({ url: `http://127.0.0.1:${server.address().port}`, isConnected: true });
-  master.onOperator = ({ $case }) =>
-    $case === "getStatus" ? { $case: "status", value: Status.fromPartial({}) } : { $case: "frameworkAddress", value };
+  master.onOperator = ({ call }) =>
+    call.$case === "getStatus" ? { $case: "status", value: Status.fromPartial({}) } : { $case: "frameworkAddress", value };
 });
 
 test.after.always("the framework stops", async () => {
