@@ -17,7 +17,7 @@ export function withRevocations(dialer: MasterDialer, store: RevocationStore, cl
   const withVersion = (message: AgentMessage): AgentMessage => {
     if (message.body?.$case !== "greeting") return message;
     const { version, isAhead } = store.current;
-    // Every master responds to an old generation with its whole list, and is then told what that lacks (1.13).
+    // Every master responds to an old generation with its whole list, and then receives the missing revocations (1.13).
     const revocations = isAhead === true ? { ...version!, generation: 0 } : version;
     return { ...message, body: { $case: "greeting", value: { ...message.body.value, revocations } } };
   };

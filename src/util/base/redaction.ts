@@ -61,7 +61,7 @@ export function hasPlaceholder(text: string): boolean {
   return /^(?:\S+ )?\(hidden\)$/.test(text) || text.endsWith(HIDDEN_QUERY) || text.includes(`://${HIDDEN}@`);
 }
 
-/** Removes known secrets from a text of another program. Servers often repeat the login or the header that they reject. */
+/** Removes known secrets from the output of another program. Servers often repeat the login or the header that they reject. */
 export function withoutValues(text: string, secrets: readonly string[]): string {
   return secrets.toSorted((a, b) => b.length - a.length).reduce((rest, secret) => rest.replaceAll(secret, "…"), text);
 }

@@ -26,7 +26,7 @@ export function hasIdleDefault({ edit: { file }, action, before, after }: Propos
   return isDefault && before !== undefined && before.imageVolumes === undefined && action !== "restart";
 }
 
-/** Throws "invalid" if a file would delete the data that instances have in a `VOLUME` of their image, unless it says what happens to that. */
+/** Throws "invalid" if a file would delete the data that instances have in a `VOLUME` of their image, unless the file sets a policy for it. */
 export function checkImageData(state: State, { id, edit: { file }, action, after }: Proposed): void {
   if (file === undefined || action !== "restart" || file.imageVolumes === false) return;
   const service = state.services.get(id)!;
