@@ -14,7 +14,7 @@ export interface Layer {
 /** Available to the state machines. They may use the types and enums of `wire/gen`, but no codecs (see tidy.ts). */
 const PURE = ["util/base", "wire/gen", "core/model"];
 /** The SDK, and helpers that it need not export. */
-const FRAMEWORK = ["sdk", "util/base", "util/async", "core/model"];
+const FRAMEWORK = ["sdk", "util/base", "util/async", "core/model", "core/deadlines"];
 /** Available to the shell around a state machine, which reaches the outside only through `core/interfaces`. */
 const SHELL = [...PURE, "core/interfaces", "util/async", "wire/protobuf", "wire", "telemetry"];
 /** Available to an adapter, which implements an interface and knows no state machine. */

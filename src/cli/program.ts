@@ -8,7 +8,6 @@ import { suggestion } from "../util/base/suggest.ts";
 import { commands, type CommandEntry } from "./commands.ts";
 import { Exit, EXIT_USAGE, exitCodeOf, exitCodes, explain } from "./exit-codes.ts";
 import { type Io, withPrintableText } from "./io.ts";
-import { attachFormerNames } from "./former-names.ts";
 import { addOptions } from "./options.ts";
 import { version } from "./version.ts";
 import { plainDashes, readWords } from "./words.ts";
@@ -46,16 +45,11 @@ export async function defineProgram(args: readonly string[], io: Io): Promise<Co
   const wanted = firstWord(args.map(plainDashes));
   for (const entry of commands) {
     const command = addCommand(program, entry);
-    if (entry.name === wanted) await defineCommand(command, entry, args, io);
+    if (entry.name === wanted) (await entry.load()).define(command, io);
   }
   addHelp(program, io);
   inherit(program);
   return program;
-}
-
-async function defineCommand(command: Command, entry: CommandEntry, args: readonly string[], io: Io): Promise<void> {
-  (await entry.load()).define(command, io);
-  if (entry.name === "service") await attachFormerNames(command, args, io);
 }
 
 function newProgram(io: Io): Command {
@@ -134,7 +128,7 @@ function addHelp(program: Command, io: Io): void {
 async function subcommands(name: string, args: readonly string[], io: Io): Promise<string[]> {
   let command = new Command(name).enablePositionalOptions();
   const entry = commands.find((each) => each.name === name);
-  if (entry !== undefined) await defineCommand(command, entry, args, io);
+  if (entry !== undefined) (await entry.load()).define(command, io);
   const names: string[] = [];
   for (const arg of args) {
     const next = command.commands.find((each) => each.name() === arg || each.aliases().includes(arg));

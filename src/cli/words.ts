@@ -4,7 +4,6 @@ import { cleanText } from "../util/base/clean-text.ts";
 import { switchOf } from "./config/declare.ts";
 import { suggestion } from "../util/base/suggest.ts";
 import { UsageError } from "./config/usage-error.ts";
-import { movedSuggestion } from "./former-names.ts";
 import { nameOf } from "./options.ts";
 
 /** Every command has this option, though not among its own. */
@@ -103,6 +102,5 @@ function none(command: Command, what: "command" | "option", word: string): Usage
           .map((each) => each.name())
       : command.options.flatMap(({ long }) => long ?? []);
   const line = nameOf(command);
-  const hint = (what === "command" ? movedSuggestion(line, word, known) : undefined) ?? suggestion(word, known);
-  return new UsageError(`${line}: unknown ${what} "${word}"${hint}`, { remedy: `See: ${line} --help` });
+  return new UsageError(`${line}: unknown ${what} "${word}"${suggestion(word, known)}`, { remedy: `See: ${line} --help` });
 }

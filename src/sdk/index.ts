@@ -111,13 +111,4 @@ export type { AgentView, FrameworkView, LeadershipDetails, LeadershipDetails as 
 export type { OperationView } from "../wire/gen/mesarch/v1/operations.ts";
 export type { TaskFiles } from "./operator/agent-calls.ts";
 export type { FileEntries, FileEntry } from "../wire/gen/mesarch/v1/agent_operator.ts";
-
-// Helpers of the bundled frameworks. They stay because they were released; those frameworks import further ones directly.
-export { uriWithoutSecrets } from "../util/base/redaction.ts";
-export { Deadlines } from "../core/deadlines.ts";
-export { type Pattern, readPattern } from "../core/model/patterns/pattern.ts";
-export { decodeTextFile } from "../util/base/decode-text-file.ts";
-export { sameContent } from "../util/base/same-content.ts";
-export { nearest as nearestName } from "../util/base/suggest.ts";
-export { type ProbeResponse, probeResponse, type Readiness, type ReadinessCheck } from "../core/model/readiness.ts";
 export type { HostAccessView } from "../wire/gen/mesarch/v1/network.ts";

@@ -89,7 +89,6 @@ test("help says units, defaults and variables", async (t) => {
 test("help runs nothing: words behind a command are not for it", async (t) => {
   t.regex((await run("help", "run", "echo", "hello")).out, /^Usage: mesarch run /);
   t.regex((await run("help", "task", "kill", "x")).out, /^Usage: mesarch task kill /);
-  t.regex((await run("help", "service", "secret", "set", "x")).out, /^Usage: mesarch service secret set /);
   t.regex((await run("help", "data", "restore", "copy", "x")).out, /^Usage: mesarch data restore copy /);
 });
 
@@ -136,16 +135,10 @@ test("the help begins with the commands for applications, and keeps every group 
   for (const [group, members] of Map.groupBy(commands, (entry) => entry.group)) t.true(members.length <= 9, group);
 });
 
-test("a subcommand that resembles a former name leads to the present one", async (t) => {
+test("a mistyped command or subcommand gets a suggestion", async (t) => {
   const cases = {
-    "service recovr": "mesarch data restore copy",
-    "service route": "mesarch route list",
-    "service secrets": "mesarch secret",
     "service remov": "remove",
-    "data recover": "mesarch data restore copy",
-    "data restore switch-back": "mesarch data restore kept",
     "data purg": "purge",
-    "snapshot accept-restore": "mesarch snapshot accept",
     routes: "route",
   };
   for (const [line, meant] of Object.entries(cases)) {

@@ -3,7 +3,6 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
 import { topCommands } from "../../scripts/docs/command-reference.ts";
-import { FORMER_NAMES } from "../../src/cli/former-names.ts";
 
 const root = join(import.meta.dirname, "../..");
 const read = (file: string): string => readFileSync(join(root, file), "utf8");
@@ -11,7 +10,6 @@ const pages = globSync(["README.md", "docs/**/*.md", "examples/**/*.md"], { cwd:
 const sources = globSync(["src/**/*.{ts,tsx}", "examples/monitoring/rules.yml", "examples/deploy"], { cwd: root, exclude: ["src/wire/gen"] });
 
 const program = topCommands[0].parent;
-const FORMER = new RegExp(`(mesarch\\s+|\`)service\\s+(${Object.keys(FORMER_NAMES).join("|")})(?![\\w-])`, "g");
 /** In a sentence, one of these words after the first one ends the command line. */
 const PROSE = /^(and|or|with|without|to|on|in|for|if|as|of|the|a|an|is|has|at|adds|shows|lists|framework|first|again|instead|then|mesarch)$/;
 
@@ -92,13 +90,6 @@ test("the command lines in messages name commands and options that exist", (t) =
   const { count, found } = mistakes(sources, commandsOfSource);
   t.deepEqual(found, []);
   t.true(count > 200, `only ${count} command lines`);
-});
-
-test("former names of commands appear only in the pages on upgrades", (t) => {
-  t.deepEqual(
-    [...pages, ...sources].flatMap((file) => (read(file).match(FORMER) ?? []).map((name) => `${file}: ${name}`)),
-    [],
-  );
 });
 
 test("a wrong command or option is found in a block, in inline code and in a message", (t) => {

@@ -206,11 +206,11 @@ test.serial.skipIf(IngressTools.missing)("dev: a service answers at the URL of i
   await play.said("service", "apply", file);
   const get = async (target: string): Promise<string> => (await fetch(target)).text();
   await eventually("the response", async () => (await get(url)) === "hello");
-  await eventually("the URL", async () => (await play.said("service", "routes")).includes(url));
+  await eventually("the URL", async () => (await play.said("route", "list")).includes(url));
   await eventually("the metric", async () => (await get(`http://${http}/metrics`)).includes('ingress_responses_total{service="/web",status="2xx"} 1'));
-  t.regex(await play.said("service", "routes"), /\/admin .*basicAuth +the route is closed/);
+  t.regex(await play.said("route", "list"), /\/admin .*basicAuth +the route is closed/);
   await writeFile(join(play.data, "staff"), "ann:$apr1$Ab/d.123$aFDDH.jC6nJWcz4oErcvS.\n");
-  await play.said("service", "secret", "set", "staff", join(play.data, "staff"));
+  await play.said("secret", "set", "staff", join(play.data, "staff"));
   await eventually("the question for a password", async () => (await fetch(`${url}/admin`)).status === 401);
   t.is(await (await fetch(`${url}/admin`, { headers: { authorization: `Basic ${btoa("ann:secret")}` } })).text(), "hello");
   const haproxy = Number(readFileSync(join(play.data, "ingress/haproxy.pid"), "utf8"));

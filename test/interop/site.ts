@@ -233,7 +233,7 @@ async function startSecured(options: ProcessClusterOptions, resources: AsyncDisp
     frameworkFlags: [`--token=${file("token")}`, `--identity=${file("services")}`],
     identity: await secured.login("framework", TENANT, `--user=${TASK_USER}`),
     async allowRoutes() {
-      await secured.admin("service", "grant", "add", TENANT_DOMAIN, TENANT);
+      await secured.admin("route", "grant", "add", TENANT_DOMAIN, TENANT);
       return [`--identity=${await secured.login("viewer", INGRESS_PRINCIPAL)}`];
     },
     deployEnv: {

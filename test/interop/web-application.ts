@@ -60,7 +60,7 @@ class Client {
 async function choosePassword(site: Site): Promise<void> {
   const file = join(site.cluster.directory, "password");
   writeFileSync(file, PASSWORD);
-  await site.command("service", "secret", "set", "mariadb/password", file);
+  await site.command("secret", "set", "mariadb/password", file);
 }
 
 interface WebApplication extends Omit<Example, "ran" | "withoutFaults" | "withFaults"> {

@@ -139,7 +139,7 @@ for (const { name } of folders) {
             return copies[0].state === "current";
           });
         const stored = (held["definitions"] ?? []).flatMap(({ routes = [] }) => routes);
-        const urls = (await listed(masters, "service routes")).map(({ url }) => url);
+        const urls = (await listed(masters, "route list")).map(({ url }) => url);
         t.is(urls.length, stored.length);
         for (const [i, { host, publicPort }] of stored.entries()) t.true(urls[i].includes(host ?? `:${publicPort}`), urls[i]);
       },
@@ -219,8 +219,9 @@ for (const { name } of folders) {
 /** Returns the rows of a list command. "definitions" stands for the definitions in `service list`, which include the routes. */
 async function listed(masters: string, command: string): Promise<Row[]> {
   if (command === "definitions") return (await listed(masters, "service list")).map(({ app }) => app);
+  const present = command.replace("service secret", "secret").replace("service grant", "route grant");
   const flags = command === "service list" || command === "cron list" ? ["--show-secrets"] : [];
-  const { code, out, err } = await runCliInProcess([masters], ...words(command), ...flags, "-o", "json");
+  const { code, out, err } = await runCliInProcess([masters], ...words(present), ...flags, "-o", "json");
   if (code !== 0) throw new Error(`mesarch ${command}: ${err}`);
   // A role with the default weight is listed only while it is in use.
   return JSON.parse(out).items.filter((row) => command !== "weight list" || row.weight !== 1);

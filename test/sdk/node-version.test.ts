@@ -15,9 +15,9 @@ function nodeAs(version: string, ...args: string[]) {
 
 test("an old Node: every command ends with 64 and one line that names the version found and needed", (t) => {
   for (const args of [["--version"], ["master", "--help"]]) {
-    const { status, stdout, stderr } = nodeAs("22.9.0", "src/cli/main.ts", ...args);
+    const { status, stdout, stderr } = nodeAs("24.9.0", "src/cli/main.ts", ...args);
     t.deepEqual([status, stdout], [64, ""]);
-    t.regex(stderr, /^error: mesarch needs Node 26 or newer; this is 22\.9\.0 .*\n$/);
+    t.regex(stderr, /^error: mesarch needs Node 26 or newer; this is 24\.9\.0 .*\n$/);
   }
   t.is(engines.node, ">=26");
 });
@@ -25,9 +25,4 @@ test("an old Node: every command ends with 64 and one line that names the versio
 test("an old Node: the import of the library throws the same text", (t) => {
   const program = 'await import("./src/sdk/index.ts").catch((error) => console.log(error.message))';
   t.regex(nodeAs("20.1.0", "--input-type=module", "--eval", program).stdout, /^mesarch needs Node 26 or newer; this is 20\.1\.0 /);
-});
-
-test("Node 24, which earlier releases supported, is not refused", (t) => {
-  const { status, stderr } = nodeAs("24.0.0", "src/cli/main.ts", "--version");
-  t.deepEqual([status, stderr], [0, ""]);
 });

@@ -121,5 +121,5 @@ async function prepareTls(host: IsolatedHost): Promise<void> {
     echo "${host.address} ${PLAIN_HOST} ${TLS_HOST}" >> /etc/hosts
     openssl req -x509 ${key} -subj /CN=${TLS_HOST} -addext subjectAltName=DNS:${TLS_HOST} -out certificate.pem
     cat certificate.pem key.pem > ${PEM_FILE}
-    mesarch service secret set tls < ${PEM_FILE}`);
+    mesarch secret set tls < ${PEM_FILE}`);
 }

@@ -6,10 +6,6 @@ import { defineAccept, defineRestoreDirectory, defineRestoreKept } from "../data
 import { defineKept, definePurge, defineWipe } from "../data/volumes.ts";
 import { defineRelease } from "../data/release.ts";
 
-// former-names.ts attaches these to `mesarch service` too.
-export { defineAccept, defineBackup, defineBackups, defineCopies, defineKept, defineMove, definePurge, defineWipe };
-export { defineRestoreBackup, defineRestoreCopy, defineRestoreDirectory, defineRestoreKept };
-
 const DATA_HELP = `
 To choose a way to get data back, see mesarch data restore --help.
 These commands are for the files in volumes. For backups of the cluster's state, see mesarch snapshot.`;

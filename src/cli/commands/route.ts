@@ -2,9 +2,6 @@
 import type { Define } from "../commands.ts";
 import { defineAcme, defineGrants, defineRouteList } from "../services/routes.ts";
 
-// former-names.ts attaches these to `mesarch service` too.
-export { defineAcme, defineGrants, defineRouteList };
-
 export const define: Define = (command, io) => {
   defineRouteList(command.command("list").alias("ls"), io);
   defineGrants(command.command("grant"), io);

@@ -47,7 +47,7 @@ export const define: Define = (command, io) => {
   command.addHelpText("after", "\nA snapshot lacks the files in volumes. For those, see mesarch data.");
 };
 
-export function defineAccept(command: Command, io: Io): void {
+function defineAccept(command: Command, io: Io): void {
   command.description("give up the routes, certificates and instances that a restore of etcd has lost, and continue its drains");
   addOptions(command, answerOptions)
     .option("-y, --yes", "confirm; required without a terminal")

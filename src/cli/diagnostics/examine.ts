@@ -35,7 +35,6 @@ import { checkTenantIsolation } from "./tenant-checks.ts";
 import { examineNetwork } from "./network-checks.ts";
 import { workloadFindings } from "./problem-findings.ts";
 import { examineProtections } from "./protection-checks.ts";
-import { examineUpgrade } from "./upgrade-checks.ts";
 import { checkVolumes } from "./volume-checks.ts";
 import { examineLinks } from "./link-checks.ts";
 
@@ -70,7 +69,6 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   const links = await examineLinks(client.operator, facts, daemons.agent);
   const access = await examineAccess(client.operator, facts);
   const workloads: Workloads = facts === undefined ? {} : await readWorkloads(client);
-  const upgrade = await examineUpgrade(frameworkApi(client, "services"), facts, workloads.services);
   const dataDefaults = workloads.services === undefined ? [] : await examineDataDefaults(frameworkApi(client, "services"));
   const firewall = [...(await checkFirewall(daemons.agent, hostPaths("/"))), ...(await checkConnectionTracking())];
   const mtuProbing = checkMtuProbing(await readMtuProbing());
@@ -94,7 +92,6 @@ export async function examine(client: Client, options: Values<typeof examineOpti
         ...workloadFindings("jobs", workloadProblems("job", workloads.jobs)),
         ...checkVolumes(protectionIn(workloads), now),
         ...(await examineExposure(client.operator, facts)),
-        ...upgrade,
         ...dataDefaults,
       ],
     },

@@ -1,5 +1,6 @@
 import { attributeValueText, parseAttributeValue } from "../../core/model/attributes.ts";
-import { type AgentCondition, readPattern, type TaskClaim } from "../../sdk/index.ts";
+import type { AgentCondition, TaskClaim } from "../../sdk/index.ts";
+import { readPattern } from "../../core/model/patterns/pattern.ts";
 import type { Constraint } from "./constraints.ts";
 import { FAILING_RUNTIME_ATTRIBUTE } from "../../core/model/containers/runtime-failures.ts";
 

@@ -1,5 +1,6 @@
 /** The placement constraints of Marathon and Chronos. */
-import { type AgentTraits, type Pattern, readPattern, type Spend } from "../../sdk/index.ts";
+import type { AgentTraits, Spend } from "../../sdk/index.ts";
+import { type Pattern, readPattern } from "../../core/model/patterns/pattern.ts";
 
 export interface Constraint {
   /** `@hostname`, `@region`, `@zone`, `hostname`, or the name of an agent attribute. */

@@ -8,13 +8,12 @@ import {
   MasterOrigins,
   MesarchError,
   OperatorClient,
-  probeResponse,
-  type Readiness,
   serveApi,
   systemClock,
   type Term,
   Users,
 } from "../../sdk/index.ts";
+import { probeResponse, type Readiness } from "../../core/model/readiness.ts";
 import type { ActiveFramework, AgentEndpoint, Framework, FrameworkContext, PeerEndpoint, Reporting } from "./framework.ts";
 import { json } from "./routes.ts";
 import { FAILURE_PAUSE_MS, runTerm } from "./run-term.ts";

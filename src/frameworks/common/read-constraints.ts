@@ -1,5 +1,5 @@
 /** Reads placement constraints: `[field, operator, value]`. */
-import { readPattern } from "../../sdk/index.ts";
+import { readPattern } from "../../core/model/patterns/pattern.ts";
 import type { Constraint } from "./constraints.ts";
 import type { Field } from "./documents/field.ts";
 

@@ -1,6 +1,7 @@
 /** Follows the routing table through takeovers of the services framework, and reports the state of one ingress. */
 import { randomUUID } from "node:crypto";
-import { type ApiClient, sameContent, systemClock } from "../../sdk/index.ts";
+import { type ApiClient, systemClock } from "../../sdk/index.ts";
+import { sameContent } from "../../util/base/same-content.ts";
 import { delay } from "../../util/async/abort.ts";
 import { everyTick } from "../../util/async/ticks.ts";
 import { CLIENT_HEADER } from "../common/service-access.ts";

@@ -11,8 +11,6 @@ let isDone = false;
 export function trustHostAuthorities(): void {
   if (isDone) return;
   isDone = true;
-  // Node has the setter since 24.5.
-  if (!("setDefaultCACertificates" in tls)) return;
   tls.setDefaultCACertificates([...new Set([...tls.getCACertificates("default"), ...tls.getCACertificates("system")])]);
 }
 

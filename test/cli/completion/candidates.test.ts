@@ -25,7 +25,7 @@ test("commands, options and their choices are completed, but not hidden ones", a
     "completion ": ["bash", "zsh", "fish"],
     "data restore ": ["copy", "backup", "kept", "directory"],
     "service re": ["restart", "remove", "restore"],
-    "service recover --host-": ["--host-is-off"],
+    "data restore copy --host-": ["--host-is-off"],
     "help ex": ["exit-codes"],
     "status --no": [],
     "nonsense --x y": [],
@@ -37,10 +37,10 @@ test("each argument is completed with names of its kind", async (t) => {
   const cases = {
     task: ["task logs -f ", "task stats a ", "trace task ", "task exec -it "],
     agent: ["agent drain ", "task list --agent ", "task list --agent=", "unreserve "],
-    host: ["maintenance down a ", "data restore copy --host ", "service recover --host "],
+    host: ["maintenance down a ", "data restore copy --host "],
     framework: ["framework teardown ", "operation list --framework "],
     role: ["quota set ", "run --role "],
-    service: ["service logs ", "data copies ", "data restore backup ", "service copies "],
+    service: ["service logs ", "data copies ", "data restore backup "],
     job: ["cron history "],
     context: ["context use ", "--context ", "status --context "],
     files: [

@@ -53,8 +53,8 @@ async function start(t, views: readonly object[], respond: (url: URL) => unknown
       : { $case: "frameworkAddress", value: address };
   return {
     changes,
-    run: (...args: string[]) => runCliInProcess([master.address], "service", ...args),
-    answer: (text: string, ...args: string[]) => runCliOnTerminal([master.address], text, "service", ...args),
+    run: (...args: string[]) => runCliInProcess([master.address], ...args),
+    answer: (text: string, ...args: string[]) => runCliOnTerminal([master.address], text, ...args),
   };
 }
 
@@ -69,7 +69,7 @@ test("a move is followed through a takeover until its instance is ready, and rep
   const at = (stage: string, isReady: boolean) => service({ transfer: { ...MOVE, stage } }, isReady);
   const views = [service(), at("copying", true), { code: "unavailable" }, at("stopping", false), at("done", false), at("done", true)];
   const { run, changes } = await start(t, views, () => MOVE);
-  const { code, out, err } = await run("move", "db");
+  const { code, out, err } = await run("data", "move", "db");
   t.is(code, 0, err);
   t.regex(err, /move from h1 to h2: copying\n.*: stopping\n.*: waiting until the instance is ready\n/);
   t.regex(out, /^instance 0 of \/db is on h2; no write was lost, and it was down for at most \w+\n$/);
@@ -78,14 +78,14 @@ test("a move is followed through a takeover until its instance is ready, and rep
 
 test("a repeated move follows the one in progress, and one that has arrived changes nothing", async (t) => {
   const { run, changes } = await start(t, [service({ transfer: MOVE }), service({ host: "h2", transfer: { ...MOVE, stage: "done" } })]);
-  t.like(JSON.parse((await run("move", "db", "-o", "json")).out), { kind: "ServiceTransfer", index: 0, transfer: { stage: "done" } });
-  t.like(JSON.parse((await run("move", "db", "--to", "h2", "-o", "json")).out), { message: "instance 0 of /db is on h2 already" });
+  t.like(JSON.parse((await run("data", "move", "db", "-o", "json")).out), { kind: "ServiceTransfer", index: 0, transfer: { stage: "done" } });
+  t.like(JSON.parse((await run("data", "move", "db", "--to", "h2", "-o", "json")).out), { message: "instance 0 of /db is on h2 already" });
   t.deepEqual(changes, []);
 });
 
 test("a failed move fails the command with its cause", async (t) => {
   const { run } = await start(t, [service(), service({ transfer: { ...MOVE, stage: "failed", message: "h2 is full" } })], () => MOVE);
-  const { code, err } = await run("move", "db");
+  const { code, err } = await run("data", "move", "db");
   t.is(code, 1);
   t.regex(err, /the move of \/db failed: h2 is full/);
 });
@@ -94,15 +94,15 @@ test("recover shows the loss, and acts only with the statement and a confirmatio
   const silent = service({ hostState: "silent" }, false);
   const views = [silent, silent, silent, silent, silent, service({ host: "h2", transfer: { ...RECOVERY, stage: "done", startedAt: Date.now() } })];
   const { run, answer, changes } = await start(t, views, () => RECOVERY);
-  t.regex((await run("recover", "db", "--yes")).err, /following 42s[^]*h1 is silent[^]*--host-is-off/);
-  t.regex((await run("recover", "db", "--host-is-off")).err, /following 42s[^]*add --yes/);
-  t.regex((await answer("n\n", "recover", "db", "--host-is-off")).err, /following 42s[^]*\[y\/N\][^]*nothing was changed/);
-  t.regex((await run("recover", "db", "--dry-run")).out, /would continue on h2 with the data of 2026-01-01T10:00:00/);
+  t.regex((await run("data", "restore", "copy", "db", "--yes")).err, /following 42s[^]*h1 is silent[^]*--host-is-off/);
+  t.regex((await run("data", "restore", "copy", "db", "--host-is-off")).err, /following 42s[^]*add --yes/);
+  t.regex((await answer("n\n", "data", "restore", "copy", "db", "--host-is-off")).err, /following 42s[^]*\[y\/N\][^]*nothing was changed/);
+  t.regex((await run("data", "restore", "copy", "db", "--dry-run")).out, /would continue on h2 with the data of 2026-01-01T10:00:00/);
   t.deepEqual(changes, []);
-  const { code, out } = await answer("y\n", "recover", "db", "--host-is-off");
+  const { code, out } = await answer("y\n", "data", "restore", "copy", "db", "--host-is-off");
   t.is(code, 0);
   t.regex(out, /is on h2, with the data of 2026-01-01T10:00:00.000Z; any writes of the following 42s are lost/);
-  t.regex((await run("recover", "db", "--yes")).out, /^already recovered/);
+  t.regex((await run("data", "restore", "copy", "db", "--yes")).out, /^already recovered/);
   t.is(changes.length, 1);
 });
 
@@ -110,10 +110,10 @@ test("recover does not report an automatic recovery, a return to a snapshot or a
   const done = { ...RECOVERY, stage: "done", startedAt: Date.now() };
   const after = (cause: string, isReady: boolean = true) => service({ host: "h2", transfer: { ...done, cause } }, isReady);
   const { run, changes } = await start(t, [after("automatic"), after("automatic"), after("rewind"), after("declared", false)]);
-  t.regex((await run("recover", "db", "--yes")).out, /^nothing was changed: .*the recovery from h1 began automatically at/);
-  t.true(JSON.parse((await run("recover", "db", "--yes", "-o", "json")).out).isEarlier);
-  t.regex((await run("recover", "db", "--yes")).err, /is on h2, which is up; nothing was changed/);
-  const { code, err } = await run("recover", "db", "--yes");
+  t.regex((await run("data", "restore", "copy", "db", "--yes")).out, /^nothing was changed: .*the recovery from h1 began automatically at/);
+  t.true(JSON.parse((await run("data", "restore", "copy", "db", "--yes", "-o", "json")).out).isEarlier);
+  t.regex((await run("data", "restore", "copy", "db", "--yes")).err, /is on h2, which is up; nothing was changed/);
+  const { code, err } = await run("data", "restore", "copy", "db", "--yes");
   t.deepEqual([code, changes], [0, []]);
   t.regex(err, /warning: instance 0 of \/db is not ready on h2/);
 });
@@ -121,14 +121,14 @@ test("recover does not report an automatic recovery, a return to a snapshot or a
 test("the statement that the host is off takes the place of an automatic recovery that still waits for room", async (t) => {
   const waiting = service({ hostState: "silent", transfer: { ...RECOVERY, cause: "automatic", stage: "copying" } }, false);
   const { run, changes } = await start(t, [waiting], () => RECOVERY);
-  t.regex((await run("recover", "db", "--detach")).err, /began automatically .*; this command only follows it/);
-  t.is((await run("recover", "db", "--host-is-off", "--yes", "--detach")).code, 0);
+  t.regex((await run("data", "restore", "copy", "db", "--detach")).err, /began automatically .*; this command only follows it/);
+  t.is((await run("data", "restore", "copy", "db", "--host-is-off", "--yes", "--detach")).code, 0);
   t.is(changes.length, 1);
 });
 
 test("recover leaves an instance alone whose host is up, unless it names a snapshot", async (t) => {
   const { run, changes } = await start(t, [service()]);
-  const { code, err } = await run("recover", "db", "--yes");
+  const { code, err } = await run("data", "restore", "copy", "db", "--yes");
   t.is(code, 1);
   t.regex(err, /on h1, which is up[^]*data move \/db 0[^]*--from/);
   t.deepEqual(changes, []);
@@ -136,7 +136,7 @@ test("recover leaves an instance alone whose host is up, unless it names a snaps
 
 test("--from latest names no snapshot, because the next round would delete it", async (t) => {
   const { run, changes } = await start(t, [service()], () => RECOVERY);
-  t.is((await run("recover", "db", "--from", "latest", "--yes", "--detach")).code, 0);
+  t.is((await run("data", "restore", "copy", "db", "--from", "latest", "--yes", "--detach")).code, 0);
   t.deepEqual([changes.length, changes[0].searchParams.get("from")], [1, null]);
 });
 
@@ -154,8 +154,8 @@ test("--from selects by id, time or age, and a time never selects diverged data"
 test("the index is required if several instances have volumes", async (t) => {
   const one = service();
   const { run } = await start(t, [{ ...one, copies: [...one.copies, { ...one.copies[0], index: 1 }] }]);
-  t.is((await run("move", "db")).code, 64);
-  t.is((await run("move", "db", "2")).code, 3);
+  t.is((await run("data", "move", "db")).code, 64);
+  t.is((await run("data", "move", "db", "2")).code, 3);
 });
 
 test("copies lists each copy and snapshot, and warns of an old copy and of a missing image", async (t) => {
@@ -163,58 +163,17 @@ test("copies lists each copy and snapshot, and warns of an old copy and of a mis
   const view = service({ copies: [{ host: "h2", state: "old", takenAt: TAKEN, problem: "h2 is full", image }] });
   const snapshots = [{ id: `7-${TAKEN}`, takenAt: TAKEN, host: "h2", kind: "history" }];
   const { run } = await start(t, [view], () => [{ ...view.copies[0], snapshots }]);
-  const { out, err } = await run("copies", "db");
+  const { out, err } = await run("data", "copies", "db");
   t.regex(out, /0 +live +h1 +up.*\n +0 +copy +h2 +old +\w+ +2026-01-01T10.* failed\n +0 +snapshot +h2 .*7-\d+[ -]*\n/);
   t.regex(err, /its copy is old: h2 is full\nh2 cannot fetch an image: denied/);
 });
 
-test("a framework of release 0.3.0 gets no definition that asks for a copy", async (t) => {
-  const { run, changes } = await start(t, [{ ...service(), protection: undefined }], () => ({ changes: [], warnings: [] }));
-  const compose = { name: "shop", services: { db: { image: "postgres", "x-mesarch": { durability: { copies: 1 } } } } };
-  for (const args of [
-    ["apply", fileWith(t, "db.json", DEFINITION)],
-    ["apply", fileWith(t, "compose.yaml", compose)],
-    ["move", "db"],
-  ]) {
-    const { code, err } = await run(...args);
-    t.is(code, 4);
-    t.regex(err, /earlier release/);
-  }
-  t.deepEqual(changes, []);
-  t.is((await run("apply", "--detach", fileWith(t, "db.json", { ...DEFINITION, durability: { copies: 0 } }))).code, 0);
-});
-
-test("a framework of release 0.3.0 that refuses a shared volume is named as the cause", async (t) => {
-  const { run } = await start(t, [], () => ({ code: "invalid", message: "a volume needs exactly one of hostPath, persistent and secret" }));
-  const compose = { name: "shop", services: { web: { image: "a", volumes: ["a:/a"], scale: 2 } }, volumes: { a: {} } };
-  t.regex((await run("apply", fileWith(t, "compose.yaml", compose))).err, /earlier release, in which services cannot share volumes/);
-});
-
-test("a framework of release 0.3.0 that cannot start from a backup is named as the cause", async (t) => {
-  const { run } = await start(t, [], () => ({ code: "not_found", message: "there is no endpoint /mesarch/v1/services-from-backup" }));
-  const { code, err } = await run("apply", fileWith(t, "db.json", { ...DEFINITION, durability: undefined }), "--from-backup");
-  t.is(code, 4);
-  t.regex(err, /earlier release, which has no backups/);
-});
-
-test("the generated fields that a framework of release 0.3.0 ignores are explained once", async (t) => {
-  const fields = ["apps[0].stableAddresses", "apps[1].stableAddresses", "apps[1].restartPolicy"];
-  const warnings = fields.map((field) => `line 1, column 9: ${field}: is unknown and has no effect. Remove it.`);
-  const { run } = await start(t, [], () => ({ changes: [], warnings }));
-  const compose = { name: "shop", services: { web: { image: "a" }, seed: { image: "a", restart: "on-failure" } } };
-  const { err } = await run("apply", "--dry-run", fileWith(t, "compose.yaml", compose));
-  t.deepEqual(err.match(/^warning: .*?\./gm), [
-    "warning: the services framework is of an earlier release, which has no stable addresses.",
-    "warning: the services framework is of an earlier release, which also restarts a service that exits with 0.",
-  ]);
-});
-
 test("apply recommends a copy with the line for its kind of file", async (t) => {
   const { run } = await start(t, [], () => ({ changes: [], warnings: [], uncopied: [{ id: "/db", size: 384 }] }));
-  const plain = await run("apply", "--dry-run", fileWith(t, "db.json", { ...DEFINITION, durability: undefined }));
+  const plain = await run("service", "apply", "--dry-run", fileWith(t, "db.json", { ...DEFINITION, durability: undefined }));
   t.is(plain.code, 0);
   t.regex(plain.err, /\/db: its volumes have no copy.* 1GiB .*\n.*definition: durability: \{ copies: 1 \}\n/);
-  const compose = await run("apply", "--dry-run", fileWith(t, "compose.yaml", { name: "shop", services: { db: { image: "postgres" } } }));
+  const compose = await run("service", "apply", "--dry-run", fileWith(t, "compose.yaml", { name: "shop", services: { db: { image: "postgres" } } }));
   t.regex(compose.err, /service: x-mesarch: \{ durability: \{ copies: 1 \} \}\n/);
 });
 
@@ -232,14 +191,14 @@ function guestView(id: string, ready: number = 1) {
 
 test("a guest's status names its holder and host, and shows their copy", async (t) => {
   const { run } = await start(t, [], () => guestView("/web"));
-  t.regex((await run("status", "web")).out, /\/web, \/worker share volumes on h1, which belong to \/db\nvolumes \(instance 0\): .*h2/);
+  t.regex((await run("service", "status", "web")).out, /\/web, \/worker share volumes on h1, which belong to \/db\nvolumes \(instance 0\): .*h2/);
 });
 
 test("a move of a guest moves its holder, and reports the guests that are not ready afterwards", async (t) => {
   const views = [service(), service({ transfer: { ...MOVE, stage: "done" } })].map((view) => ({ ...view, sharing: SHARING }));
   const guests = { "/mesarch/v1/services/web": guestView("/web"), "/mesarch/v1/services/worker": guestView("/worker", 0) };
   const { run, changes } = await start(t, views, ({ pathname }) => guests[pathname] ?? MOVE);
-  const { code, out, err } = await run("move", "web");
+  const { code, out, err } = await run("data", "move", "web");
   t.is(code, 0, err);
   t.like(changes, [{ pathname: "/mesarch/v1/move/db" }]);
   t.regex(out, /instance 0 of \/db is on h2/);
@@ -248,8 +207,8 @@ test("a move of a guest moves its holder, and reports the guests that are not re
 
 test("a command that discards writes must name the holder", async (t) => {
   const { run, changes } = await start(t, [service()], () => guestView("/web"));
-  for (const args of [["restore-backup"], ["recover", "--from", "latest"]]) {
-    const { code, err } = await run(...args, "web", "--yes");
+  for (const args of [["backup"], ["copy", "--from", "latest"]]) {
+    const { code, err } = await run("data", "restore", ...args, "web", "--yes");
     t.is(code, 1);
     t.regex(err, /All of them would return to earlier data[^]*with \/db in place of \/web/);
   }
@@ -260,16 +219,7 @@ test("apply names the host of shared volumes once", async (t) => {
   const views = [guestView("/web"), guestView("/worker")];
   const report = { changes: views.map(({ id }) => ({ id, action: "start", differences: [] })), warnings: [], uncopied: [] };
   const { run } = await start(t, [], ({ searchParams }) => (searchParams.has("id") ? views : report));
-  const { code, err } = await run("apply", fileWith(t, "web.json", { id: "web", cmd: "serve" }));
+  const { code, err } = await run("service", "apply", fileWith(t, "web.json", { id: "web", cmd: "serve" }));
   t.is(code, 0, err);
   t.deepEqual(err.match(/.*share volumes.*/g), ["/web, /worker share volumes on h1, which belong to /db"]);
-});
-
-test("a framework of release 0.3.0 that refuses a shared volume is reported as too old", async (t) => {
-  const message = "container.volumes[0]: a volume needs exactly one of hostPath, persistent and secret";
-  const { run } = await start(t, [], () => ({ code: "invalid", message }));
-  const definition = { id: "web", volumesFrom: "db", container: guestView("/web").app.container };
-  const { code, err } = await run("apply", fileWith(t, "web.json", definition));
-  t.is(code, 4);
-  t.regex(err, /earlier release[^]*Upgrade all hosts/);
 });

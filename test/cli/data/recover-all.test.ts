@@ -1,4 +1,4 @@
-/** `mesarch service recover --host` and `--project`, against the real machine of the services framework. */
+/** `mesarch data restore copy --host` and `--project`, against the real machine of the services framework. */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -56,8 +56,8 @@ async function start(t, apps: readonly object[]) {
     cluster,
     recovered,
     startedAt: cluster.now + shift,
-    run: (...args: string[]) => runCliInProcess([master.address], "service", "recover", ...args),
-    answer: (text: string, ...args: string[]) => runCliOnTerminal([master.address], text, "service", "recover", ...args),
+    run: (...args: string[]) => runCliInProcess([master.address], "data", "restore", "copy", ...args),
+    answer: (text: string, ...args: string[]) => runCliOnTerminal([master.address], text, "data", "restore", "copy", ...args),
   };
 }
 

@@ -69,8 +69,8 @@ test.serial("a removal asks on a terminal, a new service starts empty only on re
   t.regex((await service("restore", "shop/db")).err, /2 removals/);
   t.like(await service("restore", "shop/db", older.version), { code: 0 });
   await rowsAre("abbb");
-  t.regex((await service("purge", "shop/db")).err, /add --yes/);
-  t.like(await service("purge", "shop/db", "--yes"), { code: 0 });
+  t.regex((await cluster.command("data", "purge", "shop/db")).err, /add --yes/);
+  t.like(await cluster.command("data", "purge", "shop/db", "--yes"), { code: 0 });
   await eventually("the volume is destroyed", async () => !(await cluster.command("volume", "list")).out.includes(newer.volumes[0].persistenceId));
 });
 
@@ -85,21 +85,24 @@ test.serial("the status names the command that replaces a destroyed volume", asy
   await cluster.command("volume", "destroy", (await read("volumes/shop/db"))[0].persistenceId, "--yes");
   await service("scale", "shop/db", "1", "--detach");
   await eventually("the remedy", async () => (await service("status", "shop/db")).out.includes("mesarch data wipe /shop/db 0"));
-  t.like(await service("wipe", "/shop/db", "0", "--yes"), { code: 0 });
+  t.like(await cluster.command("data", "wipe", "/shop/db", "0", "--yes"), { code: 0 });
   await rowsAre("b");
 });
 
 test.serial("wipe --keep starts empty, and switch-back returns to the old volume and keeps the new one", async (t) => {
   t.like(await service("apply", database("e", 32)), { code: 0 });
   await rowsAre("be");
-  t.regex((await service("wipe", "shop/db", "0", "--keep", "--yes")).err, /are kept until purged; mesarch data restore kept \/shop\/db/);
+  t.regex(
+    (await cluster.command("data", "wipe", "shop/db", "0", "--keep", "--yes")).err,
+    /are kept until purged; mesarch data restore kept \/shop\/db/,
+  );
   await rowsAre("e");
   await eventually("the old volume is available", async () => (await read("removed"))[0].awaitsHost === undefined);
   const [{ version }] = await read("removed");
-  t.true((await service("switch-back", "shop/db")).err.includes(`Run mesarch data restore kept /shop/db ${version}.`));
-  t.regex((await service("switch-back", "shop/db", version)).err, /are kept until purged/);
+  t.true((await cluster.command("data", "restore", "kept", "shop/db")).err.includes(`Run mesarch data restore kept /shop/db ${version}.`));
+  t.regex((await cluster.command("data", "restore", "kept", "shop/db", version)).err, /are kept until purged/);
   await rowsAre("bee");
-  t.like(await service("purge", "shop/db", "--yes"), { code: 0 });
+  t.like(await cluster.command("data", "purge", "shop/db", "--yes"), { code: 0 });
 });
 
 test.serial("apply fails for a new constraint that the volume cannot meet, and restarts nothing", async (t) => {
@@ -133,7 +136,7 @@ test.serial("I65: after agent gone, the instance starts empty without traffic, u
   const [gone, other] = cluster.agents.toSorted((a, b) => Number(b.name === host) - Number(a.name === host));
   const [{ role }] = await read("volumes/shop/db");
   const disk = join(gone.workDirectory, "volumes/roles", role, volumes[0].persistenceId);
-  const importOn = ({ workDirectory }) => service("import", "shop/db", "0", disk, `--work-dir=${workDirectory}`);
+  const importOn = ({ workDirectory }) => cluster.command("data", "restore", "directory", "shop/db", "0", disk, `--work-dir=${workDirectory}`);
   t.regex((await importOn(gone)).err, new RegExp(`Run this command as root on ${other.name}`));
   chmodSync(disk, 0o755);
   const { code, err } = await importOn(other);

@@ -142,7 +142,7 @@ test("a service without an image is backed up, and does not start empty beside i
   host.write("/root/notes.json", JSON.stringify({ id: "notes", role: "bank", cmd, cpus: 0.1, mem: 64, container: { volumes }, durability }));
   const service = (command) => host.sh(`${TENANT}mesarch service ${command} 2>&1`);
   await service("apply notes.json");
-  await service("backup notes");
+  await host.sh(`${TENANT}mesarch data backup notes 2>&1`);
   await service("remove notes --yes");
   await host.sh(`${TENANT}mesarch data purge notes --yes`);
   await t.throwsAsync(service("apply notes.json"), {
@@ -176,9 +176,9 @@ for (const [project, prefix, top] of [
     await inside("web", "umask 077; rm /seed/first && echo web > /files/web");
     await inside("worker", "umask 077; echo worker > /own/worker");
     const before = await listings();
-    await service(`backup ${project}/web`);
+    await host.sh(`${prefix}mesarch data backup ${project}/web 2>&1`);
     await inside("worker", "echo later > /own/later");
-    await service(`restore-backup ${project}/volumes --yes`);
+    await host.sh(`${prefix}mesarch data restore backup ${project}/volumes --yes 2>&1`);
     t.deepEqual(await eventually("the guests", listings, 60_000), before);
   });
 }

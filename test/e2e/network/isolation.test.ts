@@ -115,7 +115,7 @@ ava.before(async () => {
   await cluster.pushImage("server:1", [fileLayer(FILES)], { Cmd: ["httpd", "-f", "-p", "8000", "-h", "/www"], StopSignal: "SIGKILL" });
   for (const tenant of ["alice", "bob"]) await h1.sh(`mesarch token create framework ${tenant} | MESARCH_IDENTITY=/root/${tenant}.pem mesarch login`);
   // Release 0.3.0 has only this name for `route grant`.
-  await h1.sh("mesarch service grant add shop.example alice");
+  await h1.sh("mesarch route grant add shop.example alice");
 });
 
 ava.afterEach.always(async (t) => {

@@ -45,7 +45,7 @@ async function startSites(t) {
 
     async apply(id: string, content: string): Promise<void> {
       const route = id === "late" ? { host: "late.test", tls: { secret: "late" } } : { host: `${id}.test` };
-      if (id === "late") await sites.run("service", "secret", "set", "late", file("late.pem"));
+      if (id === "late") await sites.run("secret", "set", "late", file("late.pem"));
       writeFileSync(file("app.json"), JSON.stringify(webService(id, { env: { TEXT: content }, routes: [route], minReadySeconds: 0 })));
       await sites.run("service", "apply", file("app.json"));
       await eventually(`${id} serves ${content}`, async () => (await sites.get(id)) === content);
@@ -124,10 +124,10 @@ test.serial("no request fails in a restore, and a site that the backup lacks sta
   t.regex((await cluster.command("doctor")).out, /warning +restore +etcd has lost routes/);
   t.is(await sites.readiness(), 200);
 
-  const preview = await cluster.command("service", "accept-restore");
+  const preview = await cluster.command("snapshot", "accept");
   t.regex(preview.err, /drops 1 route and 1 certificate, including late\.test\n\/late loses 1 running instance.*\n.*not confirmed/);
   t.is(await sites.get("late"), "late");
-  await sites.run("service", "accept-restore", "--yes");
+  await sites.run("snapshot", "accept", "--yes");
   await eventually("the instance has been stopped", async () => (await cluster.operator.tasks()).tasks.length === 1);
   t.regex(await sites.get("late"), /EPROTO|UNRECOGNIZED_NAME/);
   t.notRegex((await cluster.command("status")).out, /Restore/);

@@ -44,21 +44,21 @@ test.serial.skipIf(Prerequisites.missing)("a tenant publishes a granted name wit
 
   writeFileSync(file("web.json"), JSON.stringify({ id: "web", cmd: "sleep 600", cpus: 0.1, mem: 32, routes: [{ host: "shop.test", tls: "auto" }] }));
   t.regex((await as("bob", "service", "apply", file("web.json"))).err, /mesarch route grant add shop.test bob/);
-  await admin("service", "grant", "add", "shop.test", "bob");
+  await admin("route", "grant", "add", "shop.test", "bob");
   const applied = await as("bob", "service", "apply", file("web.json"));
   t.is(applied.code, 0);
   t.regex(applied.err, /\/web: https:\/\/shop.test:8443\n.*mesarch route acme enable/);
-  await admin("service", "acme", "enable", pebble.directory, `--trust=${pebble.trustFile}`, "--email=ops@shop.test");
+  await admin("route", "acme", "enable", pebble.directory, `--trust=${pebble.trustFile}`, "--email=ops@shop.test");
   await eventually("the certificate", () => tables.at(-1).certificates.size === 1 && tables.at(-1).challenges.size === 0);
   const key = () => tables.at(-1).certificates.get("shop.test").key;
   const firstKey = key();
-  const renew = (name) => cluster.command("service", "acme", "renew", name, `--identity=${file("bob")}`);
+  const renew = (name) => cluster.command("route", "acme", "renew", name, `--identity=${file("bob")}`);
   t.regex((await renew("other.test")).err, /none of your routes has this host name/);
   const renewed = await renew("shop.test");
   t.regex(renewed.out + renewed.err, /the certificate of shop.test is ordered now/);
   await eventually("the renewal", () => key() !== firstKey && tables.at(-1).challenges.size === 0);
   t.regex((await as("bob", "service", "status", "web")).out, /^url: https:\/\/shop.test:8443$/m);
-  t.regex(await admin("service", "routes"), /https:\/\/shop.test:8443 +\/web +\d{4}-/);
+  t.regex(await admin("route", "list"), /https:\/\/shop.test:8443 +\/web +\d{4}-/);
   t.regex(await admin("task", "list"), /web/);
   for (const kind of ["task", "service"]) t.notRegex((await as(INGRESS_PRINCIPAL, kind, "list")).out, /web/);
   t.regex((await as(INGRESS_PRINCIPAL, "registry", "dump")).err, /only for the ingress/);

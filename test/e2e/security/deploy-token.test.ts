@@ -62,7 +62,7 @@ step("CI sees the output of a failed instance, and is refused a new privilege", 
 step("the token gets nothing else from the masters or the framework", async (t) => {
   const commands = [
     ...["task list", "agent list", "token list", "token create admin mallory", "ui", 'login --identity /root/ci.pem "$MESARCH_TOKEN"'],
-    ...["service remove shop --yes", "service exec shop/web -- true", "service secret set other /root/token"],
+    ...["service remove shop --yes", "service exec shop/web -- true", "secret set other /root/token"],
     ...["service forward shop/web 0:8000", "service cp shop/web:/etc/passwd /root/copied"],
   ];
   for (const command of commands) t.regex(await asCi(`mesarch ${command}`), /(may not|gets no certificate).*exit [1-9]/s, command);

@@ -29,6 +29,7 @@ test.before(async () => {
 test.after.always(() => secured?.[Symbol.asyncDispose]());
 
 const service = (name, ...args) => secured.cluster.command("service", ...args, `--identity=${secured.file(name)}`);
+const secret = (name, ...args) => secured.cluster.command("secret", ...args, `--identity=${secured.file(name)}`);
 function apply(name, definition) {
   writeFileSync(secured.file("definition.json"), JSON.stringify(definition));
   return service(name, "apply", secured.file("definition.json"));
@@ -48,11 +49,11 @@ const DATABASE = {
 
 onHost("6.11: a service runs as its owner's user with its owner's secret, which no other tenant can use", async (t) => {
   writeFileSync(secured.file("secret"), "swordfish");
-  t.is((await service("bob", "secret", "set", "password", secured.file("secret"))).code, 0);
+  t.is((await secret("bob", "set", "password", secured.file("secret"))).code, 0);
   t.like(await apply("bob", { id: "bob", apps: [DATABASE] }), { code: 0 });
   await eventually("the output", async () => (await service("bob", "logs", "bob/db")).out === "0 | daemon swordfish\n");
   t.regex((await apply("eve", DATABASE)).err, /principal 'eve' has no secret named "password"/);
-  t.is((await service("eve", "secret", "list")).out, "NAME  CHANGED  RUNNING WITH AN OLD VALUE\n");
+  t.is((await secret("eve", "list")).out, "NAME  CHANGED  RUNNING WITH AN OLD VALUE\n");
   const entry = /"principal":"bob".*"what":"PUT".*secrets\/password.*"code":200/;
   await eventually("the audit entry", () => entry.test(readFileSync(secured.file("services-audit"), "utf8")));
 });
@@ -60,13 +61,13 @@ onHost("6.11: a service runs as its owner's user with its owner's secret, which 
 onHost("setting and listing secrets name the services that run with an old value", async (t) => {
   const set = async (value) => {
     writeFileSync(secured.file("secret"), value);
-    return (await service("bob", "secret", "set", "password", secured.file("secret"))).err;
+    return (await secret("bob", "set", "password", secured.file("secret"))).err;
   };
   t.is(await set("swordfish"), "secret password is unchanged\n");
   t.is(await set("other"), "secret password is stored; still running with an old value: /bob/db; run: mesarch service restart /bob/db\n");
-  t.regex((await service("bob", "secret", "list")).out, /^password +\w+ ago +\/bob\/db$/m);
+  t.regex((await secret("bob", "list")).out, /^password +\w+ ago +\/bob\/db$/m);
   t.is(await set("swordfish"), "secret password is stored\n");
-  t.like(JSON.parse((await service("bob", "secret", "list", "-o", "json")).out).items, [{ name: "password", outdatedServices: [] }]);
+  t.like(JSON.parse((await secret("bob", "list", "-o", "json")).out).items, [{ name: "password", outdatedServices: [] }]);
 });
 
 onHost("only an admin can use notification channels, and no output or audit entry has their URL", async (t) => {

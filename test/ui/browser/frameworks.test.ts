@@ -82,7 +82,7 @@ inBrowser("a service is listed, shown with its instances and its fields as text,
 
 inBrowser("a service's page links to its routes, and says why one does not work", async (t) => {
   await settled();
-  await site.admin("service", "grant", "add", "shop.example", "bob");
+  await site.admin("route", "grant", "add", "shop.example", "bob");
   await asBob("services", "PUT", "services", { ...WEB, instances: 2, routes: [{ host: "shop.example", path: "/cart" }] });
   const tab = await site.open(t, "bob", "services/shop/web");
   await tab.shows("no ingress serves HTTP");

@@ -1,5 +1,5 @@
 /** Typed access to the fields of a document. Every method throws `DocumentError` with the field's path and position. */
-import { nearestName } from "../../../sdk/index.ts";
+import { nearest } from "../../../util/base/suggest.ts";
 import { DocumentError, type DocumentNode, type Entry, type Position, type Problem } from "./document.ts";
 import { synonymOf } from "./synonyms.ts";
 
@@ -179,7 +179,7 @@ export class Fields {
   warnAboutUnknown(): void {
     for (const [name, { keyPosition, value }] of this.#entries) {
       if (this.#known.has(name) || isNull(value) || this.self.warnings.length >= MAX_WARNINGS) continue;
-      const meant = name.length > 64 ? undefined : (synonymOf(name, this.#known) ?? nearestName(name, this.#known));
+      const meant = name.length > 64 ? undefined : (synonymOf(name, this.#known) ?? nearest(name, this.#known));
       childOf(this.self, name, value).warn("is unknown and has no effect", meant ? `Did you mean ${meant}?` : "Remove it.", keyPosition);
     }
   }

@@ -1,5 +1,5 @@
 /** Reads a JSON or YAML file in any encoding that editors and shells write. */
-import { decodeTextFile } from "../../../sdk/index.ts";
+import { decodeTextFile } from "../../../util/base/decode-text-file.ts";
 import { runToEnd, type Steps } from "../steps.ts";
 import { DocumentError, documentLimits, type DocumentNode } from "./document.ts";
 import { parseJson } from "./parse-json.ts";

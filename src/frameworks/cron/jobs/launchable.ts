@@ -1,5 +1,6 @@
 /** Refuses a job whose runs could only fail at launch. */
-import { findLaunchProblem, type LaunchProblem, MesarchError, sameContent } from "../../../sdk/index.ts";
+import { findLaunchProblem, type LaunchProblem, MesarchError } from "../../../sdk/index.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import { isRelativePath } from "../../common/task-parts.ts";
 import type { JobSpec } from "./job.ts";
 import { hostPortsOf, taskInfoOf } from "./task-info.ts";

@@ -1,5 +1,5 @@
 /** Readers that several parts of a job share. */
-import { nearestName } from "../../../sdk/index.ts";
+import { nearest } from "../../../util/base/suggest.ts";
 import type { Field, Fields } from "../../common/documents/field.ts";
 
 /** Returns undefined for an absent or empty list. */
@@ -11,7 +11,7 @@ export function listOf<T>(fields: Fields, name: string, maxItems: number, read: 
 export function refuseMisspelled(fields: Fields, names: readonly string[]): void {
   const absent = names.filter((name) => !fields.self.has(name));
   for (const name of fields.unknownNames().slice(0, 50)) {
-    const meant = name.length > 64 ? undefined : nearestName(name, absent);
+    const meant = name.length > 64 ? undefined : nearest(name, absent);
     if (meant !== undefined) fields.get(name)?.refuse("is unknown", `Did you mean ${meant}? Rename it or remove it.`);
   }
 }

@@ -1,5 +1,6 @@
 /** The changes that users make. Each throws `MesarchError` before it changes anything. Permissions are checked by the API. */
-import { MesarchError, type Owner, sameContent } from "../../../sdk/index.ts";
+import { MesarchError, type Owner } from "../../../sdk/index.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import { epsilonMsOf } from "../jobs/job.ts";
 import { checkLaunchable } from "../jobs/launchable.ts";
 import type { JobDefinition } from "../jobs/read-job.ts";

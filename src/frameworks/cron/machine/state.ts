@@ -1,5 +1,6 @@
 /** The memory of the cron machine, and the output that it collects. */
-import { Deadlines, type PipelineChange, TaskTracker } from "../../../sdk/index.ts";
+import { type PipelineChange, TaskTracker } from "../../../sdk/index.ts";
+import { Deadlines } from "../../../core/deadlines.ts";
 import { recordBytes } from "../../common/accounts.ts";
 import { ConstraintChecker } from "../../common/constraints.ts";
 import type { ClockOffset } from "../../common/clock-stamps.ts";

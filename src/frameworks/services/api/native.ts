@@ -1,7 +1,8 @@
 /** The endpoints of `mesarch service`, for what Marathon's API cannot express: reasons, differences, owners and secrets. */
 import { changeForOutput, type FieldChange } from "../../../core/model/redaction/output.ts";
 import type { VolumeProtection } from "../../../core/model/volumes/volume-protection.ts";
-import { type ApiRequest, type ApiResponse, sameContent, type User } from "../../../sdk/index.ts";
+import type { ApiRequest, ApiResponse, User } from "../../../sdk/index.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
 import type { Steps } from "../../common/steps.ts";
 import { inTurns } from "../../common/turns.ts";

@@ -1,5 +1,6 @@
 /** Passes the masters' list of failed links to the machine. While no leader answers, the last list stays in effect. */
-import { type OperatorClient, sameContent, systemClock } from "../../../sdk/index.ts";
+import { type OperatorClient, systemClock } from "../../../sdk/index.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import { repeat } from "../../../util/async/abort.ts";
 import { KnownLinks, setFailedLinks } from "../machine/instances/cut-off.ts";
 import type { Services } from "../services.ts";

@@ -1,6 +1,6 @@
 /** Compares two definitions of a service. */
 import type { FieldChange } from "../../../core/model/redaction/output.ts";
-import { sameContent } from "../../../sdk/index.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import type { App } from "./app.ts";
 import { leaseSecondsOf, needsSnapshots } from "./durability.ts";
 import { maskWithout } from "./fields.ts";

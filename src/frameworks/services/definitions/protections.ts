@@ -6,7 +6,7 @@
  * automatic rollback could add are judged in advance.
  */
 import { CLUSTER_NETWORK } from "../../../core/model/network/cluster-network.ts";
-import { sameContent } from "../../../sdk/index.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import { describeConstraint } from "../../common/constraints.ts";
 import { secretName } from "../machine/records.ts";
 import { type App, isStateful, persistentVolumes, usesHostNetwork } from "./app.ts";

@@ -1,5 +1,5 @@
 /** Reads a document with an app, a group, or a list of them. */
-import { sameContent } from "../../../sdk/index.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import { documentOf, type DocumentNode, type Problem } from "../../common/documents/document.ts";
 import { Field } from "../../common/documents/field.ts";
 import { runToEnd, type Steps } from "../../common/steps.ts";

@@ -1,6 +1,6 @@
 /** Reads networks and ports, in the forms before and since Marathon 1.5. */
 import type { Field, Fields } from "../../common/documents/field.ts";
-import { sameContent } from "../../../sdk/index.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import { type App, type Network, type Port, usesHostNetwork } from "./app.ts";
 import { limits } from "./limits.ts";
 import type { ContainerNetworking } from "./read-container.ts";

@@ -1,5 +1,5 @@
 /** Reads the field `routes`. */
-import { nearestName } from "../../../sdk/index.ts";
+import { nearest } from "../../../util/base/suggest.ts";
 import { DocumentError, type DocumentNode } from "../../common/documents/document.ts";
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, usesHostNetwork } from "./app.ts";
@@ -63,7 +63,7 @@ function isUnrelated({ node }: Field): boolean {
 function resemblesRoute(node: DocumentNode): boolean {
   if (node.kind !== "object") return false;
   if (SOURCES.some((name) => node.entries.has(name))) return true;
-  return node.entries.size <= FIELDS.length && node.entries.keys().every((name) => nearestName(name.slice(0, 64), FIELDS) !== undefined);
+  return node.entries.size <= FIELDS.length && node.entries.keys().every((name) => nearest(name.slice(0, 64), FIELDS) !== undefined);
 }
 
 function readRoute(fields: Fields, networking: Networking): Route {

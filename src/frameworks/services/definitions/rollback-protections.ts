@@ -15,7 +15,8 @@
  *     the volume of a copy        is refused           keeps the volume unmounted, or drops the copy if no volume exists yet
  *     an address to isolate       is refused           is refused
  */
-import { MesarchError, sameContent } from "../../../sdk/index.ts";
+import { MesarchError } from "../../../sdk/index.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import { type AllowedClient, type App, isStateful, isStep, persistentVolumes } from "./app.ts";
 import { type Backup, KEEP_PERIODS } from "./backup.ts";
 import { needsRestart } from "./difference.ts";

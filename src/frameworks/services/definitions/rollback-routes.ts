@@ -8,7 +8,7 @@
  *     that would lead around a protected route           gets that protection, or a longer route that has it. It is closed if it cannot
  *     that leads around one in each version that has it  stays as it is
  */
-import { sameContent } from "../../../sdk/index.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import type { App } from "./app.ts";
 import { closedRoute, isClosed } from "./closed-routes.ts";
 import { limits } from "./limits.ts";

@@ -11,7 +11,7 @@
  * The client's version is used, not the current one, so that a repeated request does not undo the first.
  */
 import { definitionWithoutSecrets, PLACEHOLDER_REMEDY, placeholderField } from "../../../core/model/redaction/definitions.ts";
-import { sameContent } from "../../../sdk/index.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import { documentOf } from "../../common/documents/document.ts";
 import { Field } from "../../common/documents/field.ts";
 import type { App, Port } from "./app.ts";

@@ -2,7 +2,7 @@
  * The fields that Marathon lacks inside `upgradeStrategy` and `unreachableStrategy`. They are nested because releases 0.2.0 and 0.3.0
  * restart a service whose unknown top-level fields change.
  */
-import { sameContent } from "../../../sdk/index.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import type { App } from "./app.ts";
 
 type Strategies = Pick<App, "upgradeStrategy" | "unreachableStrategy">;

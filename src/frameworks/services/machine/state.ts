@@ -1,6 +1,7 @@
 /** The state of the services machine, and the output that its handlers collect. Each folder defines its own part. */
 import type { HealthState } from "../../../core/model/workload-health.ts";
-import { Deadlines, type PipelineChange, TaskTracker } from "../../../sdk/index.ts";
+import { type PipelineChange, TaskTracker } from "../../../sdk/index.ts";
+import { Deadlines } from "../../../core/deadlines.ts";
 import type { ClockOffset } from "../../common/clock-stamps.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import type { Failure, HistoryEvent, ServicesEvent } from "../views.ts";

@@ -257,5 +257,5 @@ test("every command of a problem is accepted as printed, and has no placeholder"
     t.notRegex(line, /\b(ID|NAME|HOST|INDEX)\b/);
     await t.notThrowsAsync(parse(line.split(" ").slice(1)), line);
   }
-  await t.throwsAsync(parse(["service", "recover", "/web", "--host-is-of"]));
+  await t.throwsAsync(parse(["data", "restore", "copy", "/web", "--host-is-of"]));
 });

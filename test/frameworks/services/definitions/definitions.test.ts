@@ -9,7 +9,8 @@ import { readDefinitions, type ReadOptions } from "../../../../src/frameworks/se
 import { writeApp, writeAppWithLegacyFields } from "../../../../src/frameworks/services/definitions/write-app.ts";
 import { assignHostPorts, wantedHostPorts } from "../../../../src/frameworks/services/launch/launch.ts";
 import { taskInfoOf } from "../../../../src/frameworks/services/launch/task-info.ts";
-import { ContainerInfo_DockerInfo_Network as DockerNetwork, sameContent, type TaskInfo } from "../../../../src/sdk/index.ts";
+import { ContainerInfo_DockerInfo_Network as DockerNetwork, type TaskInfo } from "../../../../src/sdk/index.ts";
+import { sameContent } from "../../../../src/util/base/same-content.ts";
 import { runs } from "../../../support/property-runs.ts";
 import { app } from "../definitions.ts";
 

@@ -8,7 +8,7 @@ import { lostProtection } from "../../../../src/frameworks/services/definitions/
 import { restoredApp } from "../../../../src/frameworks/services/definitions/rollback-protections.ts";
 import { portIndexOf, type Route, routeKey, routesOf } from "../../../../src/frameworks/services/definitions/routes.ts";
 import { writeApp } from "../../../../src/frameworks/services/definitions/write-app.ts";
-import { sameContent } from "../../../../src/sdk/index.ts";
+import { sameContent } from "../../../../src/util/base/same-content.ts";
 import { runs } from "../../../support/property-runs.ts";
 import { app } from "../definitions.ts";
 

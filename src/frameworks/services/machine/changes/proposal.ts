@@ -1,5 +1,6 @@
 /** Checks a change of definitions and works out its effects, without changing any state. */
-import { MesarchError, type Owner, sameContent } from "../../../../sdk/index.ts";
+import { MesarchError, type Owner } from "../../../../sdk/index.ts";
+import { sameContent } from "../../../../util/base/same-content.ts";
 import { type App, type Group, isStep } from "../../definitions/app.ts";
 import { claimedInstances } from "../../definitions/autoscale.ts";
 import { differences, needsRestart } from "../../definitions/difference.ts";

@@ -1,6 +1,6 @@
 /** Stores the home of each index. The records outlast scaling and the removal of their service, as the data does. */
 import { FACT_LIMITS } from "../../../../core/model/images/image-facts.ts";
-import { sameContent } from "../../../../sdk/index.ts";
+import { sameContent } from "../../../../util/base/same-content.ts";
 import type { App } from "../../definitions/app.ts";
 import { hostPathsOf, withoutDisposable } from "../../definitions/host-paths.ts";
 import { recordEvent } from "../history/history.ts";

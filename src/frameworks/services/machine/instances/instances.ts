@@ -1,5 +1,6 @@
 /** Creates, stops and forgets instances, and makes the changes that time brings to one. */
-import { sameContent, type Silence, TaskState } from "../../../../sdk/index.ts";
+import { type Silence, TaskState } from "../../../../sdk/index.ts";
+import { sameContent } from "../../../../util/base/same-content.ts";
 import { isStateful } from "../../definitions/app.ts";
 import { healthChecksOf } from "../../launch/checks.ts";
 import { withImageCheck } from "../../launch/image.ts";

@@ -1,5 +1,5 @@
 /** Chooses the network groups and the outside connections of a task among those of its service's versions. */
-import { sameContent } from "../../../../sdk/index.ts";
+import { sameContent } from "../../../../util/base/same-content.ts";
 import type { App } from "../../definitions/app.ts";
 import { networkGroupsOf, withGroups } from "../../definitions/isolation.ts";
 import { currentVersion, type Service } from "../state.ts";

@@ -1,5 +1,6 @@
 /** The agents that have been in service for long enough to attract running instances. Nothing is stored: after a takeover, all are new. */
-import { type AgentReport, Deadlines, zoneOf } from "../../../../sdk/index.ts";
+import { type AgentReport, zoneOf } from "../../../../sdk/index.ts";
+import { Deadlines } from "../../../../core/deadlines.ts";
 import { backoffMs } from "../../../../util/base/backoff.ts";
 
 /** An agent that an operator returns to service is not flapping, so its wait is short. */

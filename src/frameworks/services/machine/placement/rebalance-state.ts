@@ -1,5 +1,5 @@
 /** The part of the machine's state that concerns moving instances for a better spread. */
-import { Deadlines } from "../../../../sdk/index.ts";
+import { Deadlines } from "../../../../core/deadlines.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { RolloutRules } from "../records.ts";
 import type { Service } from "../state.ts";

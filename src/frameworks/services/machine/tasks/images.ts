@@ -4,7 +4,8 @@
  * A service learns the `VOLUME`s of its image at its first launch. The agent refuses that launch, the version gets mounts for the paths,
  * and the next launch reserves a volume. No instance of the version has run by then, so the version is changed in place.
  */
-import { MesarchError, sameContent, TaskState, type TaskStatus } from "../../../../sdk/index.ts";
+import { MesarchError, TaskState, type TaskStatus } from "../../../../sdk/index.ts";
+import { sameContent } from "../../../../util/base/same-content.ts";
 import { type App, persistentVolumes } from "../../definitions/app.ts";
 import { holderVolumeOf, keptImagePaths, wantsImageVolumes, withImageVolumes } from "../../definitions/image-volumes.ts";
 import { limits } from "../../definitions/limits.ts";

@@ -1,5 +1,6 @@
 /** Describes instances to a trial placement, which explains why they wait or would wait. */
-import { sameContent, scalarResource } from "../../../../sdk/index.ts";
+import { scalarResource } from "../../../../sdk/index.ts";
+import { sameContent } from "../../../../util/base/same-content.ts";
 import { forTrial } from "../../../common/placement/rule.ts";
 import type { Steps } from "../../../common/steps.ts";
 import { scalarsOf } from "../../../common/task-parts.ts";

@@ -11,7 +11,7 @@ import { capacityOf } from "../rules/rollout.ts";
 import { stopsFirst } from "../volumes/guests/holders.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { type HomeObstacle, obstacleAt, requiredHome } from "../tasks/required-homes.ts";
-import { sameContent } from "../../../../sdk/index.ts";
+import { sameContent } from "../../../../util/base/same-content.ts";
 import { isPinnedTo } from "../../../common/constraints.ts";
 
 const LEFT_SHOWN_MS = 7 * 86_400_000;

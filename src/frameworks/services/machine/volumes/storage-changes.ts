@@ -1,5 +1,6 @@
 /** Checks and describes what a change of definitions does to persistent volumes. */
-import { MesarchError, type Owner, sameContent } from "../../../../sdk/index.ts";
+import { MesarchError, type Owner } from "../../../../sdk/index.ts";
+import { sameContent } from "../../../../util/base/same-content.ts";
 import { type App, persistentVolumes, roleOf } from "../../definitions/app.ts";
 import { addedVolumeOf, keptImagePaths, storedNamesOf, unmountedImagePaths } from "../../definitions/image-volumes.ts";
 import type { ServiceChange, VolumeView } from "../../views.ts";

@@ -1,5 +1,5 @@
 /** Finds the constraints that a service cannot meet, because its volumes keep its instances on their hosts. */
-import { sameContent } from "../../../../sdk/index.ts";
+import { sameContent } from "../../../../util/base/same-content.ts";
 import { type Constraint, describeConstraint, isSatisfied } from "../../../common/constraints.ts";
 import { type App, isStateful } from "../../definitions/app.ts";
 import { needsRestart } from "../../definitions/difference.ts";

@@ -1,5 +1,6 @@
 /** Compares offers with the volumes that instances wait for. The offers decide, because operators can resize and destroy volumes too. */
-import { type Offer, sameContent } from "../../../../sdk/index.ts";
+import type { Offer } from "../../../../sdk/index.ts";
+import { sameContent } from "../../../../util/base/same-content.ts";
 import { recoveryAdvice } from "./index-views.ts";
 import { isReplacedWriter, orphansOn } from "./copies/sets.ts";
 import { diskConditionOf } from "../instances/failed-disks.ts";

@@ -2,7 +2,7 @@
  * Applies the decisions of decision.ts to one service. The load and the room in the cluster are inputs, which ../../autoscaler.ts reads:
  * `reviewLoad` returns a plan if there is something to store, `tryGrowth` finds out how much of it fits, and `carryOut` stores it.
  */
-import { sameContent } from "../../../../../sdk/index.ts";
+import { sameContent } from "../../../../../util/base/same-content.ts";
 import type { Steps } from "../../../../common/steps.ts";
 import { describe } from "../../../../common/waiting/describe.ts";
 import type { Shortfall, Trial } from "../../../../common/waiting/trial.ts";

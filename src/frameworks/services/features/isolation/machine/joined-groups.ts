@@ -2,7 +2,7 @@
  * Remembers the combinations of groups with which jobs and `mesarch run` have started. Services admit a task of one group by themselves,
  * but a combination only if they know it. An entry admits no task that does not share a group with the service, so it need not expire.
  */
-import { sameContent } from "../../../../../sdk/index.ts";
+import { sameContent } from "../../../../../util/base/same-content.ts";
 import { CLUSTER_NETWORK } from "../../../../../core/model/network/cluster-network.ts";
 import { MAX_GROUPS } from "../../../../../core/model/network/network-policy.ts";
 import type { AccessRequest } from "../../../../common/service-access.ts";

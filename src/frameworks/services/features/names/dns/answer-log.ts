@@ -3,7 +3,8 @@
  * queries to one instance. When that one fails, the others must know the same names, and must not repeat older answers.
  */
 import { randomUUID } from "node:crypto";
-import { type Clock, sameContent } from "../../../../../sdk/index.ts";
+import type { Clock } from "../../../../../sdk/index.ts";
+import { sameContent } from "../../../../../util/base/same-content.ts";
 import { Wakeup } from "../../../../../util/async/wakeup.ts";
 import type { NameEntry } from "./service-names.ts";
 

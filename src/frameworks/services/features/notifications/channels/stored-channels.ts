@@ -4,7 +4,8 @@
  */
 import { randomUUID } from "node:crypto";
 import { messagesForOutput } from "../../../../../core/model/redaction/output.ts";
-import { type Clock, MesarchError, sameContent, type Term } from "../../../../../sdk/index.ts";
+import { type Clock, MesarchError, type Term } from "../../../../../sdk/index.ts";
+import { sameContent } from "../../../../../util/base/same-content.ts";
 import { withDeadline } from "../../../../../util/async/abort.ts";
 import { KeyedQueue } from "../../../../../util/async/keyed-queue.ts";
 import { scaled } from "../../../../../util/async/timeout.ts";

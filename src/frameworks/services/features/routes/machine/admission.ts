@@ -1,5 +1,6 @@
 /** Decides whether the routes of one command may be published. It changes no state. */
-import { MesarchError, sameContent } from "../../../../../sdk/index.ts";
+import { MesarchError } from "../../../../../sdk/index.ts";
+import { sameContent } from "../../../../../util/base/same-content.ts";
 import { reserveFor } from "../../../../../util/base/reserve.ts";
 import type { App } from "../../../definitions/app.ts";
 import { ANY_HOST, claimedName, PASSTHROUGH_REMEDY, routeKey, routesOf } from "../../../definitions/routes.ts";

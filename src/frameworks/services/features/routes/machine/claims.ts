@@ -1,5 +1,5 @@
 /** Keeps the index of host names and public ports in step with the definitions. */
-import { sameContent } from "../../../../../sdk/index.ts";
+import { sameContent } from "../../../../../util/base/same-content.ts";
 import { claimedName, routesOf } from "../../../definitions/routes.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../../../machine/state.ts";
 import { reviewCertificateUse } from "./acme-orders.ts";

@@ -1,5 +1,6 @@
 /** Tracks what the ingresses report. */
-import { MesarchError, sameContent } from "../../../../../sdk/index.ts";
+import { MesarchError } from "../../../../../sdk/index.ts";
+import { sameContent } from "../../../../../util/base/same-content.ts";
 import { mayBeDraining } from "../../../../routing/draining.ts";
 import { type FeedPosition, type FeedRequest, POLL_MS } from "../../../../routing/feed.ts";
 import type { IngressStatus } from "../../../../routing/table.ts";

@@ -1,6 +1,6 @@
 /** The URLs of a service, and why they may not work. */
 import { hostPort } from "../../../../../core/model/network/host-port.ts";
-import { sameContent } from "../../../../../sdk/index.ts";
+import { sameContent } from "../../../../../util/base/same-content.ts";
 import type { WaitReason } from "../../../../routing/table.ts";
 import { findWait } from "../../../../routing/waiting.ts";
 import { ANY_HOST, featuresOf } from "../../../definitions/routes.ts";

@@ -1,5 +1,6 @@
 /** Adjusts the reservation of a copy between two of its tasks: it grows the volumes, reserves or releases room for the instance, or destroys them. */
-import { type Offer, type Offer_Operation, OfferPool, ResourceRequest, sameContent, unreserveOperation } from "../../../../../sdk/index.ts";
+import { type Offer, type Offer_Operation, OfferPool, ResourceRequest, unreserveOperation } from "../../../../../sdk/index.ts";
+import { sameContent } from "../../../../../util/base/same-content.ts";
 import { scalarsOf } from "../../../../common/task-parts.ts";
 import type { App } from "../../../definitions/app.ts";
 import type { VolumeRecord } from "../../records.ts";

@@ -2,7 +2,8 @@
 import { reportIn } from "../../../../../core/model/volumes/copy-labels.ts";
 import { type CopyReport, latestOf } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { isFromMaster, showsNoRecord } from "../../../../../core/model/reconciliation.ts";
-import { sameContent, type TaskChange, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
+import { type TaskChange, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
+import { sameContent } from "../../../../../util/base/same-content.ts";
 import { backoffMs } from "../../../../../util/base/backoff.ts";
 import { parseCopyTaskId, predatesRestore } from "../../instances/task-ids.ts";
 import type { State } from "../../state.ts";

@@ -1,7 +1,8 @@
 /** Gives an instance its `write` instruction (21.2), and applies what its agent reports. */
 import { reportIn } from "../../../../../core/model/volumes/copy-labels.ts";
 import { type CopyInstruction, type CopyReport, latestOf, snapshotId } from "../../../../../core/model/volumes/copy-tasks.ts";
-import { sameContent, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
+import { TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
+import { sameContent } from "../../../../../util/base/same-content.ts";
 import { defaultSizedVolumes } from "../../../definitions/default-sizes.ts";
 import { leaseSecondsOf, needsSnapshots } from "../../../definitions/durability.ts";
 import type { Instance } from "../../instances/instance-state.ts";
