@@ -41,6 +41,15 @@ test("percent signs and SHELL have the effect that they have in a crontab", (t) 
   );
 });
 
+test("backslashes have the effect that they have in Debian's cron, which differs between the command and its input", (t) => {
+  const entries = [String.raw`printf \%s 'a\\b\w\\\%'`, String.raw`cat%a\\b\w\\%c%d`, String.raw`cat # \\%input`];
+  const { commands } = translate(t, "-", ...entries.map((entry) => `@daily ${entry}`));
+  t.deepEqual(
+    commands.map((args) => sh(args.at(-1))),
+    [String.raw`a\b\w\%`, `${String.raw`a\\b\w\%c`}\nd\n`, "input\n"],
+  );
+});
+
 test("a system crontab names users", (t) => {
   for (const [path, user] of [
     ["/etc/cron.d/db", "postgres"],

@@ -87,11 +87,17 @@ function isSupported(schedule: string): boolean {
   }
 }
 
-/** In a crontab, `%` ends the command or a line of its standard input, and `\%` is a percent sign: `cat%a%b` prints two lines. */
+/**
+ * In a crontab, `%` ends the command or a line of its standard input, and `\%` is a percent sign: `cat%a%b` prints two lines.
+ * Debian's cron also turns `\\` into one backslash, but only in the command.
+ */
 function scriptOf(text: string, shell: string): string {
-  const unescaped = text.replace(/\\.|%/g, (match) => (match === "%" ? "\n" : match.replace("\\%", "%")));
+  const end = text.matchAll(/\\.|%/g).find(([match]) => match === "%")?.index ?? text.length;
+  const unescaped = text.slice(0, end).replaceAll(/\\([\\%])/g, "$1");
   // The options -n and -q control only mail and logging.
-  const [command = "", ...input] = unescaped.replace(/^(?:-[nq]\s+)+/, "").split("\n");
+  const command = unescaped.replace(/^(?:-[nq]\s+)+/, "");
+  const lines = text.slice(end + 1).split(/(?<!\\)%/);
+  const input = lines.map((line) => line.replaceAll("\\%", "%"));
   if (input.at(-1) === "") input.pop();
   const inShell = `${quote(shell)} -c ${quote(command)}`;
   if (input.length > 0) return `printf '%s\\n' ${input.map(quote).join(" ")} | ${inShell}`;
