@@ -52,10 +52,10 @@ export const COMPOSE_DIFFERENCES: readonly ComposeDifference[] = [
     here: "A step that fails is not repeated, whatever its policy. In Docker, such a step often retries until its database is up. So here, a step with a `restart` policy waits until its dependencies are healthy",
   },
   {
-    keys: "`restart`",
-    here: 'The default is `always`, where Docker\'s is `"no"`. Set `restart: on-failure` for a command that should run only once: it then stays ended after it exits with 0',
-    named: /the default of restart is always/,
-    seen: [/^crash restarts\/unset instances: \(absent\) => 1$/],
+    keys: "no `restart`",
+    here: "It acts like `on-failure`. An instance stays ended after it exits with 0, as in Docker. But it is replaced if it fails, or if its host is lost or drained",
+    named: /without restart, an instance that fails/,
+    seen: [/^crash restarts\/unset-1 instances: \(absent\) => 1$/],
   },
   {
     keys: '`restart: "no"`',
@@ -67,7 +67,7 @@ export const COMPOSE_DIFFERENCES: readonly ComposeDifference[] = [
     keys: "`restart: on-failure`",
     here: "`apply` does not start an instance that has ended with 0, unless it changes the service. Use `mesarch service restart`",
     named: /leaves it ended/,
-    seen: [/^update restarts\/(never|on-failure)-0 instances: 1 => \(absent\)$/],
+    seen: [/^update restarts\/(unset|never|on-failure)-0 instances: 1 => \(absent\)$/],
   },
   {
     keys: "`healthcheck`",

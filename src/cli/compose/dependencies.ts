@@ -29,7 +29,6 @@ export function readDependencies(drafts: Drafts): void {
     draft.fields["dependencies"] = Array.from(edges.keys(), ({ name }) => idPartOf(name));
     const started = edges.entries().filter(([other, field]) => awaitsOnlyStart(draft, other, field));
     draft.fields["awaitOnlyStartOf"] = Array.from(started, ([{ name }]) => idPartOf(name));
-    for (const other of edges.keys()) other.hasDependents = true;
   }
 }
 

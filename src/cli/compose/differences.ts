@@ -31,11 +31,11 @@ const DIFFERENCES: readonly Difference[] = [
     text: "containers get further variables, such as MESOS_TASK_ID, and directories, such as /mnt/mesos. Use other names for your own",
   },
   {
-    affects: (draft) => keepsRunning(draft) && !hasAny(draft, "restart", "deploy.restart_policy.condition", "x-mesarch.restartPolicy"),
-    text: "the default of restart is always. For a command that should run only once, set it to on-failure",
+    affects: (draft) => keepsRunning(draft) && !hasAny(draft, "restart", "deploy.restart_policy", "x-mesarch.restartPolicy"),
+    text: "without restart, an instance that fails or loses its host is replaced. To restart it after exit code 0 too, set restart to always",
   },
   {
-    affects: ({ fields }) => fields["restartPolicy"] === "on-failure",
+    affects: (draft) => draft.fields["restartPolicy"] === "on-failure" && !hasAny(draft, "x-mesarch.restartPolicy"),
     text: "after exit code 0, an apply that does not change the service leaves it ended. To run it again, use mesarch service restart",
   },
   {

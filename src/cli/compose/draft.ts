@@ -96,7 +96,6 @@ export class Draft {
   readonly notes: string[] = [];
   kind: "replicated" | "global" | "step" = "replicated";
   replicas = 1;
-  hasDependents = false;
   network: "project" | "host" | "none" = "project";
   /** An old and a new instance on one host would use the same files or ports. */
   isExclusive = false;

@@ -206,14 +206,12 @@ test("service_started does not wait for the health check", (t) => {
   t.is(started(`${step}, restart: on-failure`), undefined);
 });
 
-test("a service stays ended after exit code 0 only if its file asks for that", (t) => {
-  const ended = ['restart: "no"', "restart: on-failure", "restart: on-failure:3", "deploy: { restart_policy: { condition: on-failure } }"];
+test("a service stays ended after exit code 0 unless its file asks for a restart", (t) => {
+  const ended = ["", "expose: [80]", 'restart: "no"', "restart: on-failure", "restart: on-failure:3", "deploy: { restart_policy: { condition: on-failure } }"];
   for (const keys of ended) t.is(web(keys).restartPolicy, "on-failure", keys);
-  for (const keys of ["restart: always", "expose: [80]", "deploy: { mode: replicated-job }"])
+  for (const keys of ["restart: always", "deploy: { restart_policy: { delay: 1s } }", "x-mesarch: { restartPolicy: always }", "deploy: { mode: replicated-job }"])
     t.is(web(`command: run, ${keys}`).restartPolicy, undefined);
-  const server = translate(project("command: redis-server"));
-  t.is(server.apps.web.restartPolicy, undefined);
-  t.regex(server.warnings.join(), /started again whenever it ends.*add restart: on-failure/);
+  t.deepEqual(translate(project("command: import")).warnings, []);
   t.regex(translate(project('restart: "no"')).warnings.join(), /started again if it fails.*replicated-job/);
 });
 
@@ -234,11 +232,10 @@ test("a new project gets stable addresses, and so do its later services", (t) =>
 
 test("a project of an earlier release keeps its definitions until its file asks for more", (t) => {
   const file = project("restart: on-failure", "  seed: { image: a, command: seed }\n");
-  const deployed = Object.values(translate(file).apps).map(({ stableAddresses: _on, restartPolicy: _policy, ...app }) => app);
-  const { apps, notes, warnings } = translate(file, { deployed });
+  const deployed = Object.values(translate(file).apps).map(({ stableAddresses: _on, ...app }) => app);
+  const { apps, notes } = translate(file, { deployed });
   t.deepEqual(Object.values(apps), deployed);
   t.regex(notes.join("\n"), /^web, seed: deployed without stable addresses; x-mesarch/m);
-  t.regex(warnings.join(), /restartPolicy: on-failure/);
   t.is(translate(`${file}  db: { image: a }`, { deployed }).apps.db.stableAddresses, undefined);
   t.like(translate(`${file}x-mesarch: { stableAddresses: true }`, { deployed }).apps.web, { stableAddresses: true, restartPolicy: "on-failure" });
 });

@@ -60,14 +60,15 @@ const restarts: Project = {
   name: "restarts",
   compose: `
 services:
-  unset: {}
+  unset-0: {}
+  unset-1: {}
   never-0: { restart: "no" }
   never-1: { restart: "no" }
   on-failure-0: { restart: on-failure }
   on-failure-1: { restart: "on-failure:3" }
   unless-stopped: { restart: unless-stopped }
   policy: { deploy: { restart_policy: { condition: on-failure, delay: 1s, max_attempts: 3, window: 1m } } }`,
-  crash: { unset: 0, "never-0": 0, "never-1": 1, "on-failure-0": 0, "on-failure-1": 1, "unless-stopped": 0, policy: 1 },
+  crash: { "unset-0": 0, "unset-1": 1, "never-0": 0, "never-1": 1, "on-failure-0": 0, "on-failure-1": 1, "unless-stopped": 0, policy: 1 },
 };
 
 const privileges: Project = {

@@ -23,7 +23,7 @@ export function acceptExit(state: State, instance: Instance, status: TaskStatus 
   const earlier = service.ended.get(place);
   // An earlier term stored the end, but did not delete the instance.
   if (earlier?.taskId === taskId) return true;
-  if (status?.state !== TaskState.TASK_FINISHED || stopReason !== undefined) return false;
+  if (status?.state !== TaskState.TASK_FINISHED || stopReason !== undefined || failsUpdate(instance)) return false;
   recordInstanceEvent(state, instance, "end", "exited with status 0");
   if (earlier?.runVersion === current.runVersion || hasSuccessor(instance)) return true;
   const { agentId, host } = launch;
@@ -37,6 +37,14 @@ export function acceptExit(state: State, instance: Instance, status: TaskStatus 
   service.failureSeries.delete(index);
   noteWorkingVersion(state, service);
   return true;
+}
+
+/** A new version that should serve routes has failed if it exits before it has worked. Otherwise it would replace the version that serves. */
+function failsUpdate({ service, record }: Instance): boolean {
+  const { app, runVersion } = currentVersion(service);
+  const { proven } = service.record;
+  const servesRoutes = (app.routes ?? app.labelRoutes ?? []).some(({ redirect }) => redirect === undefined);
+  return servesRoutes && record.runVersion === runVersion && proven.length > 0 && !proven.includes(runVersion);
 }
 
 /** Guests run only while their holder does. */

@@ -2,6 +2,7 @@ import test from "ava";
 import { restart } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { TaskState } from "../../../../../src/sdk/index.ts";
 import { TaskStatus_Reason } from "../../../../../src/wire/gen/mesos/v1/mesos.ts";
+import { translate } from "../../../../cli/compose/project.ts";
 import { CopyCluster } from "../volumes/copies/copy-cluster.ts";
 import { SimulatedCluster } from "../../driver.ts";
 
@@ -74,6 +75,36 @@ test("I79: a replacement for a drain stays ended if it succeeds before the insta
   cluster.report(replacement!, FINISHED);
   t.is(launchesAfter(cluster), 2);
   t.deepEqual([cluster.liveTasks(), cluster.service().ended], [[], 1]);
+});
+
+test("the unchanged Compose file of a project that restarted after any exit restarts nothing, and exit code 0 then stays ended", (t) => {
+  const cluster = new SimulatedCluster(1);
+  const service = "image: a, network_mode: host";
+  const file = `services:
+    migrate: { ${service}, command: exit 0 }
+    import: { ${service}, depends_on: { migrate: { condition: service_completed_successfully } } }`;
+  const { group } = translate(file);
+  cluster.apply({ ...group, apps: group.apps.map(({ restartPolicy: _policy, ...app }) => app) }, { isAdmin: true });
+  cluster.run(30_000);
+  for (const step of cluster.liveTasks("/shop/migrate")) cluster.report(step, FINISHED);
+  t.is(launchesAfter(cluster), 2);
+  cluster.apply(group, { isAdmin: true });
+  t.is(launchesAfter(cluster), 2);
+  cluster.report(cluster.liveTasks("/shop/import")[0]!, FINISHED);
+  t.is(launchesAfter(cluster), 2);
+  t.is(cluster.service("/shop/import").ended, 1);
+});
+
+test("an update of a service with routes that exits with 0 does not replace the version that serves", (t) => {
+  const cluster = new SimulatedCluster(1);
+  const app = { ...once, minReadySeconds: 5, routes: [{ host: "web.test" }] };
+  cluster.apply({ ...app, cmd: "serve" }, { isAdmin: true });
+  cluster.run(30_000);
+  const [serving] = cluster.liveTasks();
+  cluster.apply(app, { isAdmin: true });
+  cluster.run(30_000);
+  t.true(cluster.liveTasks().includes(serving!));
+  t.like(cluster.service(), { ended: undefined, health: { state: "failing" } });
 });
 
 test("the dependents of an ended service start", (t) => {
