@@ -86,7 +86,7 @@ test("the unchanged Compose file of a project that restarted after any exit rest
   const { group } = translate(file);
   cluster.apply({ ...group, apps: group.apps.map(({ restartPolicy: _policy, ...app }) => app) }, { isAdmin: true });
   cluster.run(30_000);
-  for (const step of cluster.liveTasks("/shop/migrate")) cluster.report(step, FINISHED);
+  cluster.report(cluster.liveTasks()[0]!, FINISHED);
   t.is(launchesAfter(cluster), 2);
   cluster.apply(group, { isAdmin: true });
   t.is(launchesAfter(cluster), 2);
