@@ -6,7 +6,7 @@
  *
  * blocking-sites.ts lists the accepted ones. So the author of a new call must decide who chooses its path.
  */
-import ts from "typescript";
+import * as ts from "typescript/ast";
 import { BLOCKING_SITES, type BlockingSites } from "./blocking-sites.ts";
 import { isNameOfSomethingOwn, lineOf, parse, walk } from "./tidy.ts";
 

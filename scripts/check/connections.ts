@@ -3,7 +3,7 @@
  * decide who chooses its address, and use `TenantConnections` if a tenant does (25.7).
  */
 import { basename, join } from "node:path";
-import ts from "typescript";
+import * as ts from "typescript/ast";
 import { CONNECTION_SITES, type ConnectionSites } from "./connection-sites.ts";
 import { isNameOfSomethingOwn, lineOf, parse, walk } from "./tidy.ts";
 
@@ -62,7 +62,7 @@ export function connectingLines(file: string, text: string): number[] {
   const source = parse(file, text);
   const imported = new Set(source.statements.filter(ts.isImportDeclaration).flatMap((statement) => connectingNames(file, statement)));
   const isUse = (node: ts.Node): boolean => {
-    if (ts.isStringLiteralLike(node) || ts.isTemplateLiteralToken(node)) return PROGRAMS.test(node.text) || isLoaded(file, node);
+    if (ts.isStringLiteralLikeNode(node) || ts.isTemplateLiteralToken(node)) return PROGRAMS.test(node.text) || isLoaded(file, node);
     if (!ts.isIdentifier(node)) return false;
     if (GLOBALS.has(node.text) && ts.isPropertyAccessExpression(node.parent) && node.parent.expression.getText() === "globalThis") return true;
     return isValue(node) && (imported.has(node.text) || (GLOBALS.has(node.text) && !isDeclared(source, node.text)));
@@ -90,7 +90,7 @@ function connectingNames(file: string, { moduleSpecifier, importClause }: ts.Imp
 }
 
 /** Whether the string names such a module in `import()`, `require()`, `getBuiltinModule()` or `export … from`. */
-function isLoaded(file: string, { parent, text }: ts.LiteralLikeNode): boolean {
+function isLoaded(file: string, { parent, text }: ts.Node & { readonly text: string }): boolean {
   const isCall = ts.isCallExpression(parent) && /^import$|require|getBuiltinModule$/i.test(parent.expression.getText());
   return (isCall || (ts.isExportDeclaration(parent) && !parent.isTypeOnly)) && exportsOf(file, text) !== undefined;
 }
@@ -108,7 +108,7 @@ function isValue(node: ts.Identifier): boolean {
 function isDeclared(source: ts.SourceFile, name: string): boolean {
   let isFound = false;
   walk(source, (node) => {
-    const declares = ts.isVariableDeclaration(node) || ts.isParameter(node) || ts.isBindingElement(node) || ts.isFunctionDeclaration(node);
+    const declares = ts.isVariableDeclaration(node) || ts.isParameterDeclaration(node) || ts.isBindingElement(node) || ts.isFunctionDeclaration(node);
     isFound ||= declares && node.name?.getText() === name;
   });
   return isFound;

@@ -328,7 +328,7 @@ export const restrictions: readonly ModuleRestriction[] = [
   { name: "acme", modules: ["acme-client"], paths: ["frameworks/services/features/routes/acme/order-worker"] },
   { name: "mail", modules: ["nodemailer"], paths: ["frameworks/services/features/notifications/channels/send-mail"] },
   { name: "password-hashes", modules: ["bcryptjs", "apache-md5"], paths: ["ingress/passwords/hash-worker"] },
-  { name: "command-line", modules: ["commander", "picocolors"], paths: ["cli"] },
+  { name: "command-line", modules: ["commander"], paths: ["cli"] },
   { name: "browser", modules: ["preact", "preact-iso", "@preact", "uplot", "@xterm"], paths: ["ui"] },
   { name: "documents", modules: ["yaml", "jsonc-parser"], paths: ["cli", "frameworks/common/documents"] },
   {

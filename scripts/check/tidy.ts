@@ -3,7 +3,8 @@
  * and returns findings, so that it can be tried on bad text, too.
  */
 import { join } from "node:path";
-import ts from "typescript";
+import * as ts from "typescript/ast";
+import { API } from "typescript/sync";
 
 /** Names of the surroundings: a pure module is told the time and given its randomness, and waits for nothing. */
 const IMPURE_NAMES = new Set([
@@ -26,7 +27,7 @@ export function impurities(file: string, text: string): Finding[] {
   const found: Finding[] = [];
   const report = (node: ts.Node, what: string): void => void found.push(`${lineOf(source, node)}: ${what}`);
   walk(source, (node) => {
-    if (ts.canHaveModifiers(node) && ts.getModifiers(node)?.some(({ kind }) => kind === ts.SyntaxKind.AsyncKeyword)) report(node, "async");
+    if (node.getModifiers()?.some(({ kind }) => kind === ts.SyntaxKind.AsyncKeyword)) report(node, "async");
     if (ts.isAwaitExpression(node) || (ts.isForOfStatement(node) && node.awaitModifier !== undefined)) report(node, "await");
     if (ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword) report(node, "import()");
     if (ts.isMetaProperty(node) && node.keywordToken === ts.SyntaxKind.ImportKeyword) report(node, "import.meta");
@@ -148,7 +149,7 @@ export function testTitles(file: string, text: string): string[] {
     if (!ts.isCallExpression(node) || !/^test(\.serial)?(\.skipIf\([\w.]+\))?$/.test(node.expression.getText())) return;
     const [title] = node.arguments;
     if (title === undefined) return;
-    if (ts.isStringLiteralLike(title)) titles.push(title.text);
+    if (ts.isStringLiteralLikeNode(title)) titles.push(title.text);
     else if (ts.isTemplateExpression(title)) {
       titles.push(title.head.text + title.templateSpans.map(({ literal }) => `…${literal.text}`).join(""));
     }
@@ -156,13 +157,19 @@ export function testTitles(file: string, text: string): string[] {
   return titles;
 }
 
+/** The compiler's process. It starts with the first call, and ends with this process. */
+let compiler: API | undefined;
+
 export function parse(file: string, text: string): ts.SourceFile {
-  return ts.createSourceFile(file, text, ts.ScriptTarget.ESNext, true);
+  compiler ??= new API();
+  // The tree is a copy, so it stays usable after the compiler has released the file.
+  using retained = compiler.createSourceFile(file, text);
+  return retained.sourceFile;
 }
 
 export function walk(node: ts.Node, visit: (node: ts.Node) => void): void {
   visit(node);
-  ts.forEachChild(node, (child) => walk(child, visit));
+  node.forEachChild((child) => walk(child, visit));
 }
 
 export function lineOf(source: ts.SourceFile, node: ts.Node, at = node.getStart(source)): number {
@@ -182,6 +189,6 @@ export function isNameOfSomethingOwn(node: ts.Identifier): boolean {
   const { parent } = node;
   if (ts.isPropertyAccessExpression(parent)) return parent.name === node;
   if (ts.isQualifiedName(parent)) return parent.right === node;
-  if (ts.isPropertyAssignment(parent) || ts.isPropertyDeclaration(parent) || ts.isPropertySignature(parent)) return parent.name === node;
-  return ts.isMethodDeclaration(parent) || ts.isMethodSignature(parent) ? parent.name === node : false;
+  if (ts.isPropertyAssignment(parent) || ts.isPropertyDeclaration(parent) || ts.isPropertySignatureDeclaration(parent)) return parent.name === node;
+  return ts.isMethodDeclaration(parent) || ts.isMethodSignatureDeclaration(parent) ? parent.name === node : false;
 }

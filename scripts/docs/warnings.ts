@@ -1,5 +1,6 @@
 /** Finds what the product warns of, for the page that explains each warning. What is filled in later is shown as `…`. */
-import ts from "typescript";
+import * as ts from "typescript/ast";
+import { parse } from "../check/tidy.ts";
 
 /** Calls that log a warning, or keep one for `mesarch status`. */
 const CALLS = /\b(log|base)\??\.(warn|error)|alarm|warnings\.push|problems\.(note|add)|obstacleIs/i;
@@ -36,27 +37,28 @@ export function warningsIn(file: string, text: string): string[] {
   if (names.length === 0 && !CALLS.test(text)) return found;
   const collect = (node: ts.Node): void => {
     const said = textOf(node);
-    if (said === undefined) return ts.forEachChild(node, collect);
+    if (said === undefined) return node.forEachChild(collect);
     if (said.length >= SENTENCE_LENGTH && / /.test(said)) found.push(said);
   };
   const look = (node: ts.Node): void => {
     if (isWarning(node, names)) collect(node);
-    else ts.forEachChild(node, look);
+    else node.forEachChild(look);
   };
-  look(ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true));
+  look(parse(file, text));
   return found;
 }
 
 function isWarning(node: ts.Node, names: readonly string[]): boolean {
   if (ts.isCallExpression(node)) return WARNS.test(node.expression.getText());
   if (ts.isObjectLiteralExpression(node)) return node.properties.some((property) => property.getText() === 'kind: "alarm"');
-  const isNamed = ts.isFunctionDeclaration(node) || ts.isMethodDeclaration(node) || ts.isGetAccessor(node) || ts.isVariableDeclaration(node);
+  const isNamed =
+    ts.isFunctionDeclaration(node) || ts.isMethodDeclaration(node) || ts.isGetAccessorDeclaration(node) || ts.isVariableDeclaration(node);
   return isNamed && names.includes(node.name?.getText() ?? "");
 }
 
 /** Of a literal, a template, or several that are joined. */
 function textOf(node: ts.Node): string | undefined {
-  if (ts.isStringLiteralLike(node)) return node.text;
+  if (ts.isStringLiteralLikeNode(node)) return node.text;
   if (ts.isTemplateExpression(node)) return node.head.text + node.templateSpans.map(({ literal }) => `…${literal.text}`).join("");
   if (!ts.isBinaryExpression(node) || node.operatorToken.kind !== ts.SyntaxKind.PlusToken) return undefined;
   const [left, right] = [textOf(node.left), textOf(node.right)];

@@ -3,8 +3,9 @@
  * repeats every short section of them, and appends a character that makes the match fail late.
  */
 import test from "ava";
-import ts from "typescript";
+import * as ts from "typescript/ast";
 import { filesIn, read } from "../../scripts/check/source.ts";
+import { parse } from "../../scripts/check/tidy.ts";
 import { type Random, seededRandom } from "../../src/util/base/random.ts";
 import { superlinearCost } from "../support/growth.ts";
 
@@ -78,9 +79,9 @@ function expressionsIn(file: string): RegExp[] {
       const end = node.text.lastIndexOf("/");
       found.push(new RegExp(node.text.slice(1, end), node.text.slice(end + 1)));
     }
-    ts.forEachChild(node, visit);
+    node.forEachChild(visit);
   };
-  visit(ts.createSourceFile(file, read(file), ts.ScriptTarget.Latest));
+  visit(parse(file, read(file)));
   return found;
 }
 

@@ -37,7 +37,7 @@ async function runProgram(heading: string): Promise<string> {
   const code = section.split("```ts\n")[1].split("```")[0];
   const file = join(project, `${heading.replaceAll(" ", "-")}.mts`);
   writeFileSync(file, code.replace("127.0.0.1:6050", cluster().addresses.join(",")));
-  const compiler = join(root, "node_modules/@typescript/native/bin/tsc");
+  const compiler = join(root, "node_modules/.bin/tsc");
   const flags = ["--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", "--target", "esnext", "--types", "node"];
   await run(process.execPath, [compiler, ...flags, file], { cwd: project });
   const env = { PATH: process.env["PATH"], NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"], MESARCH_ETCD: (await findEtcd()).path };

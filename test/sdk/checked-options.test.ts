@@ -1,7 +1,8 @@
 /** Every public function of the SDK passes its options to `checkOptions`. The compiler then compares the keys with their type. */
 import { fileURLToPath } from "node:url";
 import test from "ava";
-import ts from "typescript";
+import * as ts from "typescript/ast";
+import { API, ModuleKind, SymbolFlags } from "typescript/sync";
 
 const SOURCE = fileURLToPath(new URL("../../src/", import.meta.url));
 const ENTRY_POINTS = ["sdk/index.ts", "testing/index.ts"].map((path) => SOURCE + path);
@@ -32,16 +33,19 @@ const DATA = new Set([
   "ErrorDetail",
 ]);
 
-const program = ts.createProgram(ENTRY_POINTS, { module: ts.ModuleKind.NodeNext, allowImportingTsExtensions: true, types: [], noLib: true });
-const checker = program.getTypeChecker();
+const compiler = new API();
+test.after.always(() => compiler.close());
+const program = compiler.createProgram(ENTRY_POINTS, { module: ModuleKind.NodeNext, allowImportingTsExtensions: true, types: [], noLib: true });
+const checker = program.getProject().checker;
 
-const resolve = (symbol) => (symbol !== undefined && symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol);
+const resolve = (symbol) => (symbol !== undefined && symbol.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol);
 const isOurs = (node) => node.getSourceFile().fileName.startsWith(SOURCE) && !node.getSourceFile().fileName.includes("/wire/gen/");
 const isInternal = (node) =>
   ts.getJSDocTags(node).some(({ tagName }) => tagName.text === "internal") ||
   (node.name && ts.isPrivateIdentifier(node.name)) ||
   (ts.getCombinedModifierFlags(node) & ts.ModifierFlags.Private) !== 0;
-const declarationsOf = (name) => resolve(checker.getSymbolAtLocation(name))?.declarations?.filter(isOurs) ?? [];
+const nodesOf = (symbol) => symbol?.declarations.map((handle) => handle.resolve()) ?? [];
+const declarationsOf = (name) => nodesOf(resolve(checker.getSymbolAtLocation(name))).filter(isOurs);
 const exportsOf = (path) => checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(path))).map(resolve);
 
 /** Returns the functions, constructors and methods that a user can reach from this declaration. */
@@ -55,7 +59,7 @@ function callables(declaration, seen) {
     return classes.flatMap((each) => callables(each, seen));
   }
   if (!ts.isClassDeclaration(declaration)) return [];
-  const bases = (declaration.heritageClauses ?? []).flatMap(({ types }) => types).flatMap(({ expression }) => declarationsOf(expression));
+  const bases = (declaration.heritageClauses ?? []).flatMap(({ types }) => types).flatMap((base) => declarationsOf(base.expression ?? base.typeName));
   return [...bases, ...declaration.members].flatMap((each) => callables(each, seen));
 }
 
@@ -63,19 +67,19 @@ function callables(declaration, seen) {
 function hasOptions(type) {
   if (type === undefined || ts.isFunctionTypeNode(type) || ts.isIndexedAccessTypeNode(type)) return false;
   if (ts.isTypeLiteralNode(type)) return true;
-  if (!ts.isTypeReferenceNode(type)) return ts.forEachChild(type, (child) => ts.isTypeNode(child) && hasOptions(child)) === true;
+  if (!ts.isTypeReferenceNode(type)) return type.forEachChild((child) => ts.isTypeNode(child) && hasOptions(child)) === true;
   const name = type.typeName.getText().split(".").at(-1);
   if (/Options$/.test(name)) return true;
   if (DATA.has(name) || name === "DeepPartial") return false;
   const describesOptions = (each) =>
-    ts.isInterfaceDeclaration(each) ? !each.members.some(ts.isMethodSignature) : ts.isTypeAliasDeclaration(each) && hasOptions(each.type);
+    ts.isInterfaceDeclaration(each) ? !each.members.some(ts.isMethodSignatureDeclaration) : ts.isTypeAliasDeclaration(each) && hasOptions(each.type);
   return declarationsOf(type.typeName).some(describesOptions) || (type.typeArguments ?? []).some(hasOptions);
 }
 
 function isChecked(parameter) {
   const isCheck = (node) =>
     (ts.isCallExpression(node) && node.expression.getText() === "checkOptions" && node.arguments[1].getText() === parameter.name.getText()) ||
-    ts.forEachChild(node, isCheck);
+    node.forEachChild(isCheck);
   return Boolean(isCheck(parameter.parent.body));
 }
 
@@ -84,7 +88,7 @@ const nameOf = ({ parent: callable, name }) =>
 
 test("every export of the SDK and of mesarch/testing checks the keys of its options", (t) => {
   const seen = new Set();
-  const declarations = [...ENTRY_POINTS, ...IMPLEMENTATIONS].flatMap(exportsOf).flatMap((symbol) => symbol.declarations ?? []);
+  const declarations = [...ENTRY_POINTS, ...IMPLEMENTATIONS].flatMap(exportsOf).flatMap(nodesOf);
   const parameters = declarations.flatMap((each) => callables(each, seen)).flatMap((each) => each.parameters.filter(({ type }) => hasOptions(type)));
   const names = parameters.map(nameOf);
   for (const name of ["commandTask(options)", "OperatorQueries.tasks(filter)", "Maintenance.add(window)", "startTestCluster(options)"]) {

@@ -15,6 +15,6 @@ for (const [env, terminal, coloured] of [
 ] as const) {
   test(`colours on ${terminal ? "a terminal" : "a pipe"} with ${JSON.stringify(env)}`, (t) => {
     const io = memoryIo({ ...env });
-    t.is(colors("auto", { ...io, stdout: { ...io.stdout, isTTY: terminal } }).isColorSupported, coloured);
+    t.is(colors("auto", { ...io, stdout: { ...io.stdout, isTTY: terminal } }).red("a"), coloured ? "\x1b[31ma\x1b[39m" : "a");
   });
 }
