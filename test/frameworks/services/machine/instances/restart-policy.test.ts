@@ -90,7 +90,7 @@ test("the unchanged Compose file of a project that restarted after any exit rest
   t.is(launchesAfter(cluster), 2);
   cluster.apply(group, { isAdmin: true });
   t.is(launchesAfter(cluster), 2);
-  cluster.report(cluster.liveTasks("/shop/import")[0]!, FINISHED);
+  cluster.report(cluster.liveTasks()[0]!, FINISHED);
   t.is(launchesAfter(cluster), 2);
   t.is(cluster.service("/shop/import").ended, 1);
 });
