@@ -3,14 +3,26 @@ import test from "ava";
 import { MesosOperatorServiceService } from "../../../src/wire/gen/mesarch/v1/mesos_operator.ts";
 import { OperatorServiceService } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { Call, Call_Type as CallType } from "../../../src/wire/gen/mesos/v1/master/master.ts";
-import { RawAgent, until } from "../../hostile/rig.ts";
+import { TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
+import { TaskInfo, TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import { RawAgent, task, until } from "../../hostile/rig.ts";
 import { type ApiResult, type TestCaller, SecuredCluster } from "../../support/clusters/secured.ts";
 
 const [OWN, FOREIGN] = ["framework/reserved", "other/reserved"];
 
 let cluster: SecuredCluster;
-test.before(async () => void (cluster = await SecuredCluster.start()));
+test.before(async () => void (cluster = await SecuredCluster.start({ extraRows: [instanceRow()] })));
 test.after.always(() => cluster?.[Symbol.asyncDispose]());
+
+/** A task that the framework of "other" runs for the principal "framework". */
+function instanceRow() {
+  const launchId = "9".repeat(32);
+  const labels = { labels: [{ key: "mesarch.owner", value: "framework" }] };
+  const info = TaskInfo.fromPartial(task("instance", "a-other", { labels }));
+  const states = { state: TaskState.TASK_RUNNING, latestState: TaskState.TASK_RUNNING };
+  const record = TaskRecord.fromPartial({ ...states, launchId, info, frameworkId: "f-other", agentId: "a-other", agentTerm: 1, generation: 1, role: "*" });
+  return { table: "tasks", id: launchId, record };
+}
 
 /** Registers an agent with a reservation for each of the two roles. */
 async function addAgent(name: string): Promise<void> {
@@ -67,4 +79,12 @@ test.serial("the state and the lists of agents", async (t) => {
     t.notRegex(text, /"role":"other"/, `${name}: the role of allocated resources`);
     t.deepEqual(rolesIn((await view(cluster.caller("viewer"))).text), [OWN, FOREIGN], name);
   }
+});
+
+test.serial("a task whose framework is hidden from its owner is listed below no other framework", async (t) => {
+  const get = async (path) => JSON.parse((await cluster.caller("framework").http(cluster.leader, "GET", path)).text);
+  t.true((await get("/tasks")).tasks.some(({ id }) => id === "instance"));
+  const taskIds = ({ frameworks }) => frameworks.flatMap(({ tasks }) => tasks.map(({ id }) => id));
+  t.deepEqual(taskIds(await get("/state")), ["t-framework"]);
+  t.deepEqual(taskIds(await get("/frameworks?framework_id=f-other")), []);
 });

@@ -4,7 +4,7 @@ import type { ListOf, Question, Row, TaskCounts } from "../../master/mesos-opera
 import { ifPermitted } from "../../permission.ts";
 import { stateName } from "../../../core/model/task-state.ts";
 import type { Response_GetFrameworks_Framework as Framework } from "../../../wire/gen/mesos/v1/master/master.ts";
-import { type Offer, TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
+import { type FrameworkID, type Offer, TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { double, quote } from "../../../wire/json/index.ts";
 import { flags } from "../endpoints/daemon-routes.ts";
 import type { Exchange } from "../exchange.ts";
@@ -220,6 +220,8 @@ async function* withTasks(rows: Rows, hasAgents = false): AsyncGenerator<string,
   let isCompleted = false;
   let separator = "";
   let open: { readonly framework: Framework; readonly executors: ListOf["executors"][]; list: number; separator: string } | undefined;
+  // A caller may see a task but not its framework, such as an instance of its own service. As in Mesos, the task is then omitted.
+  const isOfOpen = (id: FrameworkID | undefined): boolean => open !== undefined && id?.value === open.framework.frameworkInfo?.id?.value;
   const goTo = (list: number): string => {
     let out = "";
     for (; open!.list < list; open!.separator = "") out += `],"${TASK_NAMES[(open!.list += 1)]}":[`;
@@ -256,8 +258,9 @@ async function* withTasks(rows: Rows, hasAgents = false): AsyncGenerator<string,
         open = { framework: { ...row.value, offers: row.value.offers.filter(isShown) }, executors: [], list: 0, separator: "" };
         separator = ",";
       } else if (row.list === "executors") {
-        open!.executors.push(row.value);
+        if (isOfOpen(row.value.executorInfo?.frameworkId)) open!.executors.push(row.value);
       } else if (row.list === "tasks" || row.list === "unreachableTasks" || row.list === "completedTasks") {
+        if (!isOfOpen(row.value.frameworkId)) continue;
         out += `${goTo(TASK_LISTS[row.list])}${open!.separator}${write.task(row.value)}`;
         open!.separator = ",";
       }
