@@ -27,14 +27,15 @@ export function withJournal(changes: readonly PipelineChange[], freeBytes: numbe
   if (changes.length <= storeLimits.writeChanges && bytes <= storeLimits.writeBytes) return changes;
   const entries = changes.map(({ key, secret }, index): Entry => [key, values[index]?.toBase64() ?? null, secret === true]);
   const journal = Buffer.from(JSON.stringify(entries));
-  // A write that does not fit would end the term, and a full store must still let its owners remove services.
-  if (journal.length + bytes > freeBytes) return changes;
   const { valueBytes } = storeLimits;
   const parts = Array.from({ length: Math.ceil(journal.length / valueBytes) }, (_, index) => ({
     key: `${JOURNAL_PREFIX}${String(index).padStart(6, "0")}`,
     value: journal.subarray(index * valueBytes, (index + 1) * valueBytes),
     secret: true,
   }));
+  const overhead = (parts.length + 1 + changes.length) * storeLimits.entryOverheadBytes;
+  // A write that does not fit would end the term, and a full store must still let its owners remove services.
+  if (journal.length + bytes + overhead > freeBytes) return changes;
   return [...parts, { key: MARK, value: "{}" }, ...changes, ...deletionOf(parts)];
 }
 

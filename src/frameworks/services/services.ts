@@ -321,7 +321,7 @@ export class Services {
     for (const taskId of abandoned) this.#options.log.warn("a task belongs to no service, and is left running", { taskId });
     for (const taskId of lookups) void this.#lookups.lookUp(taskId);
     const { bytes, maxBytes } = this.#term.store.usage;
-    const changes = this.#hasCommand ? withJournal(writes, maxBytes * FULL_SHARE_OF_STORE - bytes - pendingBytes) : writes;
+    const changes = this.#hasCommand ? withJournal(writes, maxBytes - bytes - pendingBytes) : writes;
     this.#hasCommand = false;
     return { writes: [changes], calls, events, wakeAt: wakeAt === undefined ? undefined : this.#clock.now() + Math.ceil(wakeAt - this.#now()) };
   }
