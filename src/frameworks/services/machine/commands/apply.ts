@@ -10,6 +10,7 @@ import { currentVersion, isRemoving, type State } from "../state.ts";
 import { change } from "../changes/commit.ts";
 import type { Edit } from "../changes/proposal.ts";
 import { countAfter } from "../changes/scaling.ts";
+import { runsWithWithdrawnValue } from "../secrets/released-secrets.ts";
 import { withKeptVolumes } from "../volumes/kept-volumes.ts";
 
 export interface ApplyOptions extends ChangeOptions {
@@ -35,11 +36,13 @@ export function apply(state: State, { apps, groups, rollbacks, scalings, uncount
   const listed = new Set([...[...apps, ...groups].map(({ id }) => id), ...(options.spared ?? [])].flatMap((id) => [id, ...ancestorsOf(id)]));
   const below = groups.flatMap((group) => replacedChildren(state, group, listed, options)).flatMap((id) => [...state.tree.subtree(id)]);
   const removal = removalOf(state, new Set(below).difference(listed));
+  const needsNewInstances = ({ id }: App): boolean => scalings?.has(id) !== true && rollbacks?.has(id) !== true && runsWithWithdrawnValue(state, id);
   const editOf = (app: App): Edit => ({
     id: app.id,
     app: uncounted?.has(app.id) === true ? withCurrentCount(state, app) : app,
     file: options.hasDataDefaults === true ? app : undefined,
     image: options.images?.get(app.id),
+    ...(needsNewInstances(app) && { runVersion: "new" }),
     resumes: scalings?.has(app.id) !== true,
     setsCount: scalings?.has(app.id),
     isRollback: rollbacks?.has(app.id) === true,

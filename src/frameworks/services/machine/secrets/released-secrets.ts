@@ -10,19 +10,23 @@
  *     `secret set` stores a value, or `apply` stores A               is deleted
  *     all of the release's rollouts that use the secret finish       is deleted
  *     one of them is rolled back to a version from before it         returns
- *     the same, but the secret belongs to a route or to backups      is deleted, because a rollback keeps the current protections
+ *     the secret belongs to a route or to backups                    is deleted, because a rollback keeps the current protections
+ *
+ * Another service of the release may have worked with B, and start an instance with A after the return. The next `apply` that stores B
+ * replaces that instance, although its definition is unchanged.
  */
 import type { App } from "../../definitions/app.ts";
 import { protectionInSecret } from "../../definitions/protections.ts";
 import type { Proposed } from "../changes/proposal.ts";
 import { recordEvent } from "../history/history.ts";
-import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
-import { forgetPreviousValue, type PreviousValue, previousValueOf } from "./secret-history.ts";
-import { launchSecretsOf, liveServicesOf } from "./secret-users.ts";
+import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
+import { forgetPreviousValue, hasWithdrawnValue, type PreviousValue, previousValueOf } from "./secret-history.ts";
+import { allSecretsOf, launchSecretsOf, liveServicesOf } from "./secret-users.ts";
 import { replaceValue } from "./secrets.ts";
 
 /** Call it before the changes are committed, so that no stored rollback lacks its secrets. */
 export function returnPreviousSecrets(state: State, changes: readonly Proposed[]): void {
+  for (const proposed of changes) forgetPreviousProtections(state, proposed);
   for (const { id, edit, after, runVersion } of changes) {
     const service = state.services.get(id);
     if (edit.isRollback !== true || service === undefined) continue;
@@ -38,7 +42,7 @@ export function returnPreviousSecrets(state: State, changes: readonly Proposed[]
         forgetPreviousValue(state, principal, name);
         continue;
       }
-      replaceValue(state, { principal, name, value: Uint8Array.fromBase64(previous.base64) });
+      replaceValue(state, { principal, name, value: Uint8Array.fromBase64(previous.base64), isReturned: true });
       recordEvent(state, service, {
         kind: "rollout",
         message: `the secret ${name} has its value from before the release again`,
@@ -59,6 +63,21 @@ export function confirmReleasedSecrets(state: State, service: Service): void {
     });
     if (released.some(hasWorked) && !released.some(isUnfinished)) forgetPreviousValue(state, principal, name);
   }
+}
+
+export function runsWithWithdrawnValue(state: State, id: string): boolean {
+  const service = state.services.get(id);
+  if (service === undefined || isRemoving(service)) return false;
+  const { app, runVersion } = currentVersion(service);
+  const current = service.instances.values().filter(({ record }) => record.runVersion === runVersion);
+  const names = launchSecretsOf(app);
+  return names.length > 0 && current.some((instance) => names.some((name) => hasWithdrawnValue(state, instance, name)));
+}
+
+/** A change of such a secret starts no rollout, so nothing else would delete its previous value. */
+function forgetPreviousProtections(state: State, { owner, after }: Proposed): void {
+  if (owner === undefined || after === undefined) return;
+  for (const name of allSecretsOf(after)) if (isProtection(name, [after])) forgetPreviousValue(state, owner.principal, name);
 }
 
 function isOfRelease(runVersion: string, { lastVersionAt }: PreviousValue): boolean {

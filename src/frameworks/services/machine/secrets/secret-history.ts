@@ -17,8 +17,22 @@ export interface SecretHistory {
   readonly principal: string;
   readonly name: string;
   /** Oldest first. */
-  readonly values: readonly { readonly digest: string; readonly since: number }[];
+  readonly values: readonly PastValue[];
   readonly previous?: PreviousValue | undefined;
+}
+
+interface PastValue {
+  readonly digest: string;
+  readonly since: number;
+  /** A rollback has brought it back. */
+  readonly isReturned?: true | undefined;
+}
+
+export interface SecretChange {
+  readonly principal: string;
+  readonly name: string;
+  readonly value: Uint8Array;
+  readonly isReturned?: true | undefined;
 }
 
 /** The value that a release has replaced, until that release has worked; see released-secrets.ts. */
@@ -30,12 +44,12 @@ export interface PreviousValue {
 
 const MAX_VALUES = 3;
 
-export function recordSecretChange(state: State, principal: string, name: string, value: Uint8Array, previous?: PreviousValue): void {
+export function recordSecretChange(state: State, { principal, name, value, isReturned }: SecretChange, previous?: PreviousValue): void {
   const key = keys.secretHistory(principal, name);
   const earlier = state.secretHistories.get(key)?.values ?? [];
   // Launches are ordered by these times, so they rise even after a clock was set back.
   state.lastSecretAt = Math.max(state.now, state.lastSecretAt + 1);
-  const values = [...earlier, { digest: digestOf(value), since: state.lastSecretAt }].slice(-MAX_VALUES);
+  const values = [...earlier, { digest: digestOf(value), since: state.lastSecretAt, isReturned }].slice(-MAX_VALUES);
   storeHistory(state, { principal, name, values, previous });
 }
 
@@ -82,15 +96,24 @@ export function* findOutdatedServices(state: State, principal: string, names: re
     const values = state.secretHistories.get(keys.secretHistory(principal, name))?.values ?? [];
     const ids = new Set<string>();
     for (const { record } of state.instances.bySecret.get(keys.secret(principal, name))) {
-      const { launch, stopReason, serviceId, secretsAsOf } = record;
-      if (launch === undefined || stopReason !== undefined) continue;
-      const atLaunch = values.findLast(({ since }) => since <= (secretsAsOf ?? launch.stagedAt - 1));
-      if (atLaunch?.digest !== values.at(-1)?.digest) ids.add(serviceId);
+      if (record.launch === undefined || record.stopReason !== undefined) continue;
+      if (valueAtLaunch(values, record)?.digest !== values.at(-1)?.digest) ids.add(record.serviceId);
       yield;
     }
     outdated.set(name, ids);
   }
   return outdated;
+}
+
+/** Whether the instance runs with a value that a rollback had brought back, and that has been replaced since. */
+export function hasWithdrawnValue(state: State, { record, service }: Instance, name: string): boolean {
+  const values = state.secretHistories.get(keys.secretHistory(service.record.owner.principal, name))?.values ?? [];
+  const atLaunch = valueAtLaunch(values, record);
+  return record.stopReason === undefined && atLaunch?.isReturned === true && atLaunch.digest !== values.at(-1)?.digest;
+}
+
+function valueAtLaunch(values: readonly PastValue[], { launch, secretsAsOf }: Instance["record"]): PastValue | undefined {
+  return launch && values.findLast(({ since }) => since <= (secretsAsOf ?? launch.stagedAt - 1));
 }
 
 /** The secrets that the instance uses while it runs. It then no longer needs the credentials with which its image was pulled. */

@@ -32,7 +32,7 @@ function launchableApps(service: Service): App[] {
   return [currentVersion(service).app, ...earlier.flatMap((version) => service.versions.get(version ?? "")?.app ?? [])];
 }
 
-function allSecretsOf(app: App): string[] {
+export function allSecretsOf(app: App): string[] {
   const ofRoutes = routesOf(app).flatMap(({ basicAuth }) => basicAuth?.secret ?? []);
   const ofBackups = Object.values(app.durability?.backup?.secrets ?? {});
   return [...launchSecretsOf(app), ...[...ofRoutes, ...ofBackups].map(secretName)];

@@ -3,7 +3,7 @@ import { MesarchError, type Owner } from "../../../../sdk/index.ts";
 import { keys, secretName } from "../records.ts";
 import type { State } from "../state.ts";
 import { Usage } from "../usage.ts";
-import { deleteSecretHistory, forgetPreviousValue, type PreviousValue, previousValueOf, recordSecretChange } from "./secret-history.ts";
+import { deleteSecretHistory, forgetPreviousValue, type PreviousValue, previousValueOf, recordSecretChange, type SecretChange } from "./secret-history.ts";
 import { servicesUsing } from "./secret-users.ts";
 
 export interface PutSecretOptions {
@@ -65,21 +65,17 @@ export function putSecret(state: State, principal: string, source: string, value
 }
 
 /** Checks nothing. `prepared` has the results of the features' `prepareSecret`. */
-export function replaceValue(
-  state: State,
-  { principal, name, value }: { readonly principal: string; readonly name: string; readonly value: Uint8Array },
-  previous?: PreviousValue,
-  prepared: readonly ((() => void) | undefined)[] = [],
-): void {
+export function replaceValue(state: State, change: SecretChange, previous?: PreviousValue, prepared: readonly ((() => void) | undefined)[] = []): void {
+  const { principal, name, value } = change;
   const key = keys.secret(principal, name);
   forget(state, principal, name);
   rememberSecret(state, principal, name, new Uint8Array(value));
   for (const finish of prepared) finish?.();
   // If only the first of the two writes is stored, the value that has worked must survive.
-  if (previous !== undefined) recordSecretChange(state, principal, name, value, previous);
+  if (previous !== undefined) recordSecretChange(state, change, previous);
   state.put(principal, key, value, { secret: true });
   for (const feature of state.features) feature.secretChanged?.(state, key);
-  if (previous === undefined) recordSecretChange(state, principal, name, value);
+  if (previous === undefined) recordSecretChange(state, change);
 }
 
 /** Returns what a rollback of the release that stores `value` brings back. `kept` is that of an earlier release, which has not worked. */

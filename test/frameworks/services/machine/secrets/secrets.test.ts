@@ -116,6 +116,27 @@ test("a route's passwords never return", (t) => {
   t.deepEqual([launched(), isKept()], ["ann:b", false]);
 });
 
+test("the previous passwords of a route are deleted with the apply, although it starts no rollout", (t) => {
+  const fields = { secrets: {}, env: {}, routes: [{ host: "a.test", basicAuth: { secret: "key" } }] };
+  const { release, isKept } = start({ value: "leaver:a", fields });
+  release("ann:b", web("v1", fields));
+  t.false(isKept());
+});
+
+test("the same file replaces an instance that has started with a returned value, once", (t) => {
+  const { cluster, deploy, release, launched } = start();
+  const file = (cmd) => ({ id: "/", apps: [web("v2"), web(cmd, { id: "api", ...AUTOMATIC })] });
+  const actionOf = ({ changes }) => changes.find(({ id }) => id === "/web").action;
+  deploy(web("v1", { id: "api" }));
+  release("B", file("sick"));
+  t.is(launched(), "A");
+  cluster.takeOver();
+  t.is(actionOf(release("B", file("v2"), 0)), "restart");
+  t.is(actionOf(release("B", file("v2"))), "none");
+  const { variables } = cluster.liveTasks("/web")[0].info.command.environment;
+  t.is(Buffer.from(variables.find(({ name }) => name === "KEY").secret.value.data).toString(), "B");
+});
+
 test("an empty value replaces another only on request, and a new secret may be empty", (t) => {
   const { cluster, set, launched } = start();
   for (const value of ["", "\r\n"]) for (const isRelease of [false, true]) t.throws(() => set(value, { isRelease }), { message: /is empty/ });
