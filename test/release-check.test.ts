@@ -1,92 +1,56 @@
-import { execFileSync } from "node:child_process";
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
-import { PassedSteps } from "../scripts/release/passed-steps.ts";
-import { describeOutdated, runSteps } from "../scripts/release/run-steps.ts";
+import { root } from "../scripts/install/tools.ts";
+import { afterStep, CHECK_STEPS, EVERYTHING, stepsFor } from "../scripts/release/check-steps.ts";
+import { fits, formatLastRuns, LAST_RUNS_FILE, oldestFirst, parseLastRuns } from "../scripts/release/last-runs.ts";
+import { searchSteps, selectSteps } from "../scripts/release/search-steps.ts";
 import { compactionDeadline } from "../scripts/release/soak/compaction.ts";
 import { findGrowth } from "../scripts/release/soak/growth.ts";
-import { parseReleaseCheck } from "../scripts/release/options.ts";
-import { root } from "../scripts/install/tools.ts";
 
-const commandsOf = (version, ...args) => parseReleaseCheck(args, version).steps.map(({ command }) => command.join(" "));
+const namesOf = (steps) => steps.map(({ name }) => name);
+const commandsOf = (steps) => steps.map(({ command }) => command.join(" "));
+const only = (...names) => selectSteps(searchSteps(1), names);
 
-test("options select the steps and set their amounts", (t) => {
-  t.regex(
-    commandsOf("1.0.0", "--only", "chaos,seeds,copy-seeds", "--seeds", "3").join("\n"),
-    /^.*--seeds 3 .*\n.*--seeds 1 .*--copies\n.*--time 300 .*$/,
-  );
-  t.deepEqual(commandsOf("1.0.0", "--only", "etcd"), ["scripts/test --etcd 3.5", "scripts/test --etcd 3.6"]);
-  t.throws(() => commandsOf("1.0.0", "--only", "seed"), { message: /there is no step "seed"/ });
-  t.throws(() => commandsOf("1.0.0", "--seeds", "0"), { message: /positive integer/ });
+/** Runs a check in which the given steps fail, each with these test files. Returns what remains. */
+const check = (remaining, failures = {}) =>
+  stepsFor(remaining).reduce((rest, { name }) => afterStep(rest, name, !(name in failures), failures[name] ?? []), remaining);
+
+test("after a fix, only lint, the gate and what has failed run again", (t) => {
+  t.deepEqual(stepsFor(EVERYTHING), CHECK_STEPS);
+  const first = check(EVERYTHING, { packages: [], tests: ["a.test.ts", "b.test.ts"] });
+  t.deepEqual(namesOf(stepsFor(first)), ["lint", "packages", "failed-files", "gate"]);
+  t.regex(commandsOf(stepsFor(first))[2], /^scripts\/test a.test.ts b.test.ts --/);
+  const second = check(first, { "failed-files": ["b.test.ts"], gate: ["c.test.ts"] });
+  t.deepEqual(second, { steps: [], files: ["b.test.ts", "c.test.ts"] });
+  t.deepEqual(namesOf(stepsFor(check(second))), ["lint", "gate"]);
 });
 
-test("the check has the same seeds for a whole version, and each search has new ones", (t) => {
-  t.deepEqual(commandsOf("1.0.0"), commandsOf("1.0.0"));
-  t.notDeepEqual(commandsOf("1.0.0"), commandsOf("1.1.0"));
-  t.notDeepEqual(commandsOf("1.0.0", "--search"), commandsOf("1.0.0", "--search"));
+test("a run of tests that ends without naming its failures is repeated whole", (t) => {
+  t.deepEqual(namesOf(stepsFor(check(EVERYTHING, { tests: [] }))), ["lint", "tests"]);
+  t.deepEqual(check({ steps: [], files: ["a.test.ts"] }, { "failed-files": [] }).files, ["a.test.ts"]);
 });
 
-test("the paths of all steps exist, and each suite of scripts/interop is in one step", (t) => {
-  const { steps, others } = parseReleaseCheck([], "1.0.0");
-  const paths = [...steps, ...others].flatMap((step) => step.paths ?? []).filter((path) => path !== "." && !path.startsWith(":!"));
-  t.deepEqual(
-    paths.filter((path) => globSync(path, { cwd: root }).length === 0),
-    [],
-  );
-  const suites = commandsOf("1.0.0", "--only", "interop").flatMap((command) => command.split(" --")[0].split(" ").slice(1));
+test("the search begins with what ran longest ago, and starts only what fits", (t) => {
+  const runs = parseLastRuns("seeds\ta\t2027-02-01T00:00Z\tpassed\t20\nsoak\ta\t2027-01-01T00:00Z\tFAILED\t90\n");
+  const steps = oldestFirst(only("seeds", "soak", "restores"), runs);
+  t.deepEqual(namesOf(steps), ["restores", "soak", "seeds"]);
+  t.deepEqual(namesOf(steps.filter((step) => fits(step, runs, 60))), ["restores", "seeds"]);
+  t.deepEqual(namesOf(steps.filter((step) => fits(step, runs, -1))), []);
+  t.deepEqual(parseLastRuns(formatLastRuns(runs)), runs);
+});
+
+test("a name selects a step or its family, and the table has no other names", (t) => {
+  t.deepEqual(commandsOf(only("etcd")), ["scripts/test --etcd 3.5", "scripts/test --etcd 3.6"]);
+  t.throws(() => only("seed"), { message: /there is no step "seed"/ });
+  t.notThrows(() => only(...parseLastRuns(readFileSync(join(root, LAST_RUNS_FILE), "utf8")).keys()));
+});
+
+test("each suite of scripts/interop is in one step, which accepts no skipped test", (t) => {
+  const commands = commandsOf([...CHECK_STEPS, ...searchSteps(1)]).filter((command) => command.startsWith("scripts/interop"));
+  const suites = commands.flatMap((command) => command.split(" --")[0].split(" ").slice(1));
   t.deepEqual(suites.map((suite) => `test/interop/${suite}.interop.ts`).sort(), globSync("test/interop/*.interop.ts", { cwd: root }).sort());
-});
-
-test("no step of scripts/interop accepts a skipped test", (t) => {
-  for (const command of commandsOf("1.0.0", "--only", "interop")) t.regex(command, / --allowed-skips \.ci\/allowed-skips$/);
-});
-
-test("a failed step fails the check, and the remaining steps still run", (t) => {
-  const lines = [];
-  const print = (line) => lines.push(line);
-  const good = { name: "good", command: ["true"] };
-  t.false(runSteps([{ name: "bad", command: ["false"] }, good], new PassedSteps(root), print));
-  t.regex(lines.slice(-3).join("\n"), /^FAILED +bad .*\npassed +good .*\n1 of 2 steps passed$/);
-  t.true(runSteps([good], new PassedSteps(root), print));
-});
-
-test("a step that has passed runs again only after a change to its paths or its command", (t) => {
-  const checkout = mkdtempSync(join(tmpdir(), "mesarch-release-"));
-  t.teardown(() => rmSync(checkout, { recursive: true }));
-  const git = (...args) => execFileSync("git", ["-c", "user.name=test", "-c", "user.email=test@example.com", ...args], { cwd: checkout });
-  const commit = () => (git("add", "."), git("commit", "--quiet", "--message=change"));
-  git("init", "--quiet");
-  writeFileSync(join(checkout, ".gitignore"), "log\n");
-  mkdirSync(join(checkout, "scripts/release"), { recursive: true });
-  commit();
-  const log = join(checkout, "log");
-  const stepOf = (script) => ({
-    name: script.split(" ")[0],
-    command: ["sh", "-c", `cd "$0"; echo "$1" >> log; eval "$1"`, checkout, script],
-    paths: [".", ":!manual"],
-  });
-  /** Runs a step for each script, and returns the scripts that were run. */
-  const check = (...scripts) => {
-    writeFileSync(log, "");
-    runSteps(scripts.map(stepOf), new PassedSteps(checkout), () => {});
-    return readFileSync(log, "utf8").split("\n").slice(0, -1);
-  };
-  t.deepEqual(check("true", "false"), ["true", "false"]);
-  t.deepEqual(check("true", "false", "true more"), ["false", "true more"]);
-  t.deepEqual(check("true"), ["true"]);
-  writeFileSync(join(checkout, "manual"), "");
-  commit();
-  t.deepEqual(check("true"), []);
-  t.regex(describeOutdated(["true", "false"].map(stepOf), new PassedSteps(checkout)).at(-1), /--only false$/);
-
-  // A step that ends on a changed checkout, or begins on one, has not tested the commit.
-  t.deepEqual(check("touch new"), ["touch new"]);
-  t.deepEqual(check("true", "rm new"), ["true", "rm new"]);
-  t.deepEqual(check("true", "touch new"), ["touch new"]);
-  commit();
-  t.deepEqual(check("true"), ["true"]);
+  for (const command of commands) t.regex(command, / --allowed-skips \.ci\/allowed-skips$/);
 });
 
 test("the soak reports a rising floor as a leak, and ignores peaks and noise", (t) => {
@@ -126,5 +90,5 @@ test("no program that needs its libraries is also unpacked without them, which w
 
 test("each file of the guest's tests has a step", (t) => {
   const files = globSync("test/guest/*.guest.ts", { cwd: root });
-  t.deepEqual(commandsOf("1.0.0", "--only", "guest").sort(), files.map((file) => `scripts/guest ${file}`).sort());
+  t.deepEqual(commandsOf(only("guest")).sort(), files.map((file) => `scripts/guest ${file}`).sort());
 });

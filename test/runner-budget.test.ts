@@ -152,7 +152,6 @@ test("the shards have each file once, and about the same processor time", (t) =>
   t.throws(() => parseOptions(["--shard", "1/2", "--match", "*"]), { message: /cannot be combined/ });
 });
 
-// This test belongs to the first tier, because the release check runs the second one with a table that is only half renewed.
 test("the first tier stays quick: it has a bounded share of the gate's recorded times", (t) => {
   // A share does not depend on the speed of the machine that has recorded the table. A file without a row counts as one second.
   const [first, gate] = [[], ["--gate"]].map((args) => planRun(parseOptions(args), table));

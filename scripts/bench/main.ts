@@ -1,12 +1,12 @@
 /**
  * Measures what mesarch promises, on this machine, with real etcd members and master processes.
  *
- *     npm run bench -- [--only crash,launches] [--rounds N] [--quick] [--parts NAME[,NAME]] [--agents N[,N]] [--json FILE] [--chart FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]
+ *     npm run bench -- [--only crash,lives] [--rounds N] [--quick] [--parts NAME[,NAME]] [--agents N[,N]] [--json FILE] [--chart FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]
  *
- * `--agents` sets the cluster sizes of `growth`, `reregister` and `scale`, and the size of `priorities` and `instances`.
+ * `--agents` sets the cluster sizes of `scale`, and the size of `priorities` and `instances`.
  * `--rounds` sets the minutes of `host-at-rest`.
  * `--quick` shortens `host-loss` to one round, and half a minute with busy cores. It shortens `copies` to one pair of 2 s,
- * and `traffic` to the comparison of proxies. `scale` and `growth` begin with running tasks, and `--against` runs each checkout once.
+ * and `traffic` to the comparison of proxies. `scale` begins with running tasks, and `--against` runs each checkout once.
  * `--parts` selects round trips of `distance`, and parts of `host-loss`: new-task, ordinary, leader, framework, both, busy. Those of `scale` are steady, reads, crash,
  * restart, hang and private-ports. Those of `traffic` are power-cuts, paths, proxies and tracing.
  * `--chart` draws the failovers of `scale-secured` or `scale` by cluster size, as an SVG image.
@@ -20,51 +20,31 @@ import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { errorChain } from "../../src/util/base/errors.ts";
-import { allocation } from "./allocation.ts";
 import type { Benchmark, BenchmarkContext, Findings } from "./kit/benchmark.ts";
 import { compiledTree, compiledTreeOf } from "./kit/build.ts";
 import { compare, type Order } from "./kit/compare.ts";
 import { failoverChart, type Report } from "./kit/failover-chart.ts";
 import { crash } from "./crash.ts";
 import { cron } from "./cron.ts";
-import { crowded } from "./crowded.ts";
 import { double } from "./double.ts";
-import { exec } from "./exec.ts";
-import { growth } from "./growth.ts";
 import { handover } from "./handover.ts";
 import { hang } from "./hang.ts";
-import { http } from "./http.ts";
 import { idle } from "./idle.ts";
-import { images } from "./images.ts";
 import { instances } from "./instances.ts";
-import { java } from "./java.ts";
-import { json } from "./json.ts";
-import { kinds } from "./kinds.ts";
-import { launches } from "./launches.ts";
 import { everyday, lives, processes } from "./lives.ts";
 import { describeMachine } from "./kit/machine.ts";
-import { memory } from "./memory.ts";
 import { nomad } from "./nomad/nomad.ts";
 import { busySeconds, processorSecondsOfAll } from "./kit/processes.ts";
-import { hottest, profiling, type ProfileKind } from "./kit/profile.ts";
-import { reads } from "./reads.ts";
-import { reregister } from "./reregister.ts";
-import { routes } from "./routes.ts";
+import { hottest, profiling } from "./kit/profile.ts";
 import { scale, scaleSecured } from "./scale.ts";
-import { security } from "./security.ts";
 import { services } from "./services.ts";
-import { starts } from "./starts.ts";
-import { stores } from "./stores.ts";
 import { table } from "./kit/table.ts";
 import { taskLogs } from "./task-logs.ts";
 import { livesTraced, telemetry } from "./telemetry.ts";
-import { ui } from "./ui.ts";
 import { priorities } from "./priorities.ts";
 
 interface Entry {
   readonly run: Benchmark;
-  /** What is looked at when it misses its goal. */
-  readonly profile: ProfileKind;
   /** If true, it runs only when `--only` names it. */
   readonly optional?: boolean;
   /** The order of the checkouts with `--against`, whatever `--quick` says. */
@@ -72,52 +52,33 @@ interface Entry {
 }
 
 const benchmarks: Readonly<Record<string, Entry>> = {
-  crash: { run: crash, profile: "cpu" },
-  handover: { run: handover, profile: "cpu" },
-  hang: { run: hang, profile: "cpu" },
-  double: { run: double, profile: "cpu" },
-  launches: { run: launches, profile: "cpu" },
-  lives: { run: lives, profile: "cpu" },
-  "lives-traced": { run: livesTraced, profile: "cpu", optional: true },
-  everyday: { run: everyday, profile: "cpu" },
-  processes: { run: processes, profile: "cpu" },
-  idle: { run: idle, profile: "cpu" },
-  crowded: { run: crowded, profile: "cpu" },
-  reregister: { run: reregister, profile: "cpu" },
-  allocation: { run: allocation, profile: "cpu" },
-  reads: { run: reads, profile: "cpu" },
-  ui: { run: ui, profile: "cpu" },
-  stores: { run: stores, profile: "cpu" },
-  services: { run: services, profile: "cpu" },
-  routes: { run: routes, profile: "cpu" },
-  traffic: { run: onIsolatedHosts(async () => (await import("./traffic/traffic.ts")).traffic), profile: "cpu" },
-  cron: { run: cron, profile: "cpu" },
-  memory: { run: memory, profile: "heap" },
-  security: { run: security, profile: "cpu" },
-  telemetry: { run: telemetry, profile: "cpu" },
-  "task-logs": { run: taskLogs, profile: "cpu", optional: true },
-  json: { run: json, profile: "cpu" },
-  http: { run: http, profile: "cpu" },
-  java: { run: java, profile: "cpu" },
-  exec: { run: exec, profile: "cpu" },
-  starts: { run: starts, profile: "cpu" },
-  kinds: { run: kinds, profile: "cpu" },
-  images: { run: images, profile: "cpu" },
-  copies: { run: async (context) => (await import("./copies.ts")).copies(context), profile: "cpu", optional: true },
-  priorities: { run: priorities, profile: "cpu", optional: true },
-  scale: { run: scale, profile: "cpu", optional: true },
-  "scale-secured": { run: scaleSecured, profile: "cpu", optional: true },
-  instances: { run: instances, profile: "cpu", optional: true },
-  growth: { run: growth, profile: "cpu", optional: true },
-  nomad: { run: nomad, profile: "cpu", optional: true },
+  crash: { run: crash },
+  handover: { run: handover },
+  hang: { run: hang },
+  double: { run: double },
+  lives: { run: lives },
+  "lives-traced": { run: livesTraced, optional: true },
+  everyday: { run: everyday },
+  processes: { run: processes },
+  idle: { run: idle },
+  services: { run: services },
+  traffic: { run: onIsolatedHosts(async () => (await import("./traffic/traffic.ts")).traffic) },
+  cron: { run: cron },
+  telemetry: { run: telemetry },
+  "task-logs": { run: taskLogs, optional: true },
+  copies: { run: async (context) => (await import("./copies.ts")).copies(context), optional: true },
+  priorities: { run: priorities, optional: true },
+  scale: { run: scale, optional: true },
+  "scale-secured": { run: scaleSecured, optional: true },
+  instances: { run: instances, optional: true },
+  nomad: { run: nomad, optional: true },
   "host-at-rest": {
     run: onIsolatedHosts(async () => (await import("./host-at-rest/host-at-rest.ts")).hostAtRest),
-    profile: "cpu",
     optional: true,
     order: "together",
   },
-  distance: { run: onIsolatedHosts(async () => (await import("./distance/distance.ts")).distance), profile: "cpu", optional: true },
-  "host-loss": { run: onIsolatedHosts(async () => (await import("./host-loss/host-loss.ts")).hostLoss), profile: "cpu", optional: true },
+  distance: { run: onIsolatedHosts(async () => (await import("./distance/distance.ts")).distance), optional: true },
+  "host-loss": { run: onIsolatedHosts(async () => (await import("./host-loss/host-loss.ts")).hostLoss), optional: true },
 };
 
 /** The benchmarks that have figures for `--against`. */
@@ -125,15 +86,11 @@ const COMPARABLE = [
   "crash",
   "handover",
   "hang",
-  "launches",
   "lives",
   "lives-traced",
   "everyday",
   "processes",
   "idle",
-  "reregister",
-  "memory",
-  "growth",
   "scale",
   "scale-secured",
   "instances",
@@ -240,7 +197,7 @@ async function withOtherLoad(name: string, run: () => Promise<Findings>): Promis
 
 /** Runs a benchmark. With `--profile`, one that misses a goal runs once more, with its masters under a profiler. */
 async function measure(name: string): Promise<Findings> {
-  const { run, profile, order = values.quick === true ? "once" : "alternating" } = benchmarks[name]!;
+  const { run, order = values.quick === true ? "once" : "alternating" } = benchmarks[name]!;
   const context: BenchmarkContext = {
     build,
     rounds,
@@ -261,13 +218,13 @@ async function measure(name: string): Promise<Findings> {
   const directory = mkdtempSync(join(tmpdir(), "mesarch-bench-profile-"));
   try {
     for (const line of missed) say(`${line.name}: ${line.value}`);
-    say(`${name}  a goal is missed: once more, to see where the ${profile === "cpu" ? "time" : "memory"} goes`);
+    say(`${name}  a goal is missed: once more, to see where the time goes`);
     await run({
       ...context,
       rounds: Math.min(rounds ?? PROFILED_ROUNDS, PROFILED_ROUNDS),
-      masterArgs: [...masterArgs, ...profiling(profile, directory)],
+      masterArgs: [...masterArgs, ...profiling(directory)],
     });
-    return { ...found, lines: [...found.lines, ...hottest(profile, directory, build)] };
+    return { ...found, lines: [...found.lines, ...hottest(directory, build)] };
   } catch (error) {
     return { ...found, lines: [...found.lines, { name: "  profile", value: `failed: ${String(error)}` }] };
   } finally {

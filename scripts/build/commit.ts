@@ -4,8 +4,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 const DIGITS = 8;
-/** npm may rewrite the lock file while it installs from a git URL. The release check writes the other two between its builds. */
-const REWRITTEN = ["package-lock.json", "scripts/release/passed.tsv", "test/times.tsv"];
+/** npm may rewrite the lock file while it installs from a git URL. The search writes its table between its builds. */
+const REWRITTEN = ["package-lock.json", "scripts/release/searched.tsv"];
 
 /** Returns the abbreviated commit, with `.dirty` if tracked files differ from it, or undefined if the sources do not record one. */
 export function commitOf(root: string): string | undefined {

@@ -63,6 +63,8 @@ async function main(): Promise<number> {
   const measured: Costs = new Map([...parseCosts(readFileSync(table, "utf8"))].filter(([name]) => name !== OTHER_JOBS));
   if (options.timesFile !== undefined) updateTimes(options.timesFile, measured);
 
+  if (options.failedFilesFile !== undefined) writeFileSync(options.failedFilesFile, [...results].flatMap(([job, result]) => unfinishedFiles(job, result)).join("\n"));
+
   // A file that was the only one has already run alone.
   const failed = plan.files.length > 1 ? [...results].flatMap(([job, result]) => failedFiles(job, result)) : [];
   const repeats: string[] = [];
@@ -102,6 +104,12 @@ function updateTimes(path: string, measured: Costs): void {
 /** A crash of a shared process has no test's title, and so belongs to no file. */
 function failedFiles({ files }: Job, { failures }: Results): string[] {
   return files.filter((file) => failures.some(({ title }) => title.startsWith(titlePrefix(file))));
+}
+
+/** After a crash, none of the job's files counts as passed. */
+function unfinishedFiles(job: Job, results: Results): readonly string[] {
+  const hasCrashed = results.failures.some(({ title }) => !job.files.some((file) => title.startsWith(titlePrefix(file))));
+  return hasCrashed ? job.files : failedFiles(job, results);
 }
 
 function describeNotRun(jobs: readonly Job[]): string[] {

@@ -46,6 +46,7 @@ export interface Options {
   showsTitles?: boolean;
   timesFile?: string;
   allowedSkipsFile?: string;
+  failedFilesFile?: string;
   budgetSeconds?: number;
   shard?: Shard;
   readonly patterns: string[];
@@ -88,6 +89,7 @@ export function parseOptions(args: readonly string[]): Options {
     else if (arg === "--titles") options.showsTitles = true;
     else if (arg === "--times") options.timesFile = valueOf(arg);
     else if (arg === "--allowed-skips") options.allowedSkipsFile = valueOf(arg);
+    else if (arg === "--failed-files") options.failedFilesFile = valueOf(arg);
     else if (arg === "--budget") options.budgetSeconds = parseSeconds(valueOf(arg));
     else if (arg === "--shard") options.shard = parseShard(valueOf(arg));
     else if (AVA_FLAG_WITH_VALUE.test(arg)) options.avaFlags.push(arg, valueOf(arg));

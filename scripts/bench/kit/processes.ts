@@ -12,11 +12,6 @@ export function peakResidentMb(pid: number): number {
   return kilobytes(`/proc/${pid}/status`, "VmHWM") / 1024;
 }
 
-/** Memory in MiB, a page shared by n processes counted as 1/n. */
-export function proportionalMb(pid: number): number {
-  return kilobytes(`/proc/${pid}/smaps_rollup`, "Pss") / 1024;
-}
-
 /** Resident memory in MiB that no file backs. */
 export function privateMb(pid: number): number {
   return kilobytes(`/proc/${pid}/status`, "RssAnon") / 1024;

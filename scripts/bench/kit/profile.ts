@@ -1,9 +1,7 @@
-/** Where the time, or the memory, of masters went: the profiles that Node wrote, in a few lines. */
+/** Where the time of masters went: the profiles that Node wrote, in a few lines. */
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Line } from "./benchmark.ts";
-
-export type ProfileKind = "cpu" | "heap";
 
 const SHOWN = 12;
 
@@ -21,34 +19,24 @@ interface CpuProfile {
   readonly timeDeltas: readonly number[];
 }
 
-interface HeapNode {
-  readonly callFrame: CallFrame;
-  readonly selfSize: number;
-  readonly children: readonly HeapNode[];
-}
-
-/** Milliseconds or MiB by function; what no function did is left out. */
+/** Milliseconds by function; what no function did is left out. */
 type Shares = Map<string, number>;
 
 /** Options for Node that make it write a profile into `directory` when it exits. */
-export function profiling(kind: ProfileKind, directory: string): string[] {
-  return [`--${kind}-prof`, `--${kind}-prof-dir=${directory}`];
+export function profiling(directory: string): string[] {
+  return ["--cpu-prof", `--cpu-prof-dir=${directory}`];
 }
 
 /** Of the profiles in `directory`, the fullest: what a leader did, or a standby's if no leader lived to write its own. */
-export function hottest(kind: ProfileKind, directory: string, build: string): Line[] {
-  const files = globSync(join(directory, `*.${kind}profile`));
-  const all = files.map((file) => {
-    const profile = JSON.parse(readFileSync(file, "utf8")) as unknown;
-    return kind === "cpu" ? processorShares(profile as CpuProfile, build) : heapShares((profile as { head: HeapNode }).head, build);
-  });
+export function hottest(directory: string, build: string): Line[] {
+  const files = globSync(join(directory, "*.cpuprofile"));
+  const all = files.map((file) => processorShares(JSON.parse(readFileSync(file, "utf8")) as CpuProfile, build));
   const shares = all.reduce<Shares | undefined>((most, each) => (most === undefined || total(each) > total(most) ? each : most), undefined);
   if (shares === undefined) return [{ name: "  profile", value: "no master wrote one" }];
   const sum = total(shares);
-  const unit = kind === "cpu" ? "ms of processor time" : "MiB";
   const top = [...shares].toSorted(([, a], [, b]) => b - a).slice(0, SHOWN);
   return [
-    { name: `  profile of the busiest of ${files.length} masters`, value: `${Math.round(sum)} ${unit}, of which:` },
+    { name: `  profile of the busiest of ${files.length} masters`, value: `${Math.round(sum)} ms of processor time, of which:` },
     ...top.map(([place, share]) => ({ name: "", value: `${((100 * share) / sum).toFixed(1).padStart(5)} %  ${place}` })),
   ];
 }
@@ -61,16 +49,6 @@ function processorShares({ nodes, samples, timeDeltas }: CpuProfile, build: stri
     if (frame === undefined || frame.functionName === "(idle)" || frame.functionName === "(program)") return;
     add(shares, placeOf(frame, build), timeDeltas[index]! / 1_000);
   });
-  return shares;
-}
-
-function heapShares(root: HeapNode, build: string): Shares {
-  const shares: Shares = new Map();
-  const visit = ({ callFrame, selfSize, children }: HeapNode): void => {
-    if (selfSize > 0) add(shares, placeOf(callFrame, build), selfSize / 2 ** 20);
-    children.forEach(visit);
-  };
-  visit(root);
   return shares;
 }
 

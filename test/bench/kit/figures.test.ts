@@ -30,12 +30,9 @@ test("of several processes' profiles the fullest is told, by function, without i
   const profile = { nodes, samples: [1, 2, 2, 3], timeDeltas: [900_000, 2_000, 4_000, 2_000] };
   writeFileSync(join(directory, "leader.cpuprofile"), JSON.stringify(profile));
   writeFileSync(join(directory, "standby.cpuprofile"), JSON.stringify({ nodes, samples: [1, 3], timeDeltas: [900_000, 1_000] }));
-  t.deepEqual(hottest("cpu", directory, "/build"), [
+  t.deepEqual(hottest(directory, "/build"), [
     { name: "  profile of the busiest of 2 masters", value: "8 ms of processor time, of which:" },
     { name: "", value: " 75.0 %  step  src/core/master/machine.js:10" },
     { name: "", value: " 25.0 %  (anonymous)  pino/lib/proto.js:1" },
   ]);
-  const leaf = { callFrame: frame("put", "file:///build/src/core/registry/tables.js"), selfSize: 3 * 2 ** 20, children: [] };
-  writeFileSync(join(directory, "leader.heapprofile"), JSON.stringify({ head: { callFrame: frame("(root)"), selfSize: 0, children: [leaf, leaf] } }));
-  t.deepEqual(hottest("heap", directory, "/build").map(({ value }) => value), ["6 MiB, of which:", "100.0 %  put  src/core/registry/tables.js:10"]);
 });

@@ -1,4 +1,4 @@
-/** Plays every story of two steps. The release check plays longer ones. */
+/** Plays every story of two steps. `scripts/search` plays longer ones. */
 import test from "ava";
 import { explore } from "./explore.ts";
 import { OPERATIONS, startsOf } from "./starts.ts";

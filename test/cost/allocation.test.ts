@@ -1,7 +1,5 @@
-/**
- * The cost of quota and reservations in the leader's allocation. It runs the leader's state machine in this process, without etcd
- * and sockets, and measures the CPU time of its steps, so that other load on the machine has little effect.
- */
+/** Quota and reservations add little to the processor time that the leader needs to offer the whole cluster. */
+import test from "ava";
 import { MasterMachine } from "../../src/core/master/machine.ts";
 import type { Input } from "../../src/core/master/step/input.ts";
 import type { Output } from "../../src/core/master/step/output.ts";
@@ -16,71 +14,33 @@ import { assert } from "../../src/util/base/assert.ts";
 import { seededRandom } from "../../src/util/base/random.ts";
 import { FrameworkInfo, Offer_Operation_Type as OperationType, type OfferID, type Resource } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type as CallType } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import type { Benchmark } from "./kit/benchmark.ts";
+import { cpuMs } from "../support/growth.ts";
 
-const AGENTS = 10_000;
-const FRAMEWORKS = 1000;
-const ROLES = 100;
+const AGENTS = 2_000;
+const FRAMEWORKS = 200;
+const ROLES = 20;
 const AGENT_CPUS = 8;
 /** It shares no factor with `ROLES`, so every role gets reservations. */
 const RESERVED_EVERY = 3;
-const ROUNDS = 9;
-const STEP_GOAL_MS = 20;
-const RATIO_GOAL = 2;
+const ROUNDS = 8;
+/** Each reservation adds an offer, so a third more is the least. */
+const MAX_RATIO = 3;
 const CALLER = plainCaller({ principal: "" });
 
-interface Round {
-  readonly totalMs: number;
-  readonly longestMs: number;
-  readonly offers: number;
-}
-
-export const allocation: Benchmark = ({ progress, rounds = ROUNDS }) => {
-  const measure = (what: string, reservedEvery: number | undefined): Round => {
-    const leader = new Leader(reservedEvery);
-    // The first round only warms the compiler up.
-    const all = Array.from({ length: rounds + 1 }, () => leader.round()).slice(1);
-    progress(`${what}: ${all.map(({ totalMs, longestMs }) => `${totalMs.toFixed(0)} ms (${longestMs.toFixed(1)})`).join(", ")}`);
-    return { totalMs: medianOf(all, "totalMs"), longestMs: medianOf(all, "longestMs"), offers: medianOf(all, "offers") };
-  };
-  const [plain, withQuota, everywhere] = [measure("without", undefined), measure("with", RESERVED_EVERY), measure("reservations everywhere", 1)];
-  const ratio = withQuota.totalMs / plain.totalMs;
-  const { longestMs } = withQuota;
-  const describe = (round: Round): string =>
-    `${round.offers} offers in ${round.totalMs.toFixed(0)} ms, longest step ${round.longestMs.toFixed(1)} ms`;
-  return Promise.resolve({
-    report: { allocation_quota_ratio: Math.round(ratio * 100) / 100, allocation_longest_step_ms: Math.round(longestMs * 10) / 10 },
-    lines: [
-      {
-        name: "allocation: cost with quota and reservations, of that without",
-        value: ratio.toFixed(2),
-        samples: rounds,
-        goal: `≤ ${RATIO_GOAL}`,
-        met: ratio <= RATIO_GOAL,
-      },
-      {
-        name: "  longest step of a round, median",
-        value: `${longestMs.toFixed(1)} ms`,
-        goal: `≤ ${STEP_GOAL_MS} ms`,
-        met: longestMs <= STEP_GOAL_MS,
-      },
-      { name: "  without", value: describe(plain) },
-      { name: "  with", value: describe(withQuota) },
-      { name: "  with a reservation on every agent", value: describe(everywhere) },
-    ],
-    conditions: [
-      `allocation: CPU time of the leader's state machine to offer ${AGENTS} agents to ${FRAMEWORKS} frameworks in ${ROLES} roles, and to take the offers back; ` +
-        `every role has a guarantee and a limit, a quarter of them reach the limit, and one agent in ${RESERVED_EVERY} has a dynamic reservation, which adds an offer`,
-    ],
-  });
-};
+test("quota and reservations do not multiply the cost of an allocation", (t) => {
+  const leaders = [new Leader(undefined), new Leader(RESERVED_EVERY)];
+  const cheapest = [Infinity, Infinity];
+  for (let round = 0; round < ROUNDS; round++) {
+    leaders.forEach((leader, index) => (cheapest[index] = Math.min(cheapest[index], cpuMs(() => t.true(leader.round() > AGENTS / 2)))));
+  }
+  t.true(cheapest[1] < MAX_RATIO * cheapest[0], `${cheapest[0]} ms without them, and ${cheapest[1]} ms with them`);
+});
 
 class Leader {
   readonly #machine: MasterMachine;
   readonly #frameworkIds = new Map<string, string>();
   #offers = new Map<string, OfferID[]>();
   #now: number = 1000;
-  #stepsMs: number[] = [];
 
   /** @param reservedEvery one agent in this many has a reservation. If undefined, there are neither reservations nor quotas. */
   constructor(reservedEvery: number | undefined) {
@@ -113,9 +73,8 @@ class Leader {
     assert(this.#frameworkIds.size === FRAMEWORKS, "not all frameworks are subscribed");
   }
 
-  /** Offers the whole cluster. Then every framework declines, and the filters expire. */
-  round(): Round {
-    this.#stepsMs = [];
+  /** Offers the whole cluster. Then every framework declines, and the filters expire. Returns the number of offers. */
+  round(): number {
     while ((this.#machine.nextDeadline() ?? Infinity) <= this.#now) this.#step({ kind: "deadline" });
     const offered = this.#offers;
     this.#offers = new Map();
@@ -128,11 +87,7 @@ class Leader {
       this.#step({ kind: "call", subscription, caller: CALLER, call, token: 1, traceparent: "" });
     }
     this.#now += 1000;
-    return {
-      totalMs: this.#stepsMs.reduce((sum, ms) => sum + ms, 0),
-      longestMs: Math.max(...this.#stepsMs),
-      offers: [...offered.values()].flat().length,
-    };
+    return [...offered.values()].flat().length;
   }
 
   #addAgent(index: number, hasReservation: boolean): void {
@@ -175,10 +130,7 @@ class Leader {
   }
 
   #step(input: Input): readonly Output[] {
-    const before = process.threadCpuUsage();
     const { messages: words, continuation: rest } = this.#machine.step(input, this.#now);
-    const { user, system } = process.threadCpuUsage(before);
-    this.#stepsMs.push((user + system) / 1000);
     for (const output of words) {
       if (output.kind !== "event") continue;
       const { subscription, event } = output;
@@ -196,10 +148,6 @@ function roleOf(index: number): string {
 
 function resourcesOf(text: string): Resource[] {
   const parsed = Resources.parse(text);
-  assert(parsed.ok, "the benchmark's resources are invalid");
+  assert(parsed.ok, "the resources are invalid");
   return parsed.value.toMesos();
-}
-
-function medianOf(rounds: readonly Round[], field: keyof Round): number {
-  return rounds.map((round) => round[field]).sort((a, b) => a - b)[rounds.length >> 1]!;
 }
