@@ -29,7 +29,9 @@ export function runStep(step: Step): Result {
 }
 
 export function summarize(results: readonly Result[]): string {
-  const lines = results.map(({ step, hasPassed, minutes }) => `${hasPassed ? "passed" : "FAILED"}  ${step.name.padEnd(20)} ${minutes.toFixed(1).padStart(6)} min`);
+  const lines = results.map(
+    ({ step, hasPassed, minutes }) => `${hasPassed ? "passed" : "FAILED"}  ${step.name.padEnd(20)} ${minutes.toFixed(1).padStart(6)} min`,
+  );
   const passed = results.filter(({ hasPassed }) => hasPassed).length;
   const total = Math.sumPrecise(results.map(({ minutes }) => minutes));
   return ["", ...lines, `${passed} of ${results.length} steps passed in ${total.toFixed(0)} min`].join("\n");

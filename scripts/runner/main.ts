@@ -63,7 +63,8 @@ async function main(): Promise<number> {
   const measured: Costs = new Map([...parseCosts(readFileSync(table, "utf8"))].filter(([name]) => name !== OTHER_JOBS));
   if (options.timesFile !== undefined) updateTimes(options.timesFile, measured);
 
-  if (options.failedFilesFile !== undefined) writeFileSync(options.failedFilesFile, [...results].flatMap(([job, result]) => unfinishedFiles(job, result)).join("\n"));
+  if (options.failedFilesFile !== undefined)
+    writeFileSync(options.failedFilesFile, [...results].flatMap(([job, result]) => unfinishedFiles(job, result)).join("\n"));
 
   // A file that was the only one has already run alone.
   const failed = plan.files.length > 1 ? [...results].flatMap(([job, result]) => failedFiles(job, result)) : [];

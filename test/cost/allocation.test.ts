@@ -31,7 +31,13 @@ test("quota and reservations do not multiply the cost of an allocation", (t) => 
   const leaders = [new Leader(undefined), new Leader(RESERVED_EVERY)];
   const cheapest = [Infinity, Infinity];
   for (let round = 0; round < ROUNDS; round++) {
-    leaders.forEach((leader, index) => (cheapest[index] = Math.min(cheapest[index], cpuMs(() => t.true(leader.round() > AGENTS / 2)))));
+    leaders.forEach(
+      (leader, index) =>
+        (cheapest[index] = Math.min(
+          cheapest[index],
+          cpuMs(() => t.true(leader.round() > AGENTS / 2)),
+        )),
+    );
   }
   t.true(cheapest[1] < MAX_RATIO * cheapest[0], `${cheapest[0]} ms without them, and ${cheapest[1]} ms with them`);
 });

@@ -20,7 +20,16 @@ function instanceRow() {
   const labels = { labels: [{ key: "mesarch.owner", value: "framework" }] };
   const info = TaskInfo.fromPartial(task("instance", "a-other", { labels }));
   const states = { state: TaskState.TASK_RUNNING, latestState: TaskState.TASK_RUNNING };
-  const record = TaskRecord.fromPartial({ ...states, launchId, info, frameworkId: "f-other", agentId: "a-other", agentTerm: 1, generation: 1, role: "*" });
+  const record = TaskRecord.fromPartial({
+    ...states,
+    launchId,
+    info,
+    frameworkId: "f-other",
+    agentId: "a-other",
+    agentTerm: 1,
+    generation: 1,
+    role: "*",
+  });
   return { table: "tasks", id: launchId, record };
 }
 

@@ -3,7 +3,14 @@ import { MesarchError, type Owner } from "../../../../sdk/index.ts";
 import { keys, secretName } from "../records.ts";
 import type { State } from "../state.ts";
 import { Usage } from "../usage.ts";
-import { deleteSecretHistory, forgetPreviousValue, type PreviousValue, previousValueOf, recordSecretChange, type SecretChange } from "./secret-history.ts";
+import {
+  deleteSecretHistory,
+  forgetPreviousValue,
+  type PreviousValue,
+  previousValueOf,
+  recordSecretChange,
+  type SecretChange,
+} from "./secret-history.ts";
 import { servicesUsing } from "./secret-users.ts";
 
 export interface PutSecretOptions {
@@ -65,7 +72,12 @@ export function putSecret(state: State, principal: string, source: string, value
 }
 
 /** Checks nothing. `prepared` has the results of the features' `prepareSecret`. */
-export function replaceValue(state: State, change: SecretChange, previous?: PreviousValue, prepared: readonly ((() => void) | undefined)[] = []): void {
+export function replaceValue(
+  state: State,
+  change: SecretChange,
+  previous?: PreviousValue,
+  prepared: readonly ((() => void) | undefined)[] = [],
+): void {
   const { principal, name, value } = change;
   const key = keys.secret(principal, name);
   forget(state, principal, name);
