@@ -37,6 +37,7 @@ export const SLOW_GATE_FILES: readonly string[] = [
   "core/master/random-walk",
   "core/master/short-steps",
   "core/model/problems/agreement",
+  "cost/allocation",
   "cost/operator-calls",
   "cost/scheduler-calls",
   "cost/task-preparation",
