@@ -22,6 +22,7 @@ import { explainMissing, explainWarnings, lacksFeature, missingFeature, requireF
 import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
 import type { PreparedFiles } from "../services/apply-files.ts";
+import { awaitProbes } from "../data/backup-probes.ts";
 import { checkRepositories, parseBackupChoice } from "../data/backup-queries.ts";
 import { noteWaits, failureOutput } from "../services/causes.ts";
 import { chooseInstance, instanceOption } from "../services/choose-instance.ts";
@@ -261,7 +262,7 @@ export const define: Define = (command, io) => {
 function defineChange(command: Command, io: Io, request: ChangeRequest): Command {
   return clientCommand(command, undefined, rolloutOptions)
     .option("--dry-run", "show what would change, and change nothing")
-    .option("-d, --detach", "return when the change is stored, without waiting for the rollout")
+    .option("-d, --detach", "return when the change is accepted, without waiting for the rollout")
     .addOption(showSecretsOption())
     .action(() =>
       withClient(
@@ -285,6 +286,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             feature = query?.["from"] === undefined ? undefined : "backups",
             keptImages,
             spared = [],
+            chosenImageVolumes,
             ...rest
           } = await request(command.args, flags, client);
           const api = frameworkApi(client, "services");
@@ -292,7 +294,8 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(dryRun), requestId: randomUUID() });
             if (flags.showSecrets === true) parameters.set("showSecrets", "true");
             for (const id of keptImages ?? []) parameters.append("keepImage", id);
-            if (mayRemove === true) for (const id of spared) parameters.append("spare", id);
+            for (const id of spared) parameters.append("spare", id);
+            if (chosenImageVolumes !== undefined) parameters.set("chosenImageVolumes", chosenImageVolumes.join(","));
             const body = dryRun ? (dryRunBody ?? rest.body) : rest.body;
             const reply = await api.call({ ...rest, body, path: `${path}?${parameters}` }).catch(async (error: unknown) => {
               if (source !== undefined && error instanceof MesarchError && error.code === "invalid") {
@@ -321,6 +324,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           if (source !== undefined) noteUncopied(client, report.uncopied ?? [], isCompose === true);
           if (flags.dryRun !== true && flags.detach === true) await noteWaits(client, report);
           if (flags.dryRun === true || flags.detach === true) {
+            await awaitProbes(client, report, waitMs);
             for (const line of report.hostPaths ?? []) client.note(printable(line));
             await noteLateIngresses(client, report, { isDetached: true });
             await noteRoutes(client, report, httpPorts);

@@ -88,16 +88,14 @@ export function translateService(draft: Draft, deploy: Keys | undefined): Json {
 }
 
 /** Checks in `x-mesarch` replace that of the image. A step has neither checks nor volumes. */
-function readImageUse({ keys, fields, kind, deployed }: Draft): void {
+function readImageUse({ keys, fields, kind }: Draft): void {
   const { healthChecks, imageHealthCheck = true } = keys.object("healthcheck", readHealthCheck) ?? {};
   fields["healthChecks"] = healthChecks;
   if (kind === "step") return;
   const hasSettings = Object.values(imageHealthCheck).some((value) => value !== undefined);
   const isUsed = imageHealthCheck !== false && fieldAt(keys.self, "x-mesarch.healthChecks") === undefined;
   fields["imageHealthCheck"] = isUsed && (hasSettings ? imageHealthCheck : true);
-  // For a service that may run without its image's volumes, `true` would be its owner's consent to delete their data in this update.
-  const mayHaveUnkeptData = deployed?.container?.docker !== undefined && (deployed.imageVolumes === undefined || deployed.instances > 1);
-  if (!mayHaveUnkeptData || fieldAt(keys.self, "x-mesarch.durability") !== undefined) fields["imageVolumes"] ??= true;
+  fields["imageVolumes"] ??= true;
 }
 
 function readRestOfDeploy(draft: Draft, deploy: Keys | undefined): void {

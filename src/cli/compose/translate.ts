@@ -54,6 +54,8 @@ export interface Translation extends Pick<Project, "httpPorts" | "localImages" |
   readonly keptImages: readonly string[];
   /** The ids of the deployed services that the files have in other profiles, and of their holders. `--prune` must not remove them. */
   readonly spared: readonly string[];
+  /** The ids of the services whose `imageVolumes` is written in the files. Only that lets an update delete data that is not kept yet. */
+  readonly chosenImageVolumes: readonly string[];
   /** Whether a service uses the network `cluster` without the file asking for it. */
   readonly needsClusterNetwork: boolean;
   /** The defaults that were chosen, and what is public and private. */
@@ -135,6 +137,7 @@ export function translateCompose(input: ComposeInput): Translation {
     writablePaths: project.writablePaths,
     keptImages: keptImagesOf(`/${name}`, active, services),
     spared: [...new Set(inactive.flatMap(({ deployed: app }) => [app!.id, app!.volumesFrom ?? []].flat()))],
+    chosenImageVolumes: active.flatMap(({ id, keys: own }) => (fieldAt(own.self, "x-mesarch.imageVolumes") === undefined ? [] : [`/${name}/${id}`])),
     needsClusterNetwork: settings?.network === undefined && active.some((draft) => draft.network === "project"),
     notes: notesOf(all),
     differences: describeDifferences(active),

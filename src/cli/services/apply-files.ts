@@ -39,6 +39,7 @@ export interface PreparedFiles {
   readonly keptImages?: readonly string[] | undefined;
   /** The services that `--prune` must not remove, although the body lacks them. */
   readonly spared?: readonly string[];
+  readonly chosenImageVolumes?: Translation["chosenImageVolumes"];
   readonly httpPorts?: Translation["httpPorts"];
   /** This many of the framework's first warnings have been printed already, with positions in the file instead of the generated body. */
   readonly printedWarnings?: number | undefined;
@@ -94,7 +95,7 @@ async function prepareCompose(
   };
   const translation = await withHttpsIfAccepted(translateFor, (each) => {
     const body = encode(withoutSecrets(withSecretsDigests(each), new Set(each.secrets.keys())));
-    return call(client, { method: "PUT", path: `${API}/services?dryRun=true&force=true`, body }) as Promise<ChangeReport>;
+    return call(client, { method: "PUT", path: dryRunPath(each, flags), body }) as Promise<ChangeReport>;
   });
   if (translation.needsClusterNetwork && !isLocal && network?.settings === undefined) {
     throw new MesarchError("refused", "a Compose project needs the cluster network, which is not enabled", {
@@ -106,7 +107,7 @@ async function prepareCompose(
   const stored = new Set(secrets.size === 0 ? [] : ((await call(client, { path: `${API}/secrets` })) as string[]));
   const missing = new Set(secrets.keys()).difference(stored);
   const draft = withSecretsDigests(translation);
-  const findUnresolved = (): Promise<readonly string[]> => unresolvedServices(client, withoutSecrets(draft, missing));
+  const findUnresolved = (): Promise<readonly string[]> => unresolvedServices(client, withoutSecrets(draft, missing), dryRunPath(translation, flags));
   const group = await withProjectImages(client, draft, { localImages, deployed: [...deployed, ...kept], findUnresolved }, flags);
   const applied = { group, writablePaths: translation.writablePaths, paths, flags };
   const common = {
@@ -115,6 +116,7 @@ async function prepareCompose(
     httpPorts,
     keptImages,
     spared: translation.spared,
+    chosenImageVolumes: translation.chosenImageVolumes,
     isCompose: true,
     ...requiredFeatures(group),
   };
@@ -130,8 +132,16 @@ async function prepareCompose(
   return { ...common, dryRunBody: encode(withoutSecrets(group, missing)), storeSecrets };
 }
 
-async function unresolvedServices(client: Client, group: Translation["group"]): Promise<readonly string[]> {
-  const path = `${API}/services?dryRun=true&force=true&resolveImages=true`;
+/** A trial must not be refused for data that the real request leaves behind. */
+function dryRunPath({ spared }: Translation, { startEmpty, fromBackup }: FileFlags): string {
+  const query = new URLSearchParams({ dryRun: "true", force: "true" });
+  if (startEmpty === true || fromBackup !== undefined) query.set("startEmpty", "true");
+  for (const id of spared) query.append("spare", id);
+  return `${API}/services?${query}`;
+}
+
+async function unresolvedServices(client: Client, group: Translation["group"], dryRun: string): Promise<readonly string[]> {
+  const path = `${dryRun}&resolveImages=true`;
   return ((await call(client, { method: "PUT", path, body: encode(group) })) as ChangeReport).unresolved ?? [];
 }
 

@@ -9,6 +9,7 @@ import type { KeptSummary } from "../routing/table.ts";
 import type { IndexBackupsView } from "./backup-views.ts";
 import type { IndexCopiesView } from "./copy-views.ts";
 import type { App, Network } from "./definitions/app.ts";
+import type { BackupChoice } from "./definitions/backup.ts";
 import type { FieldChange } from "./definitions/difference.ts";
 import type { VolumeUsageView } from "./volume-views.ts";
 
@@ -558,6 +559,14 @@ export interface ChangeOptions {
   readonly author?: string | undefined;
   /** The services for which the caller may not reserve a volume. Their `imageVolumes` is dropped. */
   readonly withoutImageVolumes?: ReadonlySet<string> | undefined;
+  /** For `apply`: if set, `imageVolumes` is the owner's choice only in these services. In the others, the client has added it as a default. */
+  readonly chosenImageVolumes?: ReadonlySet<string> | undefined;
+  /** For `apply`: the services that its files have, although the document does not define them. `prune` leaves them alone. */
+  readonly spared?: readonly string[] | undefined;
+  /** For `apply`: new instances start without the data of earlier ones. */
+  readonly startsEmpty?: boolean | undefined;
+  /** For `apply`: new instances with backups start with this one. */
+  readonly fromBackup?: BackupChoice | undefined;
   /** Receives the changes before they are made, and throws to refuse them. */
   readonly admit?: ((proposal: ChangeResult) => void) | undefined;
   /** The project of the caller's deploy token. The change must keep all protections of that project. */

@@ -216,7 +216,7 @@ test("a file without imageVolumes gives no consent to delete the data of a servi
   const replicas = apply({ db: "[], scale: 2" });
   const choices = [apply({ db: "[]" }), apply({ db: "[]" }, replicas), apply({ db: "[], x-mesarch: { imageVolumes: true }" }, replicas)];
   t.deepEqual(
-    choices.map(({ apps }) => apps.db.imageVolumes !== undefined),
-    [true, false, true],
+    choices.map(({ chosenImageVolumes }) => chosenImageVolumes),
+    [[], [], ["/shop/db"]],
   );
 });

@@ -42,6 +42,8 @@ export interface ChangeReport {
   readonly steps?: readonly string[];
   /** The services that are new and have backups, or whose settings for backups have changed. Absent if there are none. */
   readonly backups?: readonly string[];
+  /** The services with an instance that starts only if their repository has no backup of it. Absent for a dry run, and if there are none. */
+  readonly probed?: readonly string[];
   /** How long the volumes of removed services are kept. Absent with `keepsVolumes`, and from release 0.2.0, which destroys them. */
   readonly volumeRetentionMs?: number;
   /** The volumes of removed services stay until they are purged. */
@@ -179,6 +181,8 @@ export async function report(context: ApiContext, request: ApiRequest, result: C
   }));
   const steps = changes.flatMap(({ id, runsStep }) => (runsStep === true ? [id] : []));
   const backups = changes.filter(changesBackup).map(({ id }) => id);
+  const withBackups = deploymentId === undefined ? [] : changes.flatMap(({ id, after }) => (after?.durability?.backup === undefined ? [] : [id]));
+  const probed = withBackups.filter((id) => services.queries.service(id)?.volumeBackups?.some(({ probe }) => probe !== undefined));
   const { volumeRetentionMs } = services.queries;
   const routes = deploymentId === undefined ? [] : changes.flatMap(({ id }) => services.queries.routes(id));
   const hostPaths = changes.flatMap((change) => {
@@ -192,6 +196,7 @@ export async function report(context: ApiContext, request: ApiRequest, result: C
     ...(steps.length > 0 && { steps }),
     unresolved: result.unresolved,
     ...(backups.length > 0 && { backups }),
+    ...(probed.length > 0 && { probed }),
     ...(Number.isFinite(volumeRetentionMs) ? { volumeRetentionMs } : { keepsVolumes: true }),
     warnings: [...earlier, ...warnings, ...unopenedPortWarnings(changes), ...copyWarnings, ...waits],
     uncopied: recommendedCopies(changes),

@@ -15,8 +15,8 @@ import { applyWithImages, restartWithImages, type TagsContext } from "../feature
 import type { BackupChoice } from "../definitions/backup.ts";
 import { resolveId } from "../definitions/ids.ts";
 import { applyFromBackup } from "../features/backups/machine/backup-commands.ts";
-import { applyWithoutProbes, applyWithProbes } from "../features/backups/machine/first-starts.ts";
-import type { apply } from "../machine/commands/apply.ts";
+import { applyEmpty } from "../features/backups/machine/first-starts.ts";
+import { apply } from "../machine/commands/apply.ts";
 import { quotaWarnings } from "../api/quota-advice.ts";
 
 export type ApplyContext = TagsContext & IsolationContext;
@@ -33,8 +33,10 @@ async function applyBody(context: ApplyContext, request: ApiRequest, fromBackup?
   const definitions = await readBody(context, request, { keepsCounts: true });
   const startsEmpty = flag(request, "startEmpty");
   const spared = request.query.getAll("spare").map((id) => resolveId(id));
-  const options = { ...changeOptions(request), hasDataDefaults: true, prune: flag(request, "prune"), spared, usesKeptVolumes: () => !startsEmpty };
-  const plain = startsEmpty ? applyWithoutProbes : applyWithProbes;
+  const chosen = request.query.get("chosenImageVolumes");
+  const data = { hasDataDefaults: true, usesKeptVolumes: () => !startsEmpty, chosenImageVolumes: chosen === null ? undefined : new Set(chosen.split(",")) };
+  const options = { ...changeOptions(request), ...data, prune: flag(request, "prune"), spared };
+  const plain = startsEmpty ? applyEmpty : apply;
   const run: typeof apply = fromBackup === undefined ? plain : (state, all, checked) => applyFromBackup(state, all, fromBackup, checked);
   const result = await applyWithImages(context, request, definitions.apps, (added) =>
     applyAs(context, request.user, definitions, { ...options, ...added }, run),

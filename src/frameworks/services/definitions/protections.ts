@@ -56,7 +56,7 @@ export function lostProtection({ before, after, otherRoutes, rollbackTargets }: 
   const [oldGuests, guests] = [Map.groupBy(before, (app) => app.volumesFrom), Map.groupBy(after, (app) => app.volumesFrom)];
   for (const app of before) {
     const changed = apps.get(app.id);
-    const lost = lostDurability(app, changed) ?? (changed && lostCopyHosts(app, changed, oldGuests.get(app.id), guests.get(app.id)));
+    const lost = lostDataProtection(app, changed, oldGuests.get(app.id), guests.get(app.id));
     if (lost !== undefined) return lost;
     if (changed !== undefined && weakensCanary(app, changed)) return `remove or weaken the canary of ${app.id}`;
     for (const route of routesOf(app)) {
@@ -77,7 +77,12 @@ export function protectionInSecret(app: App, name: string): string | undefined {
   return Object.values(app.durability?.backup?.secrets ?? {}).some(isSame) ? "change a secret of a service's backups" : undefined;
 }
 
-/** A service that is removed or renamed leaves its volumes behind, and they expire. */
+/** Describes the first loss among the copies and backups of one service. The description follows "may not". */
+export function lostDataProtection(before: App, after: App | undefined, oldGuests?: readonly App[], guests?: readonly App[]): string | undefined {
+  return lostDurability(before, after) ?? (after && lostCopyHosts(before, after, oldGuests, guests));
+}
+
+/** The volumes that a removed or renamed service leaves behind get no more copies or backups. */
 function lostDurability(before: App, after: App | undefined): string | undefined {
   const { id, durability: old } = before;
   if (!protectsData(old)) return undefined;

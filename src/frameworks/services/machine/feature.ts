@@ -60,6 +60,8 @@ interface ChangeHooks {
   admit(state: State, edits: readonly Edit[], admission: Admission): readonly Edit[];
   /** Throws to refuse a change that the caller may make. It changes no state. */
   check(change: Proposed): void;
+  /** Runs before the service is stored with these further indexes. A new service has no version yet. */
+  addIndexes(state: State, service: Service, change: Proposed, added: readonly number[], options: ChangeOptions): void;
   /** Returns fields to store with the deployment. The service's record is still the old one. */
   deploymentFields(state: State, service: Service, change: Proposed, by: ChangeOrigin): Partial<DeploymentPart>;
   /** Throws to refuse the change, and changes no state. Its result is called when the state has the new value, and before that is stored. */

@@ -2,6 +2,8 @@
 import test, { type ExecutionContext } from "ava";
 import { allRoutes } from "../../../../src/frameworks/services/assembly/endpoints.ts";
 import { protectionInSecret } from "../../../../src/frameworks/services/definitions/protections.ts";
+import { remove } from "../../../../src/frameworks/services/machine/commands/commands.ts";
+import { putSecret } from "../../../../src/frameworks/services/machine/secrets/secrets.ts";
 import { definitions } from "../definitions.ts";
 import { SimulatedCluster } from "../driver.ts";
 import { startApi } from "./in-process.ts";
@@ -411,4 +413,23 @@ test("an automatic rollback that keeps the stronger durability still restores th
   deploy(cluster, SHOP_TOKEN, version(30, { networks: undefined, cpus: 1_000, routes: [{ host }] }));
   cluster.run(30_000);
   t.like(cluster.service("/shop/app").app, { cpus: 0.1, durability: { keep: { daily: 30 } }, routes: [{ sticky: true }] });
+});
+
+test("21.16 a deploy token continues with kept volumes only together with their copies and backups", async (t) => {
+  const cluster = new SimulatedCluster();
+  for (const name of ["shop/restic", "key"]) cluster.command((state) => putSecret(state, "", name, Buffer.from(name)));
+  const file = (durability: object | undefined) => ({
+    id: "shop",
+    apps: [{ id: "db", cmd: "serve", durability, container: { volumes: [{ containerPath: "data", persistent: { size: 10 } }] } }],
+  });
+  const token = { force: true, hasDataDefaults: true, usesKeptVolumes: () => true, project: { id: "/shop", owner: "" } };
+  cluster.apply(file({ copies: 1, backup }));
+  cluster.run(10_000);
+  cluster.command((state) => remove(state, "/shop/db", { force: true }));
+  cluster.run(10_000);
+  const refused = (message: RegExp) => ({ code: "refused", message });
+  t.throws(() => cluster.apply(file({ copies: 1 }), token), refused(/turn off or change the backups of \/shop\/db/));
+  t.throws(() => cluster.apply(file({ copies: 0, backup }), token), refused(/turn off the copies of \/shop\/db/));
+  t.throws(() => cluster.apply(file(undefined), { ...token, usesKeptVolumes: undefined }), refused(/without its kept volumes/));
+  t.truthy(cluster.apply(file({ copies: 1, backup }), token).changes[0].keptSince);
 });

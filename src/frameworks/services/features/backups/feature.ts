@@ -4,6 +4,7 @@ import { parseTimedRecord } from "../../machine/past-times.ts";
 import { type BackupRecord, BackupState } from "./machine/backup-state.ts";
 import { applyBackupChange, dropBackups, loadBackups } from "./machine/backup-tasks.ts";
 import { backupViews, restoreWaits } from "./machine/backup-views.ts";
+import { holdAddedIndexes } from "./machine/first-starts.ts";
 import { awaitsRestore } from "./machine/restores.ts";
 import { reviewBackups } from "./machine/review.ts";
 
@@ -11,6 +12,7 @@ export const backups: Feature = {
   loaders: { "backup/": (state, value) => loadBackups(state, parseTimedRecord<BackupRecord>(state, value)) },
   taskChanged: applyBackupChange,
   needsCopiesFormat: (state) => state.of(BackupState).restoring.size > 0,
+  addIndexes: holdAddedIndexes,
   review: reviewBackups,
   awaitsData: awaitsRestore,
   serviceRemoving: dropBackups,

@@ -2,6 +2,7 @@
 import type { Owner } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
 import type { Action, ChangeOptions, ChangeResult, ServiceChange } from "../../views.ts";
+import { saveHome } from "../instances/home-records.ts";
 import { forgetInstance, reviewInstance, stopInstance } from "../instances/instances.ts";
 import { type DeploymentPart, keys } from "../records.ts";
 import { awaitDependencies, emitDeployment, joinDeployment, leaveDeployment } from "../rollout/deployments.ts";
@@ -106,6 +107,9 @@ function commit(state: State, proposed: Proposed, identity: DeploymentIdentity, 
 
   // The new deployment inherits from the previous one, so it is built before that one ends.
   const next = buildDeployment(state, { service, existing, proposed }, identity, options);
+  const added = [...new Set(next.indexes).difference(new Set(service.record.indexes))];
+  for (const feature of state.features) feature.addIndexes?.(state, service, proposed, added, options);
+  for (const home of edit.formerHomes ?? []) saveHome(state, service, { ...home, serviceId: id, awaitsUpdate: undefined, left: undefined });
   dropWaitingStep(state, service);
   leaveDeployment(state, service, "superseded");
   service.progress = next.progress;

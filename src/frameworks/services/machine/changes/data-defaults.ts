@@ -1,14 +1,17 @@
 /** The defaults with which `apply` keeps a service's data. Marathon's API has none of them, and a stored version gets them at its next `apply`. */
 import { FACT_LIMITS } from "../../../../core/model/images/image-facts.ts";
 import { MesarchError } from "../../../../sdk/index.ts";
-import type { App } from "../../definitions/app.ts";
+import { type App, isStateful } from "../../definitions/app.ts";
 import { hostPathsOf } from "../../definitions/host-paths.ts";
 import { canHaveMounts, unmountedPaths, wantsImageVolumes } from "../../definitions/image-volumes.ts";
+import type { ChangeOptions } from "../../views.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import type { Edit, Proposed } from "./proposal.ts";
 
 /** A service that waits for its host paths gets the default policy in a rollback to a version without one. */
-export function withDataDefaults(state: State, edit: Edit): Edit {
+export function withDataDefaults(state: State, given: Edit, { chosenImageVolumes }: ChangeOptions): Edit {
+  const isImplied = typeof given.file?.imageVolumes === "object" && chosenImageVolumes?.has(given.id) === false;
+  const edit = isImplied ? { ...given, file: { ...given.file!, imageVolumes: undefined } } : given;
   const { app, file, isRollback } = edit;
   if (app === undefined) return edit;
   const service = state.services.get(edit.id);
@@ -23,6 +26,8 @@ export function withDataDefaults(state: State, edit: Edit): Edit {
 /** The default of `imageVolumes` acts only on a new instance, so it alone must not make an unchanged file a change. */
 export function hasIdleDefault({ edit: { file }, action, before, after }: Proposed): boolean {
   const isDefault = file !== undefined && file.imageVolumes === undefined && after?.imageVolumes !== undefined;
+  // Copies and backups need a volume, so they depend on the field.
+  if (after?.durability !== undefined && !isStateful(after)) return false;
   return isDefault && before !== undefined && before.imageVolumes === undefined && action !== "restart";
 }
 

@@ -12,6 +12,7 @@ import type { ChangeOptions, ChangeResult, ResolvedImage, RolloutFailure, Servic
 import type { SeedRecord } from "../volumes/copies/set-records.ts";
 import type { Admission } from "../feature.ts";
 import { checkGuests } from "../volumes/guests/guest-checks.ts";
+import type { HomeRecord } from "../records.ts";
 import { isHalted } from "../rules/rollout-rules.ts";
 import { isStopped } from "../rules/rollout-view.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
@@ -27,6 +28,7 @@ import { pullsAgain, withImageDigest } from "./image-digests.ts";
 import { withInheritedMounts } from "./image-edits.ts";
 import { checkRoles } from "./owners.ts";
 import { requireProtections } from "./project-protections.ts";
+import { withFormerHomes } from "./renamed-homes.ts";
 import { keptWarnings, requireEffect, withKeptProtections } from "./rollback-edits.ts";
 import { readSecret } from "../secrets/secrets.ts";
 import { servicePortAssigner, withServicePorts } from "./service-ports.ts";
@@ -54,6 +56,8 @@ export interface Edit {
   readonly restores?: string | undefined;
   /** Set if those volumes return to a new definition. It is the time of their removal. */
   readonly keptSince?: string | undefined;
+  /** For a new service: the homes that it had under another id. */
+  readonly formerHomes?: readonly HomeRecord[] | undefined;
   /** For a new service: the data with which it starts. */
   readonly seed?: SeedRecord | undefined;
   /** The command asks for the number of instances in `app`. Otherwise an autoscaled service keeps its own. */
@@ -105,11 +109,11 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     request.edits.flatMap(({ app }) => app ?? []),
   );
   const completed = [...request.edits, ...bystanders(state, request)].map((requested) => {
-    const edit = withInheritedMounts(state, withDataDefaults(state, requested), options);
+    const edit = withInheritedMounts(state, withDataDefaults(state, requested, options), options);
     const service = state.services.get(edit.id);
     return { ...edit, app: edit.app && withServicePorts(assignPorts(edit.app, service && currentVersion(service).app)) };
   });
-  const edits = withKeptProtections(state, completed, options);
+  const edits = withKeptProtections(state, withFormerHomes(state, completed, request, options), options);
   const ownerOf = (id: string): string => (state.services.get(id)?.record.owner ?? request.owner!).principal;
   const admission: Admission = { options, ownerOf, warnings: [] };
   const admitted = state.features.reduce<readonly Edit[]>((result, feature) => feature.admit?.(state, result, admission) ?? result, edits);

@@ -5,7 +5,7 @@ import { wakeSetsOn } from "../volumes/copies/sets.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { stopInstance } from "../instances/instances.ts";
 import { runsOnEveryHost, type Service, type State, updateInstance } from "../state.ts";
-import { countReady, DrainCapacity } from "../placement/drain-capacity.ts";
+import { countReady, DrainCapacity, hasOnlyImageData } from "../placement/drain-capacity.ts";
 import type { Announcement, DrainMode } from "../placement/inverse-offers.ts";
 import { millisecondsOf, uncountLocations } from "../placement/placement.ts";
 import { reviewDestination } from "../placement/rebalance.ts";
@@ -109,9 +109,11 @@ function canDoWithout(state: State, agentId: string): boolean {
   return !locations.entries().some(([service, location]) => new DrainCapacity(service).isImmovable(location));
 }
 
-function mustStay(capacity: DrainCapacity, { record, isReady }: Instance, announcement: Announcement | undefined): boolean {
+function mustStay(capacity: DrainCapacity, instance: Instance, announcement: Announcement | undefined): boolean {
+  const { record, isReady } = instance;
   if (announcement?.mode === "deadline") return false;
   if (capacity.isImmovable(record.launch!)) return true;
+  if (hasOnlyImageData(instance)) return announcement === undefined ? record.isDisplaced !== true : announcement.mode === "safe";
   if (!capacity.isStateful) return false;
   // A replica that is stopped cannot restart here. So it stays if the drain may have been cancelled.
   if (announcement === undefined) return true;

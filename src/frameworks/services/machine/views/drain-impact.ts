@@ -5,7 +5,7 @@ import type { Instance } from "../instances/instance-state.ts";
 import { mayServe } from "../instances/orphan-traffic.ts";
 import { hasCanary } from "../rules/canary.ts";
 import { currentVersion, isRemoving, runsOnEveryHost, type State } from "../state.ts";
-import { countReady, DrainCapacity } from "../placement/drain-capacity.ts";
+import { countReady, DrainCapacity, hasOnlyImageData } from "../placement/drain-capacity.ts";
 
 const CAUSES: Readonly<Record<DrainImpact["cause"], string>> = {
   volumes: "it can never move, because its volumes are there",
@@ -48,6 +48,11 @@ export function drainImpact(state: State, id: string, agentIds: ReadonlySet<stri
   }
   if (affected.some((location) => capacity.isImmovable(location))) {
     return withMessage({ ...counts, minimum: Math.max(1, counts.minimum), cause: capacity.isStateful ? "volumes" : "constraint" });
+  }
+  const unkept = leaving.find(hasOnlyImageData)?.record.image!.volumes;
+  if (unkept !== undefined) {
+    const reason = `a move would delete the data in its image's volume ${unkept.join(", ")}. If that is disposable, apply it with imageVolumes: false`;
+    return withMessage({ ...counts, minimum: Math.max(1, counts.minimum), cause: "volumes" }, reason);
   }
   if (counts.remaining >= counts.minimum) return undefined;
   if (capacity.isStateful) return withMessage({ ...counts, cause: "replicas" });

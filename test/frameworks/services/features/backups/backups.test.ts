@@ -14,9 +14,10 @@ import {
   requestBackup,
   restoreBackup,
 } from "../../../../../src/frameworks/services/features/backups/machine/backup-commands.ts";
-import { applyWithoutProbes, applyWithProbes } from "../../../../../src/frameworks/services/features/backups/machine/first-starts.ts";
+import { applyEmpty } from "../../../../../src/frameworks/services/features/backups/machine/first-starts.ts";
 import { putSecret } from "../../../../../src/frameworks/services/machine/secrets/secrets.ts";
-import { remove } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
+import { apply } from "../../../../../src/frameworks/services/machine/commands/apply.ts";
+import { remove, scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { restore, switchVolumes, wipe } from "../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
 import { protectionOf } from "../../../../../src/frameworks/services/protection.ts";
 import { TaskState } from "../../../../../src/sdk/index.ts";
@@ -72,8 +73,9 @@ class BackupCluster extends CopyCluster {
     return this.tryCommand((state) => applyFromBackup(state, definitions(json), from, { owner: { principal: "" }, requestId, force: true }));
   }
 
-  applyWith(run, json = definition()) {
-    return this.tryCommand((state) => run(state, definitions(json), { owner: { principal: "" }, force: true, usesKeptVolumes: () => true }));
+  applyWith(run, json = definition(), more = {}) {
+    const options = { owner: { principal: "" }, force: true, hasDataDefaults: true, usesKeptVolumes: () => true, ...more };
+    return this.tryCommand((state) => run(state, definitions(json), options));
   }
 
   launches(command: string) {
@@ -530,7 +532,7 @@ test("21.16 a new service starts when its repository has no backup of it, wherev
   for (let effects = 0; effects < 8; effects++) {
     const cluster = new BackupCluster();
     cluster.crashAfter(effects);
-    while (cluster.service() === undefined) cluster.applyWith(applyWithProbes);
+    while (cluster.service() === undefined) cluster.applyWith(apply);
     cluster.run(MINUTE);
     t.deepEqual(cluster.launches("serve"), []);
     cluster.finish("probe");
@@ -542,18 +544,18 @@ test("21.16 a new service starts when its repository has no backup of it, wherev
 const CHOICES = {
   "--from-backup": (cluster) => (cluster.applyFromBackup(), cluster.finish("restore")),
   "data restore backup": (cluster) => (cluster.command((state) => restoreBackup(state, "/web", 0, "latest", {})), cluster.finish("restore")),
-  "--start-empty": (cluster) => cluster.applyWith(applyWithoutProbes),
+  "--start-empty": (cluster) => cluster.applyWith(applyEmpty),
   "--cancel": (cluster) => cluster.command((state) => cancelRestore(state, "/web", 0, {})),
-  "a definition without backups": (cluster) => cluster.applyWith(applyWithProbes, definition({}, { durability: undefined })),
+  "a definition without backups": (cluster) => cluster.applyWith(apply, definition({}, { durability: undefined })),
 };
 
 for (const [name, choose] of Object.entries(CHOICES)) {
   test(`21.16 a new service whose repository has its backups waits for ${name}`, (t) => {
     const cluster = new BackupCluster();
-    cluster.applyWith(applyWithProbes);
+    cluster.applyWith(apply);
     cluster.finish("probe", EXIT.hasBackups);
     cluster.takeOver();
-    cluster.applyWith(applyWithProbes);
+    cluster.applyWith(apply);
     cluster.run(5 * SECOND);
     t.deepEqual([cluster.launches("serve"), cluster.backups.probe], [[], "found"]);
     t.regex(cluster.service().health.reason, /run mesarch data restore backup \/web 0\. To start empty, run .* --cancel/);
@@ -565,7 +567,7 @@ for (const [name, choose] of Object.entries(CHOICES)) {
 
 test("21.16 a repository that cannot be read does not count as empty", (t) => {
   const cluster = new BackupCluster();
-  cluster.applyWith(applyWithProbes);
+  cluster.applyWith(apply);
   for (const probe of ["pending", "pending", "failed"]) {
     cluster.finish("probe", EXIT.address);
     t.is(cluster.backups.probe, probe);
@@ -579,9 +581,69 @@ test("21.16 a service that continues with its kept volumes needs no probe, and -
     const cluster = BackupCluster.backedUp();
     cluster.command((state) => remove(state, "/web", {}));
     cluster.run(MINUTE);
-    cluster.applyWith(isFromBackup ? (state, all, options) => applyFromBackup(state, all, "latest", options) : applyWithProbes);
+    cluster.applyWith(isFromBackup ? (state, all, options) => applyFromBackup(state, all, "latest", options) : apply);
     if (isFromBackup) cluster.finish("restore");
     cluster.run(MINUTE);
     t.deepEqual([cluster.service().counts.ready, cluster.machine.queries.removals().length], [1, Number(isFromBackup)]);
   }
+});
+
+const TWO = definition({}, { instances: 2 });
+const removeAndSettle = (cluster) => (cluster.command((state) => remove(state, "/web", { force: true })), cluster.run(MINUTE));
+const ADDITIONS = {
+  scale: (cluster) => cluster.tryCommand((state) => scale(state, "/web", 2, { force: true })),
+  apply: (cluster) => cluster.applyWith(apply, TWO),
+};
+
+for (const [name, add] of Object.entries(ADDITIONS)) {
+  test(`21.16 an index that ${name} adds does not start beside its backups, wherever the framework crashes`, (t) => {
+    for (let effects = 0; effects < 5; effects++) {
+      const cluster = BackupCluster.backedUp();
+      cluster.crashAfter(effects);
+      while (cluster.service().desired < 2) add(cluster);
+      cluster.run(MINUTE);
+      cluster.finish("probe", EXIT.hasBackups);
+      cluster.run(MINUTE);
+      t.deepEqual([cluster.launches("serve").length, cluster.service().volumeBackups.map(({ probe }) => probe)], [1, [undefined, "found"]]);
+    }
+  });
+}
+
+test("21.16 an index that returns to its volume needs no probe, and --from-backup fills an added one", (t) => {
+  const cluster = BackupCluster.backedUp();
+  for (const count of [0, 1]) cluster.act(scale, count);
+  t.deepEqual([cluster.service().counts.ready, cluster.launches(BACKUP_SCRIPTS.probe)], [1, []]);
+  cluster.applyFromBackup(TWO);
+  cluster.finish("restore");
+  cluster.run(MINUTE);
+  t.deepEqual([cluster.service().counts.ready, cluster.launches(BACKUP_SCRIPTS.restore).length], [2, 1]);
+});
+
+test("21.16 kept volumes spare only the indexes with data their probe", (t) => {
+  const grown = BackupCluster.backedUp();
+  removeAndSettle(grown);
+  grown.applyWith(apply, TWO);
+  grown.run(MINUTE);
+  t.like(grown.service(), { counts: { ready: 1 }, volumeBackups: [{ probe: undefined }, { probe: "pending" }] });
+
+  const unused = new BackupCluster();
+  unused.applyWith(apply);
+  unused.finish("probe", EXIT.hasBackups);
+  removeAndSettle(unused);
+  unused.applyWith(apply);
+  unused.finish("probe", EXIT.hasBackups);
+  for (const instances of [0, 1]) (unused.applyWith(apply, definition({}, { instances })), unused.run(MINUTE));
+  unused.finish("probe", EXIT.hasBackups);
+  t.deepEqual(unused.launches("serve"), []);
+});
+
+test("21.16 a deploy token's --start-empty neither skips nor cancels a probe", (t) => {
+  const cluster = new BackupCluster();
+  const startEmpty = () => cluster.applyWith(applyEmpty, definition({}, { id: "shop/db" }), { project: { id: "/shop", owner: "" } });
+  startEmpty();
+  startEmpty();
+  cluster.finish("probe", EXIT.hasBackups);
+  t.throws(startEmpty, { code: "refused", message: "a deploy token may not start /shop/db without its backups" });
+  cluster.run(MINUTE);
+  t.deepEqual(cluster.launches("serve"), []);
 });

@@ -1,8 +1,9 @@
 import test from "ava";
 import { imageFactsOf } from "../../../../../src/agent/runs/image-facts.ts";
 import { IMAGE_LABEL, labelOf, OPEN_PORTS_LABEL, REQUIRES_VOLUMES_LABEL } from "../../../../../src/core/model/labels.ts";
-import { remove, restart, rollback } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
+import { remove, restart, rollback, scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { putSecret } from "../../../../../src/frameworks/services/machine/secrets/secrets.ts";
+import { drainImpact } from "../../../../../src/frameworks/services/machine/views/drain-impact.ts";
 import { TaskState, TaskStatus_Reason } from "../../../../../src/sdk/index.ts";
 import { Volume_Mode as VolumeMode } from "../../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { SimulatedCluster, type SimulatedTask } from "../../driver.ts";
@@ -400,4 +401,42 @@ test("a rollback that keeps the mounts of a failed release still returns the pre
   t.truthy(cluster.storageOf("/data"));
   const { secret } = cluster.liveTasks()[0].info.command.environment.variables.find(({ name }) => name === "KEY");
   t.is(Buffer.from(secret.value.data).toString(), "A");
+});
+
+test("the imageVolumes that a Compose file gets by default is no consent to delete data", (t) => {
+  const implied = { ...FILE, chosenImageVolumes: new Set() };
+  const scaledDown = new ImageCluster({ volumes: ["/data"] });
+  scaledDown.deploy({ ...COMPOSE, instances: 2 }, implied);
+  scaledDown.command((state) => scale(state, "/web", 1, {}));
+  scaledDown.run(15_000);
+  const stored = new ImageCluster({ volumes: ["/data"] });
+  stored.deploy({ imageHealthCheck: true });
+  t.like(stored.deploy(COMPOSE, implied).changes, [{ action: "none" }]);
+  for (const cluster of [scaledDown, stored]) {
+    for (const more of [{}, { durability: { copies: 1 } }])
+      t.throws(() => cluster.deploy({ ...COMPOSE, ...V2, ...more }, implied), { message: /would delete the data in its image's volume/ });
+    cluster.deploy({ ...COMPOSE, ...V2 }, { ...FILE, chosenImageVolumes: new Set(["/web"]) });
+    t.truthy(cluster.storageOf("/data"));
+  }
+});
+
+test("a safe drain does not move a single instance away from the data in its image's volume", (t) => {
+  const cases = [
+    [{}, "safe", true],
+    [{}, "safe_stop_immovable", false],
+    [{ imageVolumes: false }, "safe", false],
+    [{ instances: 2 }, "safe", false],
+  ];
+  for (const [fields, mode, stays] of cases) {
+    const cluster = new ImageCluster({ volumes: ["/data"] });
+    cluster.deploy(fields);
+    const [task] = cluster.liveTasks();
+    const impact = cluster.command((state) => drainImpact(state, "/web", new Set([task.agent.id])));
+    t.is(/would delete the data in its image's volume \/data/.test(impact?.message ?? ""), Object.keys(fields).length === 0);
+    cluster.drain(task.agent, mode);
+    cluster.run(15_000);
+    cluster.takeOver();
+    cluster.run(300_000);
+    t.deepEqual([cluster.live.has(task), cluster.liveTasks().length], [stays, fields.instances ?? 1]);
+  }
 });

@@ -6,14 +6,13 @@ import type { Definitions } from "../../../definitions/read-definitions.ts";
 import type { ChangeOptions, ChangeResult } from "../../../views.ts";
 import { apply, type ApplyOptions } from "../../../machine/commands/apply.ts";
 import { liveService } from "../../../machine/commands/commands.ts";
-import { raiseFormat } from "../../../machine/volumes/copies/store-format.ts";
 import { predatesRestore } from "../../../machine/instances/task-ids.ts";
 import { isRemoving, type Service, type State } from "../../../machine/state.ts";
 import { recordEvent } from "../../../machine/history/history.ts";
 import { giveUpVolume, stopIndex } from "../../../machine/volumes/set-aside.ts";
 import { saveVolume } from "../../../machine/volumes/volumes.ts";
-import { type BackupRecord, BackupState, type IndexBackups } from "./backup-state.ts";
-import { interruptTask, setRecord, storeBackups, updateBackups } from "./backup-tasks.ts";
+import { BackupState, type IndexBackups } from "./backup-state.ts";
+import { interruptTask, updateBackups } from "./backup-tasks.ts";
 import { backupOf, obstacleOf } from "./due-times.ts";
 import { advanceRestore } from "./restores.ts";
 
@@ -58,7 +57,7 @@ export function cancelRestore(state: State, id: string, index: number, { author 
   state.dirty.add(service);
 }
 
-/** Like `apply`, but the new services that have a backup start with its data. Restores that have not finished begin again. */
+/** Like `apply`, but the new instances that have a backup start with its data. Restores that have not finished begin again. */
 export function applyFromBackup(state: State, definitions: Definitions, from: BackupChoice, given: ApplyOptions): ChangeResult {
   const options = { ...given, usesKeptVolumes: (app: App) => app.durability?.backup === undefined && given.usesKeptVolumes?.(app) === true };
   const planned = apply(state, definitions, { ...options, dryRun: true });
@@ -71,7 +70,8 @@ export function applyFromBackup(state: State, definitions: Definitions, from: Ba
     throw new MesarchError("conflict", `${removing} is still being removed`, { remedy: "Repeat the command when it is gone." });
   const created = apps.filter(({ id }) => !state.services.has(id));
   const unfinished = existing.flatMap((service) => state.of(BackupState).allOf(service)).filter(({ record }) => record.restore !== undefined);
-  if (isBackupId(from) && created.reduce((sum, { instances }) => sum + instances, unfinished.length) > 1) {
+  const added = apps.map(({ id, instances }) => Math.max(0, instances - (state.services.get(id)?.record.indexes.length ?? 0)));
+  if (isBackupId(from) && added.reduce((sum, count) => sum + count, unfinished.length) > 1) {
     throw new MesarchError("invalid", "the id of a backup fits only one instance", { remedy: "Name a time instead." });
   }
   const suspended = created.find(({ instances }) => instances === 0)?.id;
@@ -80,28 +80,11 @@ export function applyFromBackup(state: State, definitions: Definitions, from: Ba
   if (options.dryRun === true) return { ...planned, warnings: [...planned.warnings, ...warnings] };
 
   const { requestId } = options;
-  const records = created.flatMap(({ id: serviceId, instances }) =>
-    Array.from({ length: instances }, (_, index) => ({
-      serviceId,
-      index,
-      createdAt: planned.version,
-      restore: { id: state.newId(), requestId, from },
-    })),
-  );
-  const result = applyWithRestores(state, definitions, records, options);
+  const result = apply(state, definitions, { ...options, fromBackup: from });
   for (const entry of unfinished) {
     if (requestId === undefined || entry.record.restore!.requestId !== requestId) beginRestore(state, entry, from, requestId);
   }
   return { ...result, warnings: [...result.warnings, ...warnings] };
-}
-
-/** Call it after a dry run. The records are stored before their services, so that no takeover finds a service that would start empty. */
-export function applyWithRestores(state: State, definitions: Definitions, records: readonly BackupRecord[], options: ApplyOptions): ChangeResult {
-  raiseFormat(state);
-  for (const record of records) storeBackups(state, options.owner.principal, record);
-  const result = apply(state, definitions, options);
-  for (const record of records) setRecord(state, state.of(BackupState).getOrAdd(state.services.get(record.serviceId)!, record.index), record);
-  return result;
 }
 
 function isFilledBy(state: State, service: Service, { requestId }: ChangeOptions): boolean {

@@ -38,19 +38,16 @@ export function taskOf({ waiting, record }: IndexBackups): BackupTask | undefine
 
 export function updateBackups(state: State, entry: IndexBackups, changes: Partial<BackupRecord>): void {
   setRecord(state, entry, { ...entry.record, ...changes });
-  storeBackups(state, entry.service.record.owner.principal, entry.record);
+  const { service, record } = entry;
+  state.put(service.record.owner.principal, backupKey(record.serviceId, record.index), record, { secret: true });
 }
 
 /** Release 0.3.0 would start an instance that awaits a restore, so it must not take over meanwhile. */
-export function setRecord(state: State, entry: IndexBackups, record: BackupRecord): void {
+function setRecord(state: State, entry: IndexBackups, record: BackupRecord): void {
   entry.record = record;
   if (record.restore === undefined) return void state.of(BackupState).restoring.delete(entry);
   state.of(BackupState).restoring.add(entry);
   raiseFormat(state);
-}
-
-export function storeBackups(state: State, principal: string, record: BackupRecord): void {
-  state.put(principal, backupKey(record.serviceId, record.index), record, { secret: true });
 }
 
 /** Returns the owner, or undefined if the record is a leftover. */
