@@ -24,8 +24,6 @@ export interface ApplyOptions extends ChangeOptions {
   readonly hasDataDefaults?: boolean | undefined;
   /** Fails with "conflict" if one of the services or groups exists. Default false. */
   readonly createOnly?: boolean | undefined;
-  /** The ids of services that `prune` leaves alone, although the document does not define them. */
-  readonly spared?: readonly string[] | undefined;
   /** Whether a service that was removed continues with its kept volumes. Without it, all get new ones, as in Marathon. */
   readonly usesKeptVolumes?: ((app: App) => boolean) | undefined;
 }
