@@ -74,9 +74,9 @@ test("the logs of a step of a group are those of its last run", async (t) => {
   await printServiceLogs({ operator: masters, config: { timeout: 60_000 }, io: { stdout, env: {} }, note: t.fail }, "/web", options);
   t.is(String(stdout.read()), "step | stdout of the step\n");
 
-  const notes = [];
-  const client = { operator: masters, config: { timeout: 60_000 }, io: { stdout, env: {} }, note: (line) => notes.push(line) };
+  const stderr = new PassThrough();
+  const client = { operator: masters, config: { timeout: 60_000 }, io: { stdout, stderr, env: {} }, note: t.fail };
   await printServiceLogs(client, "/web", { ...options, ...chooseStreams({}, client.io) });
   t.is(String(stdout.read()), "step | stdout of the step\n");
-  t.regex(notes.join("\n"), /^standard error is left out[^\n]*$/);
+  t.is(String(stderr.read()), "step | stderr of the step\n");
 });

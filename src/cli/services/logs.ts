@@ -5,9 +5,9 @@ import { scaled } from "../../util/async/timeout.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import type { Client } from "../client.ts";
 import { missingFeature } from "../framework-features.ts";
-import type { Io } from "../io.ts";
+import type { Io, Sink } from "../io.ts";
 import { type Lines, mergeByTime } from "../task/log-lines.ts";
-import { ALL_OUTPUT, hasOutput, LinePrinter, type LogSelection, needsTimes, type ReadLog, readLines } from "../task/print-logs.ts";
+import { ALL_OUTPUT, LinePrinter, type LogSelection, needsTimes, type ReadLog, readLines } from "../task/print-logs.ts";
 import { startOf, type Tail } from "../task/tail.ts";
 import {
   currentSources,
@@ -25,8 +25,8 @@ export interface ServiceLogOptions extends LogSelection {
   /** Default: all instances. */
   readonly index: number | undefined;
   readonly streams: readonly OutputStream[];
-  /** Standard error is not among the streams, although the user has not chosen that. */
-  readonly omitsStderr?: boolean;
+  /** Standard error goes to that of this command. By default, both streams go to its standard output. */
+  readonly separatesStreams?: boolean;
 }
 
 /** One stream of one instance. */
@@ -43,25 +43,27 @@ interface Log {
 interface NamedLines extends Lines {
   readonly prefix: string;
   readonly name: string;
+  readonly sink: Sink;
 }
 
 const POLL_MS = 1_000;
 const MAX_FOLLOWED = 50;
 /** Merging keeps a stream to each instance open. */
 const MAX_MERGED = 200;
-/** With more instances, the note about standard error is printed without a look at each of them. */
-const MAX_PROBED = 20;
 /** An agent that the masters cannot reach may still answer this command, so it is tried briefly. */
 const DOWN_HOST_TIMEOUT_MS = 1_000;
 /** Distinguishes the instances of one index, and is accepted by `mesarch task logs`. */
 const SHORT_ID_LENGTH = 8;
 
-/** A script gets only standard output unless it asks for more, because it may parse that. */
-export function chooseStreams(flags: Readonly<Partial<Record<OutputStream, boolean>>>, io: Io): Pick<ServiceLogOptions, "streams" | "omitsStderr"> {
+/** A script may parse standard output, so the streams stay apart unless it asks for both. */
+export function chooseStreams(
+  flags: Readonly<Partial<Record<OutputStream, boolean>>>,
+  io: Io,
+): Pick<ServiceLogOptions, "streams" | "separatesStreams"> {
   const both: OutputStream[] = ["stdout", "stderr"];
   const named = both.filter((stream) => flags[stream] === true);
   if (named.length > 0) return { streams: named };
-  return io.stdout.isTTY === true ? { streams: both } : { streams: ["stdout"], omitsStderr: true };
+  return { streams: both, separatesStreams: io.stdout.isTTY !== true };
 }
 
 export async function printServiceLogs(client: Client, id: string, options: ServiceLogOptions): Promise<void> {
@@ -103,22 +105,7 @@ class ServiceLogs {
     if (needsTimes(this.#options)) await this.#printAll(mergeByTime(logs.map((log) => this.#read(log, false))));
     else if (!follow) for (const log of logs) await this.#printAll(this.#read(log, false));
     this.#noteMissing();
-    if (this.#options.omitsStderr === true && (follow || (await this.#mayHaveStderr(logs)))) {
-      this.#client.note(
-        "standard error is left out, because the output is not a terminal; --stdout --stderr prints both, and --stdout hides this note",
-      );
-    }
     if (follow) await this.#follow(logs.filter(({ isDone }) => isDone !== true));
-  }
-
-  async #mayHaveStderr(logs: readonly Log[]): Promise<boolean> {
-    if (logs.length > MAX_PROBED) return true;
-    const probe = async ({ source }: Log): Promise<boolean> => {
-      const located = await this.#locator.locate(source).catch(() => undefined);
-      if (located === undefined || this.#unanswered.has(located.agentAddress)) return false;
-      return hasOutput((options) => this.#client.operator.logsAt(located, { ...options, stream: "stderr", signal: this.#options.signal }));
-    };
-    return (await Promise.all(logs.map(probe))).includes(true);
   }
 
   async #firstSources(): Promise<LogSource[]> {
@@ -233,16 +220,17 @@ class ServiceLogs {
     const shortId = located.launchId.slice(0, SHORT_ID_LENGTH);
     const label = sinceMs === undefined ? `${source.index}` : `${source.index} ${shortId}`;
     const names = { prefix: index === undefined ? `${label} | ` : "", name: `instance ${label} on ${source.host}` };
+    const sink = this.#client.io[this.#options.separatesStreams === true ? stream : "stdout"];
     const continuesLater = this.#options.follow && !follow && !located.finished;
     for await (const lines of readLines(read, log.offset, { ...this.#options, follow }, continuesLater)) {
       log.offset = lines.end;
-      yield { ...lines, ...names };
+      yield { ...lines, ...names, sink };
     }
     log.isDone = !continuesLater;
   }
 
   async #printAll(all: AsyncIterable<NamedLines>): Promise<void> {
-    for await (const lines of all) await this.#printer.print(lines, lines.prefix, lines.name);
+    for await (const lines of all) await this.#printer.print(lines, lines.prefix, lines.name, lines.sink);
   }
 
   #noteMissing(): void {

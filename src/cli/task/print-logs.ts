@@ -2,11 +2,10 @@
 import { type Command, Option } from "commander";
 import type { OutputStream } from "../../core/model/last-output.ts";
 import type { LogOptions, LogPart } from "../../sdk/operator/logs.ts";
-import { scaled } from "../../util/async/timeout.ts";
 import { parseDuration } from "../../util/base/units.ts";
 import type { Client } from "../client.ts";
 import { text } from "../config/declare.ts";
-import { writeOn } from "../io.ts";
+import { type Sink, writeOn } from "../io.ts";
 import { isApproximate, type Lines, splitLines, timestampOf } from "./log-lines.ts";
 import { parseTail, startOf, type Tail, tailOption } from "./tail.ts";
 
@@ -30,7 +29,6 @@ export interface LogSelection {
 export type ReadLog = (options: LogOptions) => AsyncIterable<LogPart>;
 
 export const ALL_OUTPUT: Tail = { bytes: 0 };
-const PROBE_TIMEOUT_MS = 3_000;
 const DATE_AND_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d[\d:.]*(?:Z|[+-]\d\d:\d\d)?))?$/;
 const TIME_OF_DAY = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?$/;
 
@@ -46,8 +44,8 @@ export const selectionOptions = {
 
 export function withStreamOptions(command: Command): Command {
   return command
-    .addOption(new Option("--stdout", "print standard output, without a note that standard error is left out").conflicts("stderr"))
-    .option("--stderr", "print standard error instead of standard output");
+    .addOption(new Option("--stdout", "print only standard output").conflicts("stderr"))
+    .option("--stderr", "print only standard error, on standard output");
 }
 
 export function withTimestampsOption(command: Command): Command {
@@ -84,40 +82,40 @@ export function needsTimes({ sinceMs, timestamps }: LogSelection): boolean {
   return timestamps || sinceMs !== undefined;
 }
 
-/** For `task logs` and `cron logs`. Without a flag it prints standard output, and notes if that leaves anything out. */
+/** For `task logs` and `cron logs`. Without a flag, each stream of the task goes to the same stream of this command. */
 export async function printChosenLog(client: Client, taskId: string, flags: LogFlags, selection: LogSelection): Promise<void> {
-  const isDefault = flags.stdout !== true && flags.stderr !== true;
-  const note = "standard error is left out; --stderr prints it, and --stdout hides this note";
-  if (isDefault && selection.follow) client.note(note);
-  await printTaskLog(client, taskId, flags.stderr === true ? "stderr" : "stdout", selection);
-  if (!isDefault || selection.follow) return;
-  if (await hasOutput((options) => client.operator.logs(taskId, { ...options, stream: "stderr", signal: selection.signal }))) client.note(note);
-}
-
-/** Never rejects: it is false for a stream that cannot be read. */
-export async function hasOutput(read: ReadLog): Promise<boolean> {
+  if (flags.stdout === true || flags.stderr === true) return printTaskLog(client, taskId, flags.stderr === true ? "stderr" : "stdout", selection);
+  const ending = new AbortController();
+  const signal = AbortSignal.any([selection.signal, ending.signal]);
+  const print = (stream: OutputStream): Promise<void> => printTaskLog(client, taskId, stream, { ...selection, signal }, client.io[stream]);
   try {
-    for await (const { data } of read({ offset: -1, timeoutMs: scaled(PROBE_TIMEOUT_MS) })) if (data.length > 0) return true;
-  } catch {
-    // The command has printed what was asked for.
+    if (selection.follow) await Promise.all([print("stdout"), print("stderr")]);
+    else await print("stdout").then(() => print("stderr"));
+  } finally {
+    ending.abort();
   }
-  return false;
 }
 
 /** Prints one stream of one task. Unless times are needed, its bytes are printed as they are. */
-export async function printTaskLog(client: Client, taskId: string, stream: OutputStream, selection: LogSelection): Promise<void> {
+export async function printTaskLog(
+  client: Client,
+  taskId: string,
+  stream: OutputStream,
+  selection: LogSelection,
+  sink: Sink = client.io.stdout,
+): Promise<void> {
   const { tail, follow, signal } = selection;
   const read: ReadLog = (options) => client.operator.logs(taskId, { ...options, stream, signal });
   try {
     const offset = await startOf(tail, (from) => read({ offset: from }));
     const printer = new LinePrinter(client, selection);
     if (needsTimes(selection)) {
-      for await (const lines of readLines(read, offset, selection, false)) await printer.print(lines, "", `task ${taskId}`);
+      for await (const lines of readLines(read, offset, selection, false)) await printer.print(lines, "", `task ${taskId}`, sink);
       return;
     }
     for await (const { data, rotated } of read({ offset, follow })) {
       if (rotated) client.note("(the log was rotated; some output may be missing)");
-      await writeOn(client.io.stdout, data, signal);
+      await writeOn(sink, data, signal);
     }
   } catch (error) {
     throw signal.aborted ? signal.reason : error;
@@ -156,7 +154,7 @@ export class LinePrinter {
   }
 
   /** `name` identifies the task in notes. */
-  async print({ lines, span, followsGap }: Lines, prefix: string, name: string): Promise<void> {
+  async print({ lines, span, followsGap }: Lines, prefix: string, name: string, sink: Sink): Promise<void> {
     const { timestamps, signal } = this.#selection;
     if (followsGap) this.#noteOnce(`${name}: the log was rotated, so some earlier output is gone`);
     if (needsTimes(this.#selection) && span === undefined) {
@@ -167,7 +165,7 @@ export class LinePrinter {
       this.#noteOnce(`${name}: the times of ${which} are approximate, so they may be older than they appear`);
     }
     const start = timestamps ? `${prefix}${timestampOf(span)} ` : prefix;
-    await writeOn(this.#client.io.stdout, Buffer.from(lines.map((line) => `${start}${line}\n`).join(""), "latin1"), signal);
+    await writeOn(sink, Buffer.from(lines.map((line) => `${start}${line}\n`).join(""), "latin1"), signal);
   }
 
   #noteOnce(note: string): void {

@@ -44,16 +44,18 @@ test("all lines are printed, with a note, if the agent records no times", async 
   t.regex(notes.join("\n"), /^task t1: its agent runs an earlier release[^\n]*$/);
 });
 
-test("standard error that is left out gets a note, unless it is empty or a flag has chosen the stream", async (t) => {
-  const notesOf = async (stderr, flags, follow = false) => {
-    const notes = [];
-    const logs = (_taskId, options) => stream(part(options.stream === "stderr" ? stderr : "out\n", 0));
-    const client = { operator: { logs }, io: { stdout: { write: () => {} } }, note: (line) => notes.push(line) };
+test("both streams are passed on apart, unless a flag chooses one", async (t) => {
+  const outputOf = async (flags, follow = false) => {
+    const output = { stdout: "", stderr: "" };
+    const sink = (name) => ({ write: (data) => void (output[name] += Buffer.from(data).toString()) });
+    const logs = (_taskId, options) => stream(part(options.stream === "stderr" ? "FATAL\n" : "out\n", 0));
+    const client = { operator: { logs }, io: { stdout: sink("stdout"), stderr: sink("stderr") }, note: t.fail };
     await printChosenLog(client, "t1", flags, { tail: { bytes: 0 }, signal: new AbortController().signal, follow });
-    return notes.join("\n");
+    return [output.stdout, output.stderr];
   };
-  for (const notes of [await notesOf("FATAL\n", {}), await notesOf("", {}, true)]) t.regex(notes, /^standard error is left out; --stderr[^\n]*$/);
-  t.deepEqual([await notesOf("", {}), await notesOf("FATAL\n", { stdout: true }), await notesOf("FATAL\n", { stderr: true })], ["", "", ""]);
+  for (const follow of [false, true]) t.deepEqual(await outputOf({}, follow), ["out\n", "FATAL\n"]);
+  t.deepEqual(await outputOf({ stdout: true }), ["out\n", ""]);
+  t.deepEqual(await outputOf({ stderr: true }), ["FATAL\n", ""]);
 });
 
 test("an incomplete last line can be left for a read that continues where the others end", async (t) => {

@@ -95,7 +95,7 @@ inBrowser("a typo in the command shows standard error, and so does `service logs
   await eventually("the pause after the restart", async () => (await succeed(t, "service", "status", "typo")).includes("backing off"));
   await prints(t, ["service", "logs", "typo"], "0 | starting", "pyhton: ");
   t.is(await succeed(t, "service", "logs", "typo", "--stdout"), "0 | starting\n");
-  t.regex(await succeed(t, "service", "logs", "typo"), /^0 \| starting\nstandard error is left out[^\n]*\n$/);
+  t.regex(await succeed(t, "service", "logs", "typo"), /^0 \| starting\n0 \| .*pyhton: /);
 });
 
 inBrowser("a port that another program uses shows the program's error", async (t) => {
