@@ -130,7 +130,7 @@ export interface IngressStatus {
   /** Undefined if it does not listen for that protocol. */
   readonly httpPort?: number | undefined;
   readonly httpsPort?: number | undefined;
-  /** Releases up to 0.4.0 do not send it. */
+  /** Only a services framework of 0.9.0 reads it, and reports a route problem without it. */
   readonly knowsPassthrough?: boolean | undefined;
   /** It needs the parts of the table that only spans use. Releases up to 0.8.0 do not send it. */
   readonly tracesRequests?: boolean | undefined;

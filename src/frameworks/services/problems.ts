@@ -20,7 +20,6 @@ const CERTIFICATE_CODES: ReadonlySet<RouteProblem["code"]> = new Set(["certifica
 const CLOSED_ROUTE_CODES: ReadonlySet<RouteProblem["code"]> = new Set([
   "no_ingress",
   "unreachable",
-  "ingress_outdated",
   "port_unavailable",
   "conflict",
   "passwords_unusable",

@@ -12,7 +12,7 @@ import { loadIngresses, reviewIngresses } from "./machine/known-ingresses.ts";
 import { noteKeptRoutes } from "./machine/leftovers.ts";
 import { holdsPasswords, requirePasswords } from "./machine/password-files.ts";
 import { releasedAfter } from "./machine/released-routes.ts";
-import { repeatedCallWarnings } from "./machine/repeated-calls.ts";
+import { checkRepeatedCalls } from "./machine/repeated-calls.ts";
 import { acmeCounts, routeViews } from "./machine/route-views.ts";
 import type { AcmeRecord, CertificateRecord, GrantRecord, IngressesRecord, OrderBudgetRecord, StandbyRecord } from "./machine/routing-records.ts";
 import { RoutingState } from "./machine/routing-state.ts";
@@ -64,7 +64,7 @@ export const routes: Feature = {
   admit(state, edits, { options, ownerOf, warnings }) {
     const admission = new RouteAdmission(state, edits, options);
     const admitted = edits.map((edit) => ({ ...edit, app: edit.app && admission.admit(edit.app, ownerOf(edit.id)) }));
-    warnings.push(...admission.warnings, ...edits.flatMap(({ app }) => (app === undefined ? [] : repeatedCallWarnings(state, app))));
+    warnings.push(...admission.warnings, ...edits.flatMap((edit) => checkRepeatedCalls(state, edit)));
     return admitted;
   },
   deploymentFields: (state, service, change, { rollbackTo, author }) => ({ released: releasedAfter(state, service, change, rollbackTo, author) }),

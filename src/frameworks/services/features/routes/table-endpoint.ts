@@ -40,7 +40,6 @@ function readRequest(fields: Fields): FeedRequest {
     host,
     httpPort: fields.get("httpPort")?.integer(PORT_RANGE),
     httpsPort: fields.get("httpsPort")?.integer(PORT_RANGE),
-    knowsPassthrough: fields.get("knowsPassthrough")?.boolean(),
     tracesRequests: fields.get("tracesRequests")?.boolean(),
     haproxyVersion: fields.get("haproxyVersion")?.string(16),
     telemetryFailure: fields.get("telemetryFailure")?.string(MAX_FAILURE_LENGTH),

@@ -91,9 +91,9 @@ test("both ports reach the table, also after a takeover, and earlier releases fi
   const closed = services["/web"].pools.flatMap(({ httpRoutes, backends }) => httpRoutes.map((route) => [route.allow, backends]));
   t.deepEqual(closed, Array(2).fill([[], []]));
   reader.report();
-  t.like(cluster.service().routes, [{ url: `https://${host}`, problem: { code: "ingress_outdated" } }]);
-  reader.report({ knowsPassthrough: true });
-  t.like(cluster.service().routes, [{ features: ["TLS passthrough", "HTTP to port http", "allow 10.0.0.0/8"], problem: undefined }]);
+  t.like(cluster.service().routes, [
+    { url: `https://${host}`, features: ["TLS passthrough", "HTTP to port http", "allow 10.0.0.0/8"], problem: undefined },
+  ]);
 
   const stored = JSON.parse(String(Buffer.from([...cluster.store].find(([key]) => key.startsWith("version/"))[1]))).app;
   t.like(stored.routes, [{ host, tls: undefined, allow: [], original: undefined }]);

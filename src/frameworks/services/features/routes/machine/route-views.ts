@@ -107,7 +107,6 @@ function httpView(state: State, { route }: Claim, ingresses: readonly Ingress[])
   const status = tls === "auto" ? acmeStatus(state, host) : tls && secretStatus(state, principal, tls.secret, host);
   const problems = [
     ports.length === 0 ? noIngress(state, scheme.toUpperCase()) : undefined,
-    isPassthrough ? outdatedIngress(ingresses) : undefined,
     status?.problem,
     tls === "auto" && ingresses.every(({ httpPort }) => httpPort === undefined) ? noIngress(state, "HTTP, which ACME needs") : undefined,
     route.tls === undefined || isPassthrough || sameContent(route.tls, tls)
@@ -115,12 +114,6 @@ function httpView(state: State, { route }: Claim, ingresses: readonly Ingress[])
       : { ...CONFLICT, message: "an earlier route of this host sets another tls" },
   ].filter((problem) => problem !== undefined);
   return { url, ...status, problem: problems.find(({ code }) => code !== "certificate_pending") ?? problems[0] };
-}
-
-function outdatedIngress(ingresses: readonly Ingress[]): RouteProblem | undefined {
-  const host = ingresses.find(({ knowsPassthrough }) => knowsPassthrough !== true)?.host;
-  if (host === undefined) return undefined;
-  return { code: "ingress_outdated", message: `the ingress on ${host} is of an earlier release, which cannot pass TLS through. Upgrade that host` };
 }
 
 function noIngress(state: State, protocol: string): RouteProblem | undefined {
