@@ -19,7 +19,6 @@ import {
   recentReadings,
   unansweredOf,
 } from "../core/model/usage-reports.ts";
-import { countClosedClients } from "./closed-clients.ts";
 import type { Ingress } from "./ingress.ts";
 import type { Column, ServiceTraffic } from "./traffic.ts";
 
@@ -33,7 +32,7 @@ export interface Period {
   readonly added: (column: Column) => number;
 }
 
-type Source = Pick<Ingress, "status" | "instanceTotals" | "connectionsOn">;
+type Source = Pick<Ingress, "instanceTotals" | "closedClients">;
 type InstanceReading = Reading & InstanceTotals;
 
 export class HangWatch {
@@ -49,9 +48,7 @@ export class HangWatch {
   async find(periods: readonly Period[], now: number): Promise<Map<string, Hang>> {
     const readings = new Map<string, InstanceReading[]>();
     const hangs = new Map<string, Hang>();
-    const { httpPort, httpsPort } = this.#ingress.status();
-    const ports = [httpPort, httpsPort];
-    let closedClients: number | undefined;
+    let closedClients: ReadonlyMap<string, number> | undefined;
     for (const { id, seconds, totals, added } of periods.filter(mayHang)) {
       const latest = await this.#ingress.instanceTotals(new Set([id]));
       if (latest === undefined) continue;
@@ -61,10 +58,10 @@ export class HangWatch {
       const share = Math.min(1, unansweredOf(outcomes) / Math.max(1, outcomes.attempts));
       if (share <= 0.5) continue;
       const unanswered = share * added("stot");
-      // HAProxy counts the clients that cancel over HTTP/2. The kernel's count is for all services, and includes earlier periods.
-      closedClients ??= await countClosedClients(ports, await this.#ingress.connectionsOn(ports));
-      if (added("cli_abrt") + closedClients < unanswered / 2) continue;
-      const hasAnswered = totals!.hrsp_2xx + totals!.hrsp_3xx > 0 || latest.totals.some((each) => each.outcomes!.responses > 0);
+      // HAProxy counts the clients that cancel over HTTP/2. The others include those of earlier periods.
+      closedClients ??= await this.#ingress.closedClients();
+      if (added("cli_abrt") + (closedClients.get(id) ?? 0) < unanswered / 2) continue;
+      const hasAnswered = totals!.hrsp_2xx + totals!.hrsp_3xx > 0 || latest.totals.some((each) => each.outcomes.responses > 0);
       hangs.set(id, { unansweredPerSecond: unanswered / seconds, hasAnswered });
     }
     this.#readings = readings;
@@ -81,5 +78,5 @@ function mayHang({ totals, added }: Period): boolean {
 /** A new instance counts from zero, and so do all after a reload. */
 function outcomesSince(first: InstanceTotals, latest: InstanceTotals): Outcomes {
   const before = new Map(first.epoch === latest.epoch ? first.totals.map(({ id, outcomes }) => [id, outcomes]) : []);
-  return latest.totals.reduce((sum, { id, outcomes }) => addOutcomes(sum, outcomesBetween(before.get(id) ?? NO_OUTCOMES, outcomes!)), NO_OUTCOMES);
+  return latest.totals.reduce((sum, { id, outcomes }) => addOutcomes(sum, outcomesBetween(before.get(id) ?? NO_OUTCOMES, outcomes)), NO_OUTCOMES);
 }

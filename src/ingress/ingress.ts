@@ -14,6 +14,7 @@ import { listenError } from "../util/net/ports.ts";
 import { ProgramUpdates } from "../util/programs/program-updates.ts";
 import { failureReason } from "../util/programs/run-program.ts";
 import { Certificates } from "./certificates.ts";
+import { connectedClients, countClosedClients } from "./closed-clients.ts";
 import { checkCertificates } from "./haproxy/check-certificates.ts";
 import { configFiles } from "./haproxy/config.ts";
 import type { Processes } from "./haproxy/control.ts";
@@ -281,10 +282,15 @@ export class Ingress {
     return this.#exclusively(async () => await this.#worker?.instanceTotals(serviceIds).catch(() => undefined));
   }
 
-  /** Returns the number of the current worker's client connections on these ports, or 0 if HAProxy cannot be read. */
-  async connectionsOn(ports: readonly (number | undefined)[]): Promise<number> {
-    const rows = await this.#haproxy.control.stats({ of: "frontends", columns: ["scur"] }).catch(() => []);
-    return rows.filter(({ proxy }) => ports.some((port) => proxy === `${FRONTEND_PREFIX}${port}`)).reduce((sum, { scur }) => sum + scur, 0);
+  /** Returns the number of open requests whose clients have left, by service id. It is empty if HAProxy or the kernel cannot be read. */
+  async closedClients(): Promise<ReadonlyMap<string, number>> {
+    const worker = this.#worker;
+    const { httpPort, httpsPort } = this.status();
+    // In this order, a client that has just connected cannot be taken for one that has left.
+    const streams = await this.#haproxy.control.streams().catch(() => []);
+    const connected = await connectedClients([httpPort, httpsPort]);
+    if (worker === undefined || worker !== this.#worker || connected === undefined) return new Map();
+    return await countClosedClients(streams, connected, worker.serviceFinder());
   }
 
   /** Returns the instances of busy pools that do not get writes on reused connections yet; see write-reuse.ts. */

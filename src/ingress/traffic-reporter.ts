@@ -19,7 +19,7 @@ import type { Ingress } from "./ingress.ts";
 import type { Column, Traffic } from "./traffic.ts";
 
 export interface TrafficReporterOptions {
-  readonly ingress: Pick<Ingress, "table" | "status" | "currentTraffic" | "instanceTotals" | "connectionsOn">;
+  readonly ingress: Pick<Ingress, "table" | "status" | "currentTraffic" | "instanceTotals" | "closedClients">;
   readonly client: Pick<ApiClient, "call">;
   readonly clock: Clock;
   readonly onError: (error: unknown) => void;

@@ -1,5 +1,5 @@
 /** Sums HAProxy's statistics for each service. A new worker counts from zero, so the totals are built from differences. */
-import { addCounts, addOutcomes, type InstanceCounts, NO_OUTCOMES, NO_REQUESTS } from "../core/model/usage-reports.ts";
+import { addCounts, addOutcomes, type InstanceCounts, NO_OUTCOMES } from "../core/model/usage-reports.ts";
 import type { StatRow } from "./haproxy/control.ts";
 import type { Plan } from "./plan.ts";
 
@@ -13,8 +13,14 @@ export type ServiceTraffic = Record<Column, number>;
 /** The number of requests that `rtime` covers. */
 const RTIME_SAMPLES = 1_024;
 const ZERO = Object.fromEntries(TRAFFIC_COLUMNS.map((column) => [column, 0])) as ServiceTraffic;
+const NO_COUNTS: InstanceCounts = { requests: 0, errors: 0, unanswered: 0, outcomes: NO_OUTCOMES };
 
 const responses = (row: ServiceTraffic): number => row.hrsp_1xx + row.hrsp_2xx + row.hrsp_3xx + row.hrsp_4xx + row.hrsp_5xx;
+
+/** A server's `hrsp_1xx` counts informational responses, whereas a backend's has only final ones; see upgrades.ts. */
+export function withoutInformational(row: StatRow<Column>, upgrades: number = 0): StatRow<Column> {
+  return { ...row, hrsp_1xx: Math.min(row.hrsp_1xx, upgrades) };
+}
 
 /**
  * For the row of a server, whose responses are only those that the instance has sent. HAProxy's releases differ in how often `eresp` and
@@ -24,20 +30,21 @@ const responses = (row: ServiceTraffic): number => row.hrsp_1xx + row.hrsp_2xx +
  *     | ------------------------------- | -------------------------------- | -------------------------- |
  *     | a failed connection is in       | `wretr`, `wredis` or `econ`      | `wredis` or `econ`         |
  *     | a request that was repeated     | does not occur                   | is in `wretr` and `wredis` |
- *     | a 1xx status                    | may begin a WebSocket            | precedes the response      |
  *     | `scur` has answered requests    | many: streams and WebSockets     | few                        |
+ *
+ * The row must have passed `withoutInformational`.
  */
 export function countsOf(row: ServiceTraffic, kind: "slot" | "keep-alive"): InstanceCounts {
   const isSlot = kind === "slot";
   const attempts = Math.max(0, row.stot - row.econ - row.wredis + (isSlot ? -row.wretr : row.wretr));
-  const answered = responses(row) - (isSlot ? 0 : row.hrsp_1xx);
+  const answered = responses(row);
   const open = Math.max(0, Math.min(row.scur, attempts - answered));
   const outcomes = { attempts, responses: answered, redirects: row.hrsp_3xx, clientErrors: row.hrsp_4xx, grpcErrors: 0, open };
-  return { requests: responses(row) + row.eresp, errors: row.hrsp_5xx, unanswered: row.eresp, outcomes };
+  return { requests: answered + row.eresp, errors: row.hrsp_5xx, unanswered: row.eresp, outcomes };
 }
 
-export function addInstanceCounts(a: InstanceCounts = NO_REQUESTS, b: InstanceCounts = NO_REQUESTS, sign: 1 | -1 = 1): InstanceCounts {
-  return { ...addCounts(a, b, sign), outcomes: addOutcomes(a.outcomes ?? NO_OUTCOMES, b.outcomes ?? NO_OUTCOMES, sign) };
+export function addInstanceCounts(a: InstanceCounts = NO_COUNTS, b: InstanceCounts = NO_COUNTS, sign: 1 | -1 = 1): InstanceCounts {
+  return { ...addCounts(a, b, sign), outcomes: addOutcomes(a.outcomes, b.outcomes, sign) };
 }
 
 export class Traffic {

@@ -4,11 +4,13 @@ import { parseHostPort } from "../core/model/network/host-port.ts";
 import type { InstanceCounts, InstanceTotals } from "../core/model/usage-reports.ts";
 import { AccessMap } from "./access-lists.ts";
 import { type Command, commandsBetween, serversOnlyIn } from "./haproxy/commands.ts";
-import { type Control, MAX_SEPARATE_QUERIES, type StatRow } from "./haproxy/control.ts";
+import { type Control, MAX_SEPARATE_QUERIES, type StatRow, type Stream } from "./haproxy/control.ts";
 import { BUSY_RATE } from "./haproxy/keep-alive-config.ts";
+import { GRPC_ERRORS_TABLE, UPGRADES_TABLE } from "./haproxy/names.ts";
+import { forgetUpgrades, upgradesKey } from "./haproxy/upgrades.ts";
 import { KeepAliveServers } from "./keep-alive.ts";
 import { instanceOf, type Plan } from "./plan.ts";
-import { addInstanceCounts, type Column, countsOf, KeepAliveTraffic, TRAFFIC_COLUMNS } from "./traffic.ts";
+import { addInstanceCounts, type Column, countsOf, KeepAliveTraffic, TRAFFIC_COLUMNS, withoutInformational } from "./traffic.ts";
 import type { Candidate } from "./write-reuse.ts";
 
 /** A request that waits between two connection attempts still refers to its server, although HAProxy does not count it. */
@@ -110,22 +112,36 @@ export class Worker {
   async instanceTotals(serviceIds: ReadonlySet<string>): Promise<InstanceTotals> {
     const totals = new Map<string, InstanceCounts>();
     let grpcErrors: ReadonlyMap<string, number> | undefined;
+    let upgrades: ReadonlyMap<string, number> | undefined;
     for (const [slot, { serviceId, poolKey, servers, isH2c }] of this.plan.backends) {
       if (poolKey === undefined || !serviceIds.has(serviceId)) continue;
-      if (isH2c === true) grpcErrors ??= await this.#control.grpcErrors();
+      if (isH2c === true) grpcErrors ??= await this.#control.tableCounts(GRPC_ERRORS_TABLE);
       await this.#readKeepAlive(
         this.#lanes,
         servers.keys().map((name) => `${slot}/${name}`),
       );
       for (const row of await this.#control.stats({ of: "servers", backend: slot, columns: TRAFFIC_COLUMNS })) {
         if (!servers.has(row.server)) continue;
-        const counts = addInstanceCounts(countsOf(row, "slot"), this.#keepAliveTraffic.byInstance.get(`${slot}/${row.server}`));
+        if (row.hrsp_1xx > 0) upgrades ??= await this.#control.tableCounts(UPGRADES_TABLE);
+        const final = withoutInformational(row, upgrades?.get(upgradesKey(slot, row.server)));
+        const counts = addInstanceCounts(countsOf(final, "slot"), this.#keepAliveTraffic.byInstance.get(`${slot}/${row.server}`));
         totals.set(instanceOf(row.server), addInstanceCounts(totals.get(instanceOf(row.server)), counts));
       }
     }
     return {
       epoch: this.#epoch,
-      totals: Array.from(totals, ([id, counts]) => ({ id, ...counts, outcomes: { ...counts.outcomes!, grpcErrors: grpcErrors?.get(id) ?? 0 } })),
+      totals: Array.from(totals, ([id, counts]) => ({ id, ...counts, outcomes: { ...counts.outcomes, grpcErrors: grpcErrors?.get(id) ?? 0 } })),
+    };
+  }
+
+  /** Returns a function that finds the service of a stream, on the HTTP routes of the current plan. */
+  serviceFinder(): (stream: Stream) => string | undefined {
+    const { backends } = this.plan;
+    const slots = new Map<string, string>();
+    for (const lane of this.#lanes) for (const path of lane.instances()) slots.set(lane.serverOf(path)!, backendOf(path));
+    return ({ backend, server }) => {
+      const planned = backends.get(slots.get(`${backend}/${server}`) ?? backend);
+      return planned?.poolKey === undefined ? undefined : planned.serviceId;
     };
   }
 
@@ -138,6 +154,8 @@ export class Worker {
         () => [this.#disabled, this.#keepAliveTraffic.byInstance].forEach((each) => each.delete(path)),
         () => this.#disabled.set(path, undefined),
       );
+      const slot = backendOf(path);
+      if (!this.#disabled.has(path)) await this.#control.run(forgetUpgrades(slot, path.slice(slot.length + 1))).catch(() => {});
     }
     for (const lane of this.#lanes) if (this.#disabled.size < count && lane.hasWaitingPools) await this.#run(lane.update(this.plan));
   }
@@ -153,7 +171,7 @@ export class Worker {
       for (const row of await this.#control.stats({ of: "servers", backend, columns: TRAFFIC_COLUMNS })) {
         const path = instances.get(`${backend}/${row.server}`);
         if (path === undefined) continue;
-        this.#keepAliveTraffic.record(path, row);
+        this.#keepAliveTraffic.record(path, withoutInformational(row));
         if (row.scur > 0) busy.add(path);
       }
     }

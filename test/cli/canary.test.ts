@@ -78,10 +78,12 @@ test("scale waits until the surplus instances beside a canary have stopped", asy
   t.deepEqual(stopping, []);
 });
 
-test("apply reports that responses have become redirects, also if the first counts promote the canary", async (t) => {
+test("apply fails with the reason if a canary's responses have become redirects", async (t) => {
   const world = new World({ canary: { seconds: 1 } });
   world.outcomesOf = ({ cmd, requests }) => ({ attempts: requests, responses: requests, redirects: cmd === "new" ? requests : 0 });
-  t.regex(await follow(world, world.release("new")), /^\/web: nearly all of the canary's responses are redirects/m);
+  const report = world.release("new");
+  world.pass(20_000);
+  t.regex(await follow(world, report, { waitMs: 0 }), /^timed_out: .* undecided: nearly all of its responses are redirects/m);
 });
 
 test("status shows the requests that a canary has left without a response", (t) => {
@@ -92,10 +94,12 @@ test("status shows the requests that a canary has left without a response", (t) 
   t.is(canaryLines(world.service(), world.now)[2], "without a response so far: canary 100 of 200 (50.0%) | earlier version 0 of 200 (0.0%)");
 });
 
-test("no count of a gRPC service claims that nothing has failed", async (t) => {
-  const world = new World({ routes: [{ host: "web.test", protocol: "grpc" }] });
-  const output = await follow(world, world.release("new"));
-  t.regex(output, /promoted; failed requests, without gRPC errors in trailers: canary none seen in \d+ \| earlier version none seen in \d+$/m);
-  t.regex(world.messages.join("\n"), /promoted after 60 s: no failure was seen in the canary's \d+ requests; gRPC .* not judged/);
-  t.notRegex(output, /canary 0 of/);
+test("apply fails when a gRPC canary's time is over, and no count claims that nothing has failed", async (t) => {
+  const world = new World({ routes: [{ host: "web.test", protocol: "grpc" }], canary: { seconds: 15 } });
+  t.regex(await follow(world, world.release("new")), /^conflict: \/web waits for its promotion: .* gRPC errors in trailers/m);
+  const lines = canaryLines(world.service(), world.now);
+  t.regex(lines[1], /^failed requests, without gRPC errors in trailers: canary none seen in \d+ \| earlier version none seen in \d+$/);
+  t.regex(lines.at(-1), /run mesarch service promote/);
+  world.promote();
+  t.regex(world.messages.join("\n"), /no failure was seen in the canary's \d+ requests, without gRPC errors in trailers/);
 });

@@ -1,5 +1,5 @@
 /** Releases a service through canaries. It stands in for the ingress's counts: a faulty release answers each request with an error. */
-import { addCounts, MIN_REPORT_INTERVAL_MS, NO_REQUESTS, type RequestCounts } from "../../../src/core/model/usage-reports.ts";
+import { MIN_REPORT_INTERVAL_MS, NO_OUTCOMES } from "../../../src/core/model/usage-reports.ts";
 import { countRequests } from "../../../src/frameworks/services/features/canary/counting.ts";
 import { promote } from "../../../src/frameworks/services/features/canary/review.ts";
 import { backendId, liveIngresses } from "../../../src/frameworks/services/features/routes/machine/ingresses.ts";
@@ -24,7 +24,7 @@ export class CanariesWorkload implements BuiltInWorkload {
   readonly #cluster: SimCluster;
   readonly #plan: CanariesPlan;
   /** By task id. */
-  readonly #totals = new Map<string, RequestCounts>();
+  readonly #totals = new Map<string, { requests: number; errors: number }>();
   /** The releases that have answered requests, and those whose rejection has been recorded. */
   readonly #served = new Set<string>();
   readonly #rejected = new Set<string>();
@@ -116,11 +116,13 @@ export class CanariesWorkload implements BuiltInWorkload {
     const totals = (active.queries.readyInstances(ID) ?? []).map(({ taskId, runVersion }) => {
       const release = releaseOf(active, runVersion)!;
       const isFailing = isDatabaseDown || release.endsWith(FAULTY);
-      const added = running.has(taskId) ? { requests: REQUESTS, errors: isFailing ? REQUESTS : 0, unanswered: 0 } : NO_REQUESTS;
-      this.#totals.set(taskId, addCounts(this.#totals.get(taskId) ?? NO_REQUESTS, added));
+      const added = running.has(taskId) ? { requests: REQUESTS, errors: isFailing ? REQUESTS : 0 } : { requests: 0, errors: 0 };
+      const before = this.#totals.get(taskId) ?? { requests: 0, errors: 0 };
+      const [requests, errors] = [before.requests + added.requests, before.errors + added.errors];
+      this.#totals.set(taskId, { requests, errors });
       if (added.requests > added.errors && !this.#served.has(release)) this.framework.observe("canaryServed", { release });
       if (added.requests > added.errors) this.#served.add(release);
-      return { id: backendId(taskId), ...this.#totals.get(taskId)! };
+      return { id: backendId(taskId), requests, errors, unanswered: 0, outcomes: { ...NO_OUTCOMES, attempts: requests, responses: requests } };
     });
     if (isLost) return;
     active.machine.read((state) => {

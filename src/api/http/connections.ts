@@ -1,6 +1,6 @@
 /** Tracks the connections of a server and enforces the per-client limits. */
 import type { Socket } from "node:net";
-import { peerName } from "./dead-peers.ts";
+import { peerName } from "../../util/net/peer-name.ts";
 import { limits } from "../../core/model/bounds/limits.ts";
 import { Groups } from "../../util/base/groups.ts";
 import { type Consumer, POOL_FACTOR, Shares } from "../../util/base/shares.ts";

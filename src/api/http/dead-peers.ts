@@ -3,7 +3,7 @@
  * minutes, and Node cannot shorten that. On systems other than Linux, no peer is found.
  */
 import { createReadStream } from "node:fs";
-import { endianness } from "node:os";
+import { peerNameInTable } from "../../util/net/peer-name.ts";
 
 /** Consecutive retransmissions of one packet, which take about ten seconds. */
 const ATTEMPTS = 6;
@@ -21,7 +21,7 @@ export async function deadPeers(port: number, tables: readonly string[] = ["/pro
         rest = lines.pop()!;
         for (const line of lines) {
           const [, local = "", address = "", peer = "", attempts = ""] = CONNECTION.exec(line) ?? [];
-          if (hex(local) === port && hex(attempts) >= ATTEMPTS) found.add(peerName(addressOf(address), hex(peer)));
+          if (hex(local) === port && hex(attempts) >= ATTEMPTS) found.add(peerNameInTable(address, peer));
         }
       }
     } catch {
@@ -31,17 +31,4 @@ export async function deadPeers(port: number, tables: readonly string[] = ["/pro
   return found;
 }
 
-/** Returns a canonical `address:port` for any notation of the address. */
-export function peerName(address: string, port: number): string {
-  const [plain = ""] = address.split("%");
-  return `${plain.includes(":") ? new URL(`http://[${plain}]`).hostname : plain}:${port}`;
-}
-
 const hex = (digits: string): number => Number.parseInt(digits, 16);
-
-/** Parses an address given as hexadecimal 32-bit words in host byte order. */
-function addressOf(words: string): string {
-  const bytes = Buffer.from(words, "hex");
-  if (endianness() === "LE") bytes.swap32();
-  return bytes.length === 4 ? bytes.join(".") : bytes.toString("hex").replace(/.{4}(?!$)/g, "$&:");
-}

@@ -3,6 +3,8 @@ import { command } from "../../core/model/problems/problem.ts";
 import { type Outcomes, type RequestCounts, unansweredOf } from "../../core/model/usage-reports.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { CanaryView, ServiceView } from "../../frameworks/services/views.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { printable } from "../../util/base/printable.ts";
 import { age } from "../output/render.ts";
 
 /** The counts of both versions. Requests without a response get a line only if the canary has some. */
@@ -34,6 +36,14 @@ export function promotionLine({ id, runVersion }: ServiceView): string {
   return `to finish the release, run ${command("service promote", id, runVersion)}; to undo it, run ${command("service rollback", id)}`;
 }
 
+/** Waiting longer would not help a canary that no count can promote. */
+export function throwIfHeld(view: ServiceView): void {
+  const { id, canary } = view;
+  if (canary === undefined || !("needsPromotion" in canary)) return;
+  const remedy = `Check the service's own logs and metrics. Then, ${promotionLine(view)}.`;
+  throw new MesarchError("conflict", printable(`${id} waits for its promotion: ${canary.message}`), { remedy: printable(remedy) });
+}
+
 export function promotedText({ changes }: ChangeReport): string {
   return changes.map(({ id, action }) => `${id}: ${action === "none" ? "this version was promoted already" : "promote the canary"}\n`).join("");
 }
@@ -46,7 +56,6 @@ export function canaryLines(view: ServiceView, now: number): string[] {
   return [
     promotesAt > now ? `${message}; ${age(promotesAt - now)} are left` : message,
     ...countLines(canary),
-    ...(view.canaryRemarks ?? []),
-    ...(awaitsPromotion(view) ? [promotionLine(view)] : []),
+    ...(awaitsPromotion(view) || (canary.state === "undecided" && hasReadyCanary(view)) ? [promotionLine(view)] : []),
   ];
 }

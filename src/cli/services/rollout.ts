@@ -11,7 +11,7 @@ import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { age } from "../output/render.ts";
 import { lastOutput, outputLines } from "../task/last-output.ts";
 import { restoreError } from "../data/backup-queries.ts";
-import { awaitsPromotion, countLines, hasReadyCanary, promotionLine } from "./canary.ts";
+import { awaitsPromotion, countLines, hasReadyCanary, promotionLine, throwIfHeld } from "./canary.ts";
 import { hasEnded, rolloutError, stepLine } from "./release.ts";
 import { failureLine, noticeLine, progressOf, waitLine } from "./views.ts";
 
@@ -234,6 +234,7 @@ class Watch {
     if ((this.#version ??= runVersion) !== runVersion) throw new MesarchError("conflict", `${id} was changed again during its rollout`);
     if (awaitsPromotion(view)) return !this.#isScaling || counts.ready >= view.desired;
     if (this.#isScaling && hasReadyCanary(view) && counts.ready >= view.desired && counts.stopping === 0) return true;
+    if (!this.#isScaling) throwIfHeld(view);
     if (rollout?.rollsBack === true) return false;
     if (counts.updated > this.#updated) this.#failures.clear();
     this.#updated = Math.max(this.#updated, counts.updated);
@@ -281,7 +282,6 @@ function linesOf(view: ServiceView): string[] {
     ...(rollout?.state === "rolling_back" ? [`rolling back: ${rollout.failure!.message}`] : []),
     ...(isStep(app) ? [] : [progressOf(view)]),
     ...(view.canary ? [view.canary.message] : []),
-    ...(view.canaryRemarks ?? []),
     ...notices.map(noticeLine),
   ];
 }

@@ -48,7 +48,7 @@ export interface TrafficReport {
   readonly httpsPort?: number | undefined;
   /** Services without traffic are left out. */
   readonly services: readonly ServiceRates[];
-  /** For the services that the last response named in `countInstancesOf`. Releases up to 0.7.0 do not send it. */
+  /** For the services that the last response named in `countInstancesOf`. */
   readonly instances?: InstanceTotals | undefined;
 }
 
@@ -61,8 +61,7 @@ export interface InstanceTotals {
 }
 
 export interface InstanceCounts extends RequestCounts {
-  /** Releases up to 0.8.0 do not send it. */
-  readonly outcomes?: Outcomes | undefined;
+  readonly outcomes: Outcomes;
 }
 
 export interface RequestCounts {
@@ -73,8 +72,6 @@ export interface RequestCounts {
   /** Those of them that it did not answer. */
   readonly unanswered: number;
 }
-
-export const NO_REQUESTS: RequestCounts = { requests: 0, errors: 0, unanswered: 0 };
 
 export function addCounts(a: RequestCounts, b: RequestCounts, sign: 1 | -1 = 1): RequestCounts {
   return { requests: a.requests + sign * b.requests, errors: a.errors + sign * b.errors, unanswered: a.unanswered + sign * b.unanswered };
@@ -87,7 +84,7 @@ export function addCounts(a: RequestCounts, b: RequestCounts, sign: 1 | -1 = 1):
 export interface Outcomes {
   /** A failed connection is not counted. */
   readonly attempts: number;
-  /** A stream or a WebSocket counts when it begins. */
+  /** Informational responses do not count. A stream or a WebSocket counts when it begins. */
   readonly responses: number;
   /** The responses with a 3xx status. */
   readonly redirects: number;
@@ -119,7 +116,7 @@ export function outcomesBetween(before: Outcomes, after: Outcomes): Outcomes {
 }
 
 /** For the outcomes of a period. */
-export function unansweredOf({ attempts, responses, open }: Outcomes): number {
+export function unansweredOf({ attempts, responses, open }: Pick<Outcomes, "attempts" | "responses" | "open">): number {
   return Math.max(0, open + attempts - responses);
 }
 
@@ -127,7 +124,7 @@ export interface ServiceRates {
   readonly id: string;
   readonly requestsPerSecond: number;
   readonly errorsPerSecond: number;
-  /** Set only while most requests get no response, and clients give up. Releases up to 0.8.0 do not send it. */
+  /** Set only while most requests get no response, and clients give up. */
   readonly hang?: Hang | undefined;
 }
 

@@ -6,6 +6,7 @@ import { portRules, STICKY_RULE } from "./feature-rules.ts";
 import { frontend } from "./frontends.ts";
 import { PASSIVE_CHECK } from "./passive-check.ts";
 import { PASS_ON_CANCELLATION } from "./second-step.ts";
+import { upgradeRule } from "./upgrades.ts";
 
 /** Servers that are added at run time ignore `default-server`, so each has its own options. */
 export function serverOptions(server: string, { isH2c }: PlannedBackend): string {
@@ -32,7 +33,7 @@ export function* pools({ backends, slotCount, slots, ports, tcpPorts, hasPassthr
     yield* [...backend(tcpBackend(port)), "  mode tcp"];
   }
   for (let slot = 0; slot < slotCount; slot++)
-    yield* [...backend(slotBackend(slot)), "  option http-server-close", PASS_ON_CANCELLATION, STICKY_RULE];
+    yield* [...backend(slotBackend(slot)), "  option http-server-close", PASS_ON_CANCELLATION, STICKY_RULE, upgradeRule(slotBackend(slot))];
   for (let slot = 0; hasPassthrough && slot < slotCount; slot++) {
     if (slot >= slots.size || backends.has(tlsBackend(slot))) yield* [...backend(tlsBackend(slot)), "  mode tcp"];
   }

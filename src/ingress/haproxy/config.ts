@@ -15,6 +15,7 @@ import { ACCESS_MAP, CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./
 import { maxFirstSteps } from "./passthrough-config.ts";
 import { PASSWORD_ENGINE, PASSWORD_ENGINE_FILE, passwordSections } from "./password-rules.ts";
 import { ringSections } from "./trace-rules.ts";
+import { UPGRADES_SECTION } from "./upgrades.ts";
 
 /** With the default connect timeout, the attempts last longer than the cluster takes to notice a silent host. */
 const RETRIES = 20;
@@ -46,7 +47,8 @@ export function* configFiles(
   yield [FLAGS_FILE, `readiness ${readiness}\n`];
   const frontends = [...ownFrontends(plan, settings, hasTable), successor(settings), secondStep(settings)];
   const backends = [passwordSections(settings), ...pools(plan, settings), ...keepAliveSections(keepAlive.addresses, plan.slotCount, settings)];
-  yield [CONFIG_FILE, lines([preamble(plan, settings), ...frontends, ...backends, SHARES_TABLE, GRPC_ERRORS_SECTION, ...ringSections(settings)])];
+  const tables = [SHARES_TABLE, GRPC_ERRORS_SECTION, UPGRADES_SECTION];
+  yield [CONFIG_FILE, lines([preamble(plan, settings), ...frontends, ...backends, ...tables, ...ringSections(settings)])];
 }
 
 export function bufferBytes(maxHeaderSize: number): number {

@@ -10,8 +10,9 @@ import { withDeadline } from "../../util/async/abort.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { inTurns } from "../../util/async/in-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import { peerName } from "../../util/net/peer-name.ts";
 import type { Command } from "./commands.ts";
-import { FLAGS_FILE, GRPC_ERRORS_TABLE, KEEP_ALIVE_MAP, TURNS_TABLE } from "./names.ts";
+import { FLAGS_FILE, KEEP_ALIVE_MAP, TURNS_TABLE } from "./names.ts";
 
 export const MASTER_SOCKET = "master.sock";
 
@@ -49,6 +50,14 @@ export interface StatQuery<Column extends string> {
 export const MAX_SEPARATE_QUERIES = 32;
 
 export type StatRow<Column extends string> = { readonly proxy: string; readonly server: string } & Readonly<Record<Column, number>>;
+
+/** An open HTTP request or TCP connection. */
+export interface Stream {
+  /** The `peerName` of its TCP connection, whatever a PROXY header says. Undefined for a Unix socket. */
+  readonly client: string | undefined;
+  readonly backend: string;
+  readonly server: string;
+}
 
 export class Control {
   readonly #directory: string;
@@ -97,10 +106,21 @@ export class Control {
     return new Map(response.matchAll(/^\S+ key=(\S+) .* http_req_rate\(\d+\)=(\d+)/gm).map(([, key, rate]) => [key!, Number(rate)]));
   }
 
-  /** Returns the number of calls that each instance has failed, by its id; see grpc-errors.ts. */
-  async grpcErrors(): Promise<Map<string, number>> {
-    const response = await this.#send(`${CURRENT_WORKER} show table ${GRPC_ERRORS_TABLE}`);
-    return new Map(response.matchAll(/^\S+ key=(\S+) .* http_req_cnt=(\d+)/gm).map(([, id, count]) => [id!, Number(count)]));
+  /** Returns the `http_req_cnt` of each key of a stick table. */
+  async tableCounts(table: string): Promise<Map<string, number>> {
+    const response = await this.#send(`${CURRENT_WORKER} show table ${table}`);
+    return new Map(response.matchAll(/^\S+ key=(\S+) .* http_req_cnt=(\d+)/gm).map(([, key, count]) => [key!, Number(count)]));
+  }
+
+  /** Returns the current worker's streams that have a backend. */
+  async streams(): Promise<Stream[]> {
+    const response = await this.#send(`${CURRENT_WORKER} show sess`);
+    const streams: Stream[] = [];
+    // Example of a line: 0x55d0: proto=tcpv4 src=192.0.2.1:4711 fe=port-80 be=slot-2 srv=a1_10.0.0.2_80 ts=00 age=3s
+    await inTurns(systemClock, TURN_MS, response.matchAll(/ src=(\S+):(\d+) fe=\S+ be=(\w\S*) srv=(\S+)/g), ([, address, port, backend, server]) => {
+      streams.push({ client: address === "unix" ? undefined : peerName(address!, Number(port)), backend: backend!, server: server! });
+    });
+    return streams;
   }
 
   /** Returns undefined for a worker of an earlier release. */

@@ -35,6 +35,8 @@ export const WRITES: Lane = { prefix: `${KEEP_ALIVE_PREFIX}writes-`, suffix: "+"
 export const SERVERS_PER_BACKEND = 32;
 /** Only the instances of busy pools take one, and this many receive more writes than one ingress usually carries. */
 export const WRITE_SERVERS = 128;
+/** The start of the names of the servers that lead to `retry.sock`. */
+export const RETRY_SERVER = "retry-";
 /** The address of a server without an instance, which is disabled. */
 export const NO_ADDRESS = "127.0.0.1:1";
 /** The requests a second, for each instance, from which a lane is busy. Below that, new connections take under 1 % of a core. */
@@ -126,8 +128,8 @@ backend ${backend}
   retries 2
 ${rules}
   use-server %[var(txn.server),field(2,/)] if TRUE
-  server retry-1 ${retry}
-  server retry-2 ${retry}`;
+  server ${RETRY_SERVER}1 ${retry}
+  server ${RETRY_SERVER}2 ${retry}`;
     }
     yield `  server ${server} ${address ?? `${NO_ADDRESS} disabled`} ${options}`;
   }

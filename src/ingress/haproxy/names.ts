@@ -12,6 +12,8 @@ export const KEEP_ALIVE_MAP = `${CONFIG_DIRECTORY}/keepalive.map`;
 export const TURNS_TABLE = "turns";
 /** The stick table that counts the failed gRPC calls of each instance. */
 export const GRPC_ERRORS_TABLE = "grpc-errors";
+/** The stick table that counts the responses with the status 101 of each server. */
+export const UPGRADES_TABLE = "upgrades";
 /** The backend through which a write reaches its second step. */
 export const SECOND_STEP = "writes";
 /** With HAProxy 2, a write whose body is still arriving passes it between the two steps. */

@@ -5,7 +5,8 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { endianness, tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import { peerName, deadPeers } from "../../../src/api/http/dead-peers.ts";
+import { deadPeers } from "../../../src/api/http/dead-peers.ts";
+import { peerName } from "../../../src/util/net/peer-name.ts";
 import { missingUnless, Root } from "../../support/prerequisites.ts";
 import { missingProgram } from "../../support/hosts/host-programs.ts";
 

@@ -35,6 +35,8 @@ const BAD = {
     outcome: UNANSWERED,
   },
   "answers with 404": { next: status(404), outcome: /undecided: nearly all of its responses have a 4xx status/ },
+  "redirects everything": { next: status(302), outcome: /undecided: nearly all of its responses are redirects/ },
+  "may fail gRPC calls in trailers": { old: grpcStatus(0), next: grpcStatus(5), isGrpc: true, outcome: /undecided: .* gRPC errors in trailers/ },
   "fails gRPC calls with INTERNAL": { old: grpcStatus(0), next: grpcStatus(13), isGrpc: true, outcome: ROLLED_BACK },
   "hangs on one gRPC method": { next: onPage("/cart", slow(Infinity)), paths: ["/", "/", "/cart"], isGrpc: true, outcome: UNANSWERED },
 };
@@ -46,8 +48,6 @@ const GOOD = {
   "has WebSockets": { paths: ["/", "/socket", "/socket"], warmUpMs: 5_000 },
   "loses its host": { old: slow(500), losesHost: true },
   "answers with 404 like the old one": { old: status(404) },
-  "redirects everything": { next: status(302), remark: /nearly all of the canary's responses are redirects/ },
-  "answers gRPC calls with NOT_FOUND": { old: grpcStatus(0), next: grpcStatus(5), isGrpc: true, remark: /gRPC errors in trailers.* are not seen/ },
 };
 
 /** By rate: the time in which a canary gets its 100 requests, and is observed for long enough. */
@@ -82,7 +82,6 @@ for (const rate of [1, 200]) {
       const world = await release(t, rate, scene);
       const promotion = world.messages.find((message) => message.includes("was promoted")) ?? JSON.stringify(world.service().canary);
       t.regex(promotion, /^the canary was promoted after 10 s/);
-      t.regex(world.service().canaryRemarks?.join() ?? "none", scene.remark ?? /^none$/);
     });
   }
 }

@@ -2,9 +2,11 @@
 import { once } from "node:events";
 import http from "node:http";
 import http2 from "node:http2";
+import { connect } from "node:net";
 import grpc from "@grpc/grpc-js";
 import ava from "ava";
 import { HangWatch } from "../../../src/ingress/hangs.ts";
+import { DELETE_AFTER_MS } from "../../../src/ingress/worker.ts";
 import { IngressTools } from "../../support/hosts/host-programs.ts";
 import { eventually } from "../../support/time/eventually.ts";
 import { openGrpcRig, same } from "./grpc-rig.ts";
@@ -25,9 +27,9 @@ async function watchHangs(rig, id) {
 }
 
 /** Resolves with the clients' requests when the instance holds them all. */
-async function hold(t, rig, count, method = "GET") {
+async function hold(t, rig, count, method = "GET", host = "a.test", more = {}) {
   const expected = rig.held.length + count;
-  const options = { host: LOOPBACK, port: rig.options.httpPort, path: "/hold", method, headers: { host: "a.test" }, agent: false };
+  const options = { host: LOOPBACK, port: rig.options.httpPort, path: "/hold", method, headers: { host }, agent: false, ...more };
   const requests = Array.from({ length: count }, () =>
     http
       .request(options)
@@ -64,6 +66,39 @@ test("30.2: a request that waits is open, and a WebSocket is not", async (t) => 
   t.like(await outcomesOf(rig, "web"), [{ attempts: 3, responses: 1, open: 2 }]);
 });
 
+test("30.2: informational responses are not counted, but an upgrade is", async (t) => {
+  const rig = await openRig(t);
+  const instance = await rig.instance("web");
+  await rig.apply({ web: service(["a.test"], instance) });
+  await rig.webSocket("a.test");
+  const requests = [...(await hold(t, rig, 2)), ...(await hold(t, rig, 2, "POST"))];
+  const informed = requests.map((request) => once(request, "information"));
+  for (const [at, response] of rig.held.entries()) {
+    if (at % 2 === 0) response.writeContinue();
+    else response.writeEarlyHints({ link: "</a>; rel=preload" });
+  }
+  await Promise.all(informed);
+  const totals = async () => (await rig.ingress.instanceTotals(new Set(["web"]))).totals;
+  t.like(await totals(), [{ requests: 1, outcomes: { attempts: 5, responses: 1, open: 4 } }]);
+  for (const response of rig.held) response.writeHead(500).end();
+  await Promise.all(requests.map((request) => once(request, "response")));
+  t.like(await totals(), [{ requests: 5, errors: 4, outcomes: { attempts: 5, responses: 5, open: 0 } }]);
+  t.is((await rig.ingress.currentTraffic()).get("web").hrsp_1xx, 0);
+});
+
+test("30.2: the upgrades of an instance are forgotten with its server", async (t) => {
+  const rig = await openRig(t);
+  const [gone, other] = [await rig.instance("gone"), await rig.instance("other")];
+  await rig.apply({ web: service(["a.test"], gone) });
+  (await rig.webSocket("a.test")).close();
+  t.deepEqual([...(await rig.haproxy.control.tableCounts("upgrades")).values()], [1]);
+  await rig.apply({ web: service(["a.test"], other) });
+  await rig.untilDraining();
+  rig.now += DELETE_AFTER_MS;
+  await rig.ingress.maintain();
+  t.is((await rig.haproxy.control.tableCounts("upgrades")).size, 0);
+});
+
 test("30.2: only the gRPC statuses that blame the server are errors", async (t) => {
   const server = new grpc.Server();
   server.register("/test.Shop/Order", ({ metadata }, done) => done({ code: Number(metadata.get("code")[0]) }), same, same, "unary");
@@ -94,6 +129,42 @@ test("a service hangs only once its clients give up, with a close or a reset", a
     for (const { socket } of requests) socket[leave]();
     t.deepEqual(await eventually("the hang", report), { unansweredPerSecond: 10, hasAnswered: true });
   }
+});
+
+test("a service whose long polls begin while another service hangs does not hang", async (t) => {
+  for (const [hanging, polling] of [
+    ["GET", "GET"],
+    ["GET", "POST"],
+    ["POST", "GET"],
+    ["POST", "POST"],
+  ]) {
+    const rig = await openRig(t);
+    await rig.apply({ web: service(["a.test"], await rig.instance("web")), chat: service(["b.test"], await rig.instance("chat")) });
+    const reports = [await watchHangs(rig, "web"), await watchHangs(rig, "chat")];
+    const requests = [];
+    for (const count of [1, 5]) {
+      requests.push(...(await hold(t, rig, 4 * count, hanging)));
+      await hold(t, rig, count, polling, "b.test");
+      for (const report of reports) t.is(await report(), undefined);
+    }
+    for (const { socket } of requests) socket.destroy();
+    await eventually("the hang", reports[0]);
+    t.is(await reports[1](), undefined, `${hanging} and ${polling}`);
+  }
+});
+
+test("behind a load balancer, only the clients that have left count as closed", async (t) => {
+  const rig = await openRig(t, { proxyProtocol: [LOOPBACK] });
+  await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+  const createConnection = () => {
+    const socket = connect(rig.options.httpPort, LOOPBACK);
+    socket.write("PROXY TCP4 192.0.2.1 192.0.2.2 4711 80\r\n");
+    return socket;
+  };
+  const [first] = await hold(t, rig, 3, "GET", "a.test", { agent: undefined, createConnection });
+  t.deepEqual(await rig.ingress.closedClients(), new Map());
+  first.socket.destroy();
+  t.is(await eventually("the closed client", async () => (await rig.ingress.closedClients()).get("web")), 1);
 });
 
 test("streams whose clients leave are no hang", async (t) => {

@@ -180,16 +180,14 @@ inBrowser("a canary shows the requests of both versions side by side, and is pro
   // This cluster has no ingress that could count requests.
   const requests = { canary: { requests: 200, errors: 2, unanswered: 1 }, earlier: { requests: 400, errors: 0, unanswered: 0 } };
   const outcomes = { canary: { attempts: 230, responses: 199, open: 0 }, earlier: { attempts: 400, responses: 400, open: 0 } };
-  const canaryRemarks = ["gRPC errors in trailers are not seen"];
   await tab.page.route("**/mesarch/v1/**/trial*", async (route) => {
     const response = await route.fetch();
     const json = await response.json();
-    await route.fulfill({ response, json: json.canary ? { ...json, canaryRemarks, canary: { ...json.canary, requests, outcomes } } : json });
+    await route.fulfill({ response, json: json.canary ? { ...json, canary: { ...json.canary, requests, outcomes } } : json });
   });
   await tab.page.getByRole("group", { name: "Canary", exact: true }).getByText("3 of 200 requests").waitFor();
   await tab.page.getByRole("group", { name: "Earlier version" }).getByText("0 of 400 requests").waitFor();
   await tab.shows("31 without a response so far");
-  await tab.shows("gRPC errors in trailers are not seen.");
   t.deepEqual([await tab.accessibilityViolations(), await tab.clippedParts()], [[], []]);
   await tab.page.unrouteAll({ behavior: "wait" });
 

@@ -78,7 +78,7 @@ export interface ServiceRecord {
   /** The run versions that began as canaries, and were not promoted; see rules/canary.ts. */
   readonly unpromoted?: readonly string[] | undefined;
   /** The latest automatic promotion of a canary, for its notification. */
-  readonly promotion?: { readonly at: number; readonly message: string; readonly remarks?: readonly string[] } | undefined;
+  readonly promotion?: { readonly at: number; readonly message: string } | undefined;
   /** The latest release step, stored before it is launched. */
   readonly step?: StepRecord | undefined;
   /** See failing-requests.ts of the usage. Releases up to 0.7.0 keep this field, and ignore it. */

@@ -44,15 +44,12 @@ export function CanaryCard({ service }: { readonly service: ServiceReport }): JS
           />
         </div>
       )}
-      {service.canaryRemarks?.map((remark) => (
-        <p key={remark}>{sentence(remark)}</p>
-      ))}
     </Card>
   );
 }
 
 function sentence(text: string): string {
-  return `${text.replace(/^(?!gRPC)./, (first) => first.toUpperCase())}.`;
+  return `${text.replace(/^./, (first) => first.toUpperCase())}.`;
 }
 
 interface RequestsProps {

@@ -3,7 +3,7 @@ import type { Feature } from "../../machine/feature.ts";
 import { hasCanary, isCanaryAvailable } from "../../machine/rules/canary.ts";
 import { Observations } from "./observation.ts";
 import { reviewCanary } from "./review.ts";
-import { canaryRemarks, canaryView } from "./view.ts";
+import { canaryView } from "./view.ts";
 
 export const canary: Feature = {
   deadlines: {
@@ -18,7 +18,7 @@ export const canary: Feature = {
   review: reviewCanary,
   serviceRemoving: (state, service) => void state.of(Observations).byService.delete(service),
   view(state, service) {
-    const [view, remarks] = [canaryView(state, service), canaryRemarks(state, service)];
-    return { ...(view && { canary: view }), ...(remarks.length > 0 && { canaryRemarks: remarks }) };
+    const view = canaryView(state, service);
+    return { ...(view && { canary: view }) };
   },
 };

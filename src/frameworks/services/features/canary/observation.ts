@@ -1,10 +1,9 @@
 /** One term's observations of a canary. They are not stored, so a takeover begins the counts and the time again. */
-import { type InstanceCounts, NO_OUTCOMES, NO_REQUESTS, type Outcomes } from "../../../../core/model/usage-reports.ts";
 import { hasCanary } from "../../machine/rules/canary.ts";
 import { modeOf } from "../../machine/rules/rollout-rules.ts";
 import { attemptOf } from "../../machine/rules/rollout-view.ts";
 import { isDeploying, type Service, type State } from "../../machine/state.ts";
-import type { Comparison } from "./decision.ts";
+import { type Comparison, type Counts, NO_COMPARISON } from "./counts.ts";
 
 export interface Observation {
   readonly attemptId: string;
@@ -12,9 +11,6 @@ export interface Observation {
   /** Since when the canary has been ready, or since the counts began again. */
   readySince: number | undefined;
   total: Comparison;
-  outcomes: Comparison<Outcomes>;
-  /** Whether `total` has requests from an ingress that counts no outcomes. */
-  lacksOutcomes: boolean;
   /** The last counts that were dropped because both versions failed. It is cleared when new ones allow a verdict. */
   outage: Comparison | undefined;
   undecidedSince: number | undefined;
@@ -28,18 +24,14 @@ export interface LastReport {
   readonly expiresAt: number;
   readonly epoch: string;
   /** By task id. */
-  readonly totals: ReadonlyMap<string, InstanceCounts>;
-  /** The task ids whose counts it has added to. `outcomes` already has the attempts that those have open. */
+  readonly totals: ReadonlyMap<string, Counts>;
+  /** The task ids whose counts it has added to. `total` already has the attempts that those have open. */
   readonly counted: Set<string>;
   /** The last differences in which the canary had requests. */
   readonly recent: Comparison;
-  /** The number of reports in which the canary has left requests unanswered, since it became ready. */
-  readonly lapses: number;
+  /** The number of reports in which the canary has dropped requests, since it became ready. */
+  readonly reportsWithDrops: number;
 }
-
-export const NO_COMPARISON: Comparison = { canary: NO_REQUESTS, earlier: NO_REQUESTS };
-
-const NO_COUNTS = { total: NO_COMPARISON, outcomes: { canary: NO_OUTCOMES, earlier: NO_OUTCOMES }, lacksOutcomes: false };
 
 export class Observations {
   readonly byService = new Map<Service, Observation>();
@@ -52,7 +44,7 @@ export function observationOf(state: State, service: Service): Observation | und
   if (isSuspended || !hasCanary(service) || !isDeploying(service) || modeOf(service) !== "rolling") return void byService.delete(service);
   const attemptId = attemptOf(service);
   if (byService.get(service)?.attemptId !== attemptId) {
-    const empty = { ...NO_COUNTS, readySince: undefined, outage: undefined, undecidedSince: undefined };
+    const empty = { total: NO_COMPARISON, readySince: undefined, outage: undefined, undecidedSince: undefined };
     byService.set(service, { ...empty, attemptId, startedAt: state.now, reports: new Map() });
   }
   return byService.get(service);
@@ -60,6 +52,6 @@ export function observationOf(state: State, service: Service): Observation | und
 
 /** A common outage must count neither for nor against the canary afterwards. */
 export function beginAgain(observation: Observation, now: number): void {
-  Object.assign(observation, { ...NO_COUNTS, outage: observation.total, readySince: now });
+  Object.assign(observation, { total: NO_COMPARISON, outage: observation.total, readySince: now });
   for (const { counted } of observation.reports.values()) counted.clear();
 }

@@ -12,14 +12,14 @@ import { currentVersion, type Service, type State, updateService } from "../../m
 import type { ChangeOptions, ChangeResult } from "../../views.ts";
 import { recordCanary } from "../traces/machine/deployment-spans.ts";
 import { trafficOf } from "./counting.ts";
-import { type Comparison, type Facts, judge } from "./decision.ts";
+import { failuresOf, requestsOf, requestsView } from "./counts.ts";
+import { type Doubt, type Facts, judge, MIN_REQUESTS, type Traffic } from "./decision.ts";
 import { beginAgain, type Observation, observationOf } from "./observation.ts";
-import { mayUseGrpc, remarksOn } from "./remarks.ts";
 
 /** Reports do not wake the machine. */
 const REVIEW_MS = 1_000;
 /** The doubts that concern only the canary. */
-const OWN_FAULTS = new Set(["unclear", "unanswered", "client_errors"]);
+const OWN_FAULTS = new Set<Doubt>(["unclear", "unanswered", "unanswered_alone", "client_errors", "redirects"]);
 
 export function factsOf(state: State, service: Service, observation: Observation): Facts {
   const traffic = trafficOf(state, service, observation);
@@ -44,14 +44,14 @@ export function reviewCanary(state: State, service: Service): void {
   observation.readySince = isCanaryAvailable(service) ? (observation.readySince ?? state.now) : undefined;
   const facts = factsOf(state, service, observation);
   const verdict = judge(currentVersion(service).app.canary!, facts);
-  const requests = facts.traffic?.total;
   observation.undecidedSince = verdict.kind === "undecided" ? (observation.undecidedSince ?? state.now) : undefined;
   if (verdict.kind === "pass") return promoteCanary(state, service, observation, undefined);
   if (verdict.kind === "fail") {
     const crashes = (): string => `the canary failed ${CRASH_LOOP_FAILURES} times in a row: ${causeOf(service.lastFailure!)}`;
-    return rejectCanary(state, service, observation, verdict.cause === "errors" ? describeRequests(service, requests!) : crashes());
+    return rejectCanary(state, service, observation, verdict.cause === "errors" ? describeRequests(facts.traffic!) : crashes());
   }
-  if (verdict.kind !== "undecided" || OWN_FAULTS.has(verdict.cause)) observation.outage = undefined;
+  const hasNewCounts = (cause: Doubt): boolean => cause === "trailers" && requestsOf(observation.total.canary) >= MIN_REQUESTS;
+  if (verdict.kind !== "undecided" || OWN_FAULTS.has(verdict.cause) || hasNewCounts(verdict.cause)) observation.outage = undefined;
   if (verdict.kind === "undecided" && verdict.cause === "both_fail") beginAgain(observation, state.now);
   if (facts.baseline === "unstable") service.failureSeries.clear();
 }
@@ -77,29 +77,29 @@ export function promote(state: State, id: string, version: string, { dryRun, aut
 
 /** `command` is undefined for an automatic promotion. */
 function promoteCanary(state: State, service: Service, observation: Observation, command: Pick<ChangeOptions, "author"> | undefined): void {
-  const requests = trafficOf(state, service, observation)?.total;
+  const traffic = trafficOf(state, service, observation);
   const how = command === undefined ? `the canary was promoted after ${currentVersion(service).app.canary!.seconds} s` : "promoted the canary";
-  const remarks = remarksOn(service, observation);
-  const message = [requests ? `${how}: ${describeRequests(service, requests)}` : how, ...remarks].join("; ");
+  const message = traffic ? `${how}: ${describeRequests(traffic)}` : how;
   markProven(state, service);
-  if (command === undefined) updateService(state, service, { promotion: { at: state.now, message, ...(remarks.length > 0 && { remarks }) } });
+  if (command === undefined) updateService(state, service, { promotion: { at: state.now, message } });
   recordEvent(state, service, { kind: "rollout", message, author: command?.author });
-  recordCanary(state, service, observation.startedAt, { name: "promoted" }, requests);
+  recordCanary(state, service, observation.startedAt, { name: "promoted" }, traffic && requestsView(traffic.total));
   state.dirty.add(service);
 }
 
 /** The rollback alone would let the canary serve until its replacement is ready. */
 function rejectCanary(state: State, service: Service, observation: Observation, message: string): void {
   const { runVersion } = currentVersion(service);
-  recordCanary(state, service, observation.startedAt, { name: "failed", error: "canary" }, trafficOf(state, service, observation)?.total);
+  const traffic = trafficOf(state, service, observation);
+  recordCanary(state, service, observation.startedAt, { name: "failed", error: "canary" }, traffic && requestsView(traffic.total));
   failRollout(state, service, { code: "canary", message, isStopped: true });
   if (!hasBaseline(service)) return;
   const canaries = [...service.instances.values()].filter(({ record }) => record.runVersion === runVersion && record.stopReason === undefined);
   for (const instance of canaries) stopInstance(state, instance, "updated");
 }
 
-function describeRequests(service: Service, { canary, earlier }: Comparison): string {
-  const [ofCanary, ofEarlier] = [canary, earlier].map(({ errors, unanswered }) => errors + unanswered);
-  if (ofCanary === 0 && mayUseGrpc(service)) return `no failure was seen in the canary's ${canary.requests} requests`;
-  return `the canary failed ${ofCanary} of ${canary.requests} requests, and the earlier version ${ofEarlier} of ${earlier.requests}`;
+function describeRequests({ total: { canary, earlier }, mayUseGrpc }: Traffic): string {
+  const [failures, requests] = [failuresOf(canary), requestsOf(canary)];
+  if (failures === 0 && mayUseGrpc) return `no failure was seen in the canary's ${requests} requests, without gRPC errors in trailers`;
+  return `the canary failed ${failures} of ${requests} requests, and the earlier version ${failuresOf(earlier)} of ${requestsOf(earlier)}`;
 }

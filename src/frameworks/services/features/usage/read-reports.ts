@@ -48,7 +48,7 @@ function readInstanceTotals({ epoch, totals }: Fields): InstanceTotals {
       requests: amount(requests),
       errors: amount(errors),
       unanswered: amount(unanswered),
-      ...(outcomes !== undefined && { outcomes: readOutcomes(object(outcomes)) }),
+      outcomes: readOutcomes(object(outcomes)),
     })),
   };
 }

@@ -5,6 +5,7 @@ import { needsHolderFirst } from "../volumes/guests/guest-dependencies.ts";
 import { endedAtCurrent } from "../instances/ended.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
 import type { Deployment } from "./rollout-state.ts";
+import { hasCanary } from "../rules/canary.ts";
 import { failureOf } from "../rules/rollout-view.ts";
 
 export function deploymentView({ id, version, parts }: Deployment): DeploymentView {
@@ -79,9 +80,9 @@ function awaitsOnlyStart(dependent: Service, id: string): boolean {
   return dependent.record.deployment?.phase === "blocked" && currentVersion(dependent).app.awaitOnlyStartOf?.includes(id) === true;
 }
 
-/** Whether the service's rollout has a running or ended instance of the new version. */
+/** Whether the service's rollout has a running or ended instance of the new version. A canary counts only after its promotion. */
 function hasStarted(service: Service): boolean {
-  if (service.record.deployment?.phase !== "rolling") return false;
+  if (service.record.deployment?.phase !== "rolling" || hasCanary(service)) return false;
   if (endedAtCurrent(service).length > 0) return true;
   const { runVersion } = currentVersion(service);
   return service.instances

@@ -43,13 +43,3 @@ test("a deploy token may tighten a canary, but neither weaken nor remove it", as
   }
   await succeed(...apply({ maxErrorRate: 0.01 }), "ci");
 });
-
-test("apply warns about a dependent that does not wait for the verdict on a canary", async (t) => {
-  const { succeed } = await startApi(t);
-  const warningsOf = async (...apps) => (await succeed("PUT /mesarch/v1/services?force=true", { id: "shop", apps })).warnings;
-  const early = (id, dependency) => idle(id, { dependencies: [dependency], awaitOnlyStartOf: [dependency] });
-  const warnings = await warningsOf(idle("web", { canary: CANARY }), early("a", "web"), idle("b", { dependencies: ["web"] }), early("c", "b"));
-  t.is(warnings.length, 1);
-  t.regex(warnings[0], /^\/shop\/a waits only for the start of \/shop\/web, .* service_healthy/);
-  t.regex((await warningsOf(early("d", "web")))[0], /^\/shop\/d waits only/);
-});

@@ -13,6 +13,8 @@ const healthChecks = [{ protocol: "COMMAND", command: { value: "check" }, maxCon
 export class World extends SilentCluster {
   /** For each instance, in one report. */
   requests = 100;
+  /** The informational responses that an ingress of 0.9.0 adds to those. */
+  hints = 0;
   intervalMs = 5_000;
   isDatabaseDown = false;
   isIngressSilent = false;
@@ -24,7 +26,7 @@ export class World extends SilentCluster {
   counted = [];
   /** Totals from a real ingress, which replace the made-up ones. */
   measured = undefined;
-  /** Returns the outcomes that an instance adds in one report. If it is undefined, the ingress is one of release 0.8.0. */
+  /** Returns the outcomes that an instance adds in one report. */
   outcomesOf = ({ requests, unanswered }) => ({ attempts: requests, responses: requests - unanswered });
 
   constructor(fields = {}) {
@@ -94,9 +96,15 @@ export class World extends SilentCluster {
       const total = this.totals.get(taskId) ?? { id: backendId(taskId), requests: 0, errors: 0, unanswered: 0 };
       const errors = this.isDatabaseDown || this.commandOf(taskId) === "bad" ? this.requests : 0;
       const unanswered = total.unanswered + (this.hanging.includes(this.commandOf(taskId)) ? this.requests : 0);
-      const added = this.outcomesOf?.({ cmd: this.commandOf(taskId), requests: this.requests, unanswered: unanswered - total.unanswered });
-      const outcomes = added && addOutcomes(total.outcomes ?? NO_OUTCOMES, { ...NO_OUTCOMES, ...added });
-      this.totals.set(taskId, { ...total, requests: total.requests + this.requests, errors: total.errors + errors, unanswered, outcomes });
+      const added = this.outcomesOf({ cmd: this.commandOf(taskId), requests: this.requests, unanswered: unanswered - total.unanswered });
+      const outcomes = addOutcomes(total.outcomes ?? NO_OUTCOMES, { ...NO_OUTCOMES, ...added });
+      this.totals.set(taskId, {
+        ...total,
+        requests: total.requests + this.requests + this.hints,
+        errors: total.errors + errors,
+        unanswered,
+        outcomes,
+      });
       return this.totals.get(taskId);
     });
     const instances = this.counted.includes("/web") ? (this.measured ?? { epoch: "1", totals }) : undefined;
