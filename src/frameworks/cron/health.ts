@@ -16,7 +16,7 @@ const OUTCOMES: Readonly<Record<Outcome, string>> = {
 };
 
 export function withHealth<View extends Facts>(view: View): View & { readonly health: Health } {
-  return { ...view, health: blocked(view) ?? unsuccessful(view) ?? { state: "healthy", reason: progressOf(view) } };
+  return { ...view, health: blocked(view) ?? hung(view) ?? unsuccessful(view) ?? { state: "healthy", reason: progressOf(view) } };
 }
 
 function blocked({ isPaused, removedParents = [], runs }: Facts): Health | undefined {
@@ -26,6 +26,14 @@ function blocked({ isPaused, removedParents = [], runs }: Facts): Health | undef
   if (failed !== undefined) return { state: "waiting", reason: `run ${failed.run} has not started: ${failed.launchFailure}` };
   const late = runs.find(({ isLate }) => isLate === true);
   return late && { state: "waiting", reason: `run ${late.run} has not started: ${late.message}` };
+}
+
+function hung({ runs, successCount }: Facts): Health | undefined {
+  const active = runs.find(({ seemsHung }) => seemsHung === true);
+  if (active === undefined) return undefined;
+  const evidence = successCount === 0 ? "the job has never succeeded" : "it has lasted far longer than the recent successful runs";
+  const remedy = "end it with mesarch cron kill, and give the job a time limit";
+  return { state: "failing", reason: `run ${active.run} seems to hang: it keeps later runs from starting, and ${evidence}; ${remedy}` };
 }
 
 function unsuccessful({ runs, last, errorsSinceLastSuccess: errors }: Facts): Health | undefined {

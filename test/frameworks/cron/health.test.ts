@@ -43,3 +43,46 @@ test("a job's health and metrics follow its runs", async (t) => {
   cluster.change("b", (state, job) => setPaused(state, job, true));
   t.is(health("b").state, "suspended");
 });
+
+/** The job is due every minute, and its runs last until the test ends them. */
+function everyMinute(fields: object = {}) {
+  const cluster = new SimulatedCluster();
+  cluster.endOf = () => undefined;
+  cluster.apply({ name: "a", schedule: "* * * * *", ...fields });
+  const passUntilStart = (): void => {
+    for (const { length } = cluster.starts; cluster.starts.length === length; ) cluster.pass(1_000);
+  };
+  const healthAfter = (ms: number) => {
+    cluster.pass(ms);
+    return cluster.machine.view("a", cluster.now.wall).health;
+  };
+  passUntilStart();
+  return { cluster, passUntilStart, healthAfter };
+}
+
+for (const fields of [{ overlap: "skip" }, { overlap: "queue" }, { overlap: "queue", epsilon: "PT10S" }]) {
+  test(`${JSON.stringify(fields)}: a first run that holds back two later ones makes its job failing, also after a takeover`, (t) => {
+    const { cluster, healthAfter } = everyMinute(fields);
+    t.is(healthAfter(1.5 * MINUTE).state, "healthy");
+    cluster.takeOver();
+    const { state, reason } = healthAfter(MINUTE);
+    t.is(state, "failing");
+    t.regex(reason, /^run 1 seems to hang: .* never succeeded/);
+    t.like(cluster.machine.view("a", cluster.now.wall).runs[0], { run: 1, state: "running" });
+    cluster.update(cluster.starts[0], TaskState.TASK_FINISHED);
+    t.is(healthAfter(1_000).state, "healthy");
+  });
+}
+
+test("a job whose runs usually cause skips is failing only when one lasts far longer", (t) => {
+  const { cluster, passUntilStart, healthAfter } = everyMinute();
+  cluster.pass(3.5 * MINUTE);
+  cluster.update(cluster.starts[0], TaskState.TASK_FINISHED);
+  passUntilStart();
+  t.is(healthAfter(10 * MINUTE).state, "healthy");
+  t.regex(healthAfter(MINUTE).reason, /seems to hang: .* far longer/);
+});
+
+test("a long run that holds back no other is healthy", (t) => {
+  t.is(everyMinute({ overlap: "allow" }).healthAfter(5 * MINUTE).state, "healthy");
+});

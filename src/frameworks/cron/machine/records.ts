@@ -59,6 +59,8 @@ export interface LaunchRecord {
   /** Kept until the task has started, to ask whether the launch arrived. Release 0.2.0 does not store it. */
   offerId?: string | undefined;
   startedAt?: number | undefined;
+  /** How many later runs in a row were skipped or missed because this attempt had not ended. */
+  skippedRuns?: number | undefined;
 }
 
 /** A run that is waiting or running. */

@@ -24,11 +24,19 @@ export type AttemptResult = Pick<HistoryEntry, "outcome" | "exitStatus" | "messa
  */
 export function triggerRun(state: State, job: Job, trigger: "schedule" | "parents", dueAt: number, queues: boolean = false): void {
   const { overlap } = job.definition.spec;
-  const skip = (message: string): void => recordWithoutRun(state, job, { trigger, outcome: "skipped", dueAt, message });
+  const skip = (message: string): void => {
+    countSkippedRun(job);
+    recordWithoutRun(state, job, { trigger, outcome: "skipped", dueAt, message });
+  };
   if (!queues && overlap === "replace") stopRuns(state, job, "a later run replaced it");
   if (!queues && overlap === "skip" && job.state.runs.length > 0) skip("an earlier run had not ended");
   else if (hasRoomForRun(state, job)) addRun(state, job, { trigger, dueAt });
   else skip("too many earlier runs had not ended");
+}
+
+/** The caller saves the job. */
+function countSkippedRun({ state: { runs } }: Job): void {
+  for (const { launch } of runs) if (launch !== undefined) launch.skippedRuns = (launch.skippedRuns ?? 0) + 1;
 }
 
 export function hasRoomForRun(state: State, job: Job): boolean {
@@ -38,6 +46,7 @@ export function hasRoomForRun(state: State, job: Job): boolean {
 
 export function addRun(state: State, job: Job, given: { readonly trigger: Trigger; readonly dueAt: number } & Partial<Run>): ActiveRun {
   const run = { number: ++job.state.lastRun, attempt: 1, ...given };
+  if (job.definition.spec.overlap === "allow") for (const { launch } of job.state.runs) if (launch !== undefined) launch.skippedRuns = undefined;
   job.state.runs.push(run);
   const active = registerRun(state, job, run);
   state.save(job);
@@ -70,6 +79,7 @@ export function reviewRun(state: State, active: ActiveRun): void {
   if (remainingMs < 0) {
     const wait = active.lookupProblem ?? briefReason(state.tracker, key)?.message ?? active.lastWaitReason;
     const reason = active.launchFailure ?? holdReason(state, active) ?? wait;
+    if (isBehindEarlierRun(active)) countSkippedRun(job);
     return endAttempt(state, active, {
       outcome: "missed",
       message: `it was not launched within epsilon${reason === undefined ? "" : `: ${reason}`}`,

@@ -9,7 +9,7 @@ import { dialectWarning } from "../schedules/dialects.ts";
 import { isInterval } from "../schedules/schedule.ts";
 import { hasCompletedFor } from "./dependencies.ts";
 import { isBusy, parentsOf } from "./parents.ts";
-import type { DefinitionRecord, HistoryEntry, JobState, Trigger } from "./records.ts";
+import type { DefinitionRecord, HistoryEntry, JobState, LaunchRecord, Trigger } from "./records.ts";
 import { holdReason } from "./runs.ts";
 import { type ActiveRun, activeRunsOf, type Job, type State } from "./state.ts";
 
@@ -24,6 +24,8 @@ export interface RunView {
   readonly host?: string | undefined;
   /** It should have been launched some seconds ago, and does not wait for another run. */
   readonly isLate?: true | undefined;
+  /** It keeps later runs from starting, and has lasted far longer than the job's successful runs, if there are any. */
+  readonly seemsHung?: true | undefined;
   /** Why it is waiting or being killed. */
   readonly message?: string | undefined;
   /** Why an agent could not start it. It is launched again, which uses up no attempt. */
@@ -57,6 +59,10 @@ export interface JobView extends Readonly<
 }
 
 const LATE_MS = 3_000;
+/** One skipped run is the usual result of a slow one. */
+const HUNG_SKIPS = 2;
+/** Applies to the longest of the recent successful runs. */
+const HUNG_FACTOR = 3;
 
 export function jobView(state: State, job: Job, wall: number): JobView {
   const { spec, owner } = job.definition;
@@ -105,7 +111,14 @@ function runView(state: State, active: ActiveRun, wall: number): RunView {
   const { taskId, host, startedAt } = launch;
   const progress = startedAt === undefined ? "starting" : "running";
   const shown = active.unreachableSince === undefined ? (stopReason === undefined ? progress : "killing") : "unreachable";
-  return { run, attempt, trigger, dueAt, state: shown, startedAt, taskId, host, launchFailure, message: stopReason };
+  const view: RunView = { run, attempt, trigger, dueAt, state: shown, startedAt, taskId, host, launchFailure, message: stopReason };
+  return shown !== "unreachable" && seemsHung(active.job, launch, wall) ? { ...view, seemsHung: true } : view;
+}
+
+/** With `overlap: queue`, the runs that it keeps waiting count like skipped ones. */
+function seemsHung({ definition, state: { runs, durations } }: Job, { at, startedAt = at, skippedRuns = 0 }: LaunchRecord, wall: number): boolean {
+  const queued = definition.spec.overlap === "queue" ? runs.filter(({ launch, trigger }) => launch === undefined && trigger !== "manual").length : 0;
+  return skippedRuns + queued >= HUNG_SKIPS && wall - startedAt > HUNG_FACTOR * Math.max(0, ...durations);
 }
 
 function isLate(state: State, active: ActiveRun, wall: number): boolean {
