@@ -303,10 +303,12 @@ guide("cluster/drills.md", async (page, t) => {
   t.regex(missed.err, /nothing was tested/);
   const [{ id: task }] = (await json("task list --framework services")).items;
   const elsewhere = await drill(
-    `--fault 'mesarch task kill ${task}; until mesarch task inspect ${task} | grep -q TASK_KILLED; do sleep 0.2; done' --hosts ${agent} --routes-of staff --request-timeout 10s`,
+    `--fault 'mesarch task kill ${task}; until mesarch task inspect ${task} | grep -q TASK_KILLED; do sleep 0.2; done' --hosts ${agent} --routes-of staff --request-timeout 10s --max-outage 1min`,
   );
   t.regex(elsewhere.out, /none of the hosts that --hosts names[^]*answered only with 401[^]*^Verdict +held/m, elsewhere.err);
-  t.regex((await drill("--fault true")).out, /^Verdict +held \(no effect seen\)$/m);
+  t.like(await drill("--fault true"), { code: 7, out: "" });
+  const replaced = await drill("--fault 'mesarch service restart web'");
+  t.regex(replaced.out, /^Run by +\S[^]*^Verdict +held$/m, replaced.err);
   saveService("{ id: db, cmd: 'test -e /root/mounted || exit 1; while test -e /root/mounted; do sleep 0.2; done; exit 1', cpus: 0.1 }");
   await sh("touch mounted; mesarch service apply web.yaml");
   const fault = `rm mounted; until mesarch service events db | grep -q 'status 1'; do sleep 0.2; done`;

@@ -109,7 +109,8 @@ test.serial.skipIf(Host.missing)("during a host's power cut, each request is one
   const retried = async () => (await collector.spans()).filter(({ attributes }) => attributes["mesarch.ingress.failed_instance"] === lost);
   const connection = `--masters ${cluster.addresses.join()} --identity admin.pem --timeout 1min`;
   const urls = "--url http://shop.test/secret?secret --url http://shop.test/cart";
-  const flags = `--canaries 1 --hold 1s --objective 2min ${urls} --recovery-timeout 3min --request-timeout ${TIMEOUT_SECONDS}s`;
+  // The requests for the cart fail until its instance has been replaced, which this test needs for its traces.
+  const flags = `--canaries 1 --hold 1s --objective 2min ${urls} --max-failed 100% --recovery-timeout 3min --request-timeout ${TIMEOUT_SECONDS}s`;
   let cutAt;
   const { code, out, err } = await runDrill(outside, `mesarch drill run ${connection} ${flags}`, {
     async fault() {

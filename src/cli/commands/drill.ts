@@ -1,4 +1,5 @@
 /** `mesarch drill`: faults on purpose, measured on one's own cluster. */
+import { hostname } from "node:os";
 import type { Command } from "commander";
 import { abortable } from "../../util/async/abort.ts";
 import { errorChain } from "../../util/base/errors.ts";
@@ -12,7 +13,9 @@ import { traceOfEnvironment } from "../../sdk/tracing.ts";
 import type { Define } from "../commands.ts";
 import { ApiClient } from "../../sdk/delegation/api-client.ts";
 import { addApplicationFlags, applicationOf, applicationOptions } from "../drill/application-options.ts";
-import { runDrill } from "../drill/drill.ts";
+import { loadIdentity } from "../../security/identity-file.ts";
+import { accountName } from "../../util/files/account-name.ts";
+import { type DrillOptions, runDrill } from "../drill/drill.ts";
 import { drillKinds, objectives, type DrillReport } from "../../core/model/drill-report.ts";
 import { defaultDirectory, newId, Reports } from "../drill/reports.ts";
 import { serveDrill } from "../drill/serve.ts";
@@ -46,7 +49,7 @@ const runOptions = {
     placeholder: "ms",
     group,
   }),
-  reports: path({ doc: "Directory of the latest 200 reports; default: mesarch/drills in $XDG_STATE_HOME or ~/.local/state", placeholder: "dir", group }),
+  reports: path({ doc: "Directory for up to 200 reports; default: mesarch/drills in $XDG_STATE_HOME or ~/.local/state", placeholder: "dir", group }),
   ...applicationOptions,
   ...customOptions,
 };
@@ -87,7 +90,7 @@ have 10 minutes. A request fails without a response in time, or with another cla
 
 The exit code is 0 when everything works again and met its objective, and 6 when an objective was missed. It is 1
 when a task was harmed, --check failed, or the cluster, a framework, a service or a URL did not recover. It is 7 when nothing
-was tested, for example if a fault with --hosts had no effect. It stays the same when the report cannot be saved.`;
+was tested, or the fault had no effect in some round. It stays the same when the report cannot be saved.`;
 
 async function runOnce(command: Command, io: Io): Promise<void> {
   const { values: config } = await compileOptions(command, runOptions, io, checkClient, runSources);
@@ -116,7 +119,7 @@ async function runOnce(command: Command, io: Io): Promise<void> {
   let report: DrillReport;
   try {
     const custom = await abortable(prepare(), stop.signal);
-    report = await runDrill({ ...asked, custom, id: newId(kind, new Date()), operator, note, signal: stop.signal });
+    report = await runDrill({ ...asked, custom, runner: runnerOf(masters.identity, io), id: newId(kind, new Date()), operator, note, signal: stop.signal });
   } catch (error) {
     if (stop.signal.aborted) throw stop.signal.reason;
     if (exitCodeOf(error) !== 1) throw error;
@@ -131,6 +134,13 @@ async function runOnce(command: Command, io: Io): Promise<void> {
   );
   note(await storeInCluster(operator, report, stop.signal));
   if (report.verdict !== "held") throw new Exit(report.verdict === "missed" ? EXIT_DRILL_MISSED : 1);
+  if (report.effect_seen === false) throw new Exit(EXIT_NOT_MEASURED);
+}
+
+function runnerOf(identity: string | undefined, { env }: Io): DrillOptions["runner"] {
+  const account = `${env["SUDO_USER"] || accountName()}@${hostname()}`;
+  const principal = identity === undefined ? undefined : loadIdentity(identity)?.grant?.principal;
+  return { run_by: principal || account, run_from: account };
 }
 
 function objective(kind: keyof typeof objectives): string {

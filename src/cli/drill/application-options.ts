@@ -18,12 +18,13 @@ export const applicationOptions = {
   routesOf: list({ doc: "Services whose routes are requested through each ingress", placeholder: "services", group }),
   maxOutage: duration({ doc: "Objective for the longest outage of each URL; default: none", group }),
   maxFailed: decimal({
-    doc: "Objective for each URL's share of failed requests, for example 1%; default: none",
+    doc: "Objective for each URL's share of failed requests, for example 5%; default: 1%, without the outages that --max-outage allows",
     min: 0,
     max: 1,
     placeholder: "share",
     group,
   }),
+  maxDataLoss: duration({ doc: "Objective for the interval of writes that a volume loses when it is recovered from a copy; default: none", group }),
   requestTimeout: duration({ doc: "Time after which a request counts as failed, at most 10s", default: "2s", min: 1, max: 10_000, group }),
   recoveryTimeout: duration({
     doc: "Maximum time for the cluster to recover, then for the application, and for --fault and --repair; default: see below",
@@ -63,6 +64,7 @@ export function applicationOf(command: Command, kind: DrillKind, config: Config,
   return {
     recovery: { ms: recoveryTimeout ?? RECOVERY_MS, longestMs: recoveryTimeout ?? (kind === "custom" ? CUSTOM_RECOVERY_MS : RECOVERY_MS) },
     requests: hasRequests ? { urls: url.map(parseUrl), serviceIds, timeoutMs, maxOutageMs, maxFailedShare } : undefined,
+    maxDataLossMs: config.maxDataLoss,
     checks: check.filter((each) => !EMPTY.test(each)).map((each) => (signal) => runCheck(each, config, io, signal)),
   };
 }

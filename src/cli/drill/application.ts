@@ -1,10 +1,13 @@
 /** Watches the user's application during a drill: its services, its URLs, and the user's own check. */
+import type { UrlObjectives } from "../../core/model/drill-application.ts";
 import type { DrillFacts, RoundReport } from "../../core/model/drill-report.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { delay } from "../../util/async/abort.ts";
 import { Scope } from "../../util/async/scope.ts";
 import { formatDuration } from "../../util/base/units.ts";
 import { someOf } from "../diagnostics/finding.ts";
+import { FaultNotCaused } from "./custom-round.ts";
+import { Recoveries } from "./recoveries.ts";
 import { PERIOD_MS } from "./request-log.ts";
 import { findTargets, nameOf } from "./request-targets.ts";
 import { ServiceComparison, STEADY_MS } from "./service-comparison.ts";
@@ -15,6 +18,7 @@ export interface ApplicationOptions {
   readonly api: ServicesApi;
   /** The cluster may take `longestMs` to recover. Then the application may take `ms`, or up to `longestMs` while a service is starting. */
   readonly recovery: { readonly ms: number; readonly longestMs: number };
+  readonly maxDataLossMs?: number | undefined;
   /** This and the next come only from the command line. A master must not request or run what a browser names. */
   readonly requests?: RequestOptions | undefined;
   /** Each returns how the user's command failed, or undefined if it succeeded. */
@@ -43,6 +47,7 @@ interface Context {
 }
 
 export const RECOVERY_MS = 60_000;
+const DEFAULT_MAX_FAILED_SHARE = 0.01;
 /** A shorter wait is not announced. */
 const ANNOUNCE_MS = 3_000;
 const POLL_MS = 200;
@@ -56,6 +61,7 @@ export class Application implements AsyncDisposable {
   readonly #skipped: string | undefined;
   #polling: Scope | undefined;
   #comparison: ServiceComparison | undefined;
+  #recoveries: Recoveries | undefined;
   /** The time at which the request for the latest list of services began. */
   #readAt = 0;
   #harmBefore = 0;
@@ -69,11 +75,12 @@ export class Application implements AsyncDisposable {
     this.#skipped = skipped;
   }
 
-  /** Rejects with `FaultNotCaused` if a URL fails already. */
+  /** Rejects with `FaultNotCaused` if a URL fails already, or if an objective for lost data cannot be checked. */
   static async watch(options: ApplicationOptions, context: Context): Promise<Application> {
     const { api, requests: { urls = [], serviceIds = [], timeoutMs = 0 } = {} } = options;
     const { operator, note, signal, now } = context;
     const skipped = await reasonToSkip(operator, api, signal);
+    if (skipped !== undefined && options.maxDataLossMs !== undefined) throw new FaultNotCaused(`--max-data-loss cannot be checked: ${skipped}`);
     const targets = await findTargets(urls, serviceIds, { api, timeoutMs, note, signal });
     for (const target of targets) {
       note(`sending ${1_000 / PERIOD_MS} requests a second to ${nameOf(target)}`);
@@ -103,6 +110,8 @@ export class Application implements AsyncDisposable {
     this.#traffic.beginRound();
     if (this.#skipped !== undefined) return;
     const views = await readServices(this.#options.api, signal);
+    this.#recoveries ??= new Recoveries(views);
+    this.#recoveries.observe(views);
     const comparison = (this.#comparison = new ServiceComparison(views, now(), this.#comparison));
     this.#polling = new Scope("services");
     this.#polling.run((stopped) => this.#poll(comparison, Math.max(POLL_MS, POLL_MS_PER_SERVICE * views.length), stopped));
@@ -126,10 +135,11 @@ export class Application implements AsyncDisposable {
     const failures = [...ofServices, ...this.#traffic.findings, ...ofChecks];
     this.#isBroken = this.#isUnread || failures.length > 0;
     return {
-      ...(services && { services }),
+      ...(services && !this.#isUnread && !this.#comparison!.isEmpty && { services }),
       ...(hasChecks && { check: ofChecks.length === 0 ? "passed" : "failed" }),
       findings: unsteady.length === 0 ? failures : [...failures, `not compared, as not steadily ready before the fault: ${someOf(unsteady)}`],
-      wasAffected: this.#isBroken || (services ?? []).length > 0 || this.#traffic.harm > this.#harmBefore,
+      wasAffected:
+        this.#isBroken || (services ?? []).length > 0 || this.#comparison?.hasReplacements === true || this.#traffic.harm > this.#harmBefore,
     };
   }
 
@@ -138,13 +148,15 @@ export class Application implements AsyncDisposable {
     this.#traffic.judge(0);
   }
 
-  get facts(): Pick<DrillFacts, "services_skipped" | "urls" | "max_outage_ms" | "max_failed_share" | "caveats"> {
-    const { requests } = this.#options;
+  get facts(): Pick<DrillFacts, "services_skipped" | "urls" | keyof UrlObjectives | "recoveries" | "max_data_loss_ms" | "caveats"> {
+    const { requests, maxDataLossMs } = this.#options;
+    const recoveries = this.#recoveries?.reports ?? [];
     return {
       ...(this.#skipped !== undefined && { services_skipped: this.#skipped }),
       ...(requests && { urls: this.#traffic.reports, caveats: this.#traffic.caveats(requests.maxOutageMs) }),
-      ...(requests?.maxOutageMs !== undefined && { max_outage_ms: requests.maxOutageMs }),
-      ...(requests?.maxFailedShare !== undefined && { max_failed_share: requests.maxFailedShare }),
+      ...(requests && objectivesOf(requests)),
+      ...(recoveries.length > 0 && { recoveries }),
+      ...(maxDataLossMs !== undefined && { max_data_loss_ms: maxDataLossMs }),
     };
   }
 
@@ -174,6 +186,7 @@ export class Application implements AsyncDisposable {
       const views = await readServices(this.#options.api, signal).catch(() => undefined);
       if (views === undefined) continue;
       comparison.observe(views, this.#context.now());
+      this.#recoveries?.observe(views);
       this.#readAt = requestedAt;
     }
   }
@@ -199,4 +212,13 @@ export class Application implements AsyncDisposable {
       note(`waiting up to ${formatDuration(ms)}${longer} for ${someOf(awaited) || "the services framework"}`);
     }
   }
+}
+
+/** A share that the user gives counts every request. */
+function objectivesOf({ maxOutageMs, maxFailedShare }: RequestOptions): UrlObjectives {
+  return {
+    ...(maxOutageMs !== undefined && { max_outage_ms: maxOutageMs }),
+    max_failed_share: maxFailedShare ?? DEFAULT_MAX_FAILED_SHARE,
+    ...(maxOutageMs !== undefined && maxFailedShare === undefined && { share_excludes_outages: true }),
+  };
 }

@@ -33,6 +33,7 @@ export class Census implements AsyncDisposable {
   readonly #ended = new Map<string, TaskView>();
   readonly #over = new AbortController();
   readonly #watching: Promise<void>;
+  #wasAnyStopped = false;
 
   private constructor(options: CensusOptions, before: ReadonlyMap<string, TaskView>, logs: ReadonlyMap<string, CanaryLog>) {
     this.#options = options;
@@ -54,6 +55,11 @@ export class Census implements AsyncDisposable {
     return this.#before.size;
   }
 
+  /** Whether `outcome` has found a task that its framework or an operator has killed, as they do to replace an instance. */
+  get wasAnyStopped(): boolean {
+    return this.#wasAnyStopped;
+  }
+
   /**
    * Call it when the cluster has recovered. The fault itself has ended the tasks on the down agents, so they do not count as harmed.
    * Those are read after a loss has been seen, because a rebooted host can pass for healthy until its new agent is admitted (5.8).
@@ -69,7 +75,9 @@ export class Census implements AsyncDisposable {
     let endedWithHost = 0;
     const wasDown = (launchId: string): boolean => downAgents?.has(this.#before.get(launchId)?.record?.agentId ?? "") === true;
     for (const [launchId, before] of this.#before) {
-      const fate = fateOf(live.get(launchId) ?? (await this.#known(launchId)));
+      const task = live.get(launchId) ?? (await this.#known(launchId));
+      const fate = fateOf(task);
+      this.#wasAnyStopped ||= task?.record?.kill !== undefined && before.record?.kill === undefined;
       if (fate !== "lost" && fate !== "killed") continue;
       ended.add(launchId);
       if (wasDown(launchId)) {

@@ -42,6 +42,7 @@ export interface DrillOptions {
   readonly trace?: TraceHeaders | undefined;
   /** Longest wait for an answer of the cluster, in milliseconds. */
   readonly timeoutMs: number;
+  readonly runner: Required<Pick<DrillReport, "run_by" | "run_from">>;
   /** Under which the report is kept. */
   readonly id: string;
   readonly operator: OperatorClient;
@@ -56,6 +57,8 @@ interface Setting {
   readonly strength: Strength;
   readonly application: Application;
   readonly recorder: TimelineRecorder;
+  /** The number of tasks that ran before the first fault. */
+  runningBefore?: number;
 }
 
 type RoundOptions = DrillOptions & Pick<Stage, "mark">;
@@ -66,7 +69,7 @@ const MISSED_HOSTS = "none of the hosts that --hosts names restarted, fell silen
 /** A round is given up when it takes so much longer than its objective. */
 const ROUND_MARGIN_MS = 30_000;
 
-/** Rejects when nothing was struck: refused, no room for canaries, given up, or a fault with named hosts had no effect. What fails later is a report of that. */
+/** Rejects when nothing was struck: refused, no room for canaries, given up, or the fault had no effect. What fails later is a report of that. */
 export async function runDrill(options: DrillOptions): Promise<DrillReport> {
   const { kind, operator, note, signal } = options;
   const strength = await readiness(options);
@@ -76,6 +79,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillReport> {
     id: options.id,
     ...(options.custom?.name !== undefined && { name: options.custom.name }),
     started_at: recorder.startedAt.toISOString(),
+    ...options.runner,
     cluster: (await operator.status({ signal })).clusterId,
     version: version(),
     canaries: options.canaries,
@@ -88,10 +92,11 @@ export async function runDrill(options: DrillOptions): Promise<DrillReport> {
   // Also when a drill before this one, or an upgrade, has just ended.
   await whenWhole(operator, strength, signal);
   await using application = await Application.watch(options.application, { operator, note, signal, now: recorder.now });
-  const { rounds, failure } = await runRounds(options, { canaries, placed, strength, application, recorder });
-  const report = drillReport({ ...facts, ...application.facts, timeline: recorder.timeline }, rounds, failure);
-  const hasHosts = (options.custom?.agentIds ?? []).length > 0;
-  if (!hasHosts || report.verdict !== "held" || rounds.some(({ effect_seen }) => effect_seen)) return report;
+  const setting: Setting = { canaries, placed, strength, application, recorder };
+  const { rounds, failure } = await runRounds(options, setting);
+  const report = drillReport({ ...facts, ...application.facts, timeline: recorder.timeline, runningBefore: setting.runningBefore }, rounds, failure);
+  if (report.verdict !== "held" || rounds.some(({ effect_seen }) => effect_seen)) return report;
+  if ((options.custom?.agentIds ?? []).length === 0) throw new FaultNotCaused(`nothing was tested: ${NO_EFFECT}. Check that the fault happened`);
   throw new FaultNotCaused(`nothing was tested: ${MISSED_HOSTS}, and the drill noticed no other effect. Check the fault and the names`);
 }
 
@@ -140,6 +145,7 @@ async function oneRound(options: DrillOptions, setting: Setting, round: number):
   // The previous round may have taken some canaries down with their host.
   if (options.kind === "custom") await canaries.launch(options.canaries, strength.agents, signal);
   await using census = await Census.begin({ operator, frameworkId: canaries.frameworkId, signal });
+  setting.runningBefore ??= census.running;
   await application.beginRound();
   const resubscriptions = new Resubscriptions(operator, (await operator.frameworks({ signal })).filter(({ id }) => id !== canaries.frameworkId));
   const following = new Scope("frameworks");
@@ -157,7 +163,7 @@ async function oneRound(options: DrillOptions, setting: Setting, round: number):
   const unplanned = unplannedFailovers(await leadershipsAfter(operator, epoch, signal), struck.endedEpoch);
   const absent = frameworks.filter(({ outcome }) => outcome === "absent");
   const hasResubscribed = frameworks.some(({ after_ms }) => after_ms !== null);
-  const wasNoticed = struck.wasNoticed !== false || wasAffected || hasResubscribed || tasks.findings.length + absent.length > 0;
+  const wasNoticed = struck.wasNoticed !== false || wasAffected || hasResubscribed || census.wasAnyStopped || tasks.findings.length + absent.length > 0;
   const findings = [
     ...(struck.missedHosts === true ? [MISSED_HOSTS] : wasNoticed ? [] : [NO_EFFECT]),
     ...tasks.findings,

@@ -71,9 +71,11 @@ export class IngressLog {
     if (this.#rounds.every(({ recoveredAt }) => recoveredAt === undefined)) return undefined;
     const logs = this.#rounds.map(({ strict, lenient, recoveredAt }) => (recoveredAt === undefined ? strict : lenient));
     const summaries = logs.map((log) => log.summary());
+    const inOutages = summaries.reduce((sum, { failed_in_outages = 0 }) => sum + failed_in_outages, 0);
     return {
       sent: summaries.reduce((sum, { sent }) => sum + sent, 0),
       failed: summaries.reduce((sum, { failed }) => sum + failed, 0),
+      ...(inOutages > 0 && { failed_in_outages: inOutages }),
       longest_outage_ms: Math.max(...summaries.map(({ longest_outage_ms }) => longest_outage_ms)),
       mostlyFailingMs: Math.max(...logs.map(({ mostlyFailingMs }) => mostlyFailingMs)),
     };

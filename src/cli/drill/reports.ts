@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { MesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { replaceFile } from "../../util/files/replace-file.ts";
+import { type RetainedReport, surplusReports } from "../../core/model/drill-retention.ts";
 import { idsNamed } from "../../core/model/ids.ts";
 import { API_VERSION } from "../output/render.ts";
 import type { DrillKind, DrillReport } from "../../core/model/drill-report.ts";
 
-/** The latest are kept. */
 const KEPT = 200;
 /** Only what drills have written is listed, and removed when there are more. */
 const FILE = /^(\d{8}-\d{6}-\d{3}-[a-z-]+)\.json$/;
@@ -41,13 +41,31 @@ export class Reports {
     this.directory = directory;
   }
 
-  /** Writes one, and removes the oldest beyond those that are kept. Returns its path. Rejects with what the file system says. */
+  /** Writes the report, removes the surplus ones, and returns its path. Rejects with the file system's error. */
   async keep(report: DrillReport): Promise<string> {
     await makeDirectory(this.directory, 0o755);
     const path = join(this.directory, `${report.id}.json`);
     await replaceFile(path, `${JSON.stringify({ apiVersion: API_VERSION, ...report }, undefined, 2)}\n`);
-    for (const id of this.ids().slice(KEPT)) rmSync(join(this.directory, `${id}.json`), { force: true });
+    const all = this.ids().reverse();
+    const surplus =
+      all.length <= KEPT
+        ? []
+        : surplusReports(
+            all.map((id) => this.#labelsOf(id)),
+            KEPT,
+          );
+    for (const { id } of surplus) rmSync(join(this.directory, `${id}.json`), { force: true });
     return path;
+  }
+
+  /** Only a custom fault has a name, so the other files are not read. */
+  #labelsOf(id: string): RetainedReport & { readonly id: string } {
+    const kind = id.replace(/^[\d-]+/, "");
+    try {
+      return { id, kind, name: kind === "custom" ? this.read(id).name : undefined };
+    } catch {
+      return { id, kind };
+    }
   }
 
   /** Newest first. None when there is no directory. */

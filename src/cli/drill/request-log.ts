@@ -6,6 +6,9 @@
  *   outage           |-----------|           between two successful responses
  *
  * So a server that hangs for a second and then answers everything has an outage, although no request failed.
+ *
+ * A URL that fails only in part also has a short outage around each failure. So the failures of an outage count as `failed_in_outages` only
+ * if it lasts for `MIN_OUTAGE_MS`, or is the longest in a round that has no such outage.
  */
 import { longestIntervals, type Outage, reportLimits, type UrlReport } from "../../core/model/drill-application.ts";
 
@@ -37,10 +40,20 @@ export class RequestLog {
   /** The requests since the failures have begun to outnumber the successes, their present lead, and their largest. */
   #stretch = { requests: 0, lead: 0, peak: 0 };
   #longestStretch = 0;
+  #failuresInARow = 0;
+  /** Without the outage that is under way, and without a short one of this round. */
+  #failedInOutages = 0;
+  /** The most failures in a row in this round. */
+  #longestSeries = 0;
 
   /** `workingAt` is a time at which the address is known to have worked. */
   constructor(workingAt?: number) {
     this.#lastSuccessAt = workingAt;
+  }
+
+  beginRound(): void {
+    this.#failedInOutages += this.#shortOutageFailures();
+    this.#longestSeries = 0;
   }
 
   begin(sentAt: number): LoggedRequest {
@@ -96,9 +109,11 @@ export class RequestLog {
 
   /** Requests that are still open are left out. */
   summary(): Omit<UrlReport, "url" | "address" | "recovered"> {
+    const inOutages = this.#failedInOutages + this.#shortOutageFailures() + outageFailures(this.#failuresInARow);
     return {
       sent: this.#sent,
       failed: this.#failed,
+      ...(inOutages > 0 && { failed_in_outages: inOutages }),
       longest_outage_ms: this.#longestOutageMs(),
       outages: longestIntervals(this.#intervals, reportLimits.intervals),
       unmeasured_ms: Math.round(this.#unmeasuredMs),
@@ -110,6 +125,10 @@ export class RequestLog {
     const ongoingMs = isFailing ? this.#intervals.at(-1)!.to_ms - (this.#lastSuccessAt ?? 0) : 0;
     const longestMs = Math.round(Math.max(this.#longestGapMs, ongoingMs));
     return this.#failed > 0 || longestMs >= MIN_OUTAGE_MS ? longestMs : 0;
+  }
+
+  #shortOutageFailures(): number {
+    return this.#longestSeries - outageFailures(this.#longestSeries);
   }
 
   #countEnded(): void {
@@ -129,6 +148,9 @@ export class RequestLog {
     this.#countedUntil = sentAt;
     this.#extendStretch(failure !== undefined);
     this.#successesInARow = failure === undefined ? this.#successesInARow + 1 : 0;
+    if (failure === undefined) this.#failedInOutages += outageFailures(this.#failuresInARow);
+    this.#failuresInARow = failure === undefined ? 0 : this.#failuresInARow + 1;
+    this.#longestSeries = Math.max(this.#longestSeries, this.#failuresInARow);
     if (failure === undefined) {
       if (last !== undefined && wasFailing) this.#intervals[this.#intervals.length - 1] = { ...last, to_ms: Math.round(at) };
       return;
@@ -142,4 +164,9 @@ export class RequestLog {
     if (this.#intervals.length >= 2 * reportLimits.intervals) this.#intervals = longestIntervals(this.#intervals, reportLimits.intervals);
     this.#intervals.push({ from_ms: Math.round(sentAt), to_ms: Math.round(at), failed: 1, reason: failure });
   }
+}
+
+/** Returns 0 if that many failures in a row span less than `MIN_OUTAGE_MS`. */
+function outageFailures(inARow: number): number {
+  return inARow * PERIOD_MS >= MIN_OUTAGE_MS ? inARow : 0;
 }

@@ -63,7 +63,19 @@ async function run(
   const bearer = caller && { token: caller.authorization.replace(/^Bearer +/i, ""), ca: ca ?? "" };
   const api = new ApiClient({ name: "services", operator, bearer, timeoutMs: TIMEOUT_MS });
   const application = { api, recovery: { ms: RECOVERY_MS, longestMs: RECOVERY_MS } };
-  const report = await runDrill({ ...settings, application, kind, id: newId(kind, new Date()), masters, credentials, operator, note, signal });
+  const runner = { run_by: caller?.principal || "anonymous", run_from: "web UI" };
+  const report = await runDrill({
+    ...settings,
+    application,
+    runner,
+    kind,
+    id: newId(kind, new Date()),
+    masters,
+    credentials,
+    operator,
+    note,
+    signal,
+  });
   note(await storeInCluster(operator, report, signal));
   return report;
 }

@@ -64,6 +64,16 @@ export class ServiceComparison {
     for (const service of this.#compared.values()) service.restartsAtRepair = service.view?.restarts ?? 0;
   }
 
+  /** Whether no service takes part. */
+  get isEmpty(): boolean {
+    return this.#compared.size === 0;
+  }
+
+  /** Whether a rollout has begun to replace instances, even if it has stopped none yet. */
+  get hasReplacements(): boolean {
+    return this.#compared.values().some(({ before, view }) => view?.runVersion !== before.runVersion);
+  }
+
   /** The ids of the services that have not recovered yet. */
   get awaited(): string[] {
     return this.#unrecovered().map(({ before }) => before.id);

@@ -1,8 +1,8 @@
 /** Drills for people. */
 import { measured, table, type Column, type Kind } from "../output/render.ts";
 import { printable } from "../../util/base/printable.ts";
-import { failedShare, formatShare, type RequestFigures, type ServiceReport, type UrlObjectives, type UrlReport } from "../../core/model/drill-application.ts";
-import { describeFailedShare, type DrillReport, type FrameworkReport, type RoundReport, type TaskCounts } from "../../core/model/drill-report.ts";
+import { countedShare, describeRecovery, failedShare, formatShare, type RequestFigures, type ServiceReport, type UrlObjectives, type UrlReport } from "../../core/model/drill-application.ts";
+import { checkedTasks, describeFailedShare, describeRunner, type DrillReport, type FrameworkReport, type RoundReport, type TaskCounts } from "../../core/model/drill-report.ts";
 
 const SHOWN_FRAMEWORKS = 20;
 const SHOWN_SERVICES = 10;
@@ -14,26 +14,29 @@ export const drills: Kind<DrillReport> = {
   columns: [
     { header: "ID", value: (row) => row.id },
     { header: "KIND", value: kindOf },
-    { header: "ROUNDS", value: (row) => row.rounds, align: "right" },
+    { header: "ROUNDS", value: (row) => (row.completed_rounds === undefined ? row.rounds : `${row.completed_rounds}/${row.rounds}`), align: "right" },
     { header: "P50", value: (row) => time(row.failover_ms.p50), align: "right" },
     { header: "MAX", value: (row) => time(row.failover_ms.max), align: "right" },
     { header: "OBJECTIVE", value: (row) => time(row.objective_ms), align: "right" },
-    { header: "TASKS", value: (row) => row.tasks.running_before, align: "right" },
-    { header: "HARMED", value: (row) => harmed(row.tasks), align: "right" },
+    { header: "TASKS", value: (row) => row.tasks.running_before || undefined, align: "right" },
+    { header: "HARMED", value: (row) => checkedTasks(row) && harmed(checkedTasks(row)!), align: "right" },
     { header: "VERDICT", value: verdictOf },
+    { header: "RUN BY", value: (row) => row.run_by && printable(row.run_by), wide: true },
     { header: "CLUSTER", value: (row) => row.cluster, wide: true },
   ],
 };
 
 export function drillScreen(report: DrillReport): string {
-  const { failover_ms, tasks, results } = report;
+  const { failover_ms, results, completed_rounds } = report;
   const isCustom = report.kind === "custom";
-  const withHost = tasks.ended_with_host ? `; ${tasks.ended_with_host} ended with their host` : "";
+  const runner = describeRunner(report);
   const lines: [string, string][] = [
     ["Drill", `${kindOf(report)}, ${report.id}`],
     ["Cluster", report.cluster],
+    ...(runner === undefined ? [] : [["Run by", printable(runner)] as [string, string]]),
+    ...(completed_rounds ? [["Rounds", `${completed_rounds} of ${report.rounds} were completed; times, tasks, frameworks and services cover only those`] as [string, string]] : []),
     [isCustom ? "Wait" : "Failover", `p50 ${time(failover_ms.p50) ?? "-"}, p99 ${time(failover_ms.p99) ?? "-"}, max ${time(failover_ms.max) ?? "-"}; objective ${time(report.objective_ms)}`],
-    ["Tasks", `${tasks.running_before} were running; ${tasks.lost} lost, ${tasks.killed} killed, ${tasks.restarted} restarted, ${tasks.duplicated} duplicated${withHost}`],
+    ["Tasks", describeTasks(report)],
     ...frameworkLines(report.frameworks ?? []),
     ...serviceLines(report),
     ...urlLines(report),
@@ -56,8 +59,17 @@ export function describeFramework({ id, name, outcome, after_ms }: FrameworkRepo
   return printable(`${name} ${outcome === "subscribed" ? "" : `(${id}) `}${outcomes[outcome]}`);
 }
 
+function describeTasks(report: DrillReport): string {
+  const tasks = checkedTasks(report);
+  if (tasks === undefined) return `${report.tasks.running_before ? `${report.tasks.running_before} were running; ` : ""}not checked, because no round was completed`;
+  const withHost = tasks.ended_with_host ? `; ${tasks.ended_with_host} ended with their host` : "";
+  return `${tasks.running_before} were running; ${tasks.lost} lost, ${tasks.killed} killed, ${tasks.restarted} restarted, ${tasks.duplicated} duplicated${withHost}`;
+}
+
 function verdictOf(report: DrillReport): string {
-  const remarks = [report.effect_seen === false && "no effect seen", report.verdict === "held" && describeFailedShare(report)].filter(Boolean);
+  const { recoveries = [], max_data_loss_ms = Infinity } = report;
+  const losses = recoveries.map((each) => printable(`${describeRecovery(each)}${each.lost_ms > max_data_loss_ms ? `; objective ${time(max_data_loss_ms)}` : ""}`));
+  const remarks = [report.effect_seen === false && "no effect seen", report.verdict === "held" && describeFailedShare(report), ...losses].filter(Boolean);
   return remarks.length === 0 ? report.verdict : `${report.verdict} (${remarks.join("; ")})`;
 }
 
@@ -100,12 +112,14 @@ function describeUrl(report: UrlReport, objectives: UrlObjectives): string {
 }
 
 /** An objective is shown only if it was missed. */
-function describeFigures(figures: RequestFigures, { max_outage_ms = Infinity, max_failed_share = Infinity }: UrlObjectives): string[] {
+function describeFigures(figures: RequestFigures, objectives: UrlObjectives): string[] {
+  const { max_outage_ms = Infinity, max_failed_share = Infinity, share_excludes_outages } = objectives;
   const { sent, failed, longest_outage_ms } = figures;
-  const share = failedShare(figures);
+  const [share, counted] = [failedShare(figures), countedShare(figures, objectives)];
   return [
     `${failed} of ${sent} requests failed${failed === 0 ? "" : ` (${formatShare(share)})`}`,
-    ...(share > max_failed_share ? [`objective ${formatShare(max_failed_share)}`] : []),
+    ...(share_excludes_outages && failed > 0 ? [`${formatShare(counted)} outside outages`] : []),
+    ...(counted > max_failed_share ? [`objective ${formatShare(max_failed_share)}`] : []),
     longest_outage_ms === 0 ? "no outage" : `longest outage ${time(longest_outage_ms)}`,
     ...(longest_outage_ms > max_outage_ms ? [`objective ${time(max_outage_ms)}`] : []),
   ];

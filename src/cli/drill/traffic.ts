@@ -1,7 +1,7 @@
 /** Sends a client's requests through a whole drill. The schedule is fixed, because a client that waits for each response hides a hang. */
 import { randomBytes } from "node:crypto";
 import { setMaxListeners } from "node:events";
-import type { UrlReport } from "../../core/model/drill-application.ts";
+import type { RequestFigures, UrlReport } from "../../core/model/drill-application.ts";
 import { delay } from "../../util/async/abort.ts";
 import { measured } from "../output/render.ts";
 import { IngressLog } from "./ingress-log.ts";
@@ -59,7 +59,10 @@ export class Traffic implements Disposable {
   }
 
   beginRound(): void {
-    for (const { ingress } of this.#measured) ingress?.beginRound(this.#now());
+    for (const { log, ingress } of this.#measured) {
+      log.beginRound();
+      ingress?.beginRound(this.#now());
+    }
   }
 
   /** Excuses the ingresses on these hosts for this round, except on a route that has no other ingress. */
@@ -109,7 +112,7 @@ export class Traffic implements Disposable {
         ...(address !== undefined && { address }),
         recovered: !this.#unrecovered.has(each),
         ...each.log.summary(),
-        ...(judged && { judged: { sent: judged.sent, failed: judged.failed, longest_outage_ms: judged.longest_outage_ms } }),
+        ...(judged && { judged: figuresOf(judged) }),
         ...each.traces.summary(),
       };
     });
@@ -153,6 +156,10 @@ export class Traffic implements Disposable {
     this.#dueAt = now;
     return now;
   }
+}
+
+function figuresOf({ mostlyFailingMs: _, ...figures }: NonNullable<IngressLog["judged"]>): RequestFigures {
+  return figures;
 }
 
 /** The status before the fault was below 500. */

@@ -46,6 +46,8 @@ export interface Outage extends Interval {
 export interface RequestFigures {
   readonly sent: number;
   readonly failed: number;
+  /** The part of `failed` that was sent while no request succeeded; see request-log.ts. Absent if it is 0. */
+  readonly failed_in_outages?: number;
   readonly longest_outage_ms: number;
 }
 
@@ -54,6 +56,8 @@ export interface UrlObjectives {
   readonly max_outage_ms?: number;
   /** The objective for each URL's share of failed requests, from 0 to 1. */
   readonly max_failed_share?: number;
+  /** The requests within outages do not count toward that share, because `max_outage_ms` judges them. */
+  readonly share_excludes_outages?: true;
 }
 
 export interface UrlReport extends RequestFigures {
@@ -86,6 +90,24 @@ export interface ServiceReport {
   readonly down_ms: number;
 }
 
+/** The volumes of one instance were recovered from a copy or a snapshot, which lacks the writes between the two times. */
+export interface RecoveryReport {
+  readonly service: string;
+  readonly index: number;
+  /** Their paths in the container. */
+  readonly volumes: readonly string[];
+  /** Unlike the report's other times, these two are dates in ISO 8601. */
+  readonly lost_from: string;
+  readonly lost_until: string;
+  readonly lost_ms: number;
+}
+
+export function describeRecovery({ service, index, volumes, lost_from, lost_until, lost_ms }: RecoveryReport): string {
+  const name = `${service} #${index}${volumes.length === 0 ? "" : ` (${volumes.join(", ")})`}`;
+  const loss = lost_ms === 0 ? "no writes" : `the writes of ${Math.ceil(lost_ms / 100) / 10}s, from ${lost_from} until ${lost_until}`;
+  return `${name} was recovered from a copy, and lost ${loss}`;
+}
+
 export function failedShare({ sent, failed }: RequestFigures): number {
   return sent === 0 ? 0 : failed / sent;
 }
@@ -95,9 +117,16 @@ export function worstFailedShare(urls: readonly UrlReport[] = []): number | unde
   return urls.length === 0 ? undefined : Math.max(...urls.map((url) => failedShare(url.judged ?? url)));
 }
 
-export function missesObjective(url: UrlReport, { max_outage_ms = Infinity, max_failed_share = Infinity }: UrlObjectives): boolean {
+/** Returns the share that `max_failed_share` limits. */
+export function countedShare(figures: RequestFigures, { share_excludes_outages }: UrlObjectives): number {
+  const excluded = share_excludes_outages === true ? (figures.failed_in_outages ?? 0) : 0;
+  return failedShare({ ...figures, sent: figures.sent - excluded, failed: figures.failed - excluded });
+}
+
+export function missesObjective(url: UrlReport, objectives: UrlObjectives): boolean {
+  const { max_outage_ms = Infinity, max_failed_share = Infinity } = objectives;
   const figures = url.judged ?? url;
-  return figures.longest_outage_ms > max_outage_ms || failedShare(figures) > max_failed_share;
+  return figures.longest_outage_ms > max_outage_ms || countedShare(figures, objectives) > max_failed_share;
 }
 
 /** Three significant digits keep a single failure among many requests from showing as 0%. */

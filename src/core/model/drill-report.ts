@@ -1,5 +1,5 @@
 /** What a drill found, as it is kept and shown: the names here are those of `-o json`, and stay. */
-import { formatShare, missesObjective, type ServiceReport, type Timeline, type UrlObjectives, type UrlReport, worstFailedShare } from "./drill-application.ts";
+import { formatShare, missesObjective, type RecoveryReport, type ServiceReport, type Timeline, type UrlObjectives, type UrlReport, worstFailedShare } from "./drill-application.ts";
 
 export const drillKinds = ["handover", "crash", "hang", "agent-restart", "custom"] as const;
 export type DrillKind = (typeof drillKinds)[number];
@@ -62,7 +62,7 @@ export interface RoundReport {
   readonly findings: readonly string[];
 }
 
-/** held: everything works again, within the objectives. missed: it took longer, or too many requests failed. failed: something was harmed, or did not recover. */
+/** held: everything works again, within the objectives. missed: it took longer, too many requests failed, or too much data was lost. failed: something was harmed, or did not recover. */
 export const verdicts = ["held", "missed", "failed"] as const;
 export type Verdict = (typeof verdicts)[number];
 
@@ -72,24 +72,34 @@ export interface DrillReport extends UrlObjectives {
   /** The operator's name for a custom fault. */
   readonly name?: string;
   readonly started_at: string;
+  /** The principal that ran it, or else the account. This and the next are absent in the reports of releases up to 0.9.0. */
+  readonly run_by?: string;
+  /** `account@host`, or "web UI". */
+  readonly run_from?: string;
   readonly cluster: string;
   readonly version: string;
   readonly canaries: number;
   /** As asked for. */
   readonly rounds: number;
+  /** Present if the drill stopped early. The figures of tasks, frameworks and services cover only these rounds. */
+  readonly completed_rounds?: number;
   readonly objective_ms: number;
+  /** The objective for each recovery's `lost_ms`. */
+  readonly max_data_loss_ms?: number;
   readonly verdict: Verdict;
   /** The highest share of failed requests among the URLs, as judged. Absent without URLs, and up to 0.8.0. */
   readonly failed_share?: number;
   /** False if the fault had no visible effect in some round. Show that beside the verdict. Absent up to 0.7.0, and if no round ended. */
   readonly effect_seen?: boolean;
   readonly failover_ms: { readonly p50: number | null; readonly p99: number | null; readonly max: number | null };
-  /** `running_before`: of the first round; the rest: of all rounds together. */
-  readonly tasks: TaskCounts;
+  /** `running_before`: of the first round; the rest: of all rounds together. A figure that was not measured is absent. */
+  readonly tasks: Partial<TaskCounts>;
   /** The worst round of each framework, the worst first. Absent as in a round. */
   readonly frameworks?: readonly FrameworkReport[];
   /** The worst round of each affected service, the worst first. Absent as in a round. */
   readonly services?: readonly ServiceReport[];
+  /** The largest loss first. Absent if no volume was recovered. */
+  readonly recoveries?: readonly RecoveryReport[];
   /** Why the services were not compared. */
   readonly services_skipped?: string;
   /** Absent if the drill sent no requests. */
@@ -108,7 +118,10 @@ export interface DrillReport extends UrlObjectives {
 }
 
 export type DrillFacts = Pick<DrillReport, "kind" | "id" | "name" | "started_at" | "cluster" | "version" | "canaries" | "rounds" | "objective_ms"> &
-  Pick<DrillReport, "max_outage_ms" | "max_failed_share" | "services_skipped" | "urls" | "timeline"> & {
+  Pick<DrillReport, "max_outage_ms" | "max_failed_share" | "share_excludes_outages" | "services_skipped" | "urls" | "timeline"> &
+  Pick<DrillReport, "run_by" | "run_from" | "max_data_loss_ms" | "recoveries"> & {
+    /** The tasks that ran before the first fault, in case no round is completed. */
+    readonly runningBefore?: number | undefined;
     /** Findings that belong to no round. */
     readonly caveats?: readonly string[];
   };
@@ -118,22 +131,25 @@ export function drillReport(facts: DrillFacts, results: readonly RoundReport[], 
   const times = results.map(({ failover_ms }) => failover_ms);
   const harm = sum(results.map(({ tasks }) => tasks.lost + tasks.killed + tasks.restarted + tasks.duplicated));
   const isFrameworkAbsent = results.some(({ frameworks = [] }) => frameworks.some(({ outcome }) => outcome === "absent"));
-  const { kind, id, urls, timeline, caveats = [], ...rest } = facts;
+  const { kind, id, urls, timeline, caveats = [], runningBefore, ...rest } = facts;
   const share = worstFailedShare(urls);
   const services = worstOfEach(results.flatMap((round) => round.services ?? []), serviceRank);
   const check = results.some((round) => round.check === "failed") ? "failed" : results[0]?.check;
   const isApplicationBroken = services.some(({ outcome }) => outcome === "degraded") || urls?.some(({ recovered }) => !recovered) || check === "failed";
   const late = times.some((ms) => ms > facts.objective_ms) || urls?.some((url) => missesObjective(url, facts));
+  const lostTooMuch = facts.recoveries?.some(({ lost_ms }) => lost_ms > (facts.max_data_loss_ms ?? Infinity));
+  const uncheckedTasks = runningBefore === undefined ? {} : { running_before: runningBefore };
   return {
     kind,
     id,
     ...rest,
-    verdict: harm > 0 || isFrameworkAbsent || isApplicationBroken || failure !== undefined ? "failed" : late ? "missed" : "held",
+    ...(results.length < facts.rounds && { completed_rounds: results.length }),
+    verdict: harm > 0 || isFrameworkAbsent || isApplicationBroken || failure !== undefined ? "failed" : late || lostTooMuch ? "missed" : "held",
     ...(share !== undefined && { failed_share: share }),
     ...(results.some(({ effect_seen }) => effect_seen !== undefined) && { effect_seen: results.every(({ effect_seen }) => effect_seen) }),
     failover_ms: { p50: percentile(times, 0.5), p99: percentile(times, 0.99), max: percentile(times, 1) },
-    tasks: {
-      running_before: results[0]?.tasks.running_before ?? 0,
+    tasks: results[0] === undefined ? uncheckedTasks : {
+      running_before: results[0].tasks.running_before,
       lost: sum(results.map(({ tasks }) => tasks.lost)),
       killed: sum(results.map(({ tasks }) => tasks.killed)),
       restarted: sum(results.map(({ tasks }) => tasks.restarted)),
@@ -155,6 +171,16 @@ export function drillReport(facts: DrillFacts, results: readonly RoundReport[], 
     ],
     results,
   };
+}
+
+/** Returns undefined if no round was completed. Releases up to 0.9.0 stored zeros in that case. */
+export function checkedTasks({ failover_ms, tasks }: DrillReport): TaskCounts | undefined {
+  return failover_ms.max === null ? undefined : (tasks as TaskCounts);
+}
+
+/** Returns undefined for the reports of releases up to 0.9.0. */
+export function describeRunner({ run_by, run_from = run_by }: DrillReport): string | undefined {
+  return run_from === run_by ? run_by : `${run_by} (${run_from})`;
 }
 
 /** Returns what is shown beside a verdict, or undefined if the drill sent no requests. */

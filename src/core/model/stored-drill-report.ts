@@ -16,12 +16,14 @@ export function encodeReport(report: DrillReport): string {
 }
 
 function abridge(report: DrillReport, length: number): DrillReport {
-  const { frameworks, services, urls, timeline, findings, results } = report;
+  const { frameworks, services, recoveries, urls, timeline, findings, results } = report;
   return {
     ...report,
     abridged: true,
     ...(frameworks && { frameworks: frameworks.slice(0, length) }),
     ...(services && { services: services.slice(0, length) }),
+    // The largest loss may have decided the verdict, so it always stays.
+    ...(recoveries && { recoveries: recoveries.slice(0, Math.max(1, length)) }),
     ...(urls && { urls: abridgeUrls(urls, report, length) }),
     ...(timeline && { timeline: { ...timeline, faults: timeline.faults.slice(0, length), leaders: timeline.leaders.slice(0, 2 * length) } }),
     // If a drill has ended early, its last finding is the reason.
@@ -41,7 +43,7 @@ function abridgeUrls(urls: readonly UrlReport[], objectives: UrlObjectives, leng
 export function decodeReport(json: string): DrillReport | undefined {
   try {
     const value: unknown = JSON.parse(json);
-    return isReport(value) ? (value as DrillReport) : undefined;
+    return isReport(value) && hasTaskCounts(value as DrillReport) ? (value as DrillReport) : undefined;
   } catch {
     return undefined;
   }
@@ -85,7 +87,7 @@ const isTimeline = objectWith({
   leaders: listOf(objectWith({ ...interval, master: isString })),
 });
 
-const figures = { sent: isNumber, failed: isNumber, longest_outage_ms: isNumber };
+const figures = { sent: isNumber, failed: isNumber, failed_in_outages: optional(isNumber), longest_outage_ms: isNumber };
 
 const isUrl = objectWith({
   url: isString,
@@ -100,17 +102,36 @@ const isUrl = objectWith({
 
 const isService = objectWith({ id: isString, outcome: isString, ready_before: isNumber, ready_after: isNumber, down_ms: isNumber });
 
+const isRecovery = objectWith({
+  service: isString,
+  index: isNumber,
+  volumes: listOf(isString),
+  lost_from: isString,
+  lost_until: isString,
+  lost_ms: isNumber,
+});
+
+/** Without a completed round, no task was checked. */
+function hasTaskCounts({ failover_ms, tasks }: DrillReport): boolean {
+  return failover_ms.max === null || isCounts(tasks);
+}
+
 const isReport = objectWith({
   id: (value) => isString(value) && /^[\w-]{1,64}$/.test(value),
   kind: isString,
   name: optional(isString),
   started_at: isString,
+  run_by: optional(isString),
+  run_from: optional(isString),
   cluster: isString,
   rounds: isNumber,
+  completed_rounds: optional(isNumber),
+  max_data_loss_ms: optional(isNumber),
+  recoveries: optional(listOf(isRecovery)),
   objective_ms: isNumber,
   verdict: (value) => verdicts.some((verdict) => verdict === value),
   failover_ms: objectWith({ p50: isTime, p99: isTime, max: isTime }),
-  tasks: isCounts,
+  tasks: objectWith({ running_before: optional(isNumber) }),
   frameworks: optional(listOf(objectWith({ id: isString, name: isString, outcome: isString, after_ms: isTime }))),
   effect_seen: optional(isBoolean),
   services: optional(listOf(isService)),

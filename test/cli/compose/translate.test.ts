@@ -207,9 +207,21 @@ test("service_started does not wait for the health check", (t) => {
 });
 
 test("a service stays ended after exit code 0 unless its file asks for a restart", (t) => {
-  const ended = ["", "expose: [80]", 'restart: "no"', "restart: on-failure", "restart: on-failure:3", "deploy: { restart_policy: { condition: on-failure } }"];
+  const ended = [
+    "",
+    "expose: [80]",
+    'restart: "no"',
+    "restart: on-failure",
+    "restart: on-failure:3",
+    "deploy: { restart_policy: { condition: on-failure } }",
+  ];
   for (const keys of ended) t.is(web(keys).restartPolicy, "on-failure", keys);
-  for (const keys of ["restart: always", "deploy: { restart_policy: { delay: 1s } }", "x-mesarch: { restartPolicy: always }", "deploy: { mode: replicated-job }"])
+  for (const keys of [
+    "restart: always",
+    "deploy: { restart_policy: { delay: 1s } }",
+    "x-mesarch: { restartPolicy: always }",
+    "deploy: { mode: replicated-job }",
+  ])
     t.is(web(`command: run, ${keys}`).restartPolicy, undefined);
   t.deepEqual(translate(project("command: import")).warnings, []);
   t.regex(translate(project('restart: "no"')).warnings.join(), /started again if it fails.*replicated-job/);

@@ -12,11 +12,12 @@ interface Row {
   readonly state: TaskState;
   readonly framework?: string;
   readonly launch?: string;
+  readonly kill?: object;
 }
 
-function view({ task, state, framework = "f1", launch = `${task}-launch` }: Row): TaskView {
+function view({ task, state, framework = "f1", launch = `${task}-launch`, kill }: Row): TaskView {
   const info = { name: task, taskId: { value: task }, agentId: { value: "a1" } };
-  return Tasks.fromPartial({ tasks: [{ shownState: state, record: { launchId: launch, frameworkId: framework, agentId: "a1", info } }] }).tasks[0]!;
+  return Tasks.fromPartial({ tasks: [{ shownState: state, record: { launchId: launch, frameworkId: framework, agentId: "a1", info, kill } }] }).tasks[0]!;
 }
 
 const running = (task: string, more: Partial<Row> = {}): Row => ({ task, state: TaskState.TASK_RUNNING, ...more });
@@ -58,6 +59,16 @@ test("a task that left the list is looked for: ended, killed, or lost when nobod
   const { counts, findings } = await census.outcome();
   t.deepEqual(counts, { running_before: 3, lost: 1, killed: 1, restarted: 0, duplicated: 0 });
   t.deepEqual(findings, ["task b of framework f1 on agent a1 was killed", "task c of framework f1 on agent a1 was lost"]);
+});
+
+test("a task that its framework has replaced is an effect of the fault, and one that has finished is not", async (t) => {
+  const { world, census } = await cluster(t, [running("a"), running("b")]);
+  world.live = [running("b")];
+  world.past = [{ task: "a", state: TaskState.TASK_FINISHED }, { task: "b", state: TaskState.TASK_KILLED, kill: {} }];
+  await census.outcome();
+  t.false(census.wasAnyStopped);
+  world.live = [running("c")];
+  t.deepEqual([(await census.outcome()).findings, census.wasAnyStopped], [[], true]);
 });
 
 test("tasks of a framework that was removed meanwhile are no loss", async (t) => {

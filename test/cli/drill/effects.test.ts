@@ -2,6 +2,7 @@ import test from "ava";
 import { HostEffects } from "../../../src/cli/drill/host-effects.ts";
 import { drillScreen } from "../../../src/cli/drill/show.ts";
 import { servingTimes } from "../../../src/cli/drill/timeline.ts";
+import { drillReport } from "../../../src/core/model/drill-report.ts";
 import { decodeReport, encodeReport } from "../../../src/core/model/stored-drill-report.ts";
 import { NO_EPOCH } from "../../../src/util/base/epoch.ts";
 import { sampleReport, sampleTraffic } from "../../support/fakes/drill-report.ts";
@@ -69,6 +70,16 @@ test("the terminal shows services, URLs, and a missing effect beside the verdict
     drillScreen(sampleReport("x", [{ effect_seen: false }], { services_skipped: "why" })),
     /not compared: why\nVerdict +held \(no effect seen\)$/m,
   );
+});
+
+test("a report names the user that ran the drill, and has no count of tasks that were not checked", (t) => {
+  const facts = { ...sampleReport(), run_by: "ann", run_from: "root@h1", runningBefore: 3, tasks: undefined };
+  const report = decodeReport(encodeReport(drillReport(facts, [], "round 1: the agent did not return")));
+  t.deepEqual([report.tasks, report.completed_rounds], [{ running_before: 3 }, 0]);
+  t.regex(drillScreen(report), /^Run by +ann \(root@h1\)$[^]*^Tasks +3 were running; not checked/m);
+  const zeros = { running_before: 0, lost: 0, killed: 0, restarted: 0, duplicated: 0 };
+  t.regex(drillScreen({ ...report, tasks: zeros }), /^Tasks +not checked/m, "as release 0.9.0 stored it");
+  t.regex(drillScreen(sampleReport("x", [{}], { rounds: 3 })), /^Rounds +1 of 3 were completed/m);
 });
 
 const [lost, survivor] = sampleTraffic.urls;

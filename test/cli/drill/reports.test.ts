@@ -28,7 +28,7 @@ test("reports are kept in the user's state directory unless said", (t) => {
   t.is(defaultDirectory({ XDG_STATE_HOME: "", HOME: "/home/me" }), "/home/me/.local/state/mesarch/drills");
 });
 
-test("the latest 200 are kept, and files of others left alone", async (t) => {
+test("the latest 200 of one kind are kept, and files of others left alone", async (t) => {
   const reports = new Reports(join(directory(t), "new"));
   t.deepEqual(reports.ids(), []);
   await reports.keep(reportAt(0));
@@ -37,6 +37,14 @@ test("the latest 200 are kept, and files of others left alone", async (t) => {
   t.is(reports.ids().length, 200);
   t.deepEqual([reports.ids()[0], reports.ids().at(-1)], [idAt(201), idAt(2)]);
   t.is(readdirSync(reports.directory).length, 201);
+});
+
+test("a frequent drill removes only its own reports", async (t) => {
+  const reports = new Reports(directory(t));
+  const custom = (second, name) => ({ ...reportAt(second), kind: "custom", id: idAt(second).replace("crash", "custom"), name });
+  const rare = [reportAt(0), custom(1, "power")];
+  for (const report of [...rare, ...Array.from({ length: 200 }, (_, index) => custom(index + 2, "nightly"))]) await reports.keep(report);
+  t.deepEqual(reports.ids().slice(197), [custom(4).id, rare[1].id, rare[0].id]);
 });
 
 test("a report is found by its id or a unique beginning", async (t) => {

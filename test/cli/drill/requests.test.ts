@@ -33,9 +33,18 @@ function logOf(pattern) {
 
 test("an outage is the time between two successful responses", (t) => {
   const outages = [{ from_ms: 100, to_ms: 260, failed: 3, reason: "status 503" }];
-  t.deepEqual(logOf("ooxxxoo").summary(), { sent: 7, failed: 3, longest_outage_ms: 200, outages, unmeasured_ms: 0 });
+  t.deepEqual(logOf("ooxxxoo").summary(), { sent: 7, failed: 3, failed_in_outages: 3, longest_outage_ms: 200, outages, unmeasured_ms: 0 });
   t.is(logOf("ooooo").summary().longest_outage_ms, 0);
   t.is(logOf("ooxxxx").summary().longest_outage_ms, 200, "one that has not ended counts too");
+});
+
+test("the failures of a URL that fails only in part are not within outages, but those of each round's short outage are", (t) => {
+  t.is(logOf(`o${"x".repeat(20)}ooxoxxxxx`).summary().failed_in_outages, 25);
+  t.like(logOf("oxx".repeat(200)).summary(), { failed: 400, failed_in_outages: 2 });
+  const log = logOf("oxxxo");
+  log.beginRound();
+  for (const at of [300, 350]) log.end(log.begin(at), at + 10, "status 503");
+  t.is(log.summary().failed_in_outages, 5);
 });
 
 test("a hang is an outage although no request fails, and a stall of the drill is not", (t) => {
@@ -102,6 +111,26 @@ test("another class of status fails a request, and the report has no password or
   t.like(await application.endRound(() => {}), { wasAffected: true, findings: [] });
   t.like(application.facts, { urls: [{ url: `http://127.0.0.1:${port}/cart`, address: "127.0.0.1", failed: 3, recovered: true }] });
   t.deepEqual([...seen], [`/cart?key=secret Basic ${btoa("me:secret")}`]);
+});
+
+test("by default 1% of the requests may fail, without the outages that --max-outage allows", async (t) => {
+  const port = await listen(
+    t,
+    createServer((_, response) => response.end()),
+  );
+  const requests = { urls: [new URL(`http://127.0.0.1:${port}/`)], serviceIds: [], timeoutMs: WAIT_TIMEOUT_MS };
+  async function verdictsWith(objectives) {
+    await using application = await watch(requests.urls[0], { requests: { ...requests, ...objectives } });
+    const verdictOf = (pattern) => {
+      const urls = [{ ...application.facts.urls[0], ...logOf(`${"o".repeat(200)}${pattern}o`).summary() }];
+      return sampleReport("x", [{}], { ...application.facts, urls }).verdict;
+    };
+    return ["x", "x".repeat(40), "x".repeat(200), "xxo".repeat(20)].map(verdictOf).join(" ");
+  }
+  t.deepEqual(
+    await Promise.all([{}, { maxOutageMs: 5_000 }, { maxOutageMs: 5_000, maxFailedShare: 0.01 }, { maxFailedShare: 1 }].map(verdictsWith)),
+    ["held missed missed missed", "held held missed missed", "held missed missed missed", "held held held held"],
+  );
 });
 
 test("the report has the trace ids of the first failed and the slowest request if the server confirms them, and otherwise a remedy", async (t) => {

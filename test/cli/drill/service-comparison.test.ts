@@ -31,6 +31,13 @@ test("a service that keeps its instances is neither listed nor awaited", (t) => 
   t.deepEqual([comparison.reports, comparison.awaited], [[], []]);
 });
 
+test("a rollout that keeps all instances ready still replaces them", (t) => {
+  t.deepEqual(
+    [web(2), web(2, { version: "2", runVersion: "2" })].map((view) => compare(web(2), view).hasReplacements),
+    [false, true],
+  );
+});
+
 test("a service is degraded if it lacks one instance, its primary, or a server that ended with 0", (t) => {
   t.deepEqual(compare(web(2), web(1)).findings, ["the service /web has 1 of 2 instances ready: why"]);
   t.is(outcome(web(2), web(2, { notices: [{ code: "no_primary" }] })), "degraded");

@@ -50,7 +50,7 @@ function everyMinute(fields: object = {}) {
   cluster.endOf = () => undefined;
   cluster.apply({ name: "a", schedule: "* * * * *", ...fields });
   const passUntilStart = (): void => {
-    for (const { length } = cluster.starts; cluster.starts.length === length; ) cluster.pass(1_000);
+    for (const { length } = cluster.starts; cluster.starts.length === length;) cluster.pass(1_000);
   };
   const healthAfter = (ms: number) => {
     cluster.pass(ms);

@@ -1,7 +1,16 @@
 /** A drill while it runs, and its report. */
 import type { JSX } from "preact";
-import { formatShare, worstFailedShare } from "../../../core/model/drill-application.ts";
-import { describeFailedShare, type DrillReport } from "../../../core/model/drill-report.ts";
+import {
+  describeRecovery,
+  formatShare,
+  worstFailedShare,
+} from "../../../core/model/drill-application.ts";
+import {
+  checkedTasks,
+  describeFailedShare,
+  describeRunner,
+  type DrillReport,
+} from "../../../core/model/drill-report.ts";
 import { Badge, Notice } from "../../components/badge.tsx";
 import { Card, Stat } from "../../components/page.tsx";
 import { now } from "../../components/time.tsx";
@@ -24,7 +33,7 @@ export const VERDICTS = {
     tone: "warn",
     title: "Missed",
     meaning:
-      "Nothing was harmed, but the recovery, an outage or the share of failed requests exceeded its objective.",
+      "Everything works again, but the recovery, an outage, the share of failed requests or a loss of data exceeded its objective.",
   },
   failed: {
     tone: "bad",
@@ -91,13 +100,14 @@ export function DrillProgress({
 }
 
 export function Verdict({ report }: { readonly report: DrillReport }): JSX.Element {
-  const { verdict, effect_seen: effectSeen, findings } = report;
+  const { verdict, effect_seen: effectSeen, findings, recoveries = [] } = report;
   const failed = describeFailedShare(report);
   const { tone, title, meaning } = VERDICTS[verdict];
   const hasNoEffect = effectSeen === false;
+  const hasLoss = recoveries.some(({ lost_ms: lostMs }) => lostMs > 0);
   return (
     <Notice
-      tone={hasNoEffect && tone === "good" ? "warn" : tone}
+      tone={(hasNoEffect || hasLoss) && tone === "good" ? "warn" : tone}
       title={hasNoEffect ? `${title}: ${NO_EFFECT.toLowerCase()}` : title}
     >
       {meaning}
@@ -105,6 +115,9 @@ export function Verdict({ report }: { readonly report: DrillReport }): JSX.Eleme
       {hasNoEffect && (
         <p>The fault changed nothing that the drill observes, so check that it really happened.</p>
       )}
+      {recoveries.map((recovery) => (
+        <p>{describeRecovery(recovery)}.</p>
+      ))}
       {findings.map((finding) => (
         <p>{sentence(finding)}</p>
       ))}
@@ -113,20 +126,22 @@ export function Verdict({ report }: { readonly report: DrillReport }): JSX.Eleme
 }
 
 export function Report({ report }: { readonly report: DrillReport }): JSX.Element {
-  const { failover_ms: times, objective_ms: objectiveMs, tasks, phases_ms: at } = report;
+  const { failover_ms: times, objective_ms: objectiveMs, phases_ms: at } = report;
   const {
     timeline,
     urls = [],
     max_outage_ms: maxOutageMs,
     max_failed_share: maxShare,
+    max_data_loss_ms: maxLossMs,
+    recoveries: [largestLoss] = [],
+    completed_rounds: completed,
     check,
   } = report;
   const share = report.failed_share ?? worstFailedShare(urls);
   const excused =
     urls.some(({ judged }) => judged !== undefined) &&
     "; without ingresses while their hosts were down";
-  const { running_before: checked, lost, killed, restarted, duplicated } = tasks;
-  const harmed = { lost, killed, restarted, duplicated };
+  const runner = describeRunner(report);
   const phases = phasesOf({
     detectedMs: at["detected"],
     electedMs: at["elected"],
@@ -143,18 +158,7 @@ export function Report({ report }: { readonly report: DrillReport }): JSX.Elemen
         >
           objective {formatMeasured(objectiveMs)}
         </Stat>
-        <Stat label="Tasks checked" value={formatNumber(checked)}>
-          including the drill's own
-          {Boolean(tasks.ended_with_host) && `; ${tasks.ended_with_host} ended with their host`}
-        </Stat>
-        <Stat
-          label="Tasks harmed"
-          value={formatNumber(Object.values(harmed).reduce((sum, count) => sum + count))}
-        >
-          {Object.entries(harmed)
-            .map(([fate, count]) => `${count} ${fate}`)
-            .join(", ")}
-        </Stat>
+        <TaskStats report={report} />
         {urls.length > 0 && (
           <Stat
             label="Longest outage"
@@ -172,10 +176,23 @@ export function Report({ report }: { readonly report: DrillReport }): JSX.Elemen
           <Stat label="Failed requests" value={formatShare(share)}>
             {urls.length > 1 && "at the worst URL; "}
             {maxShare === undefined ? "no objective" : `objective ${formatShare(maxShare)}`}
+            {report.share_excludes_outages && " outside outages"}
+          </Stat>
+        )}
+        {largestLoss && (
+          <Stat label="Longest interval of lost writes" value={formatMeasured(largestLoss.lost_ms)}>
+            {maxLossMs === undefined ? "no objective" : `objective ${formatMeasured(maxLossMs)}`}
           </Stat>
         )}
         {check !== undefined && <Stat label="Your check" value={sentence(check)} />}
       </div>
+      {runner !== undefined && <p class="muted">Run by {runner}.</p>}
+      {Boolean(completed) && (
+        <p class="muted">
+          Only {completed} of {report.rounds} rounds were completed. Times, tasks and services cover
+          only those.
+        </p>
+      )}
       {timeline && <DrillTimeline timeline={timeline} urls={urls} />}
       {timeline && report.abridged && (
         <p class="muted">
@@ -195,6 +212,34 @@ export function Report({ report }: { readonly report: DrillReport }): JSX.Elemen
           {report.abridged ? "Download the abridged report" : "Download the report"}
         </button>
       </div>
+    </>
+  );
+}
+
+function TaskStats({ report }: { readonly report: DrillReport }): JSX.Element {
+  const tasks = checkedTasks(report);
+  if (tasks === undefined)
+    return (
+      <Stat label="Tasks checked" value={NONE}>
+        no round was completed
+      </Stat>
+    );
+  const { running_before: checked, lost, killed, restarted, duplicated } = tasks;
+  const harmed = { lost, killed, restarted, duplicated };
+  return (
+    <>
+      <Stat label="Tasks checked" value={formatNumber(checked)}>
+        including the drill's own
+        {Boolean(tasks.ended_with_host) && `; ${tasks.ended_with_host} ended with their host`}
+      </Stat>
+      <Stat
+        label="Tasks harmed"
+        value={formatNumber(Object.values(harmed).reduce((sum, count) => sum + count))}
+      >
+        {Object.entries(harmed)
+          .map(([fate, count]) => `${count} ${fate}`)
+          .join(", ")}
+      </Stat>
     </>
   );
 }

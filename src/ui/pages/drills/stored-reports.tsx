@@ -25,11 +25,19 @@ const COLUMNS: readonly Column<DrillReport>[] = [
       <span class="row">
         <Badge tone={VERDICTS[report.verdict].tone}>{VERDICTS[report.verdict].title}</Badge>
         {report.effect_seen === false && <Badge tone="warn">{NO_EFFECT}</Badge>}
+        {report.recoveries?.some(({ lost_ms: lostMs }) => lostMs > 0) && (
+          <Badge tone="warn">Writes were lost</Badge>
+        )}
         {report.urls && <small>{describeFailedShare(report)}</small>}
       </span>
     ),
   },
-  { header: "Rounds", align: "right", cell: ({ rounds }) => rounds },
+  {
+    header: "Rounds",
+    align: "right",
+    cell: ({ rounds, completed_rounds: completed }) =>
+      completed === undefined ? rounds : `${completed} of ${rounds}`,
+  },
   {
     header: "Longest",
     align: "right",

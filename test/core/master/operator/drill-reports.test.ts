@@ -20,6 +20,18 @@ test("the 50 reports that arrived last survive a failover, whatever their ids", 
   t.is(s.state.tables.storeEntries.sizeOf("drills").keys, 50);
 });
 
+test("nightly drills do not evict the reports of other kinds, or of a custom fault with another name", (t) => {
+  const { store, list } = scenario();
+  store(sampleReport("crash"));
+  store(sampleReport("power", [{}], { kind: "custom", name: "power" }));
+  for (let night = 0; night < 60; night++) {
+    store(sampleReport(`handover-${night}`, [{}], { kind: "handover" }));
+    store(sampleReport(`custom-${night}`, [{}], { kind: "custom", name: "nightly" }));
+  }
+  const ids = list().map(({ id }) => id);
+  t.deepEqual([ids.length, ...ids.slice(0, 2), ...ids.slice(-2)], [50, "custom-59", "handover-59", "power", "crash"]);
+});
+
 test("a report can be sent again, but not changed", (t) => {
   const { store, list } = scenario();
   const report = sampleReport();
