@@ -148,4 +148,11 @@ export const storyBugs: readonly StoryBug[] = [
     breaks: ["I65"],
     depth: 2,
   },
+  {
+    name: "21.7: an outdated plain volume serves while the host of the newest one is off",
+    file: `${INVENTORY}/outdated-volumes.ts`,
+    find: "      holdIndex(state, service, volume);\n",
+    replace: "",
+    breaks: ["I65"],
+  },
 ];

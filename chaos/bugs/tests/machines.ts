@@ -114,4 +114,21 @@ export const machineBugs: readonly TestBug[] = [
     testFile: "test/frameworks/services/features/backups/backups.test.ts",
     title: "does not count as empty",
   },
+  {
+    name: "21.16: an index that scaling adds gets no probe",
+    file: "src/frameworks/services/features/backups/machine/first-starts.ts",
+    find: "if (!isNew && !isStateful(after) && service.readyCount > 0) return;",
+    replace: "if (!isNew) return;",
+    testFile: "test/frameworks/services/features/backups/backups.test.ts",
+    title: "an index that scale adds",
+  },
+  {
+    name: "a renamed service forgets the host of its host paths",
+    file: "src/frameworks/services/machine/changes/commit.ts",
+    find: "edit.formerHomes ?? []",
+    replace: "edit.formerHomes?.slice(0, 0) ?? []",
+    breaks: ["I90"],
+    testFile: "test/frameworks/services/machine/homes/renamed-homes.test.ts",
+    title: "waits for the host of its path",
+  },
 ];

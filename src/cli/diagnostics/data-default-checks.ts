@@ -28,7 +28,7 @@ const CHANGES: readonly Change[] = [
   },
   {
     affects: ({ notices = [] }) => notices.some(({ code }) => code === "image_volume"),
-    effect: "apply refuses an update that would delete the data in a VOLUME of the image",
+    effect: "apply refuses an update that would delete the data in a VOLUME of the image, and agent drain does not move such a single instance",
     remedy: "If that data is disposable, add imageVolumes: false to the file. Otherwise see docs/apps/compose.md#volumes-of-images.",
   },
   {

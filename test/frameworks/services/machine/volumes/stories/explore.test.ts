@@ -19,7 +19,7 @@ test("two searches reach the same states, so a digest of them can guard a refact
   t.deepEqual(await search(), await search());
 });
 
-test("I65, I67, I69, I72, I74, I82: every story of two steps, from every start, keeps the promises about data", async (t) => {
+test("I65, I67, I69, I72, I74, I82, I90: every story of two steps, from every start, keeps the promises about data", async (t) => {
   const [marks, red] = [new Map(), []];
   let played = 0;
   for await (const { story, fault } of explore(Object.keys(OPERATIONS), 2, marks)) {
@@ -35,6 +35,8 @@ test("I65, I67, I69, I72, I74, I82: every story of two steps, from every start, 
     "a volume that becomes plain",
     "a plain volume that gets snapshots",
     "the advice to run data restore copy",
+    "a start after the release of a directory",
+    "a renamed service on its directory",
   ];
   t.deepEqual(
     expected.filter((mark) => !marks.has(mark)),

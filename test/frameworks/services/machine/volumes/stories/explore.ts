@@ -7,6 +7,7 @@
  * A cluster cannot be copied, so each story is played from its beginning.
  */
 import { setImmediate } from "node:timers/promises";
+import type { Directory } from "./directory.ts";
 import { OPERATIONS, startsOf } from "./starts.ts";
 import { stateOf } from "./states.ts";
 import { play, type Step, type Story } from "./story.ts";
@@ -19,6 +20,8 @@ const STEP_SECONDS = 12;
 const MAX_LOST_HOSTS = 2;
 /** The choice with which a switch back is forced. */
 const FORCED = 10;
+/** The choice of the version before the current one. */
+const PREVIOUS = 1;
 
 export interface Outcome {
   readonly story: Story;
@@ -51,12 +54,12 @@ export async function* explore(operations: readonly string[], depth: number, mar
   }
 }
 
+/** A story with a host path has only the faults and commands that concern that service. */
 function possibleSteps(world: World, user: User): Step[] {
-  const { agents, lost, off } = world;
-  const hasService = world.service() !== undefined;
-  const hostState = world.service()?.copies?.[0]?.hostState;
+  const { agents, lost, off, directory } = world;
   const faults = agents.flatMap((agent, host): Candidate[] => {
-    if (!world.volumes.some((volume) => volume.agent === agent)) return [];
+    const hasData = directory === undefined ? world.volumes.some((volume) => volume.agent === agent) : directory.host === agent;
+    if (!hasData) return [];
     return [
       [agent.isReachable, "cut off from the masters", host],
       [!off.has(agent), "switch off", host],
@@ -70,14 +73,36 @@ function possibleSteps(world: World, user: User): Step[] {
     [lost.values().some((agent) => !world.isGone(agent)), "declare gone"],
     [true, "take over"],
     [world.scenario.state.epoch.generation === 1, "restore etcd"],
+    ...(directory === undefined ? volumeCommands(world, user) : directoryCommands(directory)),
+  ];
+  return candidates.flatMap(([isPossible, action, choice = 0]): Step[] => (isPossible ? [[action, choice, STEP_SECONDS]] : []));
+}
+
+function volumeCommands(world: World, user: User): Candidate[] {
+  const hasService = world.service() !== undefined;
+  const hostState = world.service()?.copies?.[0]?.hostState;
+  return [
     [hasService, "remove"],
     [world.recorded !== undefined, "wipe"],
     [hasService, world.wantsCopy ? "switch copies off" : "switch copies on"],
     [hostState !== undefined, hostState === "up" ? "move" : "recover"],
     [user.versions.length > 0, hasService ? "switch back" : "restore the service", FORCED],
     [user.removal !== undefined && (world.service()?.status ?? "removing") === "removing", "apply the removed service"],
+    [user.removal !== undefined && !hasService, "apply it empty"],
+    [user.versions.length > 0, "purge"],
+    [hasService && world.machine.queries.versions("/web").length > 1, "roll back", PREVIOUS],
   ];
-  return candidates.flatMap(([isPossible, action, choice = 0]): Step[] => (isPossible ? [[action, choice, STEP_SECONDS]] : []));
+}
+
+function directoryCommands({ view, host, isRenamed }: Directory): Candidate[] {
+  return [
+    [true, "apply the directory's service"],
+    [!isRenamed, "rename the directory's service"],
+    [view !== undefined, "roll back the directory's service"],
+    [view !== undefined, "remove the directory's service"],
+    [view !== undefined, "release the directory"],
+    [host!.isReachable && !host!.isDraining, "drain the directory's host"],
+  ];
 }
 
 type Candidate = readonly [isPossible: boolean, action: string, choice?: number];

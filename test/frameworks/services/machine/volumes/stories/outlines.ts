@@ -32,3 +32,13 @@ export const OUTLINES: readonly (readonly OutlineStep[])[] = [
   // An instance outlives the wipe of its data, and only its host is in contact after the restore.
   [["cut off the writer", 12], BACK_UP, ["wipe", 3], ["switch all off", 0], RESTORE, ["end the partitions", 45], ["crash the instance", 12]],
 ];
+
+/** The backup has a plain volume, and the host of the one that has replaced it is off. */
+export const OUTDATED_VOLUME: readonly OutlineStep[] = [
+  ["switch copies off", 12],
+  BACK_UP,
+  ["switch off the writer", 1],
+  ["wipe", 12],
+  ["swap the hosts", 1],
+  ["restore etcd", 45],
+];

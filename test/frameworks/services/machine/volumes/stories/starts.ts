@@ -17,6 +17,8 @@ export const OPERATIONS: Readonly<Record<string, Story>> = {
   removal: after(["remove", 0, 0]),
   "copies-off": after(["switch copies off", 0, 0]),
   conversion: after(["switch copies off", 0, 6], ["switch copies on", 0, 0]),
+  rename: after(["rename", 0, 0]),
+  directory: { ...after(["apply the directory's service", 0, 0]), hasDirectory: true },
 };
 
 /** Runs the operation in steps of half a second, and returns a story for each moment at which the state has changed. It ends with a backup of etcd. */

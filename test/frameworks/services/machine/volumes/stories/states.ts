@@ -24,6 +24,8 @@ function describeHost(world: World, agent): string {
   const describeTask = (task): string => `${instructionIn(task)?.action ?? "run"}(${task.status.state} ${flagsOf({ killed: task.killedAt })})`;
   const volumes = world.volumes.filter((volume) => volume.agent === agent).map(describeVolume);
   const tasks = world.liveTasks().flatMap((task) => (task.agent === agent ? [describeTask(task)] : []));
+  const { host, isReleased, isRenamed } = world.directory ?? {};
+  if (host === agent) volumes.push(`directory(${flagsOf({ isReleased, isRenamed, isDraining: agent.isDraining })})`);
   return [world.off.has(agent) ? "off" : agent.isReachable ? "up" : "cut", standing, ...volumes.sort(), ...tasks.sort()].join(" ");
 }
 
@@ -41,7 +43,7 @@ function describeRecords(world: World, rankOf: (host: string) => number): string
   const parts = world.machine.command(world.now, ({ services, volumes }) => [
     ...services
       .values()
-      .map((service) => `service ${describeHolder(service)} ${Array.from(service.instances.values(), ({ phase }) => phase).sort()}`),
+      .map((service) => `${service.record.id} ${describeHolder(service)} ${Array.from(service.instances.values(), ({ phase }) => phase).sort()}`),
     ...volumes.removals.values().map((removal) => `kept ${describeHolder(removal)}`),
     ...volumes.releases.values().flatMap(({ record }) => (record.isRetired && exists(record) ? [`retired@${rankOf(record.host)}`] : [])),
   ]);

@@ -1,5 +1,6 @@
 /** Plays a fixed set of random stories. `npm run sim:volumes` plays more. */
 import test from "ava";
+import { OUTDATED_VOLUME } from "./outlines.ts";
 import { play, storyOf } from "./story.ts";
 
 test("I65, I67, I69, I72, I74, I82: sixty stories keep the promises about data, and reach the situations that endanger them", (t) => {
@@ -498,4 +499,13 @@ test("I72: a rollback destroys no copy that its version lacks, also after a cras
     ["back up etcd", 0, 0],
   ];
   for (const fault of ["crash the framework", "restore etcd"]) t.is(playSteps(...conversion, [fault, 1, 15], ["roll back", 1, 45]), undefined);
+});
+
+test("I65: an outdated plain volume gets no traffic while the host of the newest one is off", (t) => {
+  const story = { steps: [...OUTDATED_VOLUME.map(([action, seconds]) => [action, 0, seconds]), ["wait an hour", 0, 45]] };
+  const marks = new Map();
+  t.is(play(story, marks), undefined);
+  t.true(marks.has("a held outdated plain volume"));
+  const showReady = (name, world) => name.startsWith("restore etcd") && (world.instances = () => [{ index: 0, isReady: true }]);
+  t.regex(play(story, undefined, showReady), /^I65: an outdated plain volume gets traffic/);
 });

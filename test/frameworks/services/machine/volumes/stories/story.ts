@@ -1,7 +1,8 @@
 /** Draws a story from a seed, plays it, and reduces one that breaks a promise. */
 import { seededRandom } from "../../../../../../src/util/base/random.ts";
 import { MINUTE, SECOND } from "../copies/copy-cluster.ts";
-import { OUTLINES, type OutlineStep } from "./outlines.ts";
+import { Directory } from "./directory.ts";
+import { OUTDATED_VOLUME, OUTLINES, type OutlineStep } from "./outlines.ts";
 import { type Setup, User } from "./user.ts";
 import { Violation, World } from "./world.ts";
 
@@ -11,6 +12,8 @@ export type Step = readonly [action: string, choice: number, seconds: number];
 export interface Story extends Setup {
   /** etcd is backed up before the service is applied. */
   readonly hasEarlyBackup?: boolean;
+  /** A second service has written to a directory of its host before the story begins. */
+  readonly hasDirectory?: boolean;
   /** How long the cluster runs after the first `apply`. Default: until the first copy is current. */
   readonly applySeconds?: number;
   readonly steps: readonly Step[];
@@ -33,13 +36,26 @@ const copyOf = (world: World, choice: number) => {
 };
 const pick = <T>(items: readonly T[], choice: number): T | undefined => items[choice % items.length];
 const command = (act: (user: User, choice: number) => unknown) => (scene: Scene, choice: number) => scene.user.attempt(() => act(scene.user, choice));
+const onDirectory =
+  (act: (directory: Directory) => unknown) =>
+  ({ world: { directory }, user }: Scene) =>
+    directory && user.attempt(() => act(directory));
 
 /** With their weights. Those with the weight 0 have fixed places in a story, or occur only in outlines or short stories. */
 const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choice: number) => unknown]> = {
-  "back up etcd": [0, (scene) => (scene.restore = scene.world.backUp())],
+  "back up etcd": [0, (scene) => (scene.restore = backUpEtcd(scene.world))],
   "restore etcd": [0, restoreEtcd],
   "apply again": [0, ({ world, user }) => user.attempt(() => applyAgain(world, user))],
   "apply the removed service": [0, command((user) => user.applyRemoved())],
+  "apply it empty": [0, command((user) => user.applyEmpty())],
+  rename: [0, command((user) => user.rename())],
+  "apply the directory's service": [0, onDirectory((directory) => directory.update())],
+  "rename the directory's service": [0, onDirectory((directory) => directory.rename())],
+  "roll back the directory's service": [0, onDirectory((directory) => directory.rollBack())],
+  "remove the directory's service": [0, onDirectory((directory) => directory.remove())],
+  "release the directory": [0, onDirectory((directory) => directory.release())],
+  "switch off the directory's host": [0, ({ world }) => world.directory && world.switchOff(world.directory.host)],
+  "drain the directory's host": [0, ({ world }) => world.directory && drain(world, world.directory.host, "safe_stop_immovable")],
   "turn to an index": [0, ({ world }, choice) => (world.index = choice % world.indexes.length)],
   "save the machines": [0, (scene) => (scene.restoreMachines = new Map(scene.world.agents.map((agent) => [agent, scene.world.saveMachine(agent)])))],
   "restore the writer's machine": [0, (scene, choice) => restoreMachine(scene, writerOf(scene.world), choice)],
@@ -104,6 +120,17 @@ const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choi
   "restore the volume": [1, command((user) => user.restoreBackup())],
 };
 const WEIGHTED = Object.entries(ACTIONS).flatMap(([name, [weight]]) => Array<string>(Math.round(weight * 10)).fill(name));
+const DIRECTORY_ACTIONS = Object.keys(ACTIONS).filter((name) => name.includes("directory"));
+/** A story gets one of these series of commands, in this order, at random places. */
+const SERIES = [
+  ["rename"],
+  ["rename", "roll back"],
+  ["switch copies off", "roll back"],
+  ["switch copies off", "switch copies on", "roll back"],
+  ["remove", "apply the removed service"],
+  ["remove", "apply it empty", "switch back"],
+  ["remove", "purge", "apply again"],
+];
 const WAITS = [0, 1, 3, 12, 12, 12, 45];
 
 export function storyOf(seed: number): Story {
@@ -146,12 +173,17 @@ export function storyOf(seed: number): Story {
   }
   const hasSecondIndex = below(6) === 0;
   for (let turns = hasSecondIndex ? 3 : 0; turns > 0; turns--) insert(0, step("turn to an index", 0));
-  return { ...setup, hasEarlyBackup, hasSecondIndex, steps };
+  const insertAll = (actions: readonly string[]): number => actions.reduce((from, action) => insert(from, step(action)), 0);
+  if (below(3) === 0) insertAll(SERIES[below(SERIES.length)]!);
+  if (below(10) === 0) steps.push(...OUTDATED_VOLUME.map(([action, seconds]) => step(action, seconds)));
+  const hasDirectory = below(4) === 0;
+  if (hasDirectory) insertAll(Array.from({ length: 5 }, () => DIRECTORY_ACTIONS[below(DIRECTORY_ACTIONS.length)]!));
+  return { ...setup, hasEarlyBackup, hasSecondIndex, hasDirectory, hasRetention: below(2) === 0, steps };
 }
 
 /** Returns what has gone wrong, if anything. If `shouldFinish` returns false after the story's own steps, the faults are not ended. */
 export function play(story: Story, marks?: Map<string, number>, log?: Log, shouldFinish?: (world: World, user: User) => boolean): string | undefined {
-  const world = new World(marks, story.hasSecondIndex === true ? 2 : 1);
+  const world = new World(marks, story.hasSecondIndex === true ? 2 : 1, story.hasRetention);
   const user = new User(world, story);
   const scene: Scene = { world, user };
   const run = (name: string, act: () => unknown, seconds: number): void => {
@@ -163,7 +195,12 @@ export function play(story: Story, marks?: Map<string, number>, log?: Log, shoul
     }
   };
   try {
-    if (story.hasEarlyBackup === true) scene.restore = world.backUp();
+    if (story.hasDirectory === true) {
+      world.directory = new Directory(world);
+      world.directory.apply();
+      world.pass(2 * SECOND);
+    }
+    if (story.hasEarlyBackup === true) scene.restore = backUpEtcd(world);
     run("apply", () => user.define(), story.applySeconds ?? 3);
     for (const [action, choice, seconds] of story.steps)
       run(`${action} (${choice}), ${seconds} s`, () => ACTIONS[action]![1](scene, choice), seconds);
@@ -182,7 +219,7 @@ export function reduce(story: Story, fault: string): Story {
   const isRed = (candidate: Story): boolean => play(candidate)?.split("\n")[0] === fault.split("\n")[0];
   const candidates = [
     ...story.steps.map((_, position) => ({ ...story, steps: story.steps.toSpliced(position, 1) })),
-    ...(["recoversAutomatically", "hasBackups", "hasSecondIndex", "hasEarlyBackup"] as const)
+    ...(["recoversAutomatically", "hasBackups", "hasSecondIndex", "hasEarlyBackup", "hasDirectory", "hasRetention"] as const)
       .filter((key) => story[key])
       .map((key) => ({ ...story, [key]: false })),
   ];
@@ -220,6 +257,14 @@ function finish({ world, user }: Scene, run: (name: string, act: () => unknown, 
     run("wait", () => {}, round < 2 ? 6 : 40);
     if (round >= 2 && !isWell()) run("follow the advice", () => user.attempt(() => adviseToContinue(round)), 3);
   }
+  const { directory } = world;
+  const isServing = (view): boolean => view?.status === "running" && view.counts.ready === 1;
+  const awaitsOthers = (): boolean =>
+    (directory !== undefined && !isServing(directory.view)) || ![undefined, "running"].includes(world.service("/store")?.status);
+  for (let round = 0; awaitsOthers(); round++) {
+    if (round === 8) throw new Violation("I92", "a renamed service, or one with a host path, does not run again");
+    run("follow the advice for the others", () => user.attempt(() => directory?.followAdvice()), round < 2 ? 6 : 40);
+  }
   const lineages = world.machine.command(world.now, (state) => Array.from(state.services.get("/web")!.volumes.values(), ({ set }) => set!.lineage));
   const isShown = (id: string) => (state) => state.copies.writers.has(id.slice(0, -2)) || state.volumes.releases.has(id.slice(0, -2));
   const hidden = world.volumes.filter(({ id, set }) => lineages.includes(set.state?.lineage) && !world.machine.command(world.now, isShown(id)));
@@ -227,6 +272,11 @@ function finish({ world, user }: Scene, run: (name: string, act: () => unknown, 
   if (!world.hasRestoredEarly || hidden.some(({ set }) => set.state!.role !== "copy"))
     throw new Violation("I72", "a volume of the instance's data is neither used nor shown");
   world.mark("exemption from I72: a kept volume that returns during an inventory leaves a copy unrecorded");
+}
+
+function backUpEtcd(world: World): () => void {
+  const restores = [world.directory?.backUp(), world.backUp()];
+  return () => restores.forEach((restore) => restore?.());
 }
 
 function restoreEtcd({ world, restore }: Scene): void {
@@ -257,8 +307,8 @@ function swapHosts(world: World): void {
   for (const agent of away) world.switchOn(agent);
 }
 
-function drain(world: World, agent): void {
-  if (agent.isReachable && !agent.isDraining) world.drain(agent, "safe");
+function drain(world: World, agent, mode = "safe"): void {
+  if (agent.isReachable && !agent.isDraining) world.drain(agent, mode);
 }
 
 function endDrains(world: World): void {

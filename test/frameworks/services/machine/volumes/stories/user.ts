@@ -1,6 +1,7 @@
 /** The user of a story. It knows only what the commands show, and its statements that a host is off are true. */
 import { isVerified } from "../../../../../../src/frameworks/services/machine/volumes/copies/sets.ts";
 import { cancelRestore, requestBackup, restoreBackup } from "../../../../../../src/frameworks/services/features/backups/machine/backup-commands.ts";
+import { applyEmpty } from "../../../../../../src/frameworks/services/features/backups/machine/first-starts.ts";
 import { apply } from "../../../../../../src/frameworks/services/machine/commands/apply.ts";
 import * as commands from "../../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { purgeCopy } from "../../../../../../src/frameworks/services/machine/commands/copy-commands.ts";
@@ -10,15 +11,19 @@ import { serviceProblems } from "../../../../../../src/frameworks/services/probl
 import { MesarchError } from "../../../../../../src/sdk/index.ts";
 import { definitions } from "../../../definitions.ts";
 import { VOLUME } from "../copies/copy-cluster.ts";
+import { guest } from "../copies/guest-cluster.ts";
 import { HOURLY, Violation, type World } from "./world.ts";
 
 export interface Setup {
   readonly recoversAutomatically: boolean;
   readonly hasBackups: boolean;
   readonly hasSecondIndex?: boolean;
+  /** The operator has set `--volume-retention`. */
+  readonly hasRetention?: boolean;
 }
 
 const BACKUP = { repository: "s3:https://s3.example/bucket", secrets: { password: "key", accessKeyId: "key", secretAccessKey: "key" } };
+const APPLY = { owner: { principal: "" }, isAdmin: true, force: true, hasDataDefaults: true };
 const pick = <T>(items: readonly T[], choice: number): T | undefined => items[choice % items.length];
 
 export class User {
@@ -26,6 +31,7 @@ export class User {
   readonly #setup: Setup;
   /** A set keeps the last five snapshots that were replaced. */
   #rewindsLeft = 3;
+  #isRenamed = false;
 
   constructor(world: World, setup: Setup) {
     this.#world = world;
@@ -36,7 +42,20 @@ export class User {
     if (this.#setup.hasBackups) this.#world.command((state) => putSecret(state, "", "key", Buffer.from("key")));
     if (copies === 1 && this.#world.areCopiesOff) for (const id of idsOf(this.#world.recorded)) this.#world.requested.delete(id);
     this.#world.areCopiesOff = copies === 0;
-    this.#world.define(this.#fields(copies));
+    this.#world.apply(this.#file(copies), { isAdmin: true, force: true });
+  }
+
+  /** Applies what a Compose file becomes when its service is renamed: the old service only holds the volume, and the new one is its guest. */
+  rename(): void {
+    if (this.#world.service()?.desired !== 1) return;
+    this.#isRenamed = true;
+    this.define(this.#world.areCopiesOff ? 0 : 1);
+  }
+
+  #file(copies: 0 | 1): object {
+    const web = { id: "web", cmd: "serve", cpus: 1, mem: 512, ...VOLUME, ...this.#fields(copies) };
+    if (!this.#isRenamed || this.#world.indexes.length > 1) return web;
+    return { id: "/", apps: [{ ...web, cmd: "idle" }, guest("store", { dependencies: ["/web"] })] };
   }
 
   #fields(copies: 0 | 1): object {
@@ -62,13 +81,19 @@ export class User {
     const [world, version] = [this.#world, this.removal];
     if (version === undefined || (world.service()?.status ?? "removing") !== "removing") return;
     const kept = this.#kept(version);
-    const document = definitions({ id: "web", cmd: "serve", cpus: 1, mem: 512, ...VOLUME, ...this.#fields(world.areCopiesOff ? 0 : 1) });
+    const document = definitions(this.#file(world.areCopiesOff ? 0 : 1));
     this.#bringBack(version, (state) => {
-      apply(state, document, { owner: { principal: "" }, isAdmin: true, force: true, usesKeptVolumes: () => true });
+      apply(state, document, { ...APPLY, usesKeptVolumes: () => true });
       const { volumes } = state.services.get("/web");
       if (kept.some(({ index, token }) => volumes.get(index)?.token !== token))
         throw new Violation("I65", "the service is applied without its kept volumes");
     });
+  }
+
+  /** `apply --start-empty` for a removed service. Its kept volumes must stay. */
+  applyEmpty(): void {
+    if (this.#world.service() !== undefined) return;
+    this.#change((state) => applyEmpty(state, definitions(this.#file(this.#world.areCopiesOff ? 0 : 1)), APPLY), [], true);
   }
 
   /** Returns to one of the stored versions. That is never a request to switch the copies off, but it may switch them on. */
@@ -151,11 +176,12 @@ export class User {
     if (copy !== undefined) this.#change((state) => purgeCopy(state, "/web", this.#world.index, host!), idsOf(copy));
   }
 
-  /** The volumes expire after the retention. */
+  /** The volumes expire only with a retention. */
   remove(): void {
     if (this.#world.service() === undefined) return;
     const ids = this.#world.machine.command(this.#world.now, (state) => [...state.services.get("/web")!.volumes.values()].flatMap(idsOf));
-    this.#change((state) => commands.remove(state, "/web", { force: true }), ids, true);
+    if (this.#world.service("/store") !== undefined) this.#world.command((state) => commands.remove(state, "/store", { force: true }));
+    this.#change((state) => commands.remove(state, "/web", { force: true }), this.#setup.hasRetention === true ? ids : [], true);
   }
 
   restoreRemoved(version: string | undefined): void {

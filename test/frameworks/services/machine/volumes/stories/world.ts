@@ -1,20 +1,24 @@
 /** Four hosts with one service, and what is really on their disks. It throws a `Violation` as soon as a promise about data is broken. */
+import { EXIT_STATUS_LABEL } from "../../../../../../src/core/model/labels.ts";
 import { takenAtOf } from "../../../../../../src/core/model/volumes/copy-tasks.ts";
 import { wantsCopy } from "../../../../../../src/frameworks/services/definitions/durability.ts";
-import { BACKUP_SCRIPTS } from "../../../../../../src/frameworks/services/features/backups/backup-script.ts";
+import { BACKUP_SCRIPTS, EXIT } from "../../../../../../src/frameworks/services/features/backups/backup-script.ts";
 import { isBackupTaskId } from "../../../../../../src/frameworks/services/machine/instances/task-ids.ts";
 import { currentVersion } from "../../../../../../src/frameworks/services/machine/state.ts";
 import type { Notice } from "../../../../../../src/frameworks/services/views.ts";
 import { TaskState } from "../../../../../../src/sdk/index.ts";
 import type { ScriptedAgent, SimulatedTask } from "../../../../kit/scripted-agent.ts";
-import { CopyCluster, instructionIn, MINUTE, SECOND } from "../copies/copy-cluster.ts";
+import { instructionIn, MINUTE, SECOND } from "../copies/copy-cluster.ts";
+import { GuestCluster } from "../copies/guest-cluster.ts";
 import type { ScriptedSet } from "../copies/scripted-sets.ts";
+import type { Directory } from "./directory.ts";
 import { Writes } from "./writes.ts";
 
 export const HOURLY = 3;
 const HOUR = 60 * MINUTE;
 const PLAIN = "plain ";
-const SETTINGS = { copyReplacementMs: 30 * SECOND, volumeRetentionMs: 50 * MINUTE };
+const SETTINGS = { copyReplacementMs: 30 * SECOND };
+const RETENTION = { volumeRetentionMs: 50 * MINUTE };
 
 export class Violation extends Error {
   constructor(invariant: string, what: string) {
@@ -43,13 +47,15 @@ interface IndexFacts {
   servesEmpty?: boolean;
   /** An index on a plain volume returns to the volume that the restored backup has (I65). */
   returnsTo?: ScriptedSet | undefined;
+  /** The volume that has replaced that one, if the backup lacks it. While it exists, the index gets no traffic until the user chooses (21.7). */
+  newer?: ScriptedSet | undefined;
   /** The plain volumes that a notice had named when the user accepted the index's data without them (21.7). */
   leftBehind?: Volume[];
   /** An instance has started on other data while the index was held. It must get no traffic until the user chooses (I65). */
   awaitsChoice?: boolean;
 }
 
-export class World extends CopyCluster {
+export class World extends GuestCluster {
   readonly tree = new Writes();
   /** The hosts without power, and those of them that never return. */
   readonly off = new Set<ScriptedAgent>();
@@ -68,6 +74,8 @@ export class World extends CopyCluster {
   areCopiesOff = false;
   /** The user has asked for a kept volume before the inventory had decided (21.7). */
   hasRestoredEarly = false;
+  /** Set if the story has a service with a host path. */
+  directory: Directory | undefined;
   /** How often each situation has occurred. */
   readonly marks: Map<string, number>;
   readonly #started = new Set<SimulatedTask>();
@@ -84,8 +92,8 @@ export class World extends CopyCluster {
   /** What the last check found, and no user has given up. */
   #promised: { data: number[]; hours: string[] } = { data: [], hours: [] };
 
-  constructor(marks: Map<string, number> = new Map(), instances: number = 1) {
-    super(4, SETTINGS, { watchHosts: true });
+  constructor(marks: Map<string, number> = new Map(), instances: number = 1, hasRetention: boolean = false) {
+    super(4, { ...SETTINGS, ...(hasRetention && RETENTION) }, { watchHosts: true });
     this.marks = marks;
     this.indexes = Array.from({ length: instances }, () => ({ mayChangeLineage: true, requestedLaunches: [], forgotten: [] }));
     this.onStep = () => {
@@ -117,7 +125,7 @@ export class World extends CopyCluster {
   /** The user has chosen data for the index, or for all of them. */
   noteChoice(isForAll: boolean): void {
     const chosen = isForAll ? this.indexes : [this.indexes[this.index]!];
-    for (const facts of chosen) Object.assign(facts, { mayChangeLineage: true, forgotten: [], awaitsChoice: false });
+    for (const facts of chosen) Object.assign(facts, { mayChangeLineage: true, forgotten: [], awaitsChoice: false, newer: undefined });
   }
 
   /** An index of which the backup knows no data gets empty volumes (I65). */
@@ -132,9 +140,17 @@ export class World extends CopyCluster {
       const record = this.#records.get(index);
       facts.mayChangeLineage ||= record?.set === undefined;
       facts.returnsTo = isPlain(facts.lineage ?? "") ? this.sets.get(`${record?.token}-0`) : undefined;
+      const isOutdated = record !== undefined && record.set === undefined && facts.volume !== this.sets.get(`${record.token}-0`);
+      facts.newer = isOutdated && !this.#hasRecord(facts.volume) ? facts.volume : undefined;
       const own = this.volumes.filter(({ set }) => set.state?.name?.startsWith(`/web ${index}`));
       Object.assign(facts, { forgotten: record === undefined ? own.filter((volume) => !isRecorded(volume)) : [], servesEmpty: false });
     }
+  }
+
+  /** Whether the volume is that of an index, or a kept one. */
+  #hasRecord(set: ScriptedSet | undefined): boolean {
+    const kept = this.machine.command(this.now, ({ volumes }) => [...volumes.removals.values().flatMap((removal) => removal.volumes.values())]);
+    return [...this.#records.values(), ...kept].some(({ token }) => this.sets.get(`${token}-0`) === set);
   }
 
   /** The result returns the host to this moment. It keeps running if `withMemory` is set, and its tasks are still the same. */
@@ -294,6 +310,8 @@ export class World extends CopyCluster {
     this.#endLeases();
     super.step();
     this.indexes.forEach((facts, index) => this.#checkTraffic(facts, index));
+    this.indexes.forEach((facts, index) => this.#checkOutdated(facts, index));
+    this.directory?.check();
     for (const task of this.liveTasks()) if (isBackupTaskId(task.id) && task.status.state === TaskState.TASK_RUNNING) this.#runRestic(task);
   }
 
@@ -376,6 +394,14 @@ export class World extends CopyCluster {
     facts.servesEmpty = true;
   }
 
+  #checkOutdated(facts: IndexFacts, index: number): void {
+    if (facts.newer === undefined || !this.machine.isReconciled || !this.#records.has(index)) return;
+    if (!this.volumes.some(({ id, set }) => set === facts.newer && !this.requested.has(id))) return;
+    const instances = this.instances().filter((instance) => instance.index === index);
+    if (instances.some(({ isReady }) => isReady)) throw new Violation("I65", "an outdated plain volume gets traffic, although a host has the newest");
+    if (this.service().notices!.some(({ message }) => message.includes("may have been replaced"))) this.marks.set("a held outdated plain volume", 1);
+  }
+
   /** Whether restored machines and a restore of etcd have left no trace that the index had turned to its lineage (21.15). */
   #isErased(facts: IndexFacts): boolean {
     const { lineage = "", since = 0 } = facts;
@@ -418,6 +444,11 @@ export class World extends CopyCluster {
 
   #runRestic(task: SimulatedTask): void {
     if (!task.agent.isReachable) return;
+    if (task.info.command?.value === BACKUP_SCRIPTS.probe) {
+      if (this.backedUp === undefined) return this.report(task, { state: TaskState.TASK_FINISHED });
+      this.mark("a new instance that waits beside its backups");
+      return this.report(task, { state: TaskState.TASK_FAILED, labels: { labels: [{ key: EXIT_STATUS_LABEL, value: String(EXIT.hasBackups) }] } });
+    }
     if (task.info.command?.value === BACKUP_SCRIPTS.restore) {
       this.setOf(task).writes = this.backedUp ?? 0;
       this.mark("a restore of a volume's backup");
