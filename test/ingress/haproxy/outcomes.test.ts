@@ -153,18 +153,27 @@ test("a service whose long polls begin while another service hangs does not hang
   }
 });
 
-test("behind a load balancer, only the clients that have left count as closed", async (t) => {
-  const rig = await openRig(t, { proxyProtocol: [LOOPBACK] });
-  await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
-  const createConnection = () => {
-    const socket = connect(rig.options.httpPort, LOOPBACK);
-    socket.write("PROXY TCP4 192.0.2.1 192.0.2.2 4711 80\r\n");
-    return socket;
-  };
-  const [first] = await hold(t, rig, 3, "GET", "a.test", { agent: undefined, createConnection });
-  t.deepEqual(await rig.ingress.closedClients(), new Map());
-  first.socket.destroy();
-  t.is(await eventually("the closed client", async () => (await rig.ingress.closedClients()).get("web")), 1);
+test("over IPv6 and behind a load balancer, a service hangs only once its clients give up", async (t) => {
+  for (const [ip, header] of [
+    ["::1", ""],
+    [LOOPBACK, "PROXY TCP4 192.0.2.1 192.0.2.2 4711 80\r\n"],
+  ]) {
+    const rig = await openRig(t, { ip, proxyProtocol: header === "" ? [] : [ip] });
+    await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+    const createConnection = () => {
+      const socket = connect(rig.options.httpPort, ip);
+      socket.write(header);
+      return socket;
+    };
+    const report = await watchHangs(rig, "web");
+    const requests = [];
+    for (const count of [2, 8]) {
+      requests.push(...(await hold(t, rig, count, "GET", "a.test", { agent: undefined, createConnection })));
+      t.is(await report(), undefined);
+    }
+    for (const { socket } of requests) socket.destroy();
+    t.like(await eventually("the hang", report), { unansweredPerSecond: 10 });
+  }
 });
 
 test("streams whose clients leave are no hang", async (t) => {
