@@ -50,6 +50,12 @@ test("backslashes have the effect that they have in Debian's cron, which differs
   );
 });
 
+test("a line with a double backslash is named, also while its command is hidden", (t) => {
+  const { remedy } = t.throws(() => jobsOfFile("-", Buffer.from(String.raw`@daily grep '\\w' planted`)));
+  t.regex(remedy, /^# Line 1: a double backslash/m);
+  t.notRegex(remedy, /planted/);
+});
+
 test("a system crontab names users", (t) => {
   for (const [path, user] of [
     ["/etc/cron.d/db", "postgres"],

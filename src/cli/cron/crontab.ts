@@ -18,20 +18,31 @@ const ASSIGNMENT = /^([A-Za-z_][\w.-]*)[ \t]*=(.*)$/;
 /** These configure the cron daemon, not the command. */
 const DAEMON_VARIABLES = ["CRON_TZ", "MAILTO", "MAILFROM", "RANDOM_DELAY"];
 
-/** Returns undefined if the file is not a crontab. Every line of the result is a command or a comment, so it can be pasted as a whole. */
-export function crontabAdvice(path: string, content: Uint8Array): string | undefined {
+export interface CrontabAdvice {
+  /** Every line is a command or a comment, so it can be pasted as a whole. */
+  readonly script: string;
+  /** Comments that quote nothing from the file, so they need no redaction. */
+  readonly notes: readonly string[];
+}
+
+/** Returns undefined if the file is not a crontab. */
+export function crontabAdvice(path: string, content: Uint8Array): CrontabAdvice | undefined {
   const text = decode(content);
   const { entries, unreadLines } = readCrontab(text);
   if (entries.length === 0 || entries.length < unreadLines.length) return undefined;
   const isSystemPath = /\/etc\/crontab$|\/cron\.d\/[^/]+$/.test(resolve(path));
   const hasUsers = isSystemPath || entries.some(({ rest }) => /^(?:root|nobody|daemon|www-data)\s/.test(rest));
   const prefix = (path === "-" ? undefined : /\w[\w-]{0,99}/.exec(basename(path))?.[0]) ?? "crontab";
-  return [
+  const script = [
     "# These commands create its jobs. A job runs in an empty directory on any agent, and sends no mail.",
     "# Times are in UTC unless --time-zone is given.",
     ...entries.map((entry, index) => commandOf(entry, `${prefix}-${index + 1}`, hasUsers)),
     ...unreadLines.map((line) => `# Line ${line} is left out: it is neither an entry nor a variable.`),
   ].join("\n");
+  const notes = entries
+    .filter(({ rest }) => rest.includes("\\\\"))
+    .map(({ line }) => `# Line ${line}: a double backslash in its command becomes one, as in Debian's cron. Other cron programs may keep both.`);
+  return { script, notes };
 }
 
 /** Cron accepts any encoding, and often only a comment is not UTF-8. Such bytes become U+FFFD. */

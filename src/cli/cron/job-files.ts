@@ -51,7 +51,7 @@ export function jobsOfFile(
     return { jobs: parentsFirst(jobs), warnings: warnings.map((problem) => `${source}: ${describeProblem(problem)}. ${problem.remedy}`) };
   } catch (error) {
     const advice = crontabAdvice(path, content);
-    const remedy = advice && unlessShown(flags, advice, () => CRONTAB_REMEDY);
+    const remedy = advice && [unlessShown(flags, advice.script, () => CRONTAB_REMEDY), ...advice.notes].join("\n");
     if (remedy !== undefined) throw new MesarchError("invalid", `${source} is a crontab, not a JSON or YAML file of jobs`, { remedy });
     throw error instanceof MesarchError ? new MesarchError(error.code, `${source}: ${error.message}`, { remedy: error.remedy }) : error;
   }
