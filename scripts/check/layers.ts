@@ -14,11 +14,11 @@ export interface Layer {
 /** Available to the state machines. They may use the types and enums of `wire/gen`, but no codecs (see tidy.ts). */
 const PURE = ["util/base", "wire/gen", "core/model"];
 /** The SDK, and helpers that it need not export. */
-const FRAMEWORK = ["sdk", "util/base", "util/async", "core/model", "core/deadlines"];
+const FRAMEWORK = ["sdk", "util/base", "util/async", "util/text", "core/model", "core/deadlines"];
 /** Available to the shell around a state machine, which reaches the outside only through `core/interfaces`. */
 const SHELL = [...PURE, "core/interfaces", "util/async", "wire/protobuf", "wire", "telemetry"];
 /** Available to an adapter, which implements an interface and knows no state machine. */
-const ADAPTER = [...SHELL, "util/programs", "util/files", "util/net"];
+const ADAPTER = [...SHELL, "util/programs", "util/files", "util/net", "util/text"];
 const AGENT_ADAPTER = [...ADAPTER, "agent/util"];
 const MACHINE = [...PURE, "core/pipeline", "core/deadlines", "core/validation"];
 
@@ -80,6 +80,7 @@ const SERVERS = ["security", "api", "api/host", "api/grpc", "api/http"];
 export const layers: readonly Layer[] = [
   { path: "util/base", imports: [] },
   { path: "util/async", imports: ["util/base"] },
+  { path: "util/text", imports: ["util/base"] },
   { path: "util/heap", imports: ["util/async"] },
   { path: "util/programs", imports: ["util/base", "util/async"] },
   { path: "util/files", imports: ["util/base", "util/programs"] },
@@ -175,7 +176,7 @@ export const layers: readonly Layer[] = [
     imports: ["util/base", "util/async", "util/programs", "util/files", "util/net", "core/model", "frameworks/routing"],
     types: ["telemetry", "sdk"],
   },
-  { path: "cli/config", imports: ["util/base", "core/model"], types: ["master/etcd", "master", "agent", "telemetry"] },
+  { path: "cli/config", imports: ["util/base", "util/text", "core/model"], types: ["master/etcd", "master", "agent", "telemetry"] },
   {
     path: "cli/dev",
     imports: [
@@ -328,6 +329,7 @@ export const restrictions: readonly ModuleRestriction[] = [
   { name: "acme", modules: ["acme-client"], paths: ["frameworks/services/features/routes/acme/order-worker"] },
   { name: "mail", modules: ["nodemailer"], paths: ["frameworks/services/features/notifications/channels/send-mail"] },
   { name: "password-hashes", modules: ["bcryptjs", "apache-md5"], paths: ["ingress/passwords/hash-worker"] },
+  { name: "encodings", modules: ["@exodus/bytes"], paths: ["util/text"] },
   { name: "command-line", modules: ["commander"], paths: ["cli"] },
   { name: "browser", modules: ["preact", "preact-iso", "@preact", "uplot", "@xterm"], paths: ["ui"] },
   { name: "documents", modules: ["yaml", "jsonc-parser"], paths: ["cli", "frameworks/common/documents"] },

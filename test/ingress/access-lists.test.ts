@@ -7,6 +7,7 @@ const byId = (lists) => new Map(lists.map((list) => [list.id, list]));
 
 test("a range becomes the width of its addresses and their common bits", (t) => {
   t.deepEqual(addressList(["10.64.0.0/10", "::ffff:128.0.0.0/97", "2000::/3", "::/0"]).items, ["32:0000101001", "32:1", "128:001", "128:"]);
+  t.deepEqual(addressList(["::128.0.0.0/97"]).items, [`128:${"0".repeat(96)}1`], "only ::ffff: maps an IPv4 address");
 });
 
 test("the map has the lists of the previous and the next routes at every moment, and does not grow for ever", async (t) => {

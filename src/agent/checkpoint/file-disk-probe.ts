@@ -1,8 +1,9 @@
 /** Proves with a small file that a disk takes writes (8.17). */
 import { constants, readFileSync } from "node:fs";
 import { open, realpath, stat } from "node:fs/promises";
-import { basename, join } from "node:path";
+import { basename } from "node:path";
 import type { DiskProbe } from "../../core/interfaces/disk-probe.ts";
+import { mountContaining, readMounts } from "../../util/files/mount-points.ts";
 import type { PastProcess } from "../../wire/gen/mesarch/v1/agents.ts";
 import { workPaths } from "./paths.ts";
 import { encodeHistory } from "./process-history.ts";
@@ -58,16 +59,7 @@ export class FileDiskProbe implements DiskProbe {
 
 /** The device number of a file does not name a block device on Btrfs, so the source of the mount is used where it is one. */
 async function statisticsFileOf(directory: string): Promise<string | undefined> {
-  const inside = join(await realpath(directory), "/");
-  await using table = await open("/proc/self/mountinfo");
-  const mounts = (await table.readFile("utf8")).matchAll(/^\S+ \S+ (?<number>\S+) \S+ (?<point>\S+) .* - \S+ (?<source>\S+) /gm);
-  const above = [...mounts].map(({ groups }) => groups!).filter(({ point }) => inside.startsWith(join(unescaped(point!), "/")));
-  // If several mounts have the same point, the last one is visible.
-  const { number = "0:", source = "" } = above.sort((a, b) => a.point!.length - b.point!.length).at(-1) ?? {};
-  if (!number.startsWith("0:")) return `/sys/dev/block/${number}/stat`;
+  const { device = "0:", source = "" } = mountContaining(await readMounts(), await realpath(directory)) ?? {};
+  if (!device.startsWith("0:")) return `/sys/dev/block/${device}/stat`;
   return source.startsWith("/dev/") ? `/sys/class/block/${basename(await realpath(source))}/stat` : undefined;
-}
-
-function unescaped(text: string): string {
-  return text.replace(/\\([0-7]{3})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 8)));
 }

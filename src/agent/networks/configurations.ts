@@ -2,7 +2,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import { extname, join } from "node:path";
 import { fileTrouble } from "../../util/base/file-errors.ts";
-import { decodeTextFile } from "../../util/base/decode-text-file.ts";
+import { decodeTextFile } from "../../util/text/decode-text-file.ts";
 import { type Checked, accept, refuse } from "../../core/model/checked.ts";
 import type { NetworkRequest } from "../../core/interfaces/networks.ts";
 

@@ -1,6 +1,6 @@
 /** Reads `.env` and `env_file` in the dialect of Docker Compose. */
 import { Field } from "../../frameworks/common/documents/field.ts";
-import { decodeTextFile } from "../../util/base/decode-text-file.ts";
+import { decodeTextFile } from "../../util/text/decode-text-file.ts";
 import { interpolate, type Variables } from "./interpolate.ts";
 import type { Report } from "./report.ts";
 import type { SourceFile, SourcePosition } from "./sources.ts";

@@ -3,7 +3,6 @@ import { readFile } from "node:fs/promises";
 import { extname } from "node:path";
 import { visibleText } from "../../util/base/clean-text.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
-import { decodeTextFile } from "../../util/base/decode-text-file.ts";
 import { valueLines } from "../../util/base/value-lines.ts";
 import { accept, type Checked, refuse } from "../../core/model/checked.ts";
 import type { ConfigFile } from "./compile.ts";
@@ -23,7 +22,7 @@ export async function readConfigFile(path: string): Promise<ConfigFile> {
   if (bytes.length > MAX_BYTES) throw new UsageError(`${path} is too large for a configuration file (at most 1 MiB)`);
   const parse = parsers[extname(path).toLowerCase()];
   if (parse === undefined) throw new UsageError(`${path}: the extension must be .yaml, .yml, .json or .toml`);
-  const text = await Promise.try(decodeTextFile, bytes).catch(unreadable);
+  const text = await decodeText(bytes).catch(unreadable);
   const source = text.replace(/\r\n?/g, "\n");
   const values = await parse(visibleText(source), (line, what) => {
     const hint = /[\u00a0\u202f]/.test(source) ? "; the file contains no-break spaces, perhaps copied from a web page" : "";
@@ -36,6 +35,12 @@ export async function readConfigFile(path: string): Promise<ConfigFile> {
   return { path, values: values as Record<string, unknown> };
 }
 
+/** Loads the decoder on demand, because every command imports this module, and many read no file. */
+export async function decodeText(bytes: Uint8Array): Promise<string> {
+  const { decodeTextFile } = await import("../../util/text/decode-text-file.ts");
+  return decodeTextFile(bytes);
+}
+
 export interface ParseOptions {
   /** Errors name the line without quoting from it. */
   readonly isSecret?: boolean;
@@ -46,7 +51,7 @@ export interface ParseOptions {
  * and otherwise JSON with comments. A text without a value is an error: a file is empty while it is being rewritten.
  */
 export async function parseJson(text: string, path = "", { isSecret = false }: ParseOptions = {}): Promise<Checked<unknown>> {
-  const source = text.replace(/^\ufeff/, "").replace(/\r\n?/g, "\n");
+  const source = text.replace(/\r\n?/g, "\n");
   const parse = (looksLikeJson(source) ? undefined : parsers[extname(path).toLowerCase()]) ?? parsers[".json"]!;
   try {
     const value = await parse(source, (line, what) => new UsageError(`line ${line}: ${isSecret ? "the syntax is not valid" : what}`));

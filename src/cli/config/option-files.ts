@@ -2,11 +2,10 @@
 import { readFile } from "node:fs/promises";
 import { cleanText } from "../../util/base/clean-text.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
-import { decodeTextFile } from "../../util/base/decode-text-file.ts";
 import { valueLines } from "../../util/base/value-lines.ts";
 import { givenValue, type Sources } from "./compile.ts";
 import { type Declarations, fromHome, type Option, type Read } from "./declare.ts";
-import { isStructured, NO_VALUE, parseJson } from "./file.ts";
+import { decodeText, isStructured, NO_VALUE, parseJson } from "./file.ts";
 
 /** A file URL, or a path that cannot be mistaken for `name:value`. */
 const FILE = /^(?:file:\/\/|(?:~|\.{1,2})?\/[^:]*$)/;
@@ -26,7 +25,7 @@ export async function readOptionFiles(declarations: Declarations, sources: Sourc
 async function readOptionFile(option: Option<unknown>, path: string): Promise<Read<unknown>> {
   let text: string;
   try {
-    text = decodeTextFile(await readFile(path));
+    text = await decodeText(await readFile(path));
   } catch (error) {
     return { problem: `${path} cannot be read: ${fileTrouble(error)}` };
   }

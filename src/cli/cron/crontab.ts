@@ -2,7 +2,10 @@
 import { basename, resolve } from "node:path";
 import { documentOf } from "../../frameworks/common/documents/document.ts";
 import { readJob } from "../../frameworks/cron/jobs/read-job.ts";
-import { decodeTextFile } from "../../util/base/decode-text-file.ts";
+import { shellQuoteIfNeeded as quote } from "../../util/base/shell-quote.ts";
+import { decodeTextLossily } from "../../util/text/decode-text-file.ts";
+
+export { quote };
 
 interface Entry {
   readonly line: number;
@@ -27,7 +30,8 @@ export interface CrontabAdvice {
 
 /** Returns undefined if the file is not a crontab. */
 export function crontabAdvice(path: string, content: Uint8Array): CrontabAdvice | undefined {
-  const text = decode(content);
+  // Cron accepts any encoding, and often only a comment is not UTF-8.
+  const text = decodeTextLossily(content);
   const { entries, unreadLines } = readCrontab(text);
   if (entries.length === 0 || entries.length < unreadLines.length) return undefined;
   const isSystemPath = /\/etc\/crontab$|\/cron\.d\/[^/]+$/.test(resolve(path));
@@ -43,15 +47,6 @@ export function crontabAdvice(path: string, content: Uint8Array): CrontabAdvice 
     .filter(({ rest }) => rest.includes("\\\\"))
     .map(({ line }) => `# Line ${line}: a double backslash in its command becomes one, as in Debian's cron. Other cron programs may keep both.`);
   return { script, notes };
-}
-
-/** Cron accepts any encoding, and often only a comment is not UTF-8. Such bytes become U+FFFD. */
-function decode(content: Uint8Array): string {
-  try {
-    return decodeTextFile(content);
-  } catch {
-    return new TextDecoder().decode(content);
-  }
 }
 
 function readCrontab(text: string): { entries: Entry[]; unreadLines: number[] } {
@@ -113,8 +108,4 @@ function scriptOf(text: string, shell: string): string {
   const inShell = `${quote(shell)} -c ${quote(command)}`;
   if (input.length > 0) return `printf '%s\\n' ${input.map(quote).join(" ")} | ${inShell}`;
   return shell === "/bin/sh" ? command : inShell;
-}
-
-export function quote(arg: string): string {
-  return /^[\w@/.-][\w@/.:=,+-]*$/.test(arg) ? arg : `'${arg.replaceAll("'", "'\\''")}'`;
 }

@@ -1,7 +1,7 @@
 /** Reads options whose value is, as in Mesos, a path, a file:///path URL or inline JSON. */
 import { readFile } from "node:fs/promises";
 import { fileTrouble } from "../../util/base/file-errors.ts";
-import { decodeTextFile } from "../../util/base/decode-text-file.ts";
+import { decodeTextFile } from "../../util/text/decode-text-file.ts";
 import { ConfigError } from "../config/compile.ts";
 import { type ParseOptions, parseJson } from "../config/file.ts";
 import type { Checked } from "../../core/model/checked.ts";

@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { cleanText } from "../../util/base/clean-text.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
-import { decodeTextFile } from "../../util/base/decode-text-file.ts";
+import { decodeTextFile } from "../../util/text/decode-text-file.ts";
 import { valueLines } from "../../util/base/value-lines.ts";
 import { ConfigError } from "../config/compile.ts";
 import { NO_VALUE } from "../config/file.ts";

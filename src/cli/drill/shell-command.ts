@@ -4,7 +4,7 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
+import { type FileHandle, mkdtempDisposable, open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { abortable, withDeadline } from "../../util/async/abort.ts";
@@ -15,8 +15,8 @@ const SHOWN_BYTES = 16 * 1024;
 
 /** Open it before the fault, so that a fault which fills this host's disk cannot prevent its own repair. */
 export async function openOutputFile(): Promise<FileHandle> {
-  const directory = await mkdtemp(join(tmpdir(), "mesarch-drill-"));
-  return open(join(directory, "output"), "a+").finally(() => rm(directory, { recursive: true }));
+  await using directory = await mkdtempDisposable(join(tmpdir(), "mesarch-drill-"));
+  return await open(join(directory.path, "output"), "a+");
 }
 
 export interface ShellOptions {

@@ -1,7 +1,8 @@
 /** Reads Mesos flags from a file, or from a directory with one file for each flag. */
+import { isUtf8 } from "node:buffer";
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { decodeTextFile } from "../../util/base/decode-text-file.ts";
+import { decodeTextFile } from "../../util/text/decode-text-file.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { readInput } from "../input-file.ts";
@@ -59,8 +60,8 @@ async function isDirectory(path: string): Promise<boolean> {
 
 async function readText(path: string, io: Io): Promise<string> {
   const bytes = await readInput(path, io, MAX_BYTES);
-  // The files in /proc end each entry with a null byte, which no text file has.
-  if (path.startsWith("/proc/")) return bytes.toString();
+  // The files in /proc, and copies of them, end each entry with a null byte. An entry is longer than one character.
+  if (path.startsWith("/proc/") || (bytes.indexOf(0) > 1 && isUtf8(bytes))) return bytes.toString();
   try {
     return decodeTextFile(bytes).trim();
   } catch (error) {

@@ -1,5 +1,5 @@
 /** Builds, packs and uploads the local images of `mesarch service apply`, and gives the definitions their final references. */
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { digestOf } from "../../agent/images/manifest.ts";
@@ -66,8 +66,7 @@ async function clusterArchitecture({ api, signal }: ProvideOptions, service: str
 
 /** Archives can be larger than a /tmp that is in memory. */
 async function scratchDirectory({ env }: Io, parent: string | undefined): Promise<AsyncDisposable & { readonly path: string }> {
-  const path = await mkdtemp(join(parent ?? env["TMPDIR"] ?? "/var/tmp", "mesarch-")).catch(() => mkdtemp(join(tmpdir(), "mesarch-")));
-  return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
+  return mkdtempDisposable(join(parent ?? env["TMPDIR"] ?? "/var/tmp", "mesarch-")).catch(() => mkdtempDisposable(join(tmpdir(), "mesarch-")));
 }
 
 class Provider {

@@ -1,7 +1,7 @@
 /** Turns the options of `mesarch notify add` into a request. The framework validates the values. */
 import { CHANNEL_KINDS, MAX_CA_BYTES } from "../../frameworks/services/features/notifications/channels/channel.ts";
 import { cleanText } from "../../util/base/clean-text.ts";
-import { decodeTextFile } from "../../util/base/decode-text-file.ts";
+import { decodeTextFile } from "../../util/text/decode-text-file.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { readInput } from "../input-file.ts";
 import type { Io } from "../io.ts";

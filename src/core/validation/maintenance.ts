@@ -3,7 +3,7 @@ import { printable } from "../../util/base/printable.ts";
 import type { Window } from "../../wire/gen/mesos/v1/maintenance/maintenance.ts";
 import type { MachineID } from "../../wire/gen/mesos/v1/mesos.ts";
 import { isNegative } from "../model/duration.ts";
-import { isIpv6 } from "../model/network/host-port.ts";
+import { ipVersion } from "../model/network/ip-address.ts";
 import { utf8Length } from "../model/ids.ts";
 import { machineId, machineKey, maintenanceLimits } from "../model/machines.ts";
 
@@ -57,12 +57,5 @@ function machineError({ hostname = "", ip = "" }: MachineID): string | undefined
   if (hostname === "" && ip === "") return "Both 'hostname' and 'ip' for a machine are empty";
   if (hostname.length > hostnameBytes || utf8Length(hostname) > hostnameBytes) return `'hostname' is longer than ${hostnameBytes} bytes`;
   if (printable(hostname) !== hostname) return "'hostname' contains control characters";
-  return ip === "" || isIpAddress(ip) ? undefined : `Failed to parse IP '${printable(ip.slice(0, MAX_IP_LENGTH))}' in 'ip'`;
-}
-
-function isIpAddress(text: string): boolean {
-  if (text.length > MAX_IP_LENGTH) return false;
-  if (text.includes(":")) return /^[0-9a-f:.]+$/i.test(text) && isIpv6(text);
-  const parts = text.split(".");
-  return parts.length === 4 && parts.every((part) => /^(0|[1-9]\d{0,2})$/.test(part) && Number(part) <= 255);
+  return ip === "" || ipVersion(ip) !== undefined ? undefined : `Failed to parse IP '${printable(ip.slice(0, MAX_IP_LENGTH))}' in 'ip'`;
 }

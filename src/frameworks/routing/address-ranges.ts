@@ -1,5 +1,6 @@
 /** The ranges of client addresses that a route allows. */
-import { isIpv6 } from "../../core/model/network/host-port.ts";
+import ipaddr from "ipaddr.js";
+import { ipVersion } from "../../core/model/network/ip-address.ts";
 
 export interface AddressRange {
   readonly family: 4 | 6;
@@ -14,27 +15,17 @@ const MAPPED_IPV4 = "0".repeat(80) + "1".repeat(16);
 /** Accepts an address, with or without a prefix length. An IPv4 range in IPv6 notation is returned as IPv4. */
 export function parseRange(text: string): AddressRange | undefined {
   const [address = "", length, ...rest] = text.split("/");
-  const family = familyOf(address);
+  const family = ipVersion(address);
   if (rest.length > 0 || family === undefined) return undefined;
-  const bits = family === 4 ? bitsOf(address.split("."), 10, 8) : bitsOf(groupsOf(address), 16, 16);
+  const bits = bitsOf(address, family);
   if (length !== undefined && !(/^\d{1,3}$/.test(length) && Number(length) <= bits.length)) return undefined;
   const prefix = bits.slice(0, Number(length ?? bits.length));
   return prefix.startsWith(MAPPED_IPV4) ? { family: 4, prefix: prefix.slice(MAPPED_IPV4.length) } : { family, prefix };
 }
 
-function familyOf(address: string): AddressRange["family"] | undefined {
-  if (/^[0-9a-f:.]+$/i.test(address) && isIpv6(address)) return 6;
-  const octets = address.split(".");
-  return octets.length === 4 && octets.every((octet) => /^(?:0|[1-9]\d{0,2})$/.test(octet) && Number(octet) <= 255) ? 4 : undefined;
-}
-
-function groupsOf(address: string): string[] {
-  // The URL parser converts a dotted suffix to groups.
-  const halves = new URL(`http://[${address}]`).hostname.slice(1, -1).split("::");
-  const [head = [], tail = []] = halves.map((half) => half.split(":").filter(Boolean));
-  return [...head, ...Array<string>(8 - head.length - tail.length).fill("0"), ...tail];
-}
-
-function bitsOf(numbers: readonly string[], radix: number, width: number): string {
-  return numbers.map((number) => parseInt(number, radix).toString(2).padStart(width, "0")).join("");
+function bitsOf(address: string, family: AddressRange["family"]): string {
+  // The URL parser converts a dotted suffix to groups. ipaddr.js alone would read ::10.0.0.1 as the IPv4 address 10.0.0.1.
+  const canonical = family === 4 ? address : new URL(`http://[${address}]`).hostname.slice(1, -1);
+  const bytes = ipaddr.parse(canonical).toByteArray();
+  return bytes.map((byte) => byte.toString(2).padStart(8, "0")).join("");
 }

@@ -1,12 +1,13 @@
 import { existsSync } from "node:fs";
-import { readFile, realpath } from "node:fs/promises";
+import { realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { BULK_TIMEOUT_MS, runProgram, TOOL_TIMEOUT_MS } from "../programs/run-program.ts";
 import { searchPath } from "../programs/environment.ts";
 import { MesarchError } from "../base/errors.ts";
+import { shellQuote } from "../base/shell-quote.ts";
+import { MOUNT_TABLE, readMountPoints } from "./mount-points.ts";
 
-const MOUNTS = "/proc/self/mountinfo";
-const isLinux = existsSync(MOUNTS);
+const isLinux = existsSync(MOUNT_TABLE);
 
 /**
  * Removes what tasks could write to, and nothing that it only leads to. What is mounted in it may be anybody's, and a
@@ -19,7 +20,7 @@ const isLinux = existsSync(MOUNTS);
 export async function removeTree(path: string): Promise<void> {
   const mount = await mountIn(path);
   if (mount !== undefined) {
-    throw new MesarchError("conflict", `${path} was not removed, because ${mount} is mounted`, { remedy: `Run: umount '${mount}'` });
+    throw new MesarchError("conflict", `${path} was not removed, because ${mount} is mounted`, { remedy: `Run: umount ${shellQuote(mount)}` });
   }
   const options = { timeoutMs: BULK_TIMEOUT_MS, env: { PATH: searchPath() }, inForeground: true };
   await runProgram("rm", ["-rf", ...(isLinux ? ["--one-file-system"] : []), "--", path], options);
@@ -39,6 +40,5 @@ export async function mountPoints(): Promise<string[]> {
     const { stdout } = await runProgram("mount", [], { timeoutMs: TOOL_TIMEOUT_MS, env: { PATH: searchPath() } });
     return [...stdout.matchAll(/ on (\/.*?)(?: type \S+)? \([^()]*\)$/gm)].map(([, point]) => point!);
   }
-  const escaped = [...(await readFile(MOUNTS, "utf8")).matchAll(/^(?:\S+ ){4}(\S+)/gm)].map(([, point]) => point!);
-  return escaped.map((point) => point.replace(/\\([0-7]{3})/g, (_, code: string) => String.fromCharCode(parseInt(code, 8))));
+  return readMountPoints();
 }

@@ -1,4 +1,4 @@
-import { copyFile, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
@@ -140,6 +140,9 @@ test("a file that holds no image is rejected with the reason", async (t) => {
   await fails(`${path}.gz`, "invalid", /x.tar.gz: it is compressed$/);
   await writeFile(path, "x".repeat(10_000));
   await fails(path, "invalid", /x.tar: it is not a tar file, or it is damaged$/);
+  const pax = await pack(t, { "manifest.json": "[]" }, "", "--format=pax");
+  await writeFile(pax, (await readFile(pax)).fill("x", 512, 516));
+  await fails(pax, "invalid", /x.tar: it is not a tar file, or it is damaged$/);
   await run("mkfifo", [`${path}.fifo`]);
   await fails(`${path}.fifo`, "invalid", /it is not a file$/);
 });

@@ -28,10 +28,11 @@ test("texts of a file are what is written there, not what a format makes of them
 test("a file may come from any editor", async (t) => {
   const text = "# first of three\nname: m1\n";
   const bigEndian = Buffer.from(`\ufeff${text}`, "utf16le").swap16();
-  const saved = [`\ufeff${text}`, Buffer.from(`\ufeff${text}`, "utf16le"), Buffer.from(text, "utf16le"), bigEndian, text.replaceAll("\n", "\r\n"), text.replaceAll("\n", "\r"), "\u00a0name:\u00a0m1"];
+  const saved = [`\ufeff${text}`, Buffer.from(`\ufeff${text}`, "utf16le"), bigEndian, text.replaceAll("\n", "\r\n"), text.replaceAll("\n", "\r"), "\u00a0name:\u00a0m1"];
   for (const content of saved) t.is((await master(t, "m.yaml", content)).name, "m1");
   t.is((await master(t, "m.json", '{\n\t// first of three\n\t"name": "m1", /* and */\n\t"etcd-prefix": "//a/"\n}')).etcdPrefix, "//a/");
   await t.throwsAsync(master(t, "m.yaml", Buffer.from("ip: '::'\nname: Zürich\n", "latin1")), { message: /not encoded in UTF-8: line 2/ });
+  await t.throwsAsync(master(t, "m.yaml", Buffer.from(text, "utf16le")), { message: /line 1 .* UTF-16 without a byte order mark/ });
 });
 
 test("what cannot be parsed is said with its line, in words of ours", async (t) => {

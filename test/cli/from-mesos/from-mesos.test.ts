@@ -193,6 +193,11 @@ test("flags are found in scripts, units, compose files, /proc and the response o
   t.deepEqual(flagsIn(`--acls='{\n"permissive": false}' --quiet &`), { acls: '{\n"permissive": false}', quiet: "true" });
 });
 
+test("a copy of a process's command line in /proc is read", async (t) => {
+  const root = await tree(t, { cmdline: "mesos-master\0--cluster=shop\0" });
+  t.true(Object.values((await converted(["master", join(root, "cmdline")])).options).includes("shop"));
+});
+
 test("a missing or empty source is an error", async (t) => {
   const root = await tree(t, { empty: "PATH=/bin\n", json: "{ nope" });
   for (const [name, message] of Object.entries({ missing: /cannot be read/, empty: /no Mesos flags were found/, json: /begins like JSON/ })) {

@@ -23,6 +23,8 @@ const cases: [title: string, text: string, zone: string | undefined, after: stri
   ["a count ends the schedule", "R2/2030-05-01T10:00:00.0+02:00/PT90M", undefined, "01-01T00:00", "05-01T08:00 05-01T09:30 none"],
   ["R0 never runs", "R0/2030-05-01T10:00:00Z/PT1H", undefined, "01-01T00:00", "none"],
   ["the time zone replaces the offset", "R/2014-10-10T18:32:00Z/P1Y", "PST", "01-01T00:00", "10-11T01:32"],
+  ["a SystemV zone has daylight saving", "0 12 1 1,7 *", "SystemV/EST5EDT", "01-01T00:00", "01-01T17:00 07-01T16:00"],
+  ["a SystemV zone can have a fixed offset", "0 12 1 1,7 *", "SystemV/PST8", "01-01T00:00", "01-01T20:00 07-01T20:00"],
   ["a start is read leniently", "R/2030-5-1 3:05/P1W", "GMT+2", "01-01T00:00", "05-01T01:05 05-08T01:05"],
 ];
 

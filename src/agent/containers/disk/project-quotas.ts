@@ -4,9 +4,10 @@
  */
 import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
-import { readdir, readFile, readlink, realpath, rm, symlink, unlink } from "node:fs/promises";
+import { readdir, readlink, realpath, rm, symlink, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { makeDirectory } from "../../../util/files/make-directory.ts";
+import { mountContaining, readMounts } from "../../../util/files/mount-points.ts";
 import { removeTree } from "../../../util/files/remove-tree.ts";
 import { runDiskScript } from "./disk-tools.ts";
 import type { DiskLimiter, LimitersOptions } from "./host-disk-limits.ts";
@@ -155,23 +156,11 @@ export class ProjectQuotas implements DiskLimiter {
 }
 
 /** Returns the file system of this directory, if it enforces project quotas. */
-async function diskOf(directory: string, mounts = "/proc/self/mountinfo"): Promise<Disk | undefined> {
-  const lines = (await readFile(mounts, "utf8").catch(() => "")).trimEnd().split("\n");
-  const found = lines.flatMap((line) => {
-    const [, mountPoint = "", type = "", settings = ""] = /^(?:\S+ ){4}(\S+) .* - (\S+) \S+ (\S+)$/.exec(line) ?? [];
-    return isWithin(directory, mountPoint) ? [{ type, mountPoint, settings: settings.split(",") }] : [];
-  });
-  // Of several mounts on the same mount point, the last one is visible.
-  const { type, mountPoint, settings } = found.reduce((best, each) => (each.mountPoint.length >= best.mountPoint.length ? each : best), {
-    type: "",
-    mountPoint: "",
-    settings: [""],
-  });
+async function diskOf(directory: string, table: string | undefined): Promise<Disk | undefined> {
+  const mount = mountContaining(await readMounts(table).catch(() => []), directory);
+  if (mount === undefined) return undefined;
+  const { type, point: mountPoint, options } = mount;
   // The XFS tools and the kernel's mount table have no common way to escape whitespace.
-  const isUsable = settings.includes("prjquota") && !/\s/.test(directory);
+  const isUsable = options.includes("prjquota") && !/\s/.test(directory);
   return isUsable && (type === "xfs" || type === "ext4") ? { type, mountPoint } : undefined;
-}
-
-function isWithin(path: string, directory: string): boolean {
-  return `${path}/`.startsWith(directory.endsWith("/") ? directory : `${directory}/`);
 }

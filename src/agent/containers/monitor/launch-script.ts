@@ -1,5 +1,6 @@
 import { getPriority, totalmem } from "node:os";
 import { MesarchError } from "../../../util/base/errors.ts";
+import { shellQuote } from "../../../util/base/shell-quote.ts";
 import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
 import type { RunCommand, RunSpec, WindowSize } from "../../../core/interfaces/containers.ts";
 import { oomScoreOf } from "../cgroups/memory-shortage.ts";
@@ -151,5 +152,5 @@ function assignment([name, value]: [string, string]): string {
 /** Quotes an argument for a shell script. Throws `invalid` for a NUL byte. */
 export function quote(argument: string): string {
   if (argument.includes("\0")) throw new MesarchError("invalid", "a command and its environment cannot contain NUL bytes");
-  return `'${argument.replaceAll("'", "'\\''")}'`;
+  return shellQuote(argument);
 }

@@ -44,7 +44,7 @@ export function opening({ tables, epoch, reign, random }: MasterState): Change |
     reigns.push({ revision, id: last?.revision === revision ? last.id : "", batches: head.n });
   }
   reigns.push({ revision: epoch.revision, id: reign, batches: 0 });
-  const key = meta.lineage?.key ?? bytesOf(random.hex(KEY_BYTES));
+  const key = meta.lineage?.key ?? Uint8Array.fromHex(random.hex(KEY_BYTES));
   return written(meta, { generation: meta.generation, key, reigns: reigns.slice(-REIGNS), setBack: lineage?.setBack ?? "" });
 }
 
@@ -90,8 +90,4 @@ function written(meta: MetaRecord, lineage: Lineage): Change {
 /** What is said of an older generation does not count. */
 function lineageOf(meta: MetaRecord | undefined): Lineage | undefined {
   return meta?.lineage?.generation === meta?.generation ? meta?.lineage : undefined;
-}
-
-function bytesOf(hex: string): Uint8Array {
-  return Uint8Array.from(hex.match(/../g) ?? [], (digits) => Number.parseInt(digits, 16));
 }

@@ -6,6 +6,7 @@
  *     a service's view      --- services/problems.ts --+--> Problem[]
  *     a job's health        --- workloads.ts ----------+
  */
+import { shellQuoteIfNeeded } from "../../../util/base/shell-quote.ts";
 import type { HealthState } from "../workload-health.ts";
 
 /** The web UI has the status as JSON, in which the unknown fields of a message have another type. */
@@ -107,8 +108,7 @@ export function describeProblem({ kind, title, cause, workload }: Problem): stri
 
 /** Returns a command line for a POSIX shell. Agents choose their own names, so arguments are quoted where necessary. */
 export function command(words: string, ...args: readonly (string | number)[]): string {
-  const quote = (text: string): string => (/^[\w/.:@=,+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
-  return ["mesarch", words, ...args.map((each) => quote(String(each)))].join(" ");
+  return ["mesarch", words, ...args.map((each) => shellQuoteIfNeeded(String(each)))].join(" ");
 }
 
 /** The remedy with its commands, as one line. */

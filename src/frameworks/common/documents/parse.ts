@@ -1,5 +1,5 @@
 /** Reads a JSON or YAML file in any encoding that editors and shells write. */
-import { decodeTextFile } from "../../../util/base/decode-text-file.ts";
+import { decodeTextFile } from "../../../util/text/decode-text-file.ts";
 import { runToEnd, type Steps } from "../steps.ts";
 import { DocumentError, documentLimits, type DocumentNode } from "./document.ts";
 import { parseJson } from "./parse-json.ts";
@@ -18,9 +18,7 @@ export function parseDocument(content: string | Uint8Array, yamlTags?: readonly 
 
 export function* parseDocumentInSteps(content: string | Uint8Array, yamlTags?: readonly string[]): Steps<DocumentNode> {
   checkSize(content.length, documentLimits.jsonBytes, "Split it into smaller documents.");
-  const text = decode(content)
-    .replace(/^\ufeff/, "")
-    .replace(/\r\n?/g, "\n");
+  const text = decode(content).replace(/\r\n?/g, "\n");
   yield;
   if (text.trimStart().startsWith("```")) {
     throw new DocumentError({

@@ -33,7 +33,7 @@ export function nextMatch(text: string, zone: TimeZone, after: number, dialect: 
     const local = calendar.next(from + offset - 1);
     if (local === undefined) return undefined;
     const horizon = Math.min(local - offset, from + DAY_MS);
-    if (zone.offsetAt(horizon) !== offset) from = zone.transitionIn(from, horizon);
+    if (zone.offsetAt(horizon) !== offset) from = zone.nextTransition(from);
     else if (horizon === local - offset) return horizon;
     else from = Math.max(horizon, local - offset - DAY_MS);
   }

@@ -93,10 +93,7 @@ function parseStart(text: string): NonNullable<Interval["start"]> {
 
 /** A day that the month does not have becomes its last day. */
 function addMonths(local: number, months: number): number {
-  const date = new Date(local);
-  const day = date.getUTCDate();
-  date.setUTCMonth(date.getUTCMonth() + months + 1, 0);
-  return date.setUTCDate(Math.min(day, date.getUTCDate()));
+  return Temporal.Instant.fromEpochMilliseconds(Math.floor(local)).toZonedDateTimeISO("UTC").add({ months }).epochMilliseconds;
 }
 
 function invalid(message: string): MesarchError {

@@ -1,5 +1,6 @@
 /** Gives the definition of a one-off command its service's data, or placeholders for it. */
 import { ABSENT_ENTRY, ABSENT_VOLUMES, MOUNT_UNREADABLE } from "../../../core/model/volumes/absent-volumes.ts";
+import { shellQuote } from "../../../util/base/shell-quote.ts";
 import { type App, type HostVolume, persistentVolumes, type SharedVolume, usesHostNetwork, type Volume } from "../definitions/app.ts";
 import { isKeptMount } from "../definitions/image-volumes.ts";
 
@@ -99,18 +100,14 @@ function withUnreadableNames(command: App, names: readonly string[]): App {
   const byMount = script(`mkdir "$path" && ${MOUNT_UNREADABLE} "$path"`);
   const withoutMount = script(`if [ "$(id -u)" = 0 ]; then ${LINK_TO_NOTHING}; else mkdir -m 0 "$path"; fi`);
   const unshare = "unshare --mount --propagation slave";
-  const choice = `if ${unshare} ${MOUNT_UNREADABLE} . 2> /dev/null; then exec ${unshare} /bin/sh -c ${quote(byMount)} sh "$@"; fi; ${withoutMount}`;
+  const choice = `if ${unshare} ${MOUNT_UNREADABLE} . 2> /dev/null; then exec ${unshare} /bin/sh -c ${shellQuote(byMount)} sh "$@"; fi; ${withoutMount}`;
   const program = command.cmd === undefined ? command.args! : ["/bin/sh", "-c", command.cmd];
   return { ...command, cmd: undefined, args: ["/bin/sh", "-c", choice, "sh", ...program] };
 }
 
 /** Returns shell commands that run `block` with each name in `$path`, and exit if it fails. */
 function forEachName(names: readonly string[], block: string): string {
-  return `(for path in ${names.map((name) => quote(`./${name}`)).join(" ")}; do ${block} || exit; done) || exit; `;
-}
-
-function quote(text: string): string {
-  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
+  return `(for path in ${names.map((name) => shellQuote(`./${name}`)).join(" ")}; do ${block} || exit; done) || exit; `;
 }
 
 /** The mounts that `oneOffAppOf` leaves out. */

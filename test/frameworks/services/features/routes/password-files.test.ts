@@ -60,6 +60,7 @@ test("an unusable line of a stored secret locks out only its user, and the route
   for (const [line, problem] of [
     ["ann:rqXexS6ZhobKA", /line 1 has a kind of hash/],
     ["ann:wörd", /line 1 is not encoded in UTF-8/],
+    ["a\0n\0n\0:\0p\0", /line 1 is not encoded in UTF-8/],
   ]) {
     const cluster = new SimulatedCluster();
     cluster.command((state) => putSecret(state, "", "staff", Buffer.from(`${line}\nbob:secret`, "latin1")));

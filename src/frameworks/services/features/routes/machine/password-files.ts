@@ -3,7 +3,7 @@ import { createHmac, hash } from "node:crypto";
 import { accept, type Checked, refuse } from "../../../../../core/model/checked.ts";
 import { MesarchError } from "../../../../../sdk/index.ts";
 import { cleanText } from "../../../../../util/base/clean-text.ts";
-import { decodeTextFile } from "../../../../../util/base/decode-text-file.ts";
+import { decodeTextLossily } from "../../../../../util/text/decode-text-file.ts";
 import { memoized } from "../../../../../util/base/memoized.ts";
 import { containsHash } from "../../../../../util/base/password-hashes.ts";
 import { valueLines } from "../../../../../util/base/value-lines.ts";
@@ -40,9 +40,14 @@ export const parsePasswords = memoized((value: Uint8Array): PasswordFile => {
   const digests: string[] = [];
   const hashes: [string, string][] = [];
   let ignored: string | undefined;
-  const lines = valueLines(decode(value));
+  // A stored secret may have one line in another encoding, which must not lock out the other users.
+  const lines = valueLines(decodeTextLossily(value));
   if (lines.length > MAX_USERS) return refuse(`it has more than ${MAX_USERS} users`);
   for (const { number, text } of lines) {
+    if (text.includes("\0")) {
+      ignored ??= `line ${number} is not encoded in UTF-8`;
+      continue;
+    }
     const colon = text.indexOf(":");
     const [user, password] = [text.slice(0, colon), text.slice(colon + 1)];
     if (colon < 1 || password === "" || password === PLAIN) return refuse(`line ${number} is not user:password`);
@@ -60,15 +65,6 @@ export const parsePasswords = memoized((value: Uint8Array): PasswordFile => {
   const users = accept({ key: key.toString("base64"), digests, ...(hashes.length > 0 && { hashes }) });
   return ignored === undefined ? users : { ...users, ignored };
 });
-
-/** A stored secret may have one line in another encoding, which must not lock out the other users. */
-function decode(value: Uint8Array): string {
-  try {
-    return decodeTextFile(value);
-  } catch {
-    return new TextDecoder().decode(value);
-  }
-}
 
 /** Returns undefined for a hash of another kind. `bare` is the password without the spaces and quotes around it. */
 function sha1Of(password: string, bare: string): Buffer | undefined {
