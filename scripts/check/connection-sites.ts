@@ -77,6 +77,6 @@ export const CONNECTION_SITES: ConnectionSites = {
     "src/frameworks/services/features/names/dns/udp-sockets.ts": 1,
     "src/ingress/haproxy/control.ts": 1,
     "src/ingress/spans/follow.ts": 1,
-    "src/util/net/host-trust.ts": 5,
+    "src/util/net/host-trust.ts": 4,
   },
 };
