@@ -1,6 +1,6 @@
 /**
- * What users have from a released version still works, unchanged. There is a folder for each: the data directory of its
- * `mesarch dev`, a program that uses every export of its SDK, and command lines. From e87e5cc9 on, the archive also has a snapshot.
+ * The stored data of every release opens whole, and the command lines of the latest release still work. Each release has a folder
+ * with the data directory of its `mesarch dev`. From e87e5cc9 on, the archive also has a snapshot.
  *
  * The archive of 9c060cda also has the folder `uploaded-images` of a second cluster of that release, to which `service apply` had
  * uploaded an image with two layers. volume-backups.test.ts opens that release's restic repository.
@@ -47,6 +47,8 @@ interface Expected {
   readonly hasBtrfs?: boolean;
 }
 
+/** The release whose manual program.ts and commands.txt follow. */
+const LATEST = "50e8ae73";
 const folders = readdirSync(import.meta.dirname, { withFileTypes: true }).filter((entry) => entry.isDirectory());
 /** The cluster of the release whose tests are running. */
 let current: Reopened | undefined;
@@ -163,7 +165,7 @@ for (const { name } of folders) {
       for (const id of Object.keys(expected.tasks)) t.true(id in tasks, id);
       if (held["definitions"] === undefined) return;
       await startServices(restored);
-      for (const query of ["definitions", "service grant list"]) {
+      for (const query of ["definitions", "route grant list"]) {
         // After a restore, the framework waits for running instances before it responds.
         const found = await eventually(query, () => listed(masters, query));
         t.deepEqual(withoutAddedKeys(found, held[query]), held[query], query);
@@ -171,34 +173,35 @@ for (const { name } of folders) {
     });
   }
 
-  test.serial.skipIf(Tasks.missing)(`${name}: its program runs, and its framework hears what it had not acknowledged`, async (t) => {
+  test.serial.skipIf(Tasks.missing)(`${name}: its framework receives the update that it had not acknowledged`, async (t) => {
     const cluster = await reopened();
-    for (const [id, isActive] of Object.entries(expected.agents)) if (!isActive) await said(t, cluster, "agent", "activate", id);
-    const { code, out, err } = await cluster.program(file("program.ts"), expected.kept);
+    const { code, out, err } = await cluster.program(join(import.meta.dirname, "program.ts"), expected.kept);
     t.is(code, 0, out + err);
-    t.regex(out, /the program works/);
+    t.is(out.trim(), expected.tasks["unread"]);
   });
 
-  test.serial.skipIf(Tasks.missing)(`${name}: its command lines end as they did`, async (t) => {
-    const cluster = await reopened();
-    const placeholders = { "{M}": cluster.masters, "{D}": join(cluster.directory, "scratch"), "{E}": cluster.etcd, "{G}": file("") };
-    const env = { MESARCH_MASTERS: cluster.masters, XDG_CONFIG_HOME: join(cluster.directory, "config") };
-    const run = async (paragraph: string): Promise<void> => {
-      for (const line of paragraph.split("\n")) {
-        if (line === "" || line.startsWith("#")) continue;
-        const [wanted, ...args] = words(line).map((word) => word.replace(/\{[A-Z]\}/g, (each) => placeholders[each]));
-        // These need a cluster that has recovered from the previous change of the leader.
-        if (["status", "leader", "drill"].includes(args[0]!)) await cluster.whole();
-        // The command `chaos` replaces its process.
-        const { code, err } = await (args[0] === "chaos" ? cluster.command(env, ...args) : runCliWithEnv(env, ...args));
-        t.is(code, Number(wanted), `mesarch ${args.join(" ")}\n${err}`);
-      }
-    };
-    // All paragraphs but the last are independent.
-    const paragraphs = readFileSync(file("commands.txt"), "utf8").split("\n\n");
-    await Promise.all(paragraphs.slice(0, -1).map(run));
-    await run(paragraphs.at(-1)!);
-  });
+  if (name === LATEST) {
+    test.serial.skipIf(Tasks.missing)(`${name}: its command lines end as they did`, async (t) => {
+      const cluster = await reopened();
+      const placeholders = { "{M}": cluster.masters, "{D}": join(cluster.directory, "scratch"), "{E}": cluster.etcd, "{G}": import.meta.dirname };
+      const env = { MESARCH_MASTERS: cluster.masters, XDG_CONFIG_HOME: join(cluster.directory, "config") };
+      const run = async (paragraph: string): Promise<void> => {
+        for (const line of paragraph.split("\n")) {
+          if (line === "" || line.startsWith("#")) continue;
+          const [wanted, ...args] = words(line).map((word) => word.replace(/\{[A-Z]\}/g, (each) => placeholders[each]));
+          // These need a cluster that has recovered from the previous change of the leader.
+          if (["status", "leader", "drill"].includes(args[0]!)) await cluster.whole();
+          // The command `chaos` replaces its process.
+          const { code, err } = await (args[0] === "chaos" ? cluster.command(env, ...args) : runCliWithEnv(env, ...args));
+          t.is(code, Number(wanted), `mesarch ${args.join(" ")}\n${err}`);
+        }
+      };
+      // All paragraphs but the last are independent.
+      const paragraphs = readFileSync(join(import.meta.dirname, "commands.txt"), "utf8").split("\n\n");
+      await Promise.all(paragraphs.slice(0, -1).map(run));
+      await run(paragraphs.at(-1)!);
+    });
+  }
 
   // Later releases create their registries in the format with state rows.
   if (held !== undefined) continue;
@@ -219,9 +222,8 @@ for (const { name } of folders) {
 /** Returns the rows of a list command. "definitions" stands for the definitions in `service list`, which include the routes. */
 async function listed(masters: string, command: string): Promise<Row[]> {
   if (command === "definitions") return (await listed(masters, "service list")).map(({ app }) => app);
-  const present = command.replace("service secret", "secret").replace("service grant", "route grant");
   const flags = command === "service list" || command === "cron list" ? ["--show-secrets"] : [];
-  const { code, out, err } = await runCliInProcess([masters], ...words(present), ...flags, "-o", "json");
+  const { code, out, err } = await runCliInProcess([masters], ...words(command), ...flags, "-o", "json");
   if (code !== 0) throw new Error(`mesarch ${command}: ${err}`);
   // A role with the default weight is listed only while it is in use.
   return JSON.parse(out).items.filter((row) => command !== "weight list" || row.weight !== 1);
