@@ -6,7 +6,7 @@ import { topCommands } from "../../scripts/docs/command-reference.ts";
 
 const root = join(import.meta.dirname, "../..");
 const read = (file: string): string => readFileSync(join(root, file), "utf8");
-const pages = globSync(["README.md", "docs/**/*.md", "examples/**/*.md"], { cwd: root, exclude: ["docs/upgrade"] });
+const pages = globSync(["README.md", "docs/**/*.md", "examples/**/*.md"], { cwd: root });
 const sources = globSync(["src/**/*.{ts,tsx}", "examples/monitoring/rules.yml", "examples/deploy"], { cwd: root, exclude: ["src/wire/gen"] });
 
 const program = topCommands[0].parent;
