@@ -185,21 +185,23 @@ for (const { name } of folders) {
       const cluster = await reopened();
       const placeholders = { "{M}": cluster.masters, "{D}": join(cluster.directory, "scratch"), "{E}": cluster.etcd, "{G}": import.meta.dirname };
       const env = { MESARCH_MASTERS: cluster.masters, XDG_CONFIG_HOME: join(cluster.directory, "config") };
+      const failures: string[] = [];
       const run = async (paragraph: string): Promise<void> => {
         for (const line of paragraph.split("\n")) {
           if (line === "" || line.startsWith("#")) continue;
           const [wanted, ...args] = words(line).map((word) => word.replace(/\{[A-Z]\}/g, (each) => placeholders[each]));
           // These need a cluster that has recovered from the previous change of the leader.
-          if (["status", "leader", "drill"].includes(args[0]!)) await cluster.whole();
+          if (["leader", "drill"].includes(args[0]!)) await cluster.whole();
           // The command `chaos` replaces its process.
-          const { code, err } = await (args[0] === "chaos" ? cluster.command(env, ...args) : runCliWithEnv(env, ...args));
-          t.is(code, Number(wanted), `mesarch ${args.join(" ")}\n${err}`);
+          const { code, out, err } = await (args[0] === "chaos" ? cluster.command(env, ...args) : runCliWithEnv(env, ...args));
+          if (code !== Number(wanted)) failures.push(`mesarch ${args.join(" ")} exited with ${code}, not ${wanted}\n${out}${err}`);
         }
       };
       // All paragraphs but the last are independent.
       const paragraphs = readFileSync(join(import.meta.dirname, "commands.txt"), "utf8").split("\n\n");
       await Promise.all(paragraphs.slice(0, -1).map(run));
       await run(paragraphs.at(-1)!);
+      t.deepEqual(failures, []);
     });
   }
 
