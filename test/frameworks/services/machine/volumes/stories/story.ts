@@ -232,6 +232,7 @@ function finish({ world, user }: Scene, run: (name: string, act: () => unknown, 
   const isWell = (): boolean => {
     const view = world.machine.isReconciled ? world.service() : undefined;
     if (view?.copies === undefined || view.counts.ready === 0 || view.counts.ready !== view.desired) return false;
+    if (world.service("/store")?.counts.ready === 0) return false;
     // A running instance and its copy can look well while the inventory still waits. That wait must end too.
     return view.copies.every(
       ({ doubt, hostState, copies: [best] }) => doubt === undefined && hostState === "up" && best?.state === "current" && best.isUnreachable !== true,
@@ -258,12 +259,9 @@ function finish({ world, user }: Scene, run: (name: string, act: () => unknown, 
     if (round >= 2 && !isWell()) run("follow the advice", () => user.attempt(() => adviseToContinue(round)), 3);
   }
   const { directory } = world;
-  const isServing = (view): boolean => view?.status === "running" && view.counts.ready === 1;
-  const awaitsOthers = (): boolean =>
-    (directory !== undefined && !isServing(directory.view)) || ![undefined, "running"].includes(world.service("/store")?.status);
-  for (let round = 0; awaitsOthers(); round++) {
-    if (round === 8) throw new Violation("I92", "a renamed service, or one with a host path, does not run again");
-    run("follow the advice for the others", () => user.attempt(() => directory?.followAdvice()), round < 2 ? 6 : 40);
+  for (let round = 0; directory !== undefined && (directory.view?.status !== "running" || directory.view.counts.ready === 0); round++) {
+    if (round === 8) throw new Violation("I92", "the advice does not lead to a ready instance with a host path");
+    run("follow the advice for the directory", () => user.attempt(() => directory.followAdvice()), round < 2 ? 6 : 40);
   }
   const lineages = world.machine.command(world.now, (state) => Array.from(state.services.get("/web")!.volumes.values(), ({ set }) => set!.lineage));
   const isShown = (id: string) => (state) => state.copies.writers.has(id.slice(0, -2)) || state.volumes.releases.has(id.slice(0, -2));
