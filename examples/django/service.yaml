@@ -9,7 +9,7 @@ constraints: [[hostname, UNIQUE]]
 portDefinitions:
   - name: http
 routes:
-  - host: django.@DOMAIN@
+  - host: django.localhost
 secrets:
   password: { source: mariadb/password }
 env:

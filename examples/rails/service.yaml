@@ -13,7 +13,7 @@ constraints: [[hostname, UNIQUE]]
 portDefinitions:
   - name: http
 routes:
-  - host: rails.@DOMAIN@
+  - host: rails.localhost
 secrets:
   password: { source: mariadb/password }
 env:

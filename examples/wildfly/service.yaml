@@ -15,7 +15,7 @@ constraints: [[hostname, UNIQUE]]
 portDefinitions:
   - name: http
 routes:
-  - host: wildfly.@DOMAIN@
+  - host: wildfly.localhost
 secrets:
   password: { source: mariadb/password }
 env:

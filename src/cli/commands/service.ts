@@ -116,13 +116,14 @@ export const define: Define = (command, io) => {
       "Compose: send the edits of this writable local path although a container has changed the same files; may be repeated",
       (value: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), value],
     )
-    .addOption(new Option("--require-edits", "Compose: fail if an edit of a writable local path is left out").conflicts(["detach", "dryRun"]))
+    .option("--require-edits", "Compose: fail if an edit of a writable local path is left out; this is the default")
+    .option("--no-require-edits", "Compose: deploy, and exit with 0, although such edits are left out")
     .option("--build", "Compose: also build the services that have both build and image")
     .addOption(
       new Option("--builder <program>", "Compose: the program for build; default: the first that works").choices(["docker", "podman", "buildah"]),
     )
     .addOption(
-      new Option("--pull <policy>", "missing keeps the deployed image of a tag that was pushed again; default: pull_policy, or always").choices([
+      new Option("--pull <policy>", "missing keeps the deployed image of a tag, also while its registry is down; default: pull_policy, or always").choices([
         "always",
         "missing",
       ]),
@@ -158,7 +159,7 @@ export const define: Define = (command, io) => {
       feature: "canary",
     }),
   );
-  change("rollback <id> [version]", "return to a version; default: the last other one that had a ready instance", ([id = "", version]) => ({
+  change("rollback <id> [version]", "return to a version; default: the last other one that has worked", ([id = "", version]) => ({
     method: "POST",
     path: pathOf("rollback", id),
     ...(version !== undefined && { query: { version } }),

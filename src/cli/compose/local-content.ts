@@ -83,7 +83,7 @@ function editedContentOf(use: VolumeUse, stored: StoredVolume, store: StoreConte
   const isLarge = mebibytesOf(entries) > MAX_RESENT_MIB;
   // Until it is edited, a directory without updates keeps its owners and modes, unless it has been opened to all users.
   const isOpen = kind === "directory" && (entries[0].mode & 0o002) !== 0;
-  const isKept = isLarge || (store.deployed?.except === undefined && !isOpen);
+  const isKept = isLarge || entries.length > MAX_UPDATED_ENTRIES || (store.deployed?.except === undefined && !isOpen);
   const isUnedited = (): boolean =>
     stored.content === content ||
     stored.content === (problems.attempt(() => fingerprintOf(use, listTree(local, mount.field, mount.path!), true)) ?? "");

@@ -3,7 +3,7 @@ import { isLoopback } from "../../core/model/network/host-port.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { limits } from "../../frameworks/services/definitions/limits.ts";
-import { readUnlessUnrelated } from "../../frameworks/services/definitions/read-routes.ts";
+import { readRoutes } from "../../frameworks/services/definitions/read-routes.ts";
 import { ANY_HOST, featuresOf, type Route, routeKey } from "../../frameworks/services/definitions/routes.ts";
 import type { Port } from "../../frameworks/services/definitions/app.ts";
 import type { Draft } from "./draft.ts";
@@ -177,8 +177,7 @@ function explicitRoutes(field: Field, numbers: readonly number[], ports: readonl
     const servicePort = [443, 80].find((number) => ports.some((port) => port.target === containerPort && publishes(port, number))) ?? 0;
     return { containerPort, protocol: "tcp", labels: {}, servicePort };
   });
-  const routes = readUnlessUnrelated(field, { networks: [{ mode: "container" }], ports: declared });
-  if (routes === undefined) return field.refuse("is not a list of routes", "Write it like [{ host: shop.example }].");
+  const routes = readRoutes(field, { networks: [{ mode: "container" }], ports: declared })!;
   const entries = field.list(limits.routes);
   return routes.map(({ portIndex = 0, ...route }, index): Route => {
     if (route.redirect !== undefined) return route;

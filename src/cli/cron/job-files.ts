@@ -5,9 +5,11 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { describeProblem, DocumentError, documentOf } from "../../frameworks/common/documents/document.ts";
 import { parseDocument } from "../../frameworks/common/documents/parse.ts";
 import { type JobDefinition, readJob, readJobs } from "../../frameworks/cron/jobs/read-job.ts";
+import { Report } from "../compose/report.ts";
 import type { jobOptions } from "../config/cron-options.ts";
 import { isBlank, type Values } from "../config/declare.ts";
 import { UsageError } from "../config/usage-error.ts";
+import { fillVariables } from "../services/variables.ts";
 import { crontabAdvice } from "./crontab.ts";
 
 export interface JobFlags {
@@ -47,7 +49,10 @@ export function jobsOfFile(
 ): { readonly jobs: JobDefinition[]; readonly warnings: string[] } {
   const source = path === "-" ? "standard input" : path;
   try {
-    const { jobs, warnings } = readJobs(parseDocument(content));
+    const report = new Report();
+    const { node } = fillVariables(parseDocument(content), source, undefined, report);
+    if (report.errors[0] !== undefined) throw new DocumentError(report.errors[0]);
+    const { jobs, warnings } = readJobs(node);
     return { jobs: parentsFirst(jobs), warnings: warnings.map((problem) => `${source}: ${describeProblem(problem)}. ${problem.remedy}`) };
   } catch (error) {
     const advice = crontabAdvice(path, content);

@@ -15,9 +15,10 @@ import { type ComposeFiles, readDefinitionFiles } from "./definition-files.ts";
 import { storedProject, withoutForbiddenGroups } from "./deployed-project.ts";
 import type { FileFlags } from "./file-options.ts";
 import { withHttpsIfAccepted } from "./https-fallback.ts";
-import { noteLocalEdits } from "./local-edits.ts";
+import { noteLocalEdits, refuseUnsentEdits } from "./local-edits.ts";
 import { API, call, pathOf } from "./requests.ts";
 import { withRequiredMemoryLimits } from "./required-memory-limits.ts";
+import { escapeVariables } from "./variables.ts";
 
 const NEW_SECRET = "(a new secret)";
 
@@ -62,7 +63,8 @@ export async function convertFiles(io: Io, paths: readonly string[], flags: File
   printNotes(io, result);
   for (const name of secrets) io.stderr.write(`the secret ${name} is not printed; apply stores it from the Compose file\n`);
   if ("group" in result && result.localImages.size > 0) io.stderr.write("the images of this machine have no digests yet; apply uploads them\n");
-  io.stdout.write(flags.output === "json" ? `${JSON.stringify(document, undefined, 2)}\n` : stringify(document, { lineWidth: 0 }));
+  const escaped = escapeVariables(document);
+  io.stdout.write(flags.output === "json" ? `${JSON.stringify(escaped, undefined, 2)}\n` : stringify(escaped, { lineWidth: 0 }));
 }
 
 /** The framework keeps the hidden values of a response from Marathon's API, which has a version. Other output lacks values that it needs. */
@@ -104,10 +106,11 @@ async function prepareCompose(
   }
   const { secrets, httpPorts, keptImages, localImages } = translation;
   printNotes(client.io, translation);
+  refuseUnsentEdits(client, { ...translation, paths, flags });
   const stored = new Set(secrets.size === 0 ? [] : ((await call(client, { path: `${API}/secrets` })) as string[]));
   const missing = new Set(secrets.keys()).difference(stored);
   const draft = withSecretsDigests(translation);
-  const findUnresolved = (): Promise<readonly string[]> => unresolvedServices(client, withoutSecrets(draft, missing), dryRunPath(translation, flags));
+  const findUnresolved = (): Promise<readonly string[]> => unresolvedServices(client, withoutSecrets(draft, missing), deployed, dryRunPath(translation, flags));
   const group = await withProjectImages(client, draft, { localImages, deployed: [...deployed, ...kept], findUnresolved }, flags);
   const applied = { group, writablePaths: translation.writablePaths, paths, flags };
   const common = {
@@ -140,8 +143,11 @@ function dryRunPath({ spared }: Translation, { startEmpty, fromBackup }: FileFla
   return `${API}/services?${query}`;
 }
 
-async function unresolvedServices(client: Client, group: Translation["group"], dryRun: string): Promise<readonly string[]> {
-  const path = `${dryRun}&resolveImages=true`;
+/** A deployed image with a digest is known to come from a registry, and an outage of that must not fail this request. */
+async function unresolvedServices(client: Client, group: Translation["group"], deployed: readonly App[], dryRun: string): Promise<readonly string[]> {
+  const query = new URLSearchParams({ resolveImages: "true" });
+  for (const { id, imageDigest } of deployed) if (imageDigest !== undefined) query.append("keepImage", id);
+  const path = `${dryRun}&${query}`;
   return ((await call(client, { method: "PUT", path, body: encode(group) })) as ChangeReport).unresolved ?? [];
 }
 

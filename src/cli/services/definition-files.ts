@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { splitAssignment } from "../../core/model/containers/docker-values.ts";
-import { describeProblem, type DocumentNode, plainValueOf } from "../../frameworks/common/documents/document.ts";
+import { describeProblem, DocumentError, type DocumentNode, plainValueOf } from "../../frameworks/common/documents/document.ts";
 import { Field } from "../../frameworks/common/documents/field.ts";
 import { parseDocument } from "../../frameworks/common/documents/parse.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
@@ -75,10 +75,7 @@ export async function readDefinitionFiles(paths: readonly string[], flags: FileF
       `several files, --publish, --profile, --overwrite and --project-name are only for Compose files, and ${first.path} has no key services`,
     );
   }
-  if (given.size > 0 || envFiles.length > 0) return withVariables(first.path, document, given, envFiles);
-  const { used } = fillVariables(document, first.path, given, new Report());
-  const warnings = Array.from(used, (name) => `\${var.${name}} is not filled in without --var or --env-file`);
-  return { kind: "definitions", document: plainValueOf(document), original: first.content, warnings };
+  return readDefinitionFile(first, document, given, envFiles);
 }
 
 /** A name alone takes its value from the environment. */
@@ -112,19 +109,37 @@ function withOverrideNote(translation: Translation, [path = "", ...others]: read
   return { ...translation, notes: [`${override} is not used, because the command does not name it`, ...translation.notes] };
 }
 
-/** The framework gets JSON without the file's positions, so the definitions are checked here first. */
-function withVariables(path: string, document: DocumentNode, given: Variables, envFiles: readonly SourceFile[]): DefinitionFile {
+function readDefinitionFile({ path, content }: SourceFile, document: DocumentNode, given: Variables, envFiles: readonly SourceFile[]): DefinitionFile {
   const report = new Report();
-  const { node, used } = fillVariables(document, path, new Map([...readEnvFiles(envFiles, given, report), ...given]), report);
+  const { node, used, isChanged } = fillVariables(document, path, new Map([...readEnvFiles(envFiles, given, report), ...given]), report);
   report.check();
   const unused = given.keys().find((name) => !used.has(name));
-  if (unused !== undefined || used.size === 0) {
+  if (unused !== undefined || (used.size === 0 && envFiles.length > 0)) {
     throw new MesarchError("invalid", `${path} does not use ${unused === undefined ? "any variable" : `the variable ${unused}`}`, {
       remedy: `Write \${var.${unused ?? "NAME"}} where its value belongs.`,
     });
   }
-  const problems = report.attempt(() => readDefinitions(node).warnings) ?? [];
+  if (used.size === 0) {
+    refuseMistakesIn(path, node);
+    return { kind: "definitions", document: plainValueOf(node), ...(!isChanged && { original: content }), warnings: [] };
+  }
+  // The framework gets JSON without the file's positions, so the definitions are checked here first.
+  const problems = report.attempt(() => readDefinitions(node, { isStrict: true }).warnings) ?? [];
   report.check();
   const warnings = [...describeProblems(report.warnings), ...problems.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`)];
   return { kind: "definitions", document: plainValueOf(node), warnings, readerWarnings: problems.length };
+}
+
+/**
+ * Refuses what a framework of release 0.9.0 would only warn about, and what `convert` would print unchecked. Other errors are left to the
+ * framework, because it can complete a saved response from the stored definition.
+ */
+function refuseMistakesIn(path: string, document: DocumentNode): void {
+  try {
+    readDefinitions(document, { isStrict: true });
+  } catch (error) {
+    if (!(error instanceof DocumentError)) throw error;
+    const { isMistake, field, remedy } = error.problem;
+    if (isMistake === true || /(?:^|\.)routes\b/.test(field)) throw new MesarchError("invalid", `${path}: ${error.message}`, { remedy });
+  }
 }

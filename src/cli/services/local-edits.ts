@@ -1,4 +1,4 @@
-/** Ends `apply` of a Compose project by naming the local edits that did not arrive, and the command that sends them. */
+/** Fails `apply` of a Compose project whose local edits do not arrive, and names the command that sends them. */
 import { hasMountAnnotations, isOverwriting, type LeftOutEdits } from "../../core/model/containers/local-mounts.ts";
 import type { App } from "../../frameworks/services/definitions/app.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
@@ -19,19 +19,45 @@ export interface AppliedProject extends Pick<Translation, "group" | "writablePat
   readonly flags: FileFlags & ImageFlags;
 }
 
-/** With `--require-edits`, it rejects unless all edits are known to have arrived. */
+const WAY_OUT = "To deploy without them, add --no-require-edits.";
+
+/** Refuses a project whose edits are known not to arrive, before anything is uploaded or changed. */
+export function refuseUnsentEdits(client: Pick<Client, "note">, project: AppliedProject): void {
+  const writablePaths = project.writablePaths.filter(isUnsent);
+  if (project.flags.requireEdits === false || writablePaths.length === 0) return;
+  for (const line of localEditLines({ ...project, writablePaths }, [])) client.note(printable(line));
+  const names = printable(writablePaths.map(({ name }) => name).join(", "));
+  throw new MesarchError("conflict", `the local edits to ${names} would be left out, so nothing was changed`, {
+    remedy: `See the lines above. ${WAY_OUT}`,
+  });
+}
+
+function isUnsent({ readError, unsentReason, isTooLarge }: WritablePath): boolean {
+  return (readError ?? unsentReason) !== undefined || isTooLarge === true;
+}
+
+/** Only an agent can tell whether a container has changed the same files. So this rejects after the rollout, if edits have not arrived. */
 export async function noteLocalEdits(client: Client, project: AppliedProject, isRolledOut: boolean): Promise<void> {
+  const isRequired = project.flags.requireEdits !== false && project.writablePaths.length > 0;
   const hasMounts = project.group.apps.some(hasAnnotations);
   const path = `${API}/services?${new URLSearchParams({ group: project.group.id })}`;
   // The change has succeeded, whatever happens to this request, but only its response shows that the edits have arrived.
-  const onError = (error: unknown): Promise<never> | [] => (project.flags.requireEdits === true ? Promise.reject(error) : []);
+  const onError = (error: unknown): Promise<never> | [] => (isRequired ? Promise.reject(error) : []);
   const views = isRolledOut && hasMounts ? ((await call(client, { path }).catch(onError)) as ServiceView[]) : [];
   const lines = localEditLines(project, views);
   for (const line of lines) client.note(printable(line));
-  const isComplete = lines.length === 0 && !project.writablePaths.some(({ isTooLarge }) => isTooLarge === true);
-  if (project.flags.requireEdits !== true || isComplete) return;
-  throw new MesarchError("conflict", "the services were updated, but not all local edits are known to have arrived (--require-edits)", {
-    remedy: "See the lines above.",
+  if (!isRequired || !project.writablePaths.some((each) => isMissing(project, each, views))) return;
+  throw new MesarchError("conflict", "the services were updated, but not all local edits are known to have arrived", {
+    remedy: `See the lines above. ${WAY_OUT}`,
+  });
+}
+
+/** A service without started instances gets its edits later. One that runs without reporting them may lack them. */
+function isMissing(project: AppliedProject, path: WritablePath, views: readonly ServiceView[]): boolean {
+  return path.mounts.some(({ service, target }) => {
+    const view = views.find(({ id }) => id === `${project.group.id}/${service}`);
+    if (view?.leftOutEdits !== undefined) return view.leftOutEdits.some((edits) => edits.target === target);
+    return view !== undefined && view.counts.updated > 0 && describeUnreported(project, path, false) !== undefined;
   });
 }
 

@@ -11,6 +11,7 @@ import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { age } from "../output/render.ts";
 import { lastOutput, outputLines } from "../task/last-output.ts";
 import { restoreError } from "../data/backup-queries.ts";
+import { overtakenError, refuseOvertaken } from "./overtaken.ts";
 import { awaitsPromotion, countLines, hasReadyCanary, promotionLine, throwIfHeld } from "./canary.ts";
 import { hasEnded, rolloutError, stepLine } from "./release.ts";
 import { failureLine, noticeLine, progressOf, waitLine } from "./views.ts";
@@ -41,7 +42,8 @@ const MAX_NAMED = 20;
 const CANARY_COUNTS_MS = 15_000;
 
 /** Resolves when every service has all its instances ready, is removed, or waits for a user to promote a canary. The rollout continues whatever this reports. */
-export async function followRollout(api: ApiClient, { changes, steps = [] }: ChangeReport, options: RolloutOptions): Promise<void> {
+export async function followRollout(api: ApiClient, report: ChangeReport, options: RolloutOptions): Promise<void> {
+  const { changes, steps = [] } = report;
   const { waitMs, signal, note } = options;
   const watches = new Map(changes.map(({ id, action }) => [id, new Watch(id, action, steps.includes(id), options)]));
   const startedAt = performance.now();
@@ -68,6 +70,7 @@ export async function followRollout(api: ApiClient, { changes, steps = [] }: Cha
           extended.add(id);
           deadline += (app!.canary?.seconds ?? 0) * 1_000;
         }
+        refuseOvertaken(report, views.get(id), options.isScaling === true);
         await watch.showStep(views.get(id));
         await watch.showProgress(views.get(id));
         if (!watch.isDone(views.get(id))) continue;
@@ -226,12 +229,13 @@ class Watch {
     if (view === undefined) return true;
 
     const { status, counts, lastFailure, runVersion, version, rollout } = view;
+    if (this.#action === "stop" && status !== "removing") throw overtakenError(id);
     // Scaling works although an earlier rollout has failed.
     if (rollout?.failure !== undefined) {
       const working = this.#isScaling || rollout.failure.isStopped ? counts.ready : counts.updated;
       return this.#action === "scale" && working >= view.app.instances;
     }
-    if ((this.#version ??= runVersion) !== runVersion) throw new MesarchError("conflict", `${id} was changed again during its rollout`);
+    if ((this.#version ??= runVersion) !== runVersion) throw overtakenError(id);
     if (awaitsPromotion(view)) return !this.#isScaling || counts.ready >= view.desired;
     if (this.#isScaling && hasReadyCanary(view) && counts.ready >= view.desired && counts.stopping === 0) return true;
     if (!this.#isScaling) throwIfHeld(view);

@@ -22,6 +22,8 @@ export interface ServiceView {
   readonly version: string;
   /** The version that last changed what runs. Instances with another `runVersion` are being replaced. */
   readonly runVersion: string;
+  /** The version that last changed more than the number of instances. Absent in the responses of release 0.9.0. */
+  readonly definitionVersion?: string | undefined;
   /** `degraded`: the rollout has failed; or no deployment is in progress, but fewer instances are ready than the definition asks for. */
   readonly status: "running" | "deploying" | "degraded" | "suspended" | "removing";
   /** This and the next three are absent in the responses of release 0.2.0. */
@@ -526,6 +528,8 @@ export interface ChangeResult {
   /** The groups that the command defines or removes. `owner` is undefined for a new one. */
   readonly groups: readonly { readonly id: string; readonly owner: Owner | undefined }[];
   readonly warnings: readonly string[];
+  /** The `definitionVersion` that each service has after the change. Absent for a dry run. */
+  readonly definitionVersions?: Readonly<Record<string, string>> | undefined;
   /** The services whose tags could not be resolved. */
   readonly unresolved?: readonly string[] | undefined;
 }

@@ -1,6 +1,6 @@
 /** Nested mounts, the owners and modes of local files, and edits to writable local paths. */
 import test from "ava";
-import { localEditLines, noteLocalEdits } from "../../../src/cli/services/local-edits.ts";
+import { localEditLines, refuseUnsentEdits } from "../../../src/cli/services/local-edits.ts";
 import { parseFillUpdates } from "../../../src/core/model/containers/local-mounts.ts";
 import { parametersOf, translate } from "./project.ts";
 
@@ -139,14 +139,15 @@ volumes: { conf: { driver_opts: { type: none, o: bind, device: ${device} } } }`;
   t.regex(refusalOf("/mnt/conf"), /Mount the storage on the agents/);
 });
 
-test("--require-edits fails if one file keeps a directory from being sent", async (t) => {
+test("apply is refused if one file keeps a directory from being sent, unless it has --no-require-edits", (t) => {
   const keys = "volumes: [./src:/app]";
   const deployed = [apply(keys).apps.web];
   const unreadable = apply(keys, { deployed, stats: { "src/main.js": { isReadable: false } } });
   for (const project of [unreadable, apply(keys, { deployed }, { ...FILES, "src/.wh.x": "" })]) {
     const notes = [];
     const client = { note: (line) => notes.push(line) };
-    await t.throwsAsync(noteLocalEdits(client, { ...project, paths: [], flags: { requireEdits: true } }, false), { code: "conflict" });
+    refuseUnsentEdits(client, { ...project, paths: [], flags: { requireEdits: false } });
+    t.throws(() => refuseUnsentEdits(client, { ...project, paths: [], flags: {} }), { code: "conflict", message: /\.\/src would be left out/ });
     t.regex(notes.join("\n"), /^warning: any edits to \.\/src were left out: src\/\S+ cannot be [^\n]*$/);
   }
 });

@@ -301,9 +301,11 @@ test("x-mesarch sets a canary, and a mistake in it is refused at its position", 
   t.throws(() => web("x-mesarch: { canary: { second: 300 } }"), { message: /x-mesarch\.canary\.second: is not a field of canary/ });
 });
 
-test("a slip in a canary that earlier releases accepted gets only a warning", (t) => {
-  for (const slip of ["seconds:300", "maxErrorRate: 0,05", "maxErrorRate: 1"])
-    t.regex(translate(project(`x-mesarch: { canary: { ${slip} } }`)).warnings.join(), /x-mesarch\.canary/);
+test("a slip in a canary is refused, and a limit that lets all requests fail gets a warning", (t) => {
+  const withCanary = (fields: string) => translate(project(`x-mesarch: { canary: { ${fields} } }`));
+  t.throws(() => withCanary("seconds:300"), { message: /x-mesarch\.canary\.seconds: has no value.*space after the colon/ });
+  t.throws(() => withCanary("maxErrorRate: 0,05"), { message: /x-mesarch\.canary\.05: has no value.*without a comma/ });
+  t.regex(withCanary("maxErrorRate: 1").warnings.join(), /x-mesarch\.canary/);
 });
 
 test("an autoscaled service mounts a named volume as several replicas do, and is warned of the default reservation", (t) => {

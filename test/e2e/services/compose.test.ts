@@ -162,9 +162,9 @@ step("services share named volumes and local directories, whose data outlasts an
   await apply("one");
   await inside("media/app", "echo written >> /site/css/a; echo state > /state.json");
   await sh("echo changed > /root/shop/site/css/a; echo new > /root/shop/site/index");
-  const output = await apply("two");
+  const output = await apply("two --no-require-edits");
   t.regex(output, /site has changed here.*left out: \.\/site\/css\/a/);
-  await t.throwsAsync(apply("two --require-edits"), { message: /not all local edits/ });
+  await t.throwsAsync(apply("two"), { message: /not all local edits/ });
   t.is(await inside("media/app", "echo $LEVEL; cat /state.json /site/index"), "two\nstate\nnew");
   t.regex(await inside("media/cdn", "cat /uploads/log /css/a; wc -c < /large"), /^seeded\nlocal\s*written\n7000\d$/);
   await sh(/run: (mesarch .*)$/.exec(output)[1]);

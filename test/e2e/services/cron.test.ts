@@ -80,13 +80,14 @@ test.serial("a job is added, run, inspected, paused and removed", async (t) => {
 
 test.serial("a file defines retries, a time limit and a dependent job", async (t) => {
   const jobs = [
-    { name: "load it", parents: ["extract"], command: "sleep 600", maxCompletionTime: 0.5, retries: 0, colour: "red" },
+    { name: "load it", parents: ["extract"], command: "sleep 600", maxCompletionTime: 0.5, retries: 0, "x-colour": "red" },
     { name: "extract", schedule: "R1//PT24H", command: "exit $((3 - 3 * CHRONOS_JOB_RUN_ATTEMPT))", retryDelay: 0 },
   ];
+  writeFileSync(path("jobs.json"), JSON.stringify(jobs).replace("x-colour", "colour"));
+  t.regex((await cron("apply", path("jobs.json"))).err, /line 1, column \d+: \[0\].colour: is unknown/);
   writeFileSync(path("jobs.json"), JSON.stringify(jobs));
   const applied = await cron("apply", path("jobs.json"));
   t.regex(applied.out, /^job extract created.*\njob load it created\n$/);
-  t.regex(applied.err, /warning: .*line 1, column \d+: \[0\].colour: is unknown/);
   await until("the second attempt", async () => (await history("extract")).some(({ attempt, outcome }) => attempt === 2 && outcome !== undefined));
   t.like(await history("extract"), [
     { attempt: 2, outcome: "succeeded" },

@@ -64,6 +64,7 @@ test("a field that is not read gives a warning with its position and the nearest
     field: "outer.instnces",
     position: { line: 2, column: 3 },
     message: "is unknown and has no effect",
+    isMistake: true,
     remedy: "Did you mean instances?",
   };
   t.deepEqual(root.warnings, [warning]);

@@ -2,7 +2,7 @@
 import test from "ava";
 import { documentOf } from "../../../src/frameworks/common/documents/document.ts";
 import { chronosJob } from "../../../src/frameworks/cron/api/chronos-json.ts";
-import { readJob } from "../../../src/frameworks/cron/jobs/read-job.ts";
+import { readJob, readJobs } from "../../../src/frameworks/cron/jobs/read-job.ts";
 
 const read = (fields, stored?) => readJob(documentOf({ name: "a", command: "true", ...fields }), () => stored);
 const response = (spec) => chronosJob({ spec, owner: { principal: "" }, successCount: 0 });
@@ -32,6 +32,11 @@ for (const [before, change, meant] of [
     for (const current of [stored, expected, undefined]) t.deepEqual(read(sent, current), { spec: expected, disabled: undefined, warnings: [] });
   });
 }
+
+test("cron apply accepts the list of jobs that Chronos' API returns", (t) => {
+  const { spec } = read({ schedule: "R//PT1H", overlap: "queue", fetch: [a], container: networked, environmentVariables: [{ name: "A", value: "b" }] });
+  t.deepEqual(readJobs(documentOf([response(spec)])), { jobs: [{ spec, disabled: undefined }], warnings: [] });
+});
 
 test("a client that keeps only Chronos' fields can replace an artifact", (t) => {
   const stored = read({ fetch: [a] }).spec;

@@ -34,6 +34,8 @@ export interface Problem {
   readonly remedy: string;
   /** The warning stays one in `x-mesarch` of a Compose file, where the others are errors. */
   readonly isAdvice?: true;
+  /** An unknown field or an invalid value, which the reader has skipped. `apply` refuses it; see mistakes.ts. */
+  readonly isMistake?: true;
 }
 
 /** Returns "line 3, column 5: cpus: must be a number". */

@@ -6,6 +6,13 @@ import { synonymOf } from "./synonyms.ts";
 const MAX_WARNINGS = 50;
 const DEFAULT_STRING_LENGTH = 4_096;
 
+const openObjects = new WeakMap<DocumentError, Fields[]>();
+
+/** Returns the objects that were being read when the error was thrown, from the innermost. */
+export function objectsAround(error: DocumentError): readonly Fields[] {
+  return openObjects.get(error) ?? [];
+}
+
 export interface NumberRange {
   /** Default 0. */
   readonly min?: number;
@@ -37,15 +44,25 @@ export class Field {
     this.addWarning({ field: this.path, position: this.node.position, message, remedy, isAdvice: true });
   }
 
-  addWarning(problem: Problem): void {
-    if (this.warnings.length < MAX_WARNINGS) this.warnings.push(problem);
+  /** For a field that the reader skips. `apply` refuses it, and the APIs of Marathon and Chronos warn. */
+  reportMistake(message: string, remedy: string): void {
+    this.addWarning({ field: this.path, position: this.node.position, message, remedy, isMistake: true });
   }
 
-  /** Whether the value is null, "", [], or an object whose fields are all null. */
+  addWarning(problem: Problem): void {
+    if (this.warnings.length < MAX_WARNINGS || (problem.isMistake === true && this.hasRoomForMistake)) this.warnings.push(problem);
+  }
+
+  /** The first mistake is always recorded, so that harmless warnings cannot hide it. */
+  get hasRoomForMistake(): boolean {
+    return this.warnings.length < MAX_WARNINGS || !this.warnings.some(({ isMistake }) => isMistake === true);
+  }
+
+  /** Whether the value is null, "", [], or an object whose fields are all null. `{ a:b }` is a mistake, and not empty. */
   get isEmpty(): boolean {
     const { node } = this;
     if (node.kind === "scalar") return node.value === null || node.value === "";
-    return node.kind === "list" ? node.items.length === 0 : node.entries.values().every(({ value }) => isNull(value));
+    return node.kind === "list" ? node.items.length === 0 : node.entries.entries().every(([key, { value }]) => isNull(value) && !key.includes(":"));
   }
 
   /** Also accepts a number or a boolean, as it was written. */
@@ -98,15 +115,21 @@ export class Field {
   entries(maxEntries: number): [key: string, value: Field][] {
     const entries = this.#entries();
     if (entries.size > maxEntries) this.refuse(`has more than ${maxEntries} entries`, "Remove some entries.");
+    for (const [key, entry] of entries) if (isNull(entry.value) && key.includes(":")) reportJoinedEntry(this, key, entry);
     return [...entries].filter(([, { value }]) => !isNull(value)).map(([key, { value }]) => [key, childOf(this, key, value)]);
   }
 
-  /** Reads an object with fixed field names, and then warns about each field that `read` did not ask for. */
+  /** Reads an object with fixed field names, and then reports each field that `read` did not ask for. */
   object<T>(read: (fields: Fields) => T): T {
     const fields = new Fields(this, this.#entries());
-    const result = read(fields);
-    fields.warnAboutUnknown();
-    return result;
+    try {
+      const result = read(fields);
+      fields.reportUnknown();
+      return result;
+    } catch (error) {
+      if (error instanceof DocumentError) openObjects.set(error, [...objectsAround(error), fields]);
+      throw error;
+    }
   }
 
   /** Whether this is an object with a field of this name that is not null. */
@@ -166,23 +189,43 @@ export class Fields {
     this.nonEmpty(name)?.refuse("is not supported", remedy);
   }
 
-  /** Warns about fields that belong to another object. */
+  /** Reports fields that belong to another object. */
   misplaced(names: readonly string[], home: string): void {
-    for (const name of names) this.nonEmpty(name)?.warn("has no effect here", `Move it to ${home}.`);
+    for (const name of names) this.nonEmpty(name)?.reportMistake("has no effect here", `Move it to ${home}.`);
   }
 
-  /** The fields that have not been asked for so far. */
+  /** The fields that have not been asked for so far. Names that begin with `x-` are left to the user. */
   unknownNames(): string[] {
-    return [...this.#entries.keys()].filter((name) => !this.#known.has(name));
+    return [...this.#entries.keys()].filter((name) => !this.#known.has(name) && (!name.startsWith("x-") || name === "x-mesarch"));
   }
 
-  warnAboutUnknown(): void {
-    for (const [name, { keyPosition, value }] of this.#entries) {
-      if (this.#known.has(name) || isNull(value) || this.self.warnings.length >= MAX_WARNINGS) continue;
-      const meant = name.length > 64 ? undefined : (synonymOf(name, this.#known) ?? nearest(name, this.#known));
-      childOf(this.self, name, value).warn("is unknown and has no effect", meant ? `Did you mean ${meant}?` : "Remove it.", keyPosition);
+  reportUnknown(): void {
+    for (const name of this.unknownNames()) {
+      if (!this.self.hasRoomForMistake) return;
+      if (this.self.has(name)) this.self.addWarning(this.unknownField(name));
     }
+    for (const [name, entry] of this.#entries) if (isNull(entry.value) && /^\d|:/.test(name)) reportJoinedEntry(this.self, name, entry);
   }
+
+  /** @param otherNames are suggested if no field that was asked for is similar. */
+  unknownField(name: string, otherNames: Iterable<string> = []): Problem {
+    const { keyPosition, value } = this.#entries.get(name)!;
+    const meant = name.length > 64 ? undefined : (synonymOf(name, this.#known) ?? nearest(name, this.#known) ?? nearest(name, otherNames));
+    const removal = name === "x-mesarch" ? "Move its fields up one level: only Compose files have this key." : "Remove it, or begin its name with x-.";
+    return {
+      field: childOf(this.self, name, value).path,
+      position: keyPosition ?? value.position,
+      message: "is unknown and has no effect",
+      remedy: meant === undefined ? removal : `Did you mean ${meant}?`,
+      isMistake: true,
+    };
+  }
+}
+
+/** Between braces, YAML reads `seconds:300` as a name without a value, and likewise the `05` of `0,05`. The value may be a password. */
+function reportJoinedEntry(parent: Field, key: string, { keyPosition, value }: Entry): void {
+  const remedy = key.includes(":") ? "Put a space after the colon." : "Write numbers without a comma, as in 0.05 or 1000.";
+  childOf(parent, key.split(":", 1)[0]!, { ...value, position: keyPosition }).reportMistake("has no value, and so no effect", remedy);
 }
 
 function isNull(node: DocumentNode): boolean {

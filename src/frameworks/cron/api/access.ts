@@ -2,6 +2,7 @@
 import { definitionWithoutSecrets } from "../../../core/model/redaction/definitions.ts";
 import { type ApiRequest, MesarchError, type OwnedTarget, systemClock, type User } from "../../../sdk/index.ts";
 import { describeProblem } from "../../common/documents/document.ts";
+import { refuseMistakes } from "../../common/documents/mistakes.ts";
 import { parseDocumentInSteps } from "../../common/documents/parse.ts";
 import type { Log } from "../../common/framework.ts";
 import { pacer } from "../../common/machine-runner.ts";
@@ -71,12 +72,17 @@ export async function commandAs<T>(context: ApiContext, user: User, action: "sto
   return run();
 }
 
-/** Creates or updates the job in the request's body. */
-export async function applyAs(context: ApiContext, { user, body }: ApiRequest, isCreateOnly: boolean = false): Promise<ApplyReport> {
+/** Creates or updates the job in the request's body. `isStrict` refuses unknown fields and invalid values. */
+export async function applyAs(
+  context: ApiContext,
+  { user, body }: ApiRequest,
+  { isCreateOnly = false, isStrict = false }: { readonly isCreateOnly?: boolean; readonly isStrict?: boolean } = {},
+): Promise<ApplyReport> {
   const { cron } = context;
   await user.require("change", { owner: { principal: user.principal } });
   if (body.length > MAX_BODY_BYTES) throw new MesarchError("invalid", `the job is larger than ${MAX_BODY_BYTES / 1024} KiB`);
   const definition = readJob(await inTurns(parseDocumentInSteps(body)), (name) => cron.view(name)?.spec);
+  if (isStrict) refuseMistakes(definition.warnings);
   const { name, parents = [], schedule } = definition.spec;
   const existing = cron.view(name);
   if (existing !== undefined) await user.require("change", targetOf(existing));

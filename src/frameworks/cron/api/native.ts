@@ -18,7 +18,7 @@ const JOBS = "/mesarch/v1/jobs";
 export const nativeRoutes: Routes<ApiContext> = {
   [`GET ${JOBS}`]: async (context, { user }) => jsonList(await explainJobs(context, user, await visibleJobs(context, user))),
   [`PUT ${JOBS}`]: async (context, request) => {
-    const report = await applyAs(context, request, request.query.get("createOnly") === "true");
+    const report = await applyAs(context, request, { isCreateOnly: request.query.get("createOnly") === "true", isStrict: true });
     return json({ ...report, warnings: [...report.warnings, ...(await placementWarnings(context, request.user, report.name))] });
   },
   [`GET ${JOBS}/:name`]: async (context, { user }, name) => json(await detailsOf(context, user, await visibleJob(context, user, name))),

@@ -7,6 +7,7 @@ import { readConstraints } from "../../common/read-constraints.ts";
 import { readPriority } from "../../common/read-priority.ts";
 import type { DocumentNode, Problem } from "../../common/documents/document.ts";
 import { Field, type Fields } from "../../common/documents/field.ts";
+import { refuseMistakes, throwCause } from "../../common/documents/mistakes.ts";
 import { MAX_JOB_SECRETS } from "../../common/service-access.ts";
 import type { Artifact } from "../../common/task-parts.ts";
 import { fieldsOf, toParsable } from "../schedules/dialects.ts";
@@ -14,6 +15,7 @@ import { parseInterval, parsePeriod } from "../schedules/interval.ts";
 import { isInterval, scheduleOf } from "../schedules/schedule.ts";
 import { TimeZone } from "../schedules/time-zone.ts";
 import { type AsRead, mergeArtifacts, readAsRead } from "./duplicated-fields.ts";
+import { FIELD_NAMES } from "./field-names.ts";
 import { CATCH_UP_POLICIES, type JobSpec, limits, OVERLAP_POLICIES, secretsOf, type Variable } from "./job.ts";
 import { readContainer } from "./read-container.ts";
 import { listOf, refuseMisspelled } from "./read-values.ts";
@@ -59,23 +61,33 @@ const ESSENTIAL_FIELDS = [
 const AMOUNT = { max: 2 ** 40 } as const;
 const SECONDS = { max: limits.seconds } as const;
 
+/** Unknown fields and invalid values are warnings, because Chronos ignores them. */
 export function readJob(node: DocumentNode, findStored?: FindStored): JobDefinition & { readonly warnings: readonly Problem[] } {
   const root = new Field(node);
   return { ...root.object((fields) => readDefinition(fields, findStored)), warnings: root.warnings };
 }
 
-/** A file holds one job, a list of jobs, or `{jobs: [...]}`. */
+/** A file holds one job, a list of jobs, or `{jobs: [...]}`. Unknown fields and invalid values are refused. */
 export function readJobs(node: DocumentNode): { readonly jobs: readonly JobDefinition[]; readonly warnings: readonly Problem[] } {
   const root = new Field(node);
+  try {
+    const jobs = readList(root);
+    refuseMistakes(root.warnings);
+    return { jobs, warnings: root.warnings };
+  } catch (error) {
+    return throwCause(error, root.warnings, FIELD_NAMES);
+  }
+}
+
+function readList(root: Field): JobDefinition[] {
   const list = root.has("jobs") && !root.has("name") ? root.object((fields) => fields.get("jobs")!) : root;
   const names = new Set<string>();
-  const jobs = (list.node.kind === "list" ? list.list(Infinity) : [list]).map((entry) => {
+  return (list.node.kind === "list" ? list.list(Infinity) : [list]).map((entry) => {
     const job = entry.object(readDefinition);
     if (names.has(job.spec.name)) entry.refuse(`the job ${job.spec.name} is defined twice`, "Rename or remove one of them.");
     names.add(job.spec.name);
     return job;
   });
-  return { jobs, warnings: root.warnings };
 }
 
 function readDefinition(fields: Fields, findStored?: FindStored): JobDefinition {
@@ -100,7 +112,7 @@ function readDefinition(fields: Fields, findStored?: FindStored): JobDefinition 
   const placeholder = placeholderField({ ...spec, name: undefined, description: undefined });
   if (placeholder !== undefined) fields.self.refuse(`${placeholder} has a placeholder for a hidden value`, PLACEHOLDER_REMEDY);
   if (secretsOf(spec).length > MAX_JOB_SECRETS) fields.self.refuse(`the job uses more than ${MAX_JOB_SECRETS} secrets`, "Remove some.");
-  for (const [other, remedy] of Object.entries(SERVICE_FIELDS)) fields.nonEmpty(other)?.warn("has no effect in a job", remedy);
+  for (const [other, remedy] of Object.entries(SERVICE_FIELDS)) fields.nonEmpty(other)?.reportMistake("has no effect in a job", remedy);
   if (spec.networkGroups !== undefined && (spec.container?.networkInfos.length ?? 0) === 0) {
     fields.require("networkGroups").warn("has no effect, because the job names no network", "Add container.networkName: cluster, or remove it.");
   }

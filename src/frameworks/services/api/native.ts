@@ -58,6 +58,7 @@ export interface ChangeReport {
   /** For each service with writable host paths: what the loss of its host does. Absent if there are none. */
   readonly hostPaths?: readonly string[];
   readonly unresolved?: ChangeResult["unresolved"];
+  readonly definitionVersions?: ChangeResult["definitionVersions"];
 }
 
 export const nativeRoutes: Routes<ApiContext> = {
@@ -195,6 +196,7 @@ export async function report(context: ApiContext, request: ApiRequest, result: C
     changes: listed,
     ...(steps.length > 0 && { steps }),
     unresolved: result.unresolved,
+    definitionVersions: result.definitionVersions,
     ...(backups.length > 0 && { backups }),
     ...(probed.length > 0 && { probed }),
     ...(Number.isFinite(volumeRetentionMs) ? { volumeRetentionMs } : { keepsVolumes: true }),

@@ -33,6 +33,8 @@ export interface ServiceReport extends ServiceDetails {
   readonly isStep: boolean;
   /** The last number of instances above 0 in its stored versions. */
   readonly resumesWith: number | undefined;
+  /** The version that a rollback deploys. Undefined if no other version has worked. */
+  readonly rollbackTarget: string | undefined;
   /** A caller that may only stop the service may scale it down. */
   readonly may: { readonly stop: boolean; readonly change: boolean };
 }
@@ -80,6 +82,7 @@ export const pageRoutes: Routes<ApiContext> = {
       frameworkId: context.frameworkId,
       isStep: isStep(details.app),
       resumesWith: sizes.find((size) => size > 0),
+      rollbackTarget: context.services.queries.rollbackTarget(details.id),
       may: { stop: stop!, change: change! },
     } satisfies ServiceReport);
   },

@@ -8,7 +8,7 @@ import { type Definitions, readDefinitionsInSteps, type ReadOptions } from "../d
 import { type History, NO_HISTORY } from "../definitions/saved-app.ts";
 import type { ApiContext } from "./access.ts";
 
-export interface BodyOptions extends Pick<ReadOptions, "id" | "kind" | "base"> {
+export interface BodyOptions extends Pick<ReadOptions, "id" | "kind" | "base" | "isStrict"> {
   /** Each app keeps the top-level fields that the body leaves out. Default false. */
   readonly isPartial?: boolean | undefined;
   /** An app without `instances` keeps its number, as in a partial update. Default false, which gives Marathon's 1. */

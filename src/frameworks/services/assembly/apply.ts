@@ -30,7 +30,7 @@ export const applyRoutes: Routes<ApplyContext> = {
 };
 
 async function applyBody(context: ApplyContext, request: ApiRequest, fromBackup?: BackupChoice): Promise<ApiResponse> {
-  const definitions = await readBody(context, request, { keepsCounts: true });
+  const definitions = await readBody(context, request, { keepsCounts: true, isStrict: true });
   const startsEmpty = flag(request, "startEmpty");
   const spared = request.query.getAll("spare").map((id) => resolveId(id));
   const chosen = request.query.get("chosenImageVolumes");

@@ -81,6 +81,8 @@ const FIELDS: Readonly<Record<keyof App, FieldTraits>> = {
   expectsErrors: { restarts: false, inMarathon: false },
 };
 
+export const APP_FIELDS: readonly string[] = Object.keys(FIELDS);
+
 /** The names of the fields that lack a trait. */
 export function fieldsWithout(trait: keyof FieldTraits): (keyof App)[] {
   return (Object.keys(FIELDS) as (keyof App)[]).filter((name) => !FIELDS[name][trait]);

@@ -4,7 +4,6 @@ import type { App, Port } from "./app.ts";
 import { limits } from "./limits.ts";
 import { ANY_HOST, HTTP_PORTS, normalizeHost, normalizePath, type Route } from "./routes.ts";
 
-const GROUP = /^HAPROXY_(?:\d{1,3}_)?GROUP$/;
 const TRANSLATED = /^HAPROXY_(?:GROUP|\d{1,3}_(?:GROUP|ENABLED|VHOST|PATH|PORT|STICKY))$/;
 /** These limit who may connect, or require encryption. Publishing their port without them would expose it. */
 const RESTRICTIONS = ["AUTH", "BACKEND_NETWORK_ALLOWED_ACL", "BIND_ADDR", "SSL_CERT", "REDIRECT_TO_HTTPS"];
@@ -21,10 +20,6 @@ export function labelRoutesOf(app: App, field: Field): Route[] | undefined {
   if (addresses.length > 0) field.warn(`no virtual address is created for ${listOf(addresses)}`, "Use the service's DNS name.");
   if (routes.length > limits.routes) field.warn(`only the first ${limits.routes} routes of the labels are published`, USE_ROUTES);
   return routes.length === 0 ? undefined : routes.slice(0, limits.routes);
-}
-
-export function hasExternalGroup(labels: App["labels"]): boolean {
-  return Object.entries(labels).some(([name, groups]) => GROUP.test(name) && itemsOf(groups).includes("external"));
 }
 
 function routesOfPort({ labels }: App, port: Port, portIndex: number, field: Field): Route[] {

@@ -21,13 +21,13 @@ import { readListenPorts } from "./listen-ports.ts";
 import { readLoopbackPorts } from "./read-loopback-ports.ts";
 import { readNetworking } from "./read-networking.ts";
 import { checkStep, readRelease } from "./read-release.ts";
-import { readRoutes, type RoutesReader } from "./read-routes.ts";
+import { readRoutes } from "./read-routes.ts";
 import { checkSharing, readVolumesFrom } from "./read-sharing.ts";
 import { readLabels, readSecretName, SECONDS } from "./read-values.ts";
 import { readTemplates } from "./templates.ts";
 
 /** Marathon adds these to its responses, which people save and post again. */
-const READ_ONLY = [
+export const READ_ONLY: readonly string[] = [
   ...["version", "versionInfo", "deployments", "tasks", "taskStats", "lastTaskFailure", "readinessCheckResults"],
   ...["tasksStaged", "tasksRunning", "tasksHealthy", "tasksUnhealthy", "owner", "labelRoutes", "imageDigest", "opensAllPorts"],
 ];
@@ -35,9 +35,9 @@ const AMOUNT = { max: 1e12 } as const;
 const FRACTION = { max: 1 } as const;
 
 /** @param base the group that a relative id is resolved against. */
-export function readApp(field: Field, base: string, routesIn: RoutesReader = readRoutes): App {
+export function readApp(field: Field, base: string): App {
   if (field.has("containers")) field.refuse("pods are not supported", "Define each container as a service of its own.");
-  const app = field.object((fields) => readFields(fields, base, routesIn));
+  const app = field.object((fields) => readFields(fields, base));
   if (JSON.stringify(app).length > limits.definitionBytes) {
     field.refuse(`the definition is larger than ${limits.definitionBytes / 1024} KiB`, "Move large values into files, and list them in fetch.");
   }
@@ -46,7 +46,7 @@ export function readApp(field: Field, base: string, routesIn: RoutesReader = rea
   return complete;
 }
 
-function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
+function readFields(fields: Fields, base: string): App {
   if (fields.get("id") === undefined) fields.nonEmpty("name")?.refuse("is unknown, and id is missing", "Did you mean id?");
   const id = readId(fields.require("id"), base);
   if (id === ROOT) fields.require("id").refuse("names no service", "Use an id such as /web.");
@@ -112,7 +112,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     everyHost,
     autoscale: readAutoscale(fields.get("autoscale")),
     volumesFrom: readVolumesFrom(fields.nonEmpty("volumesFrom"), id),
-    routes: routesIn(fields.get("routes"), { networks, ports, labels }),
+    routes: readRoutes(fields.get("routes"), { networks, ports }),
     ...release,
     canary: readCanary(fields.get("canary")),
   };

@@ -18,19 +18,10 @@ export function readCanary(field: Field | undefined): Canary | undefined {
       maxErrorRate: fields.get("maxErrorRate")?.number({ max: 1 }) ?? DEFAULT_MAX_ERROR_RATE,
     };
     // A misspelled limit would change which releases pass, with only a warning.
-    for (const name of fields.unknownNames()) {
-      fields.get(name)?.refuse("is not a field of canary", FIELDS_REMEDY);
-      field.advise(`has the entry ${JSON.stringify(name.slice(0, 40))} without a value, which has no effect`, remedyForEntry(name));
-    }
+    for (const name of fields.unknownNames()) fields.get(name)?.refuse("is not a field of canary", FIELDS_REMEDY);
     if (canary.maxErrorRate === 1) fields.require("maxErrorRate").advise("is 1, which lets all requests fail", "For 1 %, write 0.01.");
     return canary;
   });
-}
-
-/** Between braces, YAML reads `seconds:300` as a name without a value, and likewise the `05` of `0,05`. */
-function remedyForEntry(name: string): string {
-  if (name.includes(":")) return "Put a space after the colon.";
-  return /^\d/.test(name) ? "Write numbers without a comma, as in 0.05 or 1000." : FIELDS_REMEDY;
 }
 
 export function checkCanary(fields: Fields, app: App): void {

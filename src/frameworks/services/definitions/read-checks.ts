@@ -74,12 +74,13 @@ function readPrimaryCheck(fields: Fields, ports: readonly Port[]): PrimaryCheck 
 
 function readCommand(field: Field): HealthCheck["command"] {
   if (field.node.kind !== "object") return { value: field.string(limits.definitionBytes) };
-  return field.object((fields) => {
-    const value = fields.require("value").string(limits.definitionBytes);
-    if (!field.has("arguments") || fields.get("shell")?.boolean() !== false) return { value };
-    const argv = fields.require("arguments").list(limits.entries);
-    return { value, shell: false, arguments: argv.map((argument) => argument.string(limits.definitionBytes)) };
-  });
+  const [value, shell, argv] = field.object((fields) => [fields.require("value"), fields.get("shell"), fields.get("arguments")] as const);
+  const command = { value: value.string(limits.definitionBytes) };
+  if (shell?.boolean() !== false) argv?.reportMistake("has no effect without shell: false", "Add that, or append the arguments to value.");
+  else if (argv?.isEmpty === true) argv.refuse("is missing or empty", "Add it.");
+  else if (argv === undefined) shell.reportMistake("has no effect without arguments", "Add them, beginning with the program's name.");
+  else return { ...command, shell: false, arguments: argv.list(limits.entries).map((argument) => argument.string(limits.definitionBytes)) };
+  return command;
 }
 
 function readPath(fields: Fields): string {

@@ -36,7 +36,8 @@ export function readContainer(field: Field | undefined, secrets: App["secrets"])
     fields.unsupported("linuxInfo", "Use the Docker parameters security-opt, ipc and shm-size.");
     fields.misplaced(["image", "forcePullImage", "privileged", "parameters"].slice(docker ? 0 : 1), "container.docker");
     const strayNetwork = fields.nonEmpty("network");
-    strayNetwork?.warn(docker?.network ? "has no effect here" : "is read as container.docker.network", "Move it to container.docker.");
+    if (docker?.network) fields.misplaced(["network"], "container.docker");
+    else strayNetwork?.warn("is read as container.docker.network", "Move it to container.docker.");
     const container = { type, docker: image, volumes: readVolumes(fields.get("volumes"), secrets) };
     checkImageMounts(container, fields.get("volumes")?.list(limits.volumes) ?? []);
     return {

@@ -2,15 +2,16 @@
 import { sameContent } from "../../../util/base/same-content.ts";
 import { documentOf, type DocumentNode, type Problem } from "../../common/documents/document.ts";
 import { Field } from "../../common/documents/field.ts";
+import { refuseMistakes, throwCause } from "../../common/documents/mistakes.ts";
 import { runToEnd, type Steps } from "../../common/steps.ts";
 import type { App, Group } from "./app.ts";
 import { differences } from "./difference.ts";
+import { FIELD_NAMES } from "./field-names.ts";
 import { fieldAt } from "./field-paths.ts";
 import { isWithin, readDependencies, readId, resolveId, ROOT } from "./ids.ts";
 import { limits } from "./limits.ts";
 import { refuseProtectionGaps } from "./protection-gaps.ts";
 import { readApp } from "./read-app.ts";
-import { routesReaderFor } from "./read-routes.ts";
 import { type History, NO_HISTORY, readSavedApp, versionTime } from "./saved-app.ts";
 import { writeApp } from "./write-app.ts";
 
@@ -45,6 +46,8 @@ export interface ReadOptions {
   readonly current?: ((id: string) => App | undefined) | undefined;
   /** Shows what a client has changed in a response that it sends back. */
   readonly history?: ((id: string) => History) | undefined;
+  /** Refuses unknown fields and invalid values. Default false: they are warnings, because Marathon ignores them. */
+  readonly isStrict?: boolean | undefined;
 }
 
 /** Throws `DocumentError` for the first error. */
@@ -59,7 +62,19 @@ export function* readDefinitionsInSteps(
 ): Steps<Definitions & { readonly warnings: readonly Problem[] }> {
   const root = new Field(document);
   const reader = new DefinitionsReader(options);
-  const isList = document.kind === "list" && options.id === undefined;
+  try {
+    yield* readEntries(root, reader, options);
+  } catch (error) {
+    if (options.isStrict === true) throwCause(error, root.warnings, FIELD_NAMES);
+    throw error;
+  }
+  if (options.isStrict === true) refuseMistakes(root.warnings);
+  const { apps, groups, rollbacks, scalings, uncounted } = reader;
+  return { apps, groups, rollbacks, scalings, uncounted, warnings: root.warnings };
+}
+
+function* readEntries(root: Field, reader: DefinitionsReader, options: ReadOptions): Steps<void> {
+  const isList = root.node.kind === "list" && options.id === undefined;
   for (const entry of isList ? root.list(limits.appsPerDocument) : [root]) {
     const field = unwrap(entry);
     const named = options.id === undefined ? field : withId(field, resolveId(options.id));
@@ -67,8 +82,6 @@ export function* readDefinitionsInSteps(
     if (kind === "group") yield* reader.group(named, options.base ?? ROOT);
     else yield* reader.app(named, options.base ?? ROOT);
   }
-  const { apps, groups, rollbacks, scalings, uncounted } = reader;
-  return { apps, groups, rollbacks, scalings, uncounted, warnings: root.warnings };
 }
 
 /** Removes the wrapper of a saved response, `{"app": …}`. */
@@ -139,7 +152,7 @@ class DefinitionsReader {
     if (earlier !== undefined) this.rollbacks.add(earlier.id);
     if (current !== undefined && hasOnlyInstances(field)) this.scalings.add(current.id);
     const stored = history.versions[0]?.app;
-    const read = earlier ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base, routesReaderFor(stored)));
+    const read = earlier ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base));
     // Scaling must not close the ports of a stored definition, and a document cannot have this field.
     const staysOpen = current?.opensAllPorts === true && (this.scalings.has(current.id) || changesOnlyCount(current, read));
     const app: App = staysOpen ? { ...read, opensAllPorts: true } : read;
@@ -158,7 +171,7 @@ class DefinitionsReader {
     const content = field.object((fields) => {
       const given = fields.nonEmpty("id");
       const id = given ? readId(given, base) : base;
-      fields.ignore("version");
+      fields.ignore("version", "versionInfo");
       fields.unsupported("pods", "Define each container as a service of its own.");
       if (fields.get("enforceRole")?.boolean()) fields.unsupported("enforceRole", "Set role in each service.");
       fields.unsupported("scaleBy", "Scale each service.");

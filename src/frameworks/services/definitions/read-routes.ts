@@ -1,49 +1,22 @@
 /** Reads the field `routes`. */
-import { nearest } from "../../../util/base/suggest.ts";
-import { DocumentError, type DocumentNode } from "../../common/documents/document.ts";
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, usesHostNetwork } from "./app.ts";
-import { hasExternalGroup } from "./label-routes.ts";
 import { limits } from "./limits.ts";
 import { HTTP_FEATURES, readAllow, readHttpFeatures } from "./read-route-features.ts";
 import { refuseDuplicates } from "./read-values.ts";
 import { hasOwnAddress, HTTP_PORTS, normalizeHost, normalizePath, PASSTHROUGH_REMEDY, portIndexOf, type Route, routeKey } from "./routes.ts";
 
 type Networking = Pick<App, "networks" | "ports">;
-export type RoutesReader = (field: Field | undefined, app: Networking & Pick<App, "labels">) => Route[] | undefined;
 
 const PORT = { min: 1, max: 65_535 } as const;
 const NO_SUCH_PORT = "leads to no TCP port of the service";
-const SOURCES = ["host", "publicPort"];
 const FIELDS = ["host", "path", "tls", "publicPort", "port", "portIndex"];
-
-/** Earlier releases accepted any value, and published nothing. So a mistake is refused only if it would take the service offline. */
-export function routesReaderFor(stored: App | undefined): RoutesReader {
-  if (stored?.routes?.length) return readRoutes;
-  // One mistake disables all routes, including those of labels, because the others could then receive its requests.
-  if (!stored?.labelRoutes?.length) return (field, app) => readOrWarn(field, app, []);
-  return (field, app) => (hasExternalGroup(app.labels) ? readOrWarn(field, app, undefined) : readUnlessUnrelated(field, app));
-}
-
-function readOrWarn(field: Field | undefined, networking: Networking, fallback: [] | undefined): Route[] | undefined {
-  try {
-    return readUnlessUnrelated(field, networking);
-  } catch (error) {
-    if (!(error instanceof DocumentError)) throw error;
-    const effect = fallback === undefined ? "routes is ignored, and the labels still apply" : "none of this service's routes is published";
-    field!.addWarning({ ...error.problem, message: `${error.problem.message}, so ${effect}` });
-    return fallback;
-  }
-}
-
-export function readUnlessUnrelated(field: Field | undefined, networking: Networking): Route[] | undefined {
-  if (field === undefined || !isUnrelated(field)) return readRoutes(field, networking);
-  field.warn("has no route with a host or a publicPort, and has no effect", "To publish the service, write routes: [{ host: shop.example }].");
-  return undefined;
-}
 
 export function readRoutes(field: Field | undefined, networking: Networking): Route[] | undefined {
   if (field === undefined) return undefined;
+  if (field.node.kind !== "list" || field.node.items.some(({ kind }) => kind !== "object")) {
+    field.refuse("is not a list of routes", "Write it like [{ host: shop.example }].");
+  }
   const entries = field.list(limits.routes);
   const routes = entries.map((entry) => entry.object((fields) => readRoute(fields, networking)));
   refuseDuplicates(entries, routes.map(routeKey), "route");
@@ -52,18 +25,6 @@ export function readRoutes(field: Field | undefined, networking: Networking): Ro
     other?.refuse(`cannot share ${host} with a route that has tls: passthrough`, PASSTHROUGH_REMEDY);
   }
   return routes;
-}
-
-/** Earlier releases ignored `routes`, so a file may use the field for another tool. */
-function isUnrelated({ node }: Field): boolean {
-  if (node.kind !== "list") return node.kind !== "object" || !SOURCES.some((name) => node.entries.has(name));
-  return node.items.length > 0 && !node.items.slice(0, limits.routes).some(resemblesRoute);
-}
-
-function resemblesRoute(node: DocumentNode): boolean {
-  if (node.kind !== "object") return false;
-  if (SOURCES.some((name) => node.entries.has(name))) return true;
-  return node.entries.size <= FIELDS.length && node.entries.keys().every((name) => nearest(name.slice(0, 64), FIELDS) !== undefined);
 }
 
 function readRoute(fields: Fields, networking: Networking): Route {

@@ -71,6 +71,8 @@ export interface ServiceRecord {
   readonly indexes: readonly number[];
   /** The last two run versions that had a ready instance, newest first. If they differ only in protections, an earlier one follows. */
   readonly proven: readonly string[];
+  /** The run version whose unfinished rollout was last rolled back. It may have had a ready instance, but is no default for a rollback. */
+  readonly abandoned?: string | undefined;
   /** The latest one, which may be done. */
   readonly deployment?: DeploymentPart | undefined;
   /** The run versions whose release steps have not succeeded. */

@@ -88,7 +88,7 @@ export function Scale({ service }: { readonly service: ServiceReport }): JSX.Ele
   );
 }
 
-/** Without a version, it returns to the last other one that had a ready instance. */
+/** Without a version, it returns to the last other one that has worked, and is hidden if there is none. */
 export function RollBack({
   service,
   version,
@@ -96,13 +96,16 @@ export function RollBack({
   readonly service: ServiceReport;
   readonly version?: string;
 }): JSX.Element {
-  const { id, may, versions, status } = service;
+  const { id, may, status, app, rollbackTarget } = service;
+  const target = version ?? rollbackTarget;
   const run = async (fields: FormData): Promise<string> => {
     const { changes, warnings } = (await change("POST", "rollback", id, fields)) as ChangeReport;
     if (changes[0]?.action === "none" && warnings.length > 0) return warnings.join(" ");
     return [`Rolling back ${id}.`, ...warnings].join(" ");
   };
-  const permitted = may.change && versions.length > 1 && status !== "removing";
+  // A request that names a version resumes a suspended service. Every other one names it, so that it deploys what the dialog shows.
+  const resumes = version !== undefined && app.instances === 0;
+  const permitted = may.change && target !== undefined && status !== "removing";
   return (
     <Action
       label={version === undefined ? "Roll back" : "Restore"}
@@ -111,16 +114,14 @@ export function RollBack({
       small={version !== undefined}
       run={run}
     >
-      {version === undefined ? (
+      {target !== undefined && (
         <p>
-          It returns to the last other version that had a ready instance, and keeps its number of
-          instances.
-        </p>
-      ) : (
-        <p>
-          It returns to the version of {formatTime(Date.parse(version))}, and keeps its number of
-          instances.
-          <input type="hidden" name="version" value={version} />
+          It returns to the version of{" "}
+          <time dateTime={target} title={target}>
+            {formatTime(Date.parse(target))}
+          </time>
+          {resumes ? ", and is resumed." : ", and keeps its number of instances."}
+          {(resumes || app.instances > 0) && <input type="hidden" name="version" value={target} />}
         </p>
       )}
       <ReplacesRollout service={service} />

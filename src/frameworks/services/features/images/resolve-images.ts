@@ -1,7 +1,7 @@
 /** Resolves the tags of a change before the machine carries it out. */
 import { shortDigest } from "../../../../core/model/images/image-pins.ts";
 import { shareKeyOf } from "../../../../core/model/bounds/share-key.ts";
-import { type ApiRequest, systemClock, type User } from "../../../../sdk/index.ts";
+import { type ApiRequest, MesarchError, systemClock, type User } from "../../../../sdk/index.ts";
 import { withDeadline } from "../../../../util/async/abort.ts";
 import { printable } from "../../../../util/base/printable.ts";
 import { takeTurn } from "../../../common/turns.ts";
@@ -23,6 +23,8 @@ interface ImageChoice {
   readonly appOf: (id: string) => App | undefined;
   /** Whether the service keeps the image that it has under the same reference. */
   readonly keeps?: (id: string) => boolean;
+  /** Refuses the change if a service would keep an old image, unless `keeps` asks for that. Default false, which only warns. */
+  readonly refusesOldImages?: boolean;
 }
 
 /** For all tags of one request. */
@@ -37,7 +39,8 @@ export function applyWithImages(context: TagsContext, request: ApiRequest, apps:
   if (!flag(request, "resolveImages") || !apps.some(tagOf)) return run({});
   const byId = new Map(apps.map((app) => [app.id, app]));
   const kept = new Set(request.query.getAll("keepImage"));
-  return withResolvedImages(context, request.user, { appOf: (id) => byId.get(id), keeps: (id) => kept.has(id) || kept.has("*") }, run);
+  const keeps = (id: string): boolean => kept.has(id) || kept.has("*");
+  return withResolvedImages(context, request.user, { appOf: (id) => byId.get(id), keeps, refusesOldImages: true }, run);
 }
 
 /** A service with `forcePullImage` gets the current image of its tag. */
@@ -56,7 +59,7 @@ export function restartWithImages(context: TagsContext, request: ApiRequest, id:
 async function withResolvedImages(
   context: TagsContext,
   user: User,
-  { appOf, keeps = (): boolean => false }: ImageChoice,
+  { appOf, keeps = (): boolean => false, refusesOldImages = false }: ImageChoice,
   run: Run,
 ): Promise<ChangeResult> {
   const { queries } = context.services;
@@ -78,7 +81,7 @@ async function withResolvedImages(
     const key = JSON.stringify([request.reference, request.credentials, request.owner, request.project]);
     if (!resolutions.has(key)) resolutions.set(key, context.tags.resolve(request, shareKeyOf(user), deadline.signal));
     const found = await resolutions.get(key)!;
-    // A service that has a digest must not be reported as unchanged without a warning.
+    // A service that has a digest must not be reported as unchanged.
     const isUnanswered = (found.digest ?? found.error) === undefined && deployed?.imageDigest !== undefined;
     const { digest, error, isUnreachable, isUnasked } = isUnanswered ? unasked("no connected agent pulls it from an image registry") : found;
     if (error !== undefined && isUnasked !== true) unresolved.push(app.id);
@@ -94,6 +97,15 @@ async function withResolvedImages(
   };
   await Promise.all(Array.from({ length: CONCURRENCY }, work));
 
+  if (refusesOldImages && errors.keys().some((id) => !keeps(id))) {
+    const preview = await run({ images, dryRun: true, force: true });
+    const stale = preview.changes.find(({ id, after }) => errors.has(id) && !keeps(id) && after?.imageDigest !== undefined)?.after;
+    if (stale !== undefined) {
+      throw new MesarchError("conflict", `${stale.id} would keep the image ${shortDigest(stale.imageDigest!)}, ${reasonOf(stale, errors.get(stale.id)!)}`, {
+        remedy: "Apply again when the tag can be resolved. To keep that image, add --pull missing.",
+      });
+    }
+  }
   const result = await run({ images });
   const warnings = result.changes.flatMap(({ id, after }) => (after !== undefined && errors.has(id) ? [warningOf(after, errors.get(id)!)] : []));
   return { ...result, unresolved, warnings: [...result.warnings, ...warnings.slice(0, MAX_WARNINGS)] };
@@ -101,5 +113,9 @@ async function withResolvedImages(
 
 function warningOf(app: App, error: string): string {
   const outcome = app.imageDigest === undefined ? "runs the image that its first task finds" : `keeps the image ${shortDigest(app.imageDigest)}`;
-  return `${app.id} ${outcome}, because ${tagOf(app)} cannot be resolved: ${printable(error).slice(0, 500)}`;
+  return `${app.id} ${outcome}, ${reasonOf(app, error)}`;
+}
+
+function reasonOf(app: App, error: string): string {
+  return `because ${tagOf(app)} cannot be resolved: ${printable(error).slice(0, 500)}`;
 }

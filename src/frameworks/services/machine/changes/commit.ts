@@ -6,9 +6,10 @@ import { saveHome } from "../instances/home-records.ts";
 import { forgetInstance, reviewInstance, stopInstance } from "../instances/instances.ts";
 import { type DeploymentPart, keys } from "../records.ts";
 import { awaitDependencies, emitDeployment, joinDeployment, leaveDeployment } from "../rollout/deployments.ts";
-import { attemptFor, pendingStepsAfter, scalesUpdate, tokenProjectAfter, unpromotedAfter } from "./rollout-attempts.ts";
+import { abandonedAfter, attemptFor, pendingStepsAfter, scalesUpdate, tokenProjectAfter, unpromotedAfter } from "./rollout-attempts.ts";
 import { stopAbandonedDependents } from "../rollout/rollout-failures.ts";
 import { progressAfterScaling } from "../rollout/rollout-progress.ts";
+import { definitionVersionOf } from "../rules/definition-version.ts";
 import { isHalted, rulesFor } from "../rules/rollout-rules.ts";
 import { dropWaitingStep } from "../rollout/step-launches.ts";
 import { returnPreviousSecrets } from "../secrets/released-secrets.ts";
@@ -47,6 +48,7 @@ interface NextDeployment {
   /** Whether the new version is one of them. */
   readonly isStepPending: boolean;
   readonly isScaling: boolean;
+  readonly abandoned: string | undefined;
 }
 
 /** Throws before it changes anything. */
@@ -76,9 +78,10 @@ export function change(state: State, request: Request, options: ChangeOptions): 
     recordEvent(state, state.services.get(proposed.id)!, { kind: "rollout", message: summarizeChange(proposed), author: options.author });
   }
   const deployment = state.rollouts.deployments.get(deploymentId);
-  if (deployment === undefined) return { ...result, changes, ...unchanged(state, result, deploymentId) };
+  const definitionVersions = Object.fromEntries(proposal.changes.map(({ id }) => [id, definitionVersionOf(state.services.get(id)!)]));
+  if (deployment === undefined) return { ...result, changes, definitionVersions, ...unchanged(state, result, deploymentId) };
   emitDeployment(state, deployment, "started");
-  return { ...result, changes, deploymentId };
+  return { ...result, changes, definitionVersions, deploymentId };
 }
 
 function changeView(state: State, proposed: Proposed): ServiceChange {
@@ -158,12 +161,12 @@ function buildDeployment(
     action: actionOf(proposed, service),
     phase: waits || isStepPending ? "blocked" : "rolling",
   };
-  return { deployment, indexes, progress, pendingSteps, isStepPending, isScaling };
+  return { deployment, indexes, progress, pendingSteps, isStepPending, isScaling, abandoned: abandonedAfter(service, proposed) };
 }
 
 /** Makes `app` the service's current version, and stores it with its deployment. */
 function storeVersion(state: State, { service, existing, proposed }: ChangedService, app: App, next: NextDeployment): void {
-  const { deployment, indexes, pendingSteps, isStepPending, isScaling } = next;
+  const { deployment, indexes, pendingSteps, isStepPending, isScaling, abandoned } = next;
   const { version } = deployment;
   const unpromoted = unpromotedAfter(service, proposed);
   if (app.canary !== undefined && unpromoted?.includes(proposed.runVersion) === true) keepEarlierReleasesOut(state, service);
@@ -175,7 +178,7 @@ function storeVersion(state: State, { service, existing, proposed }: ChangedServ
   const record = { version: stored, runVersion: proposed.runVersion, app, isScaling: isExtra || undefined };
   addVersion(state, service, record, storedBytes(app));
   writeVersion(state, service, record, isStepPending);
-  updateService(state, service, { version: stored, deployment, pendingSteps, unpromoted, indexes });
+  updateService(state, service, { version: stored, deployment, pendingSteps, unpromoted, abandoned, indexes });
   countCurrent(state, service, 1);
   pruneVersions(state, service);
   resetBackoffs(service, isScaling ? indexes : []);

@@ -92,3 +92,10 @@ export function unpromotedAfter(service: Service, { after, runVersion, edit }: P
   const begins = after?.canary !== undefined && isNew && proven.length > 0 && indexes.length > 0;
   return begins ? [...(kept ?? []), runVersion] : kept;
 }
+
+/** A rollback abandons the version whose rollout it interrupts. Deploying that version again gives it another chance. */
+export function abandonedAfter(service: Service, { runVersion, edit }: Proposed): string | undefined {
+  const { abandoned } = service.record;
+  const left = edit.isRollback === true && unfinishedRollbackTo(service) !== undefined ? currentVersion(service).runVersion : abandoned;
+  return left === runVersion ? undefined : left;
+}

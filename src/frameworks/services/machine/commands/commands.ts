@@ -13,7 +13,7 @@ import { confirmDefinition } from "../tasks/orphan-replacement.ts";
 import { stopInstance } from "../instances/instances.ts";
 import type { VersionRecord } from "../records.ts";
 import { dependenciesOf, leaveDeployment } from "../rollout/deployments.ts";
-import { runsSameProgram } from "../rules/canary.ts";
+import { isDefaultTarget, rollbackCandidate, wasRejected } from "../rules/rollback-target.ts";
 import { isStopped, needsStep } from "../rules/rollout-view.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
@@ -45,13 +45,21 @@ export interface RollbackOptions extends ChangeOptions {
   readonly restoresCount?: boolean | undefined;
 }
 
-/** Without a version, returns to the last other one that had a ready instance. It keeps the protections; see rollback-edits.ts. */
+/** Without a version, returns to the last other one that has worked. It keeps the protections; see rollback-edits.ts. */
 export function rollback(state: State, id: string, version: string | undefined, options: RollbackOptions): ChangeResult {
   const service = liveService(state, id);
   // Repeating a request after a lost response must not undo its rollback.
   if (changedBy(state, id, options.requestId) !== undefined) return change(state, { edits: [{ id, app: currentVersion(service).app }] }, options);
-  const found = version === undefined ? lastWorking(service) : storedVersion(service, version);
-  const isDone = version === undefined && wasRejected(service, found);
+  const found = version === undefined ? rollbackCandidate(service) : storedVersion(service, version);
+  if (found === undefined) {
+    throw new MesarchError("conflict", `${id} has no earlier version that runs something else`, { remedy: "Apply a corrected definition." });
+  }
+  const isDone = version === undefined && !isDefaultTarget(service, found);
+  if (isDone && !wasRejected(service, found)) {
+    throw new MesarchError("conflict", `no other version of ${id} has worked, so nothing was changed`, {
+      remedy: `Apply a corrected definition. To deploy the latest other one all the same, run mesarch service rollback ${id} ${found.version}.`,
+    });
+  }
   const { app, runVersion } = isDone ? currentVersion(service) : found;
   const kept = countAfter(currentVersion(service).app, app);
   // Naming a version resumes a suspended service.
@@ -160,31 +168,6 @@ function servicesOf(state: State, deploymentId: string): Service[] {
   const deployment = state.rollouts.deployments.get(deploymentId);
   if (deployment === undefined) throw notFound("deployment", deploymentId);
   return [...deployment.parts.keys()].flatMap((id) => state.services.get(id) ?? []).filter(({ record }) => record.deployment?.id === deploymentId);
-}
-
-function lastWorking(service: Service): VersionRecord {
-  const { runVersion } = currentVersion(service);
-  const { proven } = service.record;
-  // While a new protection is being rolled out, the user means to undo that, and not the version before it.
-  const isOther = (each: string): boolean => each !== runVersion && (proven[0] !== runVersion || !runsSameProgram(service, each));
-  const target = proven.find(isOther);
-  // Returning to a version whose release step has failed would run that step again.
-  const candidates = [...service.versions.values()].filter((each) => service.record.pendingSteps?.includes(each.runVersion) !== true);
-  const found =
-    candidates.findLast((each) => (target === undefined ? isOther(each.runVersion) : each.runVersion === target)) ??
-    // The refusal of such a version names the protections.
-    candidates.findLast((each) => each.runVersion !== runVersion && runsSameProgram(service, each.runVersion));
-  if (found !== undefined) return found;
-  throw new MesarchError("conflict", `${service.record.id} has no earlier version that runs something else`, {
-    remedy: "Apply a corrected definition.",
-  });
-}
-
-/** Whether the version was on trial and has never worked, whereas the current one has. */
-function wasRejected(service: Service, { app, runVersion }: VersionRecord): boolean {
-  const { proven, unpromoted = [] } = service.record;
-  const wasOnTrial = unpromoted.includes(runVersion) || (app.autoRollback === true && runVersion > (proven.at(-1) ?? ""));
-  return wasOnTrial && !proven.includes(runVersion) && proven[0] === currentVersion(service).runVersion;
 }
 
 function storedVersion({ versions, record }: Service, version: string): VersionRecord {

@@ -47,6 +47,8 @@ import { volumesOf } from "../volumes/storage-changes.ts";
 import { volumeNotices } from "../volumes/volume-notices.ts";
 import { volumeUsageViews } from "../volumes/volume-usage.ts";
 import { volumeProblem } from "../volumes/volume-waits.ts";
+import { definitionVersionOf } from "../rules/definition-version.ts";
+import { rollbackTarget } from "../rules/rollback-target.ts";
 import { leftOutEditsOf, uploadNotices } from "./image-notices.ts";
 import { instanceView, shownHealthOf } from "./instance-view.ts";
 import { noticesOf } from "./notices.ts";
@@ -98,6 +100,7 @@ export class Queries {
       app,
       version,
       runVersion,
+      definitionVersion: definitionVersionOf(service),
       status: statusOf(this.#state, service, counts, desired),
       desired,
       ...(ended > 0 && { ended }),
@@ -174,6 +177,12 @@ export class Queries {
   /** Newest first. */
   versions(id: string): string[] {
     return [...(this.#state.services.get(id)?.versions.keys() ?? [])].reverse();
+  }
+
+  /** The version that a rollback deploys if none is named. */
+  rollbackTarget(id: string): string | undefined {
+    const service = this.#state.services.get(id);
+    return service && rollbackTarget(service)?.version;
   }
 
   /** Newest first, without the earlier versions that only scaled the service. */

@@ -17,8 +17,8 @@ async function setUp(t: ExecutionContext) {
   return { ...api, registry, digest };
 }
 
-test("apply resolves each tag once, and keeps the image on request and while the registry is down", async (t) => {
-  const { succeed, registry, digest } = await setUp(t);
+test("apply resolves each tag once, and keeps the image only on request, also while the registry is down", async (t) => {
+  const { call, succeed, registry, digest } = await setUp(t);
   await succeed(APPLY, [web(), web({}, "/worker"), web({ image: `web@${TWO}` }, "/fixed"), web({ image: "file:/web.tar" }, "/file")]);
   t.is(registry.requests.length, 1);
   registry.answer = { digest: TWO };
@@ -26,10 +26,12 @@ test("apply resolves each tag once, and keeps the image on request and while the
   const changes = [{ action: "restart", differences: [{ field: "imageDigest", from: ONE, to: TWO }] }];
   t.like(await succeed(`${APPLY}&dryRun=true`, web()), { changes });
   registry.answer = { error: "it is down", isUnreachable: true };
-  t.like(await succeed(APPLY, web()), {
-    changes: [{ action: "none" }],
-    unresolved: ["/web"],
-    warnings: ["/web keeps the image sha256:111111111111, because web cannot be resolved: it is down"],
+  const message = "/web would keep the image sha256:111111111111, because web cannot be resolved: it is down";
+  for (const route of [APPLY, `${APPLY}&dryRun=true`]) t.like(await call(route, { ...web(), mem: 64 }), { code: "conflict", message });
+  t.like(await succeed(`${APPLY}&keepImage=*`, web()), { changes: [{ action: "none" }] });
+  t.like(await succeed(APPLY, web({}, "/new")), {
+    unresolved: ["/new"],
+    warnings: ["/new runs the image that its first task finds, because web cannot be resolved: it is down"],
   });
   t.is(digest(), ONE);
 });

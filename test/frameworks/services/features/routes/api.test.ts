@@ -27,13 +27,11 @@ for (const [route, message] of [
   [{ hosts: "a.example", port: 80 }, /not a field of a route/],
   [{ publicPort: 443 }, /reserved/],
 ]) {
-  test(`the route ${JSON.stringify(route)} publishes nothing, and is refused for a service that has routes`, async (t) => {
+  test(`the route ${JSON.stringify(route)} is refused, for a new service and for one that has routes`, async (t) => {
     const { call, succeed, queries } = await startApi(t);
     const valid = { host: "shop.example" };
-    const { warnings } = await succeed(APPLY, routed("web", valid, route));
-    t.regex(warnings.join(), message);
-    t.regex(warnings.join(), /routes\[1\].*none of this service's routes is published/);
-    t.deepEqual(queries.routes("/web"), []);
+    t.regex((await call(APPLY, routed("web", valid, route))).message, message);
+    t.deepEqual(queries.serviceIds(), []);
     await succeed(APPLY, routed("web", valid));
     t.regex((await call(APPLY, routed("web", route))).message, message);
     t.is(queries.routes("/web").length, 1);
@@ -41,26 +39,13 @@ for (const [route, message] of [
 }
 
 for (const routes of ["/api", ["/api"], { "/api": "backend" }, [{ route: "shop.example" }], [{ path: "/api", upstream: "backend" }]]) {
-  test(`the unrelated routes ${JSON.stringify(routes)} get only a warning, as in release e87e5cc9`, async (t) => {
-    const { succeed } = await startApi(t);
-    const report = await succeed(APPLY, idle("web", { routes }));
-    t.is(report.routes, undefined);
-    t.regex(report.warnings.join(), /routes.*has no effect/);
+  test(`the routes ${JSON.stringify(routes)} are refused, and the labels of the service still apply`, async (t) => {
+    const { call, succeed, queries } = await startApi(t);
+    await succeed(APPLY, idle("web", { labels }));
+    t.like(await call(APPLY, idle("web", { labels, routes })), { code: "invalid" });
+    t.is(queries.routes("/web").length, 3);
   });
 }
-
-test("an invalid route neither publishes a service by its labels, nor ends that", async (t) => {
-  const { call, succeed, queries } = await startApi(t);
-  const mistaken = idle("web", { labels, routes: [{ host: "shop.example", tls: true }] });
-  t.regex((await succeed(APPLY, mistaken)).warnings.join(), /ignores HAPROXY_.*, because the service has the field routes/);
-  t.deepEqual(queries.routes("/web"), []);
-  await succeed(APPLY, idle("web", { labels }));
-  t.regex((await succeed(APPLY, mistaken)).warnings.join(), /routes is ignored, and the labels still apply/);
-  t.is(queries.routes("/web").length, 3);
-  t.like(await call(APPLY, idle("web", { routes: [{ host: "shop.example", tls: true }] })), { code: "invalid" });
-  await succeed(APPLY, idle("web", { labels, routes: ["/api"] }));
-  t.is(queries.routes("/web").length, 3);
-});
 
 test("a list of bare host names does not remove the routes of a service", async (t) => {
   const { call, succeed, queries } = await startApi(t);
