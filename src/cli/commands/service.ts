@@ -214,8 +214,8 @@ export const define: Define = (command, io) => {
   const logs = command.command("logs <id>").description("print the output of a service's instances; with --since also of those that were replaced");
   withTimestampsOption(clientCommand(logs, connectionOptions, logOptions))
     .option("-f, --follow", "print new output, also of instances that start later")
-    .option("--stdout", "print standard output; default: both streams on a terminal, and otherwise this one")
-    .option("--stderr", "print standard error")
+    .option("--stdout", "print only standard output; default: both streams")
+    .option("--stderr", "print only standard error, on standard output; with --stdout, both")
     .action((id: string, flags: LogFlags) =>
       withClient(
         logs,

@@ -39,7 +39,7 @@ export function promotionLine({ id, runVersion }: ServiceView): string {
 /** Waiting longer would not help a canary that no count can promote. */
 export function throwIfHeld(view: ServiceView): void {
   const { id, canary } = view;
-  if (canary === undefined || !("needsPromotion" in canary)) return;
+  if (canary?.needsPromotion !== true) return;
   const remedy = `Check the service's own logs and metrics. Then, ${promotionLine(view)}.`;
   throw new MesarchError("conflict", printable(`${id} waits for its promotion: ${canary.message}`), { remedy: printable(remedy) });
 }

@@ -68,8 +68,6 @@ export interface ServiceView {
   readonly rollout?: RolloutView | undefined;
   /** Set while a rollout keeps its version on a few instances. */
   readonly canary?: CanaryView | undefined;
-  /** The limits of a canary's counts, and findings that hold nothing back. They stay after an automatic promotion, until the next change. */
-  readonly canaryRemarks?: readonly string[] | undefined;
   /** The latest one. */
   readonly releaseStep?: StepView | undefined;
 }
@@ -145,12 +143,14 @@ export interface CanaryView {
   readonly earlierVersion: string;
   /** Absent without HTTP routes. A takeover begins the counts again. */
   readonly requests?: { readonly canary: RequestCounts; readonly earlier: RequestCounts } | undefined;
-  /** For the same time as `requests`. It lacks what ingresses up to release 0.8.0 have counted. */
+  /** For the same time as `requests`. */
   readonly outcomes?: { readonly canary: Outcomes; readonly earlier: Outcomes } | undefined;
   /** `requests` lacks the gRPC errors in trailers, so a count of zero does not show that none has failed. */
   readonly missesErrors?: true | undefined;
   /** The earliest time of its automatic promotion. */
   readonly promotesAt?: number | undefined;
+  /** Its time is over without a rollback, but no count can promote it. */
+  readonly needsPromotion?: true | undefined;
   /** It has been undecided for so long that a user should look at it. */
   readonly isOverdue?: true | undefined;
 }
@@ -220,7 +220,6 @@ export interface RouteProblem {
   readonly code:
     | "no_ingress"
     | "unreachable"
-    | "ingress_outdated"
     | "port_unavailable"
     | "reload_waiting"
     | "conflict"

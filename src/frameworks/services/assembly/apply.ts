@@ -4,7 +4,6 @@ import { describeProblem } from "../../common/documents/document.ts";
 import type { Routes } from "../../common/routes.ts";
 import { applyAs } from "../api/access.ts";
 import { choiceIn } from "../features/backups/endpoints.ts";
-import { earlyDependentWarnings } from "../features/canary/advice.ts";
 import { droppedCopyWarnings } from "../api/copy-advice.ts";
 import { lateReplacementWarnings } from "../api/explain.ts";
 import { type IsolationContext, isolationWarnings } from "../features/isolation/advice.ts";
@@ -45,7 +44,6 @@ async function applyBody(context: ApplyContext, request: ApiRequest, fromBackup?
   return report(context, request, result, [
     ...definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
     ...lateReplacementWarnings(result.changes),
-    ...earlyDependentWarnings(context.services.queries, result.changes, creator),
     ...droppedCopyWarnings(definitions.apps, result.changes),
     ...(await quotaWarnings(context, request.user, result.changes)),
     ...(await isolationWarnings(context, result.changes, creator)),
