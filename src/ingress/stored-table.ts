@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { shareCertificates } from "../frameworks/routing/certificate-ids.ts";
 import type { ServedTable } from "../frameworks/routing/kept-routes.ts";
 import type { Certificate, RoutedService, RoutingTable } from "../frameworks/routing/table.ts";
-import { fromWire, toWire } from "../frameworks/routing/wire-form.ts";
+import { fromWire } from "../frameworks/routing/wire-form.ts";
 import { systemClock } from "../util/async/clock.ts";
 import { inTurns } from "../util/async/in-turns.ts";
 import { replaceFile } from "../util/files/replace-file.ts";
@@ -25,7 +25,7 @@ export function emptyTable(): RoutingTable {
   return { services: new Map(), certificates: new Map(), challenges: new Map() };
 }
 
-/** Releases up to 0.3.0 read only the first two kinds, which include what is kept. */
+/** The first two kinds include what is kept. */
 function sectionsOf({ services, certificates, lineage, frameworkId, kept }: ServedTable): Record<string, ReadonlyMap<string, unknown> | undefined> {
   const restore = new Map(Object.entries({ lineage, frameworkId, isTracked: kept?.isTracked, keptFrameworkId: kept?.frameworkId }));
   return { services, certificates, restore, keptServices: kept?.services, keptCertificates: kept?.certificates };
@@ -36,10 +36,9 @@ export async function saveTable(directory: string, table: ServedTable): Promise<
   for (const [kind, entries] of Object.entries(sectionsOf(table))) {
     const firstKeys = new Map<unknown, string>();
     await inTurns<[string, unknown]>(systemClock, TURN_MS, entries ?? [], ([key, value]) => {
-      const stored = kind === "services" ? toWire(value as RoutedService) : value;
       const first = firstKeys.get(value);
       if (first === undefined && (kind === "certificates" || kind === "keptCertificates")) firstKeys.set(value, key);
-      const line = first === undefined ? { kind, key, value: stored } : { kind: SAME_AS, key, value: [kind, first] };
+      const line = first === undefined ? { kind, key, value } : { kind: SAME_AS, key, value: [kind, first] };
       lines.push(Buffer.from(`${JSON.stringify(line)}\n`));
     });
   }

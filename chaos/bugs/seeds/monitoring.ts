@@ -56,7 +56,7 @@ export const monitoringBugs: readonly PlantedBug[] = [
   {
     name: "autoscaling: a takeover loses the count",
     file: "src/frameworks/services/features/autoscale/machine/resize.ts",
-    find: "writeVersion(state, service, record, needsStep(service));",
+    find: "writeVersion(state, service, record);",
     replace: "",
     breaks: ["I77"],
     ...SEEDS,

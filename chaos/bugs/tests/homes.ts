@@ -16,7 +16,7 @@ export const homeBugs: readonly TestBug[] = [
   bug("several instances from Marathon wait", "leaves a host that is gone", "rules/unset-policy.ts", "return isSingle(app) && ", "return "),
   bug("the policy is ignored", "leaves a host that is gone", "rules/homes.ts", 'if (policy === "replace") return false;', ""),
   bug("a file's host path is no data", "without a policy in its file", "changes/data-defaults.ts", "file !== undefined || hasWaited", "hasWaited"),
-  bug("a takeover forgets the default policy", "without a policy in its file", "versions/stored-versions.ts", "...policy, ", ""),
+  bug("a takeover forgets the default policy", "without a policy in its file", "older-records.ts", "...policy, ", ""),
   bug("an instance waits for its logs", "logs, caches", "rules/homes.ts", "withoutDisposable(paths, app)", "paths"),
   bug("a release has no effect", "waits for a host that is gone", "commands/release-home.ts", ", isReleased: true", ""),
   bug("a directory stays behind in silence", "leaves a host that is gone", "instances/home-records.ts", "all.length === 0", "true"),

@@ -48,7 +48,6 @@ export interface Pool {
   readonly isPrimary?: true | undefined;
 }
 
-/** Releases up to 0.3.0 ignore the optional fields; see wire-form.ts. */
 export interface HttpRoute {
   /** A DNS name in lower case. `*.example.com` matches one more label, unless that name has routes of its own. */
   readonly host: string;

@@ -1,4 +1,4 @@
-import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
@@ -121,7 +121,4 @@ test("a route stays protected if the restored store has it from before its prote
   t.teardown(() => rm(directory, { recursive: true }));
   await saveTable(directory, table);
   t.deepEqual((await loadTable(directory))!.services, table.services);
-  // Release 0.3.0 reads this line, and ignores the protection.
-  const { pools } = JSON.parse((await readFile(join(directory, "table.jsonl"), "utf8")).split("\n")[0]!).value;
-  t.like(pools, [{ tcpPorts: [] }, { tcpPorts: [7000], backends: [] }]);
 });

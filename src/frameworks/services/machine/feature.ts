@@ -29,8 +29,6 @@ interface StepHooks {
   taskChanged(state: State, change: TaskChange): boolean;
   /** Runs after the other writes of a step. Returns when the machine must run again. */
   finishStep(state: State): number | undefined;
-  /** Whether release 0.3.0 must not take over the store. */
-  needsCopiesFormat(state: State): boolean;
 }
 
 export interface Admission {

@@ -1,12 +1,12 @@
 /** Rebuilds the state from the stored records. The store may hold only a prefix of the last change, so leftovers are deleted. */
-import { type LaunchOrigin, MesarchError } from "../../../sdk/index.ts";
-import { earliestOrigin } from "../../common/tracking.ts";
+import { MesarchError } from "../../../sdk/index.ts";
 import type { Failure } from "../views.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./changes/catalog.ts";
 import { loadReceipt } from "./changes/repeats.ts";
 import { loadSecretHistory, type SecretHistory } from "./secrets/secret-history.ts";
 import { rememberSecret } from "./secrets/secrets.ts";
-import { readVersion, type StoredVersion } from "./versions/stored-versions.ts";
+import { adoptHomes, completeRules, originOf, readHistory, readService, readVersion, withOriginalRoutes } from "./older-records.ts";
+import type { StoredVersion } from "./versions/stored-versions.ts";
 import { finishLoadingSets } from "./volumes/load-sets.ts";
 import { rememberSlot } from "./every-host/slots.ts";
 import type { Feature, Loader } from "./feature.ts";
@@ -35,18 +35,15 @@ import { awaitDependencies, joinDeployment } from "./rollout/deployments.ts";
 import { adoptStep } from "./rollout/release-steps.ts";
 import { keepEarlierReleasesOut } from "./rollout/canary-format.ts";
 import { hasCanary } from "./rules/canary.ts";
-import { indexesRunning } from "./rules/rollout-rules.ts";
 import { loadRestore } from "./tasks/restores.ts";
-import { withOriginalRoutes } from "./versions/stored-routes.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
-import { loadHistory } from "./history/history.ts";
 import { loadPage, type PastPage } from "./history/past-instances.ts";
 import { loadLoss } from "./volumes/losses.ts";
 import { addRemoval, deleteRemoval, resumeRetention, transferVolumes } from "./volumes/removals.ts";
 import { resumeSwitch } from "./volumes/set-aside.ts";
 import { loadVolume } from "./volumes/volumes.ts";
 import { parseTimedRecord } from "./past-times.ts";
-import { adoptHomes, loadHome } from "./instances/home-records.ts";
+import { loadHome } from "./instances/home-records.ts";
 
 const loaders: Readonly<Record<string, Loader>> = {
   "group/": (state, value) => {
@@ -62,7 +59,7 @@ const loaders: Readonly<Record<string, Loader>> = {
   "receipt/": loadReceipt,
   "changed/": (state, value) => loadSecretHistory(state, parseRecord<SecretHistory>(value)),
   "service/": (state, value) => {
-    const record = parseTimedRecord<ServiceRecord>(state, value);
+    const record = readService(parseTimedRecord<ServiceRecord>(state, value));
     joinDeployment(state, addService(state, record));
     return record.owner.principal;
   },
@@ -85,7 +82,10 @@ const loaders: Readonly<Record<string, Loader>> = {
   },
   "history/": (state, value, key) => {
     const service = state.services.get(key.slice(key.indexOf("/")));
-    return service !== undefined && loadHistory(service, parseRecord<HistoryRecord>(value)) ? service.record.owner.principal : undefined;
+    const history = service && readHistory(service, parseRecord<HistoryRecord>(value));
+    if (service === undefined || history === undefined) return undefined;
+    service.history = history;
+    return service.record.owner.principal;
   },
   "past/": (state, value) => loadPage(state, parseRecord<PastPage>(value)),
   "home/": (state, value) => loadHome(state, parseTimedRecord<HomeRecord>(state, value)),
@@ -178,17 +178,4 @@ export function finishLoading(state: State): void {
   }
   for (const removal of state.volumes.removals.values()) resumeSwitch(state, removal);
   for (const removal of state.volumes.removals.values()) if (removal.volumes.size + removal.lostVolumes.size === 0) deleteRemoval(state, removal);
-}
-
-/** Release 0.2.0 did not record which instances ran when a rollout began. */
-function completeRules(service: Service): void {
-  const { deployment, proven } = service.record;
-  if (deployment?.action !== "restart" || deployment.fallbackIndexes !== undefined) return;
-  service.record = { ...service.record, deployment: { ...deployment, fallbackIndexes: indexesRunning(service, proven[0]), minReadyMs: 0 } };
-}
-
-function originOf(state: State, { taskId, origin }: InstanceRecord): LaunchOrigin | undefined {
-  const { term } = state.settings;
-  if (origin !== undefined || term === undefined) return origin;
-  return predatesRestore(state, parseTaskId(taskId).uuid) ? undefined : earliestOrigin(term);
 }

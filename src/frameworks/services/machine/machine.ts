@@ -12,7 +12,6 @@ import { noteRenewal } from "./volumes/copies/leases.ts";
 import { followListings } from "./volumes/copies/listings.ts";
 import { followSetHosts } from "./volumes/review-sets.ts";
 import { wakeSet } from "./volumes/copies/sets.ts";
-import { lowerFormat } from "./volumes/copies/store-format.ts";
 import { fillOfferedHost } from "./every-host/launches.ts";
 import { receiveAgents, selectHosts } from "./every-host/selection.ts";
 import type { Feature, Loader } from "./feature.ts";
@@ -215,7 +214,6 @@ export class ServicesMachine {
     answerInverseOffers(state);
     this.#drainTracker();
     reviewHealth(state, this.queries);
-    lowerFormat(state);
     admitEarlierReleases(state);
     const settledAt = settleRestore(state);
     if (this.isReconciled && state.servingSince === undefined) {

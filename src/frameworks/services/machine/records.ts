@@ -37,11 +37,6 @@ import type { LocalPath } from "../../../core/model/images/image-facts.ts";
 const utf8 = new TextDecoder();
 
 export const RECORD_FORMAT = 1;
-/**
- * The format of a store in which a volume has snapshots or guests. Release 0.3.0 would start such an instance without its lease, or empty
- * beside its copy, and a guest on any host.
- */
-export const COPIES_FORMAT = 2;
 /** The format of a store in which a canary awaits its promotion. Releases up to 0.7.0 would give its version to all instances. */
 export const CANARY_FORMAT = 3;
 

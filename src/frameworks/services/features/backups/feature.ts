@@ -11,7 +11,6 @@ import { reviewBackups } from "./machine/review.ts";
 export const backups: Feature = {
   loaders: { "backup/": (state, value) => loadBackups(state, parseTimedRecord<BackupRecord>(state, value)) },
   taskChanged: applyBackupChange,
-  needsCopiesFormat: (state) => state.of(BackupState).restoring.size > 0,
   addIndexes: holdAddedIndexes,
   review: reviewBackups,
   awaitsData: awaitsRestore,

@@ -3,7 +3,6 @@ import { type App, roleOf } from "../../definitions/app.ts";
 import { claimedInstances } from "../../definitions/autoscale.ts";
 import { ROOT } from "../../definitions/ids.ts";
 import { routesOf } from "../../definitions/routes.ts";
-import { raiseFormat } from "../volumes/copies/store-format.ts";
 import { changesIsolation } from "../instances/task-isolation.ts";
 import { type GroupRecord, keys, type ServiceRecord, type VersionRecord } from "../records.ts";
 import { neighborhoodOf } from "../instances/primary.ts";
@@ -78,7 +77,6 @@ export function addVersion(state: State, service: Service, record: VersionRecord
   state.lastVersionAt = Math.max(state.lastVersionAt, Date.parse(record.version));
   if (record.app.volumesFrom === undefined) return;
   state.guests.services.add(record.app.volumesFrom, service);
-  raiseFormat(state);
 }
 
 export function storedBytes(app: App): number {

@@ -45,8 +45,6 @@ interface NextDeployment {
   readonly progress: Service["progress"];
   /** The run versions whose release step has yet to succeed. */
   readonly pendingSteps: readonly string[] | undefined;
-  /** Whether the new version is one of them. */
-  readonly isStepPending: boolean;
   readonly isScaling: boolean;
   readonly abandoned: string | undefined;
 }
@@ -161,12 +159,12 @@ function buildDeployment(
     action: actionOf(proposed, service),
     phase: waits || isStepPending ? "blocked" : "rolling",
   };
-  return { deployment, indexes, progress, pendingSteps, isStepPending, isScaling, abandoned: abandonedAfter(service, proposed) };
+  return { deployment, indexes, progress, pendingSteps, isScaling, abandoned: abandonedAfter(service, proposed) };
 }
 
 /** Makes `app` the service's current version, and stores it with its deployment. */
 function storeVersion(state: State, { service, existing, proposed }: ChangedService, app: App, next: NextDeployment): void {
-  const { deployment, indexes, pendingSteps, isStepPending, isScaling, abandoned } = next;
+  const { deployment, indexes, pendingSteps, isScaling, abandoned } = next;
   const { version } = deployment;
   const unpromoted = unpromotedAfter(service, proposed);
   if (app.canary !== undefined && unpromoted?.includes(proposed.runVersion) === true) keepEarlierReleasesOut(state, service);
@@ -177,7 +175,7 @@ function storeVersion(state: State, { service, existing, proposed }: ChangedServ
   const isExtra = stored === version ? isScaling : currentVersion(service).isScaling;
   const record = { version: stored, runVersion: proposed.runVersion, app, isScaling: isExtra || undefined };
   addVersion(state, service, record, storedBytes(app));
-  writeVersion(state, service, record, isStepPending);
+  writeVersion(state, service, record);
   updateService(state, service, { version: stored, deployment, pendingSteps, unpromoted, abandoned, indexes });
   countCurrent(state, service, 1);
   pruneVersions(state, service);

@@ -60,13 +60,12 @@ export function pinVersion(state: State, service: Service, runVersion: string, d
   const app = service.versions.get(runVersion)?.app;
   if (app === undefined || tagOf(app) === undefined) return undefined;
   if (app.imageDigest !== undefined) return app.imageDigest;
-  const isStepPending = service.record.pendingSteps?.includes(runVersion) === true;
   // The run version is the oldest, so it is written first. Loading completes the others after a takeover in between.
   for (const { bytes: _bytes, ...version } of [...service.versions.values()]) {
     if (version.runVersion !== runVersion) continue;
     const changed = { ...version, app: { ...version.app, imageDigest: digest } };
     addVersion(state, service, changed, storedBytes(changed.app));
-    writeVersion(state, service, changed, isStepPending);
+    writeVersion(state, service, changed);
   }
   for (const instance of service.instances.values()) {
     if (instance.record.runVersion === runVersion) instance.app = { ...instance.app, imageDigest: digest };

@@ -13,8 +13,7 @@ import { attemptOf, failureOf, isStopped, needsStep } from "../rules/rollout-vie
 export function attemptFor(state: State, service: Service, proposed: Proposed, isStepPending: boolean): RolloutAttempt {
   const { action, after, edit } = proposed;
   if (after === undefined || isRemoving(service)) return {};
-  const { rollbackTo, defersScaling } = service.record.deployment ?? {};
-  const wasScaled = wasScaledDuring(service.record.deployment ?? {});
+  const { rollbackTo, defersScaling, wasScaled = false } = service.record.deployment ?? {};
   if (action === "restart") {
     const awaitsStep = isStepPending || after.dependencies.flatMap((id) => state.services.get(id) ?? []).some(needsStep);
     const target = rollbackTargetOf(service, proposed);
@@ -56,11 +55,6 @@ export function tokenProjectAfter(
   if (rollbackTo === undefined) return undefined;
   if (project !== undefined) return { id: project.id, owner: project.owner };
   return deployment?.rollbackTo === rollbackTo ? deployment.tokenProject : undefined;
-}
-
-/** Release 0.3.0 records only that another deployment has continued the attempt, which is usually a scaling. */
-export function wasScaledDuring({ wasScaled, attemptId }: RolloutAttempt): boolean {
-  return wasScaled ?? attemptId !== undefined;
 }
 
 /** Whether the change only scales a service whose version is being replaced. The update then keeps its deadline and its failure. */

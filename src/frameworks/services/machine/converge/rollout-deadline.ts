@@ -8,7 +8,6 @@ import { backoffKey, currentVersion, type Service, type State, updateService } f
 import { noticesOf } from "../views/notices.ts";
 import { lookupNotices } from "../views/orphan-views.ts";
 import { giveUpStep } from "../rollout/release-steps.ts";
-import { wasScaledDuring } from "../changes/rollout-attempts.ts";
 import { clearFailure, failRollout } from "../rollout/rollout-failures.ts";
 import { scoreOf } from "../rollout/rollout-progress.ts";
 import { hasCanary, isBaselineUnstable, isCanaryAvailable } from "../rules/canary.ts";
@@ -121,7 +120,7 @@ export function rollBackIfAsked(state: State, service: Service): boolean {
   const part = service.record.deployment!;
   const target = service.versions.get(part.rollbackTo ?? "");
   if (target === undefined) return false;
-  const instances = wasScaledDuring(part) ? countAfter(app, target.app) : target.app.instances;
+  const instances = part.wasScaled === true ? countAfter(app, target.app) : target.app.instances;
   const undo = { isRollback: true, rolledBack: part.failure };
   const edit = { ...undo, id: app.id, app: { ...target.app, instances }, runVersion: target.runVersion };
   try {

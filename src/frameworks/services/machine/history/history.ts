@@ -81,16 +81,6 @@ export function storeHistory(state: State, service: Service): void {
   state.put(owner.principal, keys.history(id), stored, { secret: true });
 }
 
-/** Returns false if the record is of an earlier service with the same id, which release 0.2.0 has removed. */
-export function loadHistory(service: Service, record: HistoryRecord): boolean {
-  const { owner, createdAt, events, restarts, restartsByIndex, health } = record;
-  // An earlier release listed no instances. Those that it replaced ended at about the time of its last event, or before.
-  const past = record.past ?? { instances: [], incompleteUntil: events.at(-1)?.at };
-  if (owner !== service.record.owner.principal || createdAt !== service.record.createdAt) return false;
-  service.history = { events: [...events], restarts, restartsByIndex: new Map(restartsByIndex), health, past, pages: [], isChanged: false };
-  return true;
-}
-
 function isRollout({ kind }: HistoryEvent): boolean {
   return kind === "rollout";
 }

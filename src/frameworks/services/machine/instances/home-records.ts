@@ -4,7 +4,6 @@ import { sameContent } from "../../../../util/base/same-content.ts";
 import type { App } from "../../definitions/app.ts";
 import { hostPathsOf, withoutDisposable } from "../../definitions/host-paths.ts";
 import { recordEvent } from "../history/history.ts";
-import { pastInstancesOf } from "../history/past-instances.ts";
 import { type HomeRecord, keys, type Location } from "../records.ts";
 import { firstIndexOf, tyingPaths, waitsForHome } from "../rules/homes.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
@@ -97,16 +96,7 @@ export function recordHomes(state: State, service: Service): void {
   }
 }
 
-/** Call it after loading. Releases up to 0.6.0 store no homes, but the history shows where an index without an instance last ran. */
-export function adoptHomes(state: State, service: Service): void {
-  if (service.homes.size > 0) return;
-  for (const instance of service.instances.values()) recordHome(state, instance);
-  const app = service.versions.get(service.record.proven[0] ?? "")?.app;
-  if (app === undefined || hostPathsOf(app).writable.length === 0) return;
-  for (const past of pastInstancesOf(service).instances.toReversed()) if (!service.homes.has(past.index)) setHome(state, service, { ...past, app });
-}
-
-function setHome(state: State, service: Service, { index, agentId, host, app, reported }: Writer): void {
+export function setHome(state: State, service: Service, { index, agentId, host, app, reported }: Writer): void {
   const { id: serviceId, owner } = service.record;
   const old = service.homes.get(index);
   const paths = reported ?? assumedPaths(app, old);

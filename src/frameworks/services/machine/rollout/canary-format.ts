@@ -1,5 +1,5 @@
 /** Keeps releases up to 0.7.0 from taking over a store for as long as one of its services has a canary (30.3). */
-import { CANARY_FORMAT, COPIES_FORMAT, keys, RECORD_FORMAT } from "../records.ts";
+import { CANARY_FORMAT, keys, RECORD_FORMAT } from "../records.ts";
 import { hasCanary } from "../rules/canary.ts";
 import type { Service, State } from "../state.ts";
 
@@ -12,12 +12,12 @@ export function keepEarlierReleasesOut(state: State, service: Service): void {
 }
 
 /** Call it before the writes are taken. The number follows the record that ends the last canary. */
-export function admitEarlierReleases({ rollouts, copies, writes }: State): void {
+export function admitEarlierReleases({ rollouts, writes }: State): void {
   if (!rollouts.isCanaryFormatStored) return;
   for (const service of rollouts.canaries) {
     if (hasCanary(service)) return;
     rollouts.canaries.delete(service);
   }
   rollouts.isCanaryFormatStored = false;
-  writes.push({ key: keys.format, value: String(copies.isFormatStored ? COPIES_FORMAT : RECORD_FORMAT) });
+  writes.push({ key: keys.format, value: String(RECORD_FORMAT) });
 }

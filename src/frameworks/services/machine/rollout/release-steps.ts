@@ -9,7 +9,6 @@ import { repeatsStoredState } from "../../../../core/model/reconciliation.ts";
 import { wasDroppedByAgent } from "../../../../core/model/task-state.ts";
 import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason as Reason, taskStateName } from "../../../../sdk/index.ts";
 import { isStep } from "../../definitions/app.ts";
-import { writeVersion } from "../versions/stored-versions.ts";
 import { addImageVolumesOfStep, learnImage } from "../tasks/images.ts";
 import { parseStepTaskId, predatesRestore } from "../instances/task-ids.ts";
 import type { StepRecord } from "../records.ts";
@@ -141,6 +140,5 @@ function endStep(state: State, service: Service, launched: Omit<StepRecord, "sta
     // A step of a group has no instance that could prove its version.
     proven: isStep(current.app) && current.runVersion === runVersion ? [runVersion, ...proven.slice(0, 1)] : proven,
   });
-  if (current.runVersion === runVersion) writeVersion(state, service, current, false);
   recordEvent(state, service, { kind: "rollout", message: "the release step succeeded", taskId: step.taskId });
 }

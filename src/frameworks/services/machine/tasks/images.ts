@@ -107,7 +107,7 @@ function addMounts(state: State, first: FirstLaunch, runVersion: string, paths: 
     if (version.runVersion !== runVersion) continue;
     const changed = { ...version, app: isKept ? withMounts(version.app) : { ...version.app, imageVolumes: undefined } };
     addVersion(state, service, changed, storedBytes(changed.app));
-    writeVersion(state, service, changed, service.record.pendingSteps?.includes(runVersion) === true);
+    writeVersion(state, service, changed);
   }
   const outcome = isKept ? "is kept in a persistent volume" : "cannot be kept";
   recordEvent(state, service, { kind: "rollout", message: `the data in the image's volume ${paths.join(", ")} ${outcome}` });

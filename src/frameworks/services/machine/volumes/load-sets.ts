@@ -8,11 +8,9 @@ import { keepReplaced } from "./copies/promotion.ts";
 import { pinSeed } from "./copies/seeds.ts";
 import { updateSet } from "./copies/set-updates.ts";
 import { copyOf, isVerified } from "./copies/sets.ts";
-import { raiseFormat } from "./copies/store-format.ts";
 
 /** Call it before anything else changes the loaded volumes. */
 export function finishLoadingSets(state: State): void {
-  if (state.copies.writers.size > 0) raiseFormat(state);
   if (state.settings.isRestored === true || state.copies.writers.values().some((writer) => !isVerified(state, writer))) beginInventory(state);
   for (const loaded of new Set(state.copies.writers.values())) {
     const copies = loaded.set.copies.filter(({ token }) => state.volumes.releases.get(token)?.record.isRetired !== true);

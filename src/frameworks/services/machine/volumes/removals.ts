@@ -4,7 +4,7 @@ import { resumeSet, suspendSet, watchKeptSet } from "./copies/kept-sets.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { keys, type RemovalRecord, type SetAside, type VolumeRecord } from "../records.ts";
-import { withStoredRoutes } from "../versions/stored-routes.ts";
+import { withStoredRoutes } from "../versions/stored-versions.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { stageOf } from "../rules/lifecycle.ts";
 import type { Destruction } from "./destruction.ts";

@@ -7,7 +7,6 @@
 import type { Offer } from "../../../../sdk/index.ts";
 import { isWriter } from "./copies/copy-state.ts";
 import { copyVolumes, isLatestWriter } from "./copies/sets.ts";
-import { raiseFormat } from "./copies/store-format.ts";
 import { endWatch } from "./copies/task-slots.ts";
 import { diskConditionOf } from "../instances/failed-disks.ts";
 import type { Instance } from "../instances/instance-state.ts";
@@ -27,7 +26,6 @@ const ABSENCE_MS = 60_000;
 const RELEASE_TIMEOUT_MS = 14 * 86_400_000;
 
 export function saveVolume(state: State, holder: VolumeHolder, record: VolumeRecord): void {
-  if (record.set !== undefined) raiseFormat(state);
   attachVolume(state, holder, record);
   state.put(record.owner, keys.volume(record.token), record);
 }

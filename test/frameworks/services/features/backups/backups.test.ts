@@ -370,7 +370,6 @@ test("a new service starts only after its volume is filled, however long that fa
   cluster.run(15 * MINUTE);
   t.deepEqual(cluster.launches("serve"), []);
   t.is(cluster.service().rollout.failure, undefined);
-  t.is(Buffer.from(cluster.store.get("format")).toString(), "2", "release 0.3.0 cannot take over");
   const task = cluster.finish("restore");
   t.is(task.env.BACKUP_UNTIL, "2027-01-31T09:00:00");
   t.regex(cluster.finish("backup").env.BACKUP_TAGS, /,restored$/);

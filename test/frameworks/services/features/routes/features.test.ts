@@ -1,9 +1,6 @@
-/** The features of routes in definitions, in the table, and as release 0.3.0 sees them. */
+/** The features of routes in definitions and in the table. */
 import test from "ava";
-import { fromWire } from "../../../../../src/frameworks/routing/wire-form.ts";
-import { portIndexOf } from "../../../../../src/frameworks/services/definitions/routes.ts";
 import { putSecret, removeSecret } from "../../../../../src/frameworks/services/machine/secrets/secrets.ts";
-import { remove } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { idle, startApi } from "../../api/in-process.ts";
 import { app } from "../../definitions.ts";
 import { SimulatedCluster } from "../../driver.ts";
@@ -16,7 +13,6 @@ const open = true;
 const allow = ["10.0.0.0/8", "2001:db8::/32"];
 const store = (cluster: SimulatedCluster, text: string) =>
   cluster.command((state) => putSecret(state, "", "users", Buffer.from(text), { allowsEmpty: true }));
-const namesOf = ({ httpRoutes, tcpPorts }) => [...httpRoutes.map((route) => route.host + route.path), ...tcpPorts];
 
 test("an invalid feature is refused with its reason", async (t) => {
   const { call, succeed } = await startApi(t);
@@ -55,7 +51,7 @@ test("the features reach the table and the views, also after a takeover, and a c
   t.like(cluster.apply({ routes }).changes, [{ action: "update" }]);
   cluster.takeOver();
   cluster.run(1_000);
-  const { pools } = fromWire(new TableReader(cluster).read().services["/web"]);
+  const { pools } = new TableReader(cluster).read().services["/web"];
   t.like(pools, [
     { httpRoutes: [{ path: "/api", stripPrefix: true, sticky: true, allow }], tcpPorts: [7000], allowByPort: { 7000: ["192.0.2.1"] } },
     { httpRoutes: [{ h2c: true, allowDuplicateWrites: true }] },
@@ -71,13 +67,13 @@ test("the features reach the table and the views, also after a takeover, and a c
   );
 });
 
-test("a prefix that release 0.4.0 stored leaves responses unchanged until it is applied again", (t) => {
+test("a prefix in an older record leaves responses unchanged until it is applied again", (t) => {
   const cluster = new SimulatedCluster();
   const routes = [{ host, path: "/api", stripPrefix: true }];
   const rewritesAfterTakeover = () => {
     cluster.takeOver();
     cluster.run(1_000);
-    return fromWire(new TableReader(cluster).read().services["/web"]).pools[0].httpRoutes[0].rewritesResponses;
+    return new TableReader(cluster).read().services["/web"].pools[0].httpRoutes[0].rewritesResponses;
   };
   cluster.apply({ routes });
   cluster.run(4_000);
@@ -86,10 +82,8 @@ test("a prefix that release 0.4.0 stored leaves responses unchanged until it is 
   }
   t.is(rewritesAfterTakeover(), undefined);
   t.like(cluster.service().app.routes, [{ rewriteResponses: false }]);
-  // That release may take over again, and refuses to change a service whose route has a field that it does not know.
   cluster.apply({ routes: [{ ...routes[0], rewriteResponses: false }], instances: 2 });
   t.is(rewritesAfterTakeover(), undefined);
-  for (const value of cluster.store.values()) t.notRegex(String(Buffer.from(value)), /rewriteResponses/);
   t.like(cluster.apply({ routes }, { force: true }).changes, [{ action: "update" }]);
   t.true(rewritesAfterTakeover());
 });
@@ -97,7 +91,7 @@ test("a prefix that release 0.4.0 stored leaves responses unchanged until it is 
 test("a route follows its secret, and is closed without a usable one", (t) => {
   const cluster = new SimulatedCluster();
   const reader = new TableReader(cluster);
-  const route = () => fromWire(reader.read().services["/web"]).pools[0].httpRoutes[0];
+  const route = () => reader.read().services["/web"].pools[0].httpRoutes[0];
   store(cluster, "ann:$y$j9T$hidden");
   cluster.apply({ routes: [{ host, basicAuth }] });
   t.deepEqual(route().allow, []);
@@ -124,51 +118,6 @@ test("an owner's routes with passwords are limited, and those of others are not 
   t.throws(() => deploy("web0", "ads", 26), { code: "exhausted", message: /at most 200 routes with basicAuth/ });
   t.like(deploy("web0", "ads", 24).changes, [{ action: "update" }]);
   for (const principal of ["ads", "shop"]) t.like(deploy(principal, principal, 1).changes, [{ action: "start" }]);
-});
-
-const OPEN = [{ host, open }, { host, path: "/admin" }, { host, path: "/docs" }, { publicPort: 7000 }, { publicPort: 7001, open }];
-const PROTECTED = OPEN.with(1, { host, path: "/admin", basicAuth }).with(3, { publicPort: 7000, allow, open });
-
-test("an ingress of release 0.3.0 finds no backend for a protected route, nor for the route above it", (t) => {
-  const cluster = new SimulatedCluster();
-  store(cluster, "ann:x");
-  cluster.apply({ routes: PROTECTED });
-  cluster.run(4_000);
-  const { pools } = new TableReader(cluster).read().services["/web"];
-  t.deepEqual(
-    pools.map((pool) => [pool.backends.length, ...namesOf(pool)]),
-    [
-      [1, `${host}/docs`, 7001],
-      [0, `${host}/`, `${host}/admin`, 7000],
-    ],
-  );
-});
-
-test("a framework of release 0.3.0 finds no port for those routes, also in the version of old instances and after a removal", (t) => {
-  const cluster = new SimulatedCluster();
-  const container = { volumes: [{ containerPath: "data", persistent: { size: 1 } }] };
-  const storedApps = (prefix: string) =>
-    [...cluster.store].filter(([key]) => key.startsWith(prefix)).map(([, value]) => JSON.parse(String(Buffer.from(value))).app);
-  const served = (stored) => stored.routes.filter((route) => portIndexOf(stored, route) >= 0).map((route) => route.path ?? route.publicPort);
-  cluster.apply({ container, routes: OPEN });
-  cluster.run(4_000);
-  const { version } = cluster.service();
-  cluster.apply({ container, cmd: "new", routes: PROTECTED });
-  t.deepEqual(storedApps("version/").map(served), Array(2).fill(["/docs", 7001]));
-  cluster.takeOver();
-  t.like(cluster.service().app.routes, PROTECTED);
-  t.like(
-    cluster.command(({ services }) => services.get("/web").versions.get(version).app.routes),
-    OPEN.map((route) => ({ ...route, port: undefined })),
-  );
-  cluster.command((state) => remove(state, "/web", { force: true }));
-  cluster.run(40_000);
-  t.deepEqual(storedApps("removed/").map(served), [["/docs", 7001]]);
-  cluster.takeOver();
-  t.like(
-    cluster.command(({ volumes }) => [...volumes.removals.values()][0].record.app.routes),
-    PROTECTED,
-  );
 });
 
 test("the label for sticky sessions applies, and one for passwords still publishes nothing", (t) => {

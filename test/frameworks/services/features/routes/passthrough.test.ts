@@ -1,11 +1,8 @@
-/** Routes with TLS passthrough in definitions, in the table, and as earlier releases see them. */
+/** Routes with TLS passthrough in definitions and in the table. */
 import test from "ava";
 import { tableToServe } from "../../../../../src/frameworks/routing/kept-routes.ts";
-import { fromWire, toWire } from "../../../../../src/frameworks/routing/wire-form.ts";
 import { lostProtection } from "../../../../../src/frameworks/services/definitions/protections.ts";
 import { privilegesOf } from "../../../../../src/frameworks/services/definitions/privileges.ts";
-import { portIndexOf } from "../../../../../src/frameworks/services/definitions/routes.ts";
-import { withOriginalRoutes } from "../../../../../src/frameworks/services/machine/versions/stored-routes.ts";
 import { readRoutes } from "../../../../../src/frameworks/services/definitions/read-routes.ts";
 import { documentOf } from "../../../../../src/frameworks/common/documents/document.ts";
 import { Field } from "../../../../../src/frameworks/common/documents/field.ts";
@@ -73,7 +70,7 @@ test("one change can replace the other routes of a host with passthrough, and th
   t.notThrows(() => deploy({ host, path: "/api" }));
 });
 
-test("both ports reach the table, also after a takeover, and earlier releases find the host closed", (t) => {
+test("both ports reach the table, also after a takeover", (t) => {
   const cluster = new SimulatedCluster();
   cluster.apply({ portDefinitions, routes: [{ ...ROUTE, allow }] });
   cluster.run(4_000);
@@ -81,25 +78,17 @@ test("both ports reach the table, also after a takeover, and earlier releases fi
   cluster.run(1_000);
   const reader = new TableReader(cluster);
   const { services, certificates } = reader.read();
-  const { pools } = fromWire(services["/web"]);
+  const { pools } = services["/web"];
   const [http, https] = cluster.command((state) => [...state.services.get("/web").instances.values()][0].record.launch.hostPorts);
   t.like(pools, [
     { httpRoutes: [{ host, tls: false, passthrough: "tls", allow }], backends: [{ port: https }] },
     { httpRoutes: [{ host, tls: false, passthrough: "http", allow }], backends: [{ port: http }] },
   ]);
-  t.deepEqual([certificates, toWire(fromWire(services["/web"]))], [{}, services["/web"]]);
-  const closed = services["/web"].pools.flatMap(({ httpRoutes, backends }) => httpRoutes.map((route) => [route.allow, backends]));
-  t.deepEqual(closed, Array(2).fill([[], []]));
+  t.deepEqual(certificates, {});
   reader.report();
   t.like(cluster.service().routes, [
     { url: `https://${host}`, features: ["TLS passthrough", "HTTP to port http", "allow 10.0.0.0/8"], problem: undefined },
   ]);
-
-  const stored = JSON.parse(String(Buffer.from([...cluster.store].find(([key]) => key.startsWith("version/"))[1]))).app;
-  t.like(stored.routes, [{ host, tls: undefined, allow: [], original: undefined }]);
-  t.is(portIndexOf(stored, stored.routes[0]), -1);
-  // Release 0.4.0 wraps it once more when it scales the service.
-  t.like(withOriginalRoutes({ routes: [{ host, original: stored.routes[0] }] }).routes, [ROUTE]);
 });
 
 test("a deploy token can neither add passthrough or httpPort, nor point an open route at a protected httpPort", (t) => {

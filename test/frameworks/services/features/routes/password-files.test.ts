@@ -2,7 +2,6 @@
 import { createHmac, hash } from "node:crypto";
 import test from "ava";
 import { DIGEST_BYTES } from "../../../../../src/frameworks/routing/table.ts";
-import { fromWire } from "../../../../../src/frameworks/routing/wire-form.ts";
 import { parsePasswords, requirePasswords } from "../../../../../src/frameworks/services/features/routes/machine/password-files.ts";
 import { putSecret } from "../../../../../src/frameworks/services/machine/secrets/secrets.ts";
 import { SimulatedCluster } from "../../driver.ts";
@@ -65,7 +64,7 @@ test("an unusable line of a stored secret locks out only its user, and the route
     const cluster = new SimulatedCluster();
     cluster.command((state) => putSecret(state, "", "staff", Buffer.from(`${line}\nbob:secret`, "latin1")));
     cluster.apply({ routes: [{ host: "shop.example", basicAuth: { secret: "staff" } }] });
-    const { users } = fromWire(new TableReader(cluster).read().services["/web"]).pools[0].httpRoutes[0];
+    const { users } = new TableReader(cluster).read().services["/web"].pools[0].httpRoutes[0];
     t.deepEqual([users.digests.length, admits(users, "bob", "secret")], [1, true]);
     t.regex(cluster.service().routes[0].problem.message, problem);
   }

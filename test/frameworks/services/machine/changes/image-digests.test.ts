@@ -163,10 +163,3 @@ test("a launch names the agents that have run its image, also after a takeover",
   cluster.run(15_000);
   t.true(new Set(hosts).isSubsetOf(new Set(imagePinOf(cluster.liveTasks()[0]!.info).peers)));
 });
-
-test("the stored definition has no field that an earlier release would show or compare", (t) => {
-  const cluster = new DigestCluster();
-  cluster.deploy({}, { digest: ONE });
-  const [, value] = [...cluster.store].find(([key]) => key.startsWith("version/"))!;
-  t.like(JSON.parse(Buffer.from(value).toString()), { imageDigest: ONE, app: { imageDigest: undefined } });
-});

@@ -212,19 +212,6 @@ test("a step without a command cannot have instances, and an empty command is re
   for (const releaseStep of ["", { cmd: "" }, { args: [] }]) t.throws(read({ releaseStep }), { message: /is empty/ });
 });
 
-test("until the step has succeeded, the records look to release e87e5cc9 like a service that waits for a dependency", (t) => {
-  const cluster = deploy(serving(), web(2, "migrate"));
-  const read = (key) => JSON.parse(Buffer.from(cluster.store.get(key)).toString());
-  const stored = () => [read("service/web").deployment.phase, read(`version/web@${cluster.service().version}`).app.dependencies];
-  cluster.crash(steps(cluster)[0]);
-  cluster.takeOver();
-  cluster.run(1_000);
-  t.deepEqual(stored(), ["blocked", ["/web"]]);
-  t.deepEqual(cluster.service().app.dependencies, []);
-  finish(deploy(cluster, web(2, "migrate")), steps(cluster)[1]);
-  t.deepEqual(stored(), ["done", []]);
-});
-
 test("a service on every host runs its step once, and keeps its instances if that fails", (t) => {
   const everywhere = { instances: undefined, everyHost: true };
   const cluster = deploy(new SimulatedCluster(2), web(1, "exit 0", everywhere));

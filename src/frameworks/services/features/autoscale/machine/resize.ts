@@ -26,7 +26,7 @@ export function resize(state: State, service: Service, count: number): void {
   }
   const record = { version, runVersion, app, isScaling };
   addVersion(state, service, record, storedBytes(app));
-  writeVersion(state, service, record, needsStep(service));
+  writeVersion(state, service, record);
   updateService(state, service, { deployment, indexes });
   reviewInstances(state, service);
   state.dirty.add(service);

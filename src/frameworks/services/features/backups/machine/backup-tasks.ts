@@ -6,7 +6,6 @@ import { exitStatus, type TaskChange, TaskState, TaskStatus_Reason as Reason, ta
 import { noteRead, reachedBy } from "../../../machine/volumes/copies/rollbacks.ts";
 import { backupProblemOf, EXIT, isSaved } from "../backup-script.ts";
 import { backupAppOf, type BackupJob, backupPaths, backupTaskOf } from "../backup-task.ts";
-import { raiseFormat } from "../../../machine/volumes/copies/store-format.ts";
 import { guestsOf } from "../../../machine/volumes/guests/holders.ts";
 import { resourcesOn } from "../../../machine/tasks/launches.ts";
 import { isBackupTaskId, newBackupTaskId } from "../../../machine/instances/task-ids.ts";
@@ -47,7 +46,6 @@ function setRecord(state: State, entry: IndexBackups, record: BackupRecord): voi
   entry.record = record;
   if (record.restore === undefined) return void state.of(BackupState).restoring.delete(entry);
   state.of(BackupState).restoring.add(entry);
-  raiseFormat(state);
 }
 
 /** Returns the owner, or undefined if the record is a leftover. */

@@ -1,7 +1,6 @@
 /** Computes a service's entry in the routing table. */
 import { isIp } from "../../../../../core/model/network/host-port.ts";
 import type { Backend, HttpRoute, Pool, RoutedService } from "../../../../routing/table.ts";
-import { toWire } from "../../../../routing/wire-form.ts";
 import { type App, usesHostNetwork } from "../../../definitions/app.ts";
 import { hasOwnAddress, partKey, partsOf, portIndexOf, type Route, type RoutePart, routesOf } from "../../../definitions/routes.ts";
 import type { Instance } from "../../../machine/instances/instance-state.ts";
@@ -42,7 +41,7 @@ export function routedService(state: State, id: string): RoutedService | undefin
     ...(service.primary && { isPrimary: true }),
   });
   const unverified = [...service.instances.values()].filter((each) => isUnverified(state, each)).map(({ record }) => backendId(record.taskId));
-  return toWire({ owner, pools: Array.from(Map.groupBy(inEffect, poolName), poolOf), ...(unverified.length > 0 && { unverified }) });
+  return { owner, pools: Array.from(Map.groupBy(inEffect, poolName), poolOf), ...(unverified.length > 0 && { unverified }) };
 }
 
 function httpRouteOf(state: State, owner: string, route: RoutePart): HttpRoute {

@@ -28,7 +28,7 @@ function unpublishService(state: State, service: Service, isWithdrawn: (route: R
     const app = without(version.app, isWithdrawn);
     if (app === version.app) continue;
     addVersion(state, service, { ...version, app }, storedBytes(app));
-    writeVersion(state, service, { ...version, app }, service.record.pendingSteps?.includes(version.runVersion) === true);
+    writeVersion(state, service, { ...version, app });
   }
   if (published.length === 0) return;
   indexRoutes(state, service);

@@ -69,7 +69,6 @@ export class CopyState {
   readonly heldAcknowledgements = new Map<string, TrackerCall & { type: "acknowledge" }>();
   /** Loaded records of writers whose successors were stored too. */
   readonly superseded: Writer[] = [];
-  isFormatStored: boolean = false;
 
   add(volume: VolumeRecord): void {
     if (!isWriter(volume)) return;

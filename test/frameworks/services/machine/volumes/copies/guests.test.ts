@@ -17,7 +17,6 @@ const mounting = (sharedPath: string, containerPath: string = "/files") => ({
 });
 const taskIds = (cluster: GuestCluster, id: string) => cluster.liveTasks(id).map((task) => task.id);
 const hostsOfGuests = (cluster: GuestCluster) => cluster.listedOn("/app", "/worker");
-const format = (cluster: GuestCluster) => new TextDecoder().decode(cluster.store.get("format"));
 
 test("a definition names its holder by a relative id, and its paths are normalized", (t) => {
   const [app] = definitions(guest("/shop/app", { volumesFrom: "../other/files", ...mounting("./data//x/") })).apps;
@@ -341,16 +340,6 @@ test("a project is removed as a whole, and continues with its data after a resto
   cluster.deploy([holder(), guest("app")]);
   t.deepEqual(cluster.machine.queries.volumes("/web"), volumes);
   t.deepEqual(cluster.listedOn("/app"), [volumes[0]!.host]);
-});
-
-test("release 0.3.0 cannot take over a store for as long as it has a guest", (t) => {
-  const cluster = GuestCluster.usual({ durability: undefined });
-  t.is(format(cluster), "2");
-  cluster.takeOver();
-  cluster.run(SECOND);
-  t.is(format(cluster), "2");
-  cluster.deploy([holder({ durability: undefined })], { prune: true });
-  t.is(format(cluster), "1");
 });
 
 test("21.7: a guest starts again beside a holder that waits for a silent host after a restore of etcd", (t) => {

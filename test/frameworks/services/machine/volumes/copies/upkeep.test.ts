@@ -38,17 +38,6 @@ test("a takeover at any step of the first copy leaves exactly one", (t) => {
   t.true(crashes > 10);
 });
 
-test("only a store with copies gets the format that release 0.3.0 refuses", (t) => {
-  t.false(CopyCluster.running({ durability: undefined }).store.has("format"));
-  const cluster = CopyCluster.running();
-  const format = () => new TextDecoder().decode(cluster.store.get("format"));
-  t.is(format(), "2");
-  cluster.define({ durability: undefined });
-  cluster.takeOver();
-  cluster.run(20 * SECOND);
-  t.is(format(), "1");
-});
-
 test("a label of a definition cannot give the agent an instruction", (t) => {
   const labels = { "mesarch.copy": JSON.stringify({ action: "seal", lineage: "a", generation: 1 }) };
   t.throws(() => new CopyCluster(1).define({ labels }), { message: /are reserved/ });
