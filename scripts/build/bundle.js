@@ -4,6 +4,7 @@
  */
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { commitOf } from "./commit.ts";
 
@@ -19,6 +20,14 @@ const http = {
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /^node:https?$/ }, ({ path }) => ({ path, namespace: "http" }));
     onLoad({ filter: /./, namespace: "http" }, ({ path }) => ({ contents: `module.exports = process.getBuiltinModule("${path}")` }));
+  },
+};
+
+/** Commands use a small part of these packages, and loading all modules of one takes about 20 ms. */
+const inlined = {
+  name: "inlined",
+  setup({ onResolve }) {
+    onResolve({ filter: /^@(bufbuild\/protobuf|exodus\/bytes)\// }, ({ path }) => ({ path: fileURLToPath(import.meta.resolve(path)) }));
   },
 };
 
@@ -40,7 +49,7 @@ const command = {
   sourcemap: true,
   sourcesContent: false,
   define: { BUILD_COMMIT: JSON.stringify(commitOf(root) ?? "") },
-  plugins: [http],
+  plugins: [http, inlined],
   logLevel: "warning",
 };
 await build(command);

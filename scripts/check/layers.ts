@@ -329,6 +329,7 @@ export const restrictions: readonly ModuleRestriction[] = [
   { name: "acme", modules: ["acme-client"], paths: ["frameworks/services/features/routes/acme/order-worker"] },
   { name: "mail", modules: ["nodemailer"], paths: ["frameworks/services/features/notifications/channels/send-mail"] },
   { name: "password-hashes", modules: ["bcryptjs", "apache-md5"], paths: ["ingress/passwords/hash-worker"] },
+  { name: "protobuf", modules: ["@bufbuild/protobuf"], paths: ["wire/protobuf"] },
   { name: "encodings", modules: ["@exodus/bytes"], paths: ["util/text"] },
   { name: "command-line", modules: ["commander"], paths: ["cli"] },
   { name: "browser", modules: ["preact", "preact-iso", "@preact", "uplot", "@xterm"], paths: ["ui"] },

@@ -42,9 +42,13 @@ class EncodedTask implements PackedTask {
 export function packTask(record: TaskRecord, split?: SplitInfo): PackedTask | undefined {
   const writer = TaskRecord.encode({ ...record, info: split === undefined ? record.info : undefined, status: undefined });
   if (split !== undefined) TaskInfo.encode(split.withoutDefinition, writer.uint32(INFO_TAG).fork()).raw(split.definition).join();
-  const withoutStatus = writer.finishAsLatin1();
-  const status = record.status && TaskStatus.encode(record.status).finishAsLatin1();
+  const withoutStatus = latin1(writer.finish());
+  const status = record.status && latin1(TaskStatus.encode(record.status).finish());
   return withoutStatus.length + (status?.length ?? 0) > MAX_PACKED_BYTES ? undefined : new EncodedTask(withoutStatus, status);
+}
+
+function latin1(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }
 
 /** The reader copies what it reads, so the next call may overwrite its input. */

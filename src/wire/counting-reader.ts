@@ -17,9 +17,10 @@ export class CopyingReader extends Reader {
     return super.bytes();
   }
 
-  /** What is kept of a field that is not known. */
-  override skip(wireType: number): Uint8Array<ArrayBuffer> {
-    return new Uint8Array(super.skip(wireType));
+  /** Copies an unknown field. The base class calls this with `field` for each member of a group, and discards that result. */
+  override skip(wireType: number, field?: number, depthLeft?: number): Uint8Array {
+    const value = super.skip(wireType, field, depthLeft);
+    return field === undefined ? new Uint8Array(value) : value;
   }
 }
 
@@ -35,17 +36,21 @@ export class CountingReader extends CopyingReader {
   /** Words that may still be read. */
   left: number;
   readonly #limit: number;
+  readonly #uncounted: () => number;
 
   constructor(input: Uint8Array, words: number) {
     super(input);
     this.left = words;
     this.#limit = words;
+    // The base class assigns `uint32` to each instance, which would hide an overriding method.
+    this.#uncounted = this.uint32;
+    this.uint32 = this.#counted;
   }
 
-  override uint32(): number {
+  #counted(): number {
     this.left -= 1;
     if (this.left < 0) throw new TooManyWords(this.#limit);
-    return super.uint32();
+    return this.#uncounted();
   }
 }
 
