@@ -8,6 +8,7 @@ import { BULK_TIMEOUT_MS, failureReason, ProgramError, runProgram, TOOL_TIMEOUT_
 import { isTag } from "../compose/image-names.ts";
 import type { Build } from "../compose/local-images.ts";
 import type { Io } from "../io.ts";
+import { withValuesInEnvironment } from "./build-values.ts";
 
 const BUILDERS = ["docker", "podman", "buildah"] as const;
 export type BuilderName = (typeof BUILDERS)[number];
@@ -75,7 +76,8 @@ export class Builder {
   }
 
   async build({ build, tags, architecture, contexts, pins, usesLocalImages, scratch }: BuildRequest): Promise<void> {
-    const { context, options, environment, dockerfile, platform } = build;
+    const { context, dockerfile, platform } = build;
+    const { options, environment } = withValuesInEnvironment(build, environmentOf(this.#io));
     const file = join(scratch, "Dockerfile");
     if (dockerfile !== undefined) await writeFile(file, dockerfile);
     // A builder of buildx may run in a container. It then keeps its result unless it gets --load, and does not see the engine's images.

@@ -72,6 +72,18 @@ test("buildah gets a base under the text of FROM too, because it does not replac
   t.regex(commands(/--tag=web/)[0], / --build-context=lib=docker-image:..T0 --build-context=\$BASE=docker-image:..T0 /);
 });
 
+test("the values of arguments and secrets reach the builder in its environment, but a project cannot change the builder's settings", async (t) => {
+  const report = '"build --platform=linux/amd64") echo "env $NPM_TOKEN $BUILDKIT_SECRET_3 [$DOCKER_HOST$BASH_ENV]" >> $HOME/log;;';
+  const { commands, build } = setUp(t, "docker", report);
+  const args = ["NPM_TOKEN=a=b", "DOCKER_HOST=other", "BUILDX_BUILDER=container"].map((each) => `--build-arg=${each}`);
+  await build([built("web", "FROM scratch", { options: [...args, "--secret=id=key,env=BASH_ENV"], environment: { BASH_ENV: "value" } })]);
+  t.deepEqual(commands(/--tag=web|^env/), [
+    "build --tag=T0 --tag=web --build-arg=NPM_TOKEN --build-arg=DOCKER_HOST=other --build-arg=BUILDX_BUILDER " +
+      "--secret=id=key,env=BUILDKIT_SECRET_3 /web [container docker]",
+    "env a=b value []",
+  ]);
+});
+
 test("a builder without additional contexts finds a base by its name", async (t) => {
   const { commands, build } = setUp(t, "docker");
   await build([built("web", "FROM lib"), built("lib", "FROM scratch")]);
