@@ -12,7 +12,7 @@ import { integer, onOff, text, type Values } from "../config/declare.ts";
 import { confirm } from "../confirm.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { isolateNetwork } from "../network/isolate.ts";
-import { describeProtection, encryptNetwork, type SwitchFlags } from "../network/switches.ts";
+import { describeProtection, encryptionFor, encryptNetwork, type SwitchFlags } from "../network/switches.ts";
 import type { Kind } from "../output/render.ts";
 
 const enableOptions = {
@@ -24,7 +24,7 @@ const enableOptions = {
   port: integer({ doc: `UDP port between the agents; default: unchanged, or ${DEFAULT_VXLAN_PORT}`, min: 1_024, max: 65_535 }),
   mtu: integer({ doc: "MTU of containers; 0: 50 below that of each host, and at most 1450; default: unchanged, or 0", min: 0, max: 9_000 }),
   isolate: onOff({ doc: "Also isolate projects from each other; on a network in use, prefer mesarch network isolate", default: false }),
-  encrypt: onOff({ doc: "Also encrypt the traffic between hosts", default: false }),
+  encrypt: onOff({ doc: "Encrypt the traffic between hosts; default for a new network: on, if the leader has a public address" }),
 };
 
 const FORCE_HELP = "turn it on even if some hosts cannot follow; they get no new containers in the network";
@@ -141,10 +141,11 @@ async function listSubnets(client: Client): Promise<void> {
 }
 
 async function enableNetwork(client: Client, given: Values<typeof enableOptions>): Promise<void> {
-  const present = (await client.operator.status()).network?.settings;
+  const { network, leaderAddress } = await client.operator.status();
+  const present = network?.settings;
   const range = given.range ?? present?.range ?? (await defaultRange());
   if (range === undefined) throw new MesarchError("invalid", "no default range is free on this host", { remedy: "Choose one with --range." });
-  const protection = { isIsolated: given.isolate || undefined, isEncrypted: given.encrypt || undefined };
+  const protection = { isIsolated: given.isolate || undefined, isEncrypted: await encryptionFor(client, given.encrypt, present, leaderAddress) };
   const message = await client.operator.enableNetwork({ range, port: given.port ?? present?.port, mtu: given.mtu ?? present?.mtu, ...protection });
   await client.done("enable", "network", message);
 }

@@ -57,7 +57,7 @@ export const firstHostOptions = {
     doc: "Let containers accept only their own project; default: on for a new cluster",
   }),
   encryptNetwork: choice(["on", "off"], {
-    doc: "Encrypt the cluster network; default: on for a new cluster, if this host has a public address and WireGuard",
+    doc: "Encrypt the cluster network; default: on for a new cluster, if this host has a public address",
   }),
   restrictAccess: choice(["on", "off"], {
     doc: "Let only the cluster's hosts reach the private ports of tasks and the DNS of services; default: on for a new cluster",

@@ -5,7 +5,7 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { defaultRange } from "../cluster-network.ts";
 import { adminClient } from "./daemons.ts";
 import type { Host, Step } from "./host.ts";
-import { isPublic } from "./private-address.ts";
+import { isForDocumentation, publicAddressesOf } from "./private-address.ts";
 import { chooseProtection, type ProtectionChoice, type ProtectionOptions } from "./protection-choice.ts";
 import { protectionObstacles } from "./protection-obstacles.ts";
 import { type ProtectionChange, readRecord } from "./record.ts";
@@ -37,7 +37,8 @@ export async function protectionFor(
     throw new MesarchError("invalid", "there will be no cluster network to isolate or encrypt", { remedy: "Choose its --network-range." });
   }
   const { encryptionObstacle } = await protectionObstacles(host.paths);
-  const facts = { isNewCluster, isAddressPublic: isPublic(host.record.address), encryptionObstacle };
+  const addresses = isNewCluster ? await publicAddressesOf(host.record.address) : [];
+  const facts = { isNewCluster, isAddressPublic: addresses.length > 0, isTestNetwork: addresses.every(isForDocumentation), encryptionObstacle };
   // A change of an enabled network may have been refused. A later setup must not make it without being asked.
   const pending = range === undefined ? undefined : (await readRecord(host.paths))?.pendingProtection;
   return chooseProtection(options, facts, pending);

@@ -1,6 +1,9 @@
 /** Prefers a private address for a new cluster, and explains what a public one exposes. */
+import { lookup } from "node:dns/promises";
 import { contains, parseAddress, parseRange } from "../../core/model/network/cluster-network.ts";
+import { isLoopback } from "../../core/model/network/host-port.ts";
 import { ipVersion } from "../../core/model/network/ip-address.ts";
+import { primaryAddress } from "../../util/net/host-address.ts";
 
 export interface DeviceAddress {
   readonly device: string;
@@ -14,6 +17,7 @@ export interface ClusterOrigin {
 }
 
 const PRIVATE_RANGES = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10"];
+const DOCUMENTATION_RANGES = ["192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24"];
 const LOCAL_RANGES = ["127.0.0.0/8", "169.254.0.0/16"];
 /** The networks of containers and virtual machines, which other hosts cannot reach, and VPNs, which may be down when the host boots. */
 const UNSUITABLE_DEVICE =
@@ -28,6 +32,22 @@ export function isPublic(address: string): boolean {
   // Public IPv6 addresses are in 2000::/3.
   if (ipVersion(address) === 6) return /^[23][\da-f]{3}:/i.test(address);
   return ipVersion(address) === 4 && !isIn([...PRIVATE_RANGES, ...LOCAL_RANGES], address);
+}
+
+/** Test networks use these addresses in place of public ones. The internet does not route them. */
+export function isForDocumentation(address: string): boolean {
+  return isIn(DOCUMENTATION_RANGES, address) || /^2001:0?db8:/i.test(address);
+}
+
+/** Returns the public addresses of a host that is given by its address or its name. */
+export async function publicAddressesOf(host: string): Promise<string[]> {
+  if (ipVersion(host) === 4 || ipVersion(host) === 6 || host === "localhost") return [host].filter(isPublic);
+  const resolved = (await lookup(host, { all: true }).catch(() => [])).map(({ address }) => address);
+  // Debian resolves a host's own name to 127.0.1.1.
+  const isOwnName = resolved.length > 0 && resolved.every(isLoopback);
+  // The cluster network uses IPv4, and a host in a private network often has a public IPv6 address too.
+  const ipv4 = resolved.filter((address) => ipVersion(address) === 4);
+  return (isOwnName ? [await primaryAddress()] : ipv4.length > 0 ? ipv4 : resolved).filter(isPublic);
 }
 
 /** The other hosts of an existing cluster may be outside the private network, so only a new cluster or one that is in it prefers it. */

@@ -8,6 +8,8 @@ export interface ProtectionFacts {
   /** The defaults apply only to a new cluster. */
   readonly isNewCluster: boolean;
   readonly isAddressPublic: boolean;
+  /** The public address is one that is reserved for documentation. */
+  readonly isTestNetwork: boolean;
   readonly encryptionObstacle: string | undefined;
 }
 
@@ -41,16 +43,14 @@ function defaultIsolation({ isNewCluster }: ProtectionFacts): Decision {
   return { isOn: true, note: "Projects will be isolated from each other, as on every new cluster. To decline, add --isolate-network off." };
 }
 
-function defaultEncryption({ isNewCluster, isAddressPublic, encryptionObstacle }: ProtectionFacts): Decision {
+function defaultEncryption({ isNewCluster, isAddressPublic, isTestNetwork, encryptionObstacle }: ProtectionFacts): Decision {
   if (!isNewCluster) return {};
   const subject = "Traffic between containers on different hosts";
   if (!isAddressPublic)
     return { note: `${subject} will not be encrypted, because the address is not public. To encrypt it, add --encrypt-network on.` };
-  if (encryptionObstacle === undefined) {
-    return { isOn: true, note: `${subject} will be encrypted, because the address is public. To decline, add --encrypt-network off.` };
+  if (isTestNetwork && encryptionObstacle !== undefined) {
+    return { note: `${subject} will not be encrypted, because the internet does not route this address, and ${encryptionObstacle}.` };
   }
-  const remedy = "Install wireguard-tools (apt install wireguard-tools) on a kernel with WireGuard, and then run: mesarch network encrypt";
-  return {
-    note: `warning: the address is public, but traffic between containers will not be encrypted, because ${encryptionObstacle}.\n  ${remedy}`,
-  };
+  // A host without WireGuard is then refused: see required-protection.ts.
+  return { isOn: true, note: `${subject} will be encrypted, because the address is public. To decline, add --encrypt-network off.` };
 }

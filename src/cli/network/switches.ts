@@ -1,8 +1,10 @@
 /** Turns the isolation or the encryption of an enabled cluster network on and off. */
+import { parseHostPort } from "../../core/model/network/host-port.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { NetworkSettings } from "../../wire/gen/mesarch/v1/network.ts";
 import type { Client } from "../client.ts";
 import { confirm } from "../confirm.ts";
+import { isForDocumentation, publicAddressesOf } from "../host/private-address.ts";
 
 export interface SwitchFlags {
   readonly off?: boolean;
@@ -18,6 +20,20 @@ export async function enabledSettings({ operator }: Client): Promise<NetworkSett
   const settings = (await operator.status()).network?.settings;
   if (settings !== undefined) return settings;
   throw new MesarchError("conflict", "the cluster network is not enabled", { remedy: "Run mesarch network enable, with --isolate or --encrypt." });
+}
+
+/** The encryption that `mesarch network enable` requests. Undefined leaves it as it is. `present` is undefined for a new network. */
+export async function encryptionFor(
+  client: Pick<Client, "note">,
+  requested: boolean | undefined,
+  present: NetworkSettings | undefined,
+  leaderAddress: string,
+): Promise<true | undefined> {
+  if (requested !== undefined || present !== undefined) return requested || undefined;
+  const addresses = await publicAddressesOf(parseHostPort(leaderAddress)?.host ?? "localhost");
+  if (addresses.every(isForDocumentation)) return undefined;
+  client.note("The leader's address is public, so the network is encrypted, and each agent needs WireGuard. To undo that: mesarch network encrypt --off");
+  return true;
 }
 
 /** Reads the other settings again, because they may have changed while the user was asked. */

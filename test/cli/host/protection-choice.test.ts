@@ -5,7 +5,10 @@ import test from "ava";
 import { missingProtection } from "../../../src/cli/diagnostics/host-abilities.ts";
 import type { Host } from "../../../src/cli/host/host.ts";
 import { protectionFor } from "../../../src/cli/host/network-step.ts";
+import { isForDocumentation } from "../../../src/cli/host/private-address.ts";
 import { chooseProtection } from "../../../src/cli/host/protection-choice.ts";
+import { requireProtection } from "../../../src/cli/host/required-protection.ts";
+import { encryptionFor } from "../../../src/cli/network/switches.ts";
 
 const able = { isNewCluster: true, isAddressPublic: false, isolationObstacle: undefined, encryptionObstacle: undefined };
 const unable = { ...able, isAddressPublic: true, isolationObstacle: "no nft", encryptionObstacle: "no wg" };
@@ -22,11 +25,22 @@ test("the options override the defaults", (t) => {
   t.deepEqual(chooseProtection({ isolateNetwork: "off", encryptNetwork: "off" }, unable, undefined).notes, []);
 });
 
-test("a public host without WireGuard encrypts only on request, and is told what to install", (t) => {
-  const { change, notes } = chooseProtection({}, unable, undefined);
-  t.deepEqual(change, { isIsolated: true, isEncrypted: undefined });
-  t.regex(notes[1], /^warning: .*no wg.*apt install wireguard-tools.*mesarch network encrypt$/s);
-  t.like(chooseProtection({ encryptNetwork: "on" }, unable, undefined).change, { isEncrypted: true });
+test("setup refuses a public host without WireGuard, unless the internet does not route its address", (t) => {
+  const { change } = chooseProtection({}, unable, undefined);
+  t.throws(() => requireProtection(change, { encryptionObstacle: "no wg" }, "options"), { message: /encrypt the cluster network, because no wg/ });
+  const onTestNetwork = { ...unable, isTestNetwork: true };
+  t.deepEqual(chooseProtection({}, onTestNetwork, undefined).change, { isIsolated: true, isEncrypted: undefined });
+  t.like(chooseProtection({ encryptNetwork: "on" }, onTestNetwork, undefined).change, { isEncrypted: true });
+  t.deepEqual(["192.0.2.1", "2001:db8::1", "192.0.3.1", "2001:db80::1"].map(isForDocumentation), [true, true, false, false]);
+});
+
+test("network enable encrypts a new network whose leader has a public address", async (t) => {
+  const choose = (requested, present, leader) => encryptionFor({ note: () => {} }, requested, present, `${leader}:6050`);
+  t.true(await choose(undefined, undefined, "172.32.0.1"));
+  t.is(await choose(false, undefined, "172.32.0.1"), undefined);
+  t.is(await choose(undefined, { range: "10.208.0.0/12" }, "172.32.0.1"), undefined);
+  t.is(await choose(undefined, undefined, "10.0.0.1"), undefined);
+  t.true(await choose(true, undefined, "10.0.0.1"));
 });
 
 test("join lists the protections that a host cannot enforce", (t) => {
