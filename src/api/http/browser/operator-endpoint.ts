@@ -1,7 +1,7 @@
 /** Serves the operator service as JSON. `OperatorCalls` authorizes, audits and limits each call, as it does for gRPC. */
 import type { Redactor } from "../../../core/model/redaction/fields.ts";
 import { tasksForOutput } from "../../../core/model/redaction/output.ts";
-import { withoutSecrets } from "../../../core/model/redaction/tasks.ts";
+import { taskForPage } from "../../../core/model/redaction/tasks.ts";
 import { MesarchError, toMesarchError } from "../../../util/base/errors.ts";
 import { type ChangeKind, CHANGE_KINDS, type ChangeSummary } from "../../../core/model/browser/browser-api.ts";
 import { pools } from "../../../core/model/bounds/pools.ts";
@@ -22,8 +22,8 @@ const MAX_EVENTS = 50;
 const ROW_DEPTH = 4;
 const EVENT_DEPTH = 2;
 
-/** Even an admin's browser gets no secrets. The page of one task shows its command and labels. */
-const ROW_REDACTORS: Readonly<Record<string, Redactor>> = { listTasks: tasksForOutput, getTask: withoutSecrets };
+/** Even an admin's browser gets no secrets. The page of one task shows its command and labels on request. */
+const ROW_REDACTORS: Readonly<Record<string, Redactor>> = { listTasks: tasksForOutput, getTask: taskForPage };
 
 interface Services {
   readonly operators: OperatorCalls;

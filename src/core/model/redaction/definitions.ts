@@ -1,15 +1,21 @@
 /** The fields of services and jobs that hold secrets. A caller that may view a definition, but not read its secrets, does not get them. */
-import { hasPlaceholder, HIDDEN, pathWithoutSecrets, uriWithoutSecrets } from "../../../util/base/redaction.ts";
+import { commandWithoutSecrets, hasPlaceholder, HIDDEN, pathWithoutSecrets, uriWithoutSecrets } from "../../../util/base/redaction.ts";
 import { type FieldRedactors, isRecord, keep, mapEntries, records, type Redactor, redactFields, strings } from "./fields.ts";
 
-/** Docker's `env` and `env-file` parameters can hold what an environment holds. */
-const ENVIRONMENT_PARAMETER = /^-*(?:e|env)\b/i;
+/** These parameters of Docker hold variables or a command line. */
+const SECRET_PARAMETER = /^-*(?:e|env|health-cmd)\b/i;
 
 export const PLACEHOLDER_REMEDY = "Write the value itself. Its owner or an admin can print it with --show-secrets.";
 
 export const hide: Redactor = () => HIDDEN;
 
-const check = records((each) => redactFields(each, { path: strings(pathWithoutSecrets) }));
+const hideEach: Redactor = (value) => (Array.isArray(value) ? value.map(hide) : HIDDEN);
+
+// A job downloads a command that is a URL.
+const commandLine = strings((command) => (isUrl(command) ? uriWithoutSecrets(command) : commandWithoutSecrets(command)));
+/** A job's command is a string, and that of a check is an object. */
+const command: Redactor = (value) => redactFields(commandLine(value), { value: commandLine, arguments: hideEach });
+const check = records((each) => redactFields(each, { path: strings(pathWithoutSecrets), command }));
 const file = records((each) => ((each["text"] ?? each["base64"]) === undefined ? each : { ...each, text: HIDDEN, base64: undefined }));
 
 export const SECRET_FIELDS = {
@@ -19,13 +25,15 @@ export const SECRET_FIELDS = {
   files: file,
   templates: file,
   uri: strings(uriWithoutSecrets),
-  // A job downloads a command that is a URL.
-  command: strings((command) => (isUrl(command) ? uriWithoutSecrets(command) : command)),
+  cmd: commandLine,
+  command,
+  args: hideEach,
+  arguments: hideEach,
   healthChecks: check,
   readinessChecks: check,
   primaryCheck: check,
-  parameters: records((each) => (ENVIRONMENT_PARAMETER.test(String(each["key"]).trim()) ? { ...each, value: HIDDEN } : each)),
-  // Users choose the keys of these maps, which must not be taken for field names.
+  parameters: records((each) => (SECRET_PARAMETER.test(String(each["key"]).trim()) ? { ...each, value: HIDDEN } : each)),
+  // Users choose the keys of these maps, which must not be taken for field names. Proxies such as Traefik read labels as viewers.
   labels: keep,
   secrets: keep,
   links: keep,
@@ -35,6 +43,12 @@ export const SECRET_FIELDS = {
 /** Hides the same fields of a service or a job as the masters hide in a task. */
 export function definitionWithoutSecrets<T>(definition: T): T {
   return redactFields(definition, SECRET_FIELDS);
+}
+
+/** For the web UI's page of one service or job, which shows the command on request. The caller's permissions must have been applied. */
+export function definitionForPage<T>(definition: T): T {
+  const ownCommand = strings((text) => (isUrl(text) ? uriWithoutSecrets(text) : text));
+  return redactFields(definition, { ...SECRET_FIELDS, cmd: keep, args: keep, command: ownCommand, arguments: keep });
 }
 
 export function isUrl(text: string): boolean {

@@ -1,11 +1,11 @@
 /**
  * What commands and the web UI's lists hide from every caller, because output ends up in the logs of CI systems and on shared screens.
- * These are the secret fields, and those that often get a secret from a variable: the arguments of commands, and labels.
+ * These are the secret fields, and labels, which often get a secret from a variable.
  */
 import { commandWithoutSecrets, HIDDEN, pathWithoutSecrets, redactText, uriWithPlaceholders } from "../../../util/base/redaction.ts";
 import { dockerParameterName } from "../containers/docker-parameter-name.ts";
 import { hide, isUrl, SECRET_FIELDS } from "./definitions.ts";
-import { type FieldRedactors, isRecord, keep, mapEntries, records, type Redactor, redactFields, strings } from "./fields.ts";
+import { type FieldRedactors, isRecord, keep, mapEntries, records, redactFields, strings } from "./fields.ts";
 import { withoutSecrets } from "./tasks.ts";
 
 /** One changed value, by its path in Marathon's JSON. `from` or `to` is undefined if the field was added or removed. */
@@ -24,7 +24,6 @@ const MAP_ENTRY = /^((?:.*?\.)??(?:env|labels))\.(.*)$/s;
 
 const uri = strings(uriWithPlaceholders);
 const commandLine = strings((command) => (isUrl(command) ? uriWithPlaceholders(command) : commandWithoutSecrets(command)));
-const words: Redactor = (value) => (Array.isArray(value) ? value.map(hide) : HIDDEN);
 const check = records((each) => redactFields(each, { ...OUTPUT_FIELDS, path: strings(pathWithoutSecrets) }));
 const label = records((each) => (OWN_LABEL.test(String(each["key"])) ? each : redactFields(each, { value: hide })));
 
@@ -42,8 +41,6 @@ const OUTPUT_FIELDS: FieldRedactors = {
   primaryCheck: check,
   cmd: commandLine,
   command: (value) => redactFields(commandLine(value), { ...OUTPUT_FIELDS, value: commandLine }),
-  args: words,
-  arguments: words,
   // A definition has a map, and a task has a list of keys and values.
   labels: (labels) => mapEntries(labels, (_, value) => (Array.isArray(value) ? label(value) : HIDDEN)),
   // The key is unknown in a change of only the value.

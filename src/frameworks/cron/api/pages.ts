@@ -1,5 +1,5 @@
 /** The endpoints of the web UI: a paged list, and a job with the caller's permissions and its next due times. */
-import { definitionWithoutSecrets } from "../../../core/model/redaction/definitions.ts";
+import { definitionForPage } from "../../../core/model/redaction/definitions.ts";
 import { rankOf } from "../../../core/model/workload-health.ts";
 import { listPage, type ListRules } from "../../common/list-page.ts";
 import { json, type Routes } from "../../common/routes.ts";
@@ -49,7 +49,7 @@ export const pageRoutes: Routes<ApiContext> = {
     const [[stop], [change]] = await Promise.all([user.may("stop", [targetOf(job)]), user.may("change", [targetOf(job)])]);
     const details = await detailsOf(context, user, job);
     const upcoming = context.cron.upcoming(name, UPCOMING);
-    const spec = definitionWithoutSecrets(details.spec);
+    const spec = definitionForPage(details.spec);
     return json({ ...details, spec, status: statusOf(details), upcoming, may: { stop: stop!, change: change! } } satisfies JobReport);
   },
 };

@@ -1,9 +1,11 @@
 /** Restores the secrets of a definition when a client sends the redacted definition back. */
 import { definitionWithoutSecrets } from "../../../core/model/redaction/definitions.ts";
 import { HIDDEN } from "../../../util/base/redaction.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import type { App, Image, MountedFile } from "./app.ts";
 
-type Check = { readonly path?: string | undefined } | undefined;
+type Check = { readonly path?: string | undefined; readonly command?: unknown } | undefined;
+type Command = Pick<App, "cmd" | "args">;
 
 /** Replaces each redacted value with the one in `stored`. A placeholder stays if it is unclear which value it stands for. */
 export function withSecretsOf(stored: App, app: App): App {
@@ -12,12 +14,13 @@ export function withSecretsOf(stored: App, app: App): App {
   const uris = restore(urisOf(app), urisOf(redacted), urisOf(stored), (uri) => uri);
   const parameters = restore(parametersOf(app), parametersOf(redacted), parametersOf(stored), ({ key, value }) => `${key}\0${value}`);
   return {
-    ...withParameters(app, parameters),
+    ...withParameters(withCommandOf(app, redacted, stored), parameters),
+    releaseStep: app.releaseStep && withCommandOf(app.releaseStep, redacted.releaseStep, stored.releaseStep),
     env: Object.fromEntries(Object.entries(app.env).map(([name, value]) => [name, value === HIDDEN ? (variables.get(name) ?? value) : value])),
     fetch: app.fetch.map((artifact, index) => ({ ...artifact, uri: uris[index]! })),
-    healthChecks: withPathsOf(app.healthChecks, redacted.healthChecks, stored.healthChecks),
-    readinessChecks: withPathsOf(app.readinessChecks, redacted.readinessChecks, stored.readinessChecks),
-    primaryCheck: app.primaryCheck && withPathsOf([app.primaryCheck], [redacted.primaryCheck], [stored.primaryCheck])[0],
+    healthChecks: withChecksOf(app.healthChecks, redacted.healthChecks, stored.healthChecks),
+    readinessChecks: withChecksOf(app.readinessChecks, redacted.readinessChecks, stored.readinessChecks),
+    primaryCheck: app.primaryCheck && withChecksOf([app.primaryCheck], [redacted.primaryCheck], [stored.primaryCheck])[0],
     files: app.files?.map((file) => (file.text === HIDDEN ? withContentOf(stored, file) : file)),
     templates:
       app.templates &&
@@ -25,10 +28,20 @@ export function withSecretsOf(stored: App, app: App): App {
   };
 }
 
-function withPathsOf<T extends Check>(given: readonly T[], redacted: readonly Check[], stored: readonly Check[]): T[] {
+function withCommandOf<T extends Command>(given: T, redacted: Command | undefined, stored: Command | undefined): T {
+  const isUnchanged = given.cmd === redacted?.cmd && sameContent(given.args, redacted?.args);
+  return isUnchanged ? { ...given, cmd: stored?.cmd, args: stored?.args } : given;
+}
+
+function withChecksOf<T extends Check>(given: readonly T[], redacted: readonly Check[], stored: readonly Check[]): T[] {
   const pathsOf = (checks: readonly Check[]): (string | undefined)[] => checks.map((check) => check?.path);
   const paths = restore(pathsOf(given), pathsOf(redacted), pathsOf(stored), String);
-  return given.map((check, index) => (paths[index] === check?.path ? check : { ...check, path: paths[index] }));
+  const commandsOf = (checks: readonly Check[]): unknown[] => checks.map((check) => check?.command);
+  const commands = restore(commandsOf(given), commandsOf(redacted), commandsOf(stored), (command) => JSON.stringify(command ?? null));
+  return given.map((check, index) => {
+    const [path, command] = [paths[index], commands[index]];
+    return { ...check, ...(path !== check?.path && { path }), ...(command !== check?.command && { command }) };
+  });
 }
 
 function withContentOf(stored: App, file: MountedFile): MountedFile {

@@ -5,6 +5,7 @@ import { isUnhealthy } from "../../../core/model/workload-health.ts";
 import type { JobReport } from "../../../frameworks/cron/api/pages.ts";
 import { Action } from "../../components/action.tsx";
 import { Notice, Tags } from "../../components/badge.tsx";
+import { Folded } from "../../components/folded.tsx";
 import { FrameworkState } from "../../components/framework-state.tsx";
 import { HEALTH_TONES, HealthBadge } from "../../components/health.tsx";
 import { Card, Facts, Page } from "../../components/page.tsx";
@@ -137,7 +138,7 @@ function Definition({
         facts={[
           ["Schedule", <Schedule {...spec} />],
           ["Warning", warning],
-          ["Command", <pre>{[spec.command, ...(spec.arguments ?? [])].join(" ")}</pre>],
+          ["Command", <Folded><pre>{[spec.command, ...(spec.arguments ?? [])].join(" ")}</pre></Folded>],
           ["Image", spec.container?.image],
           [
             "Resources",

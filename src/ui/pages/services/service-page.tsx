@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import type { ServiceReport } from "../../../frameworks/services/api/pages.ts";
 import { Tags } from "../../components/badge.tsx";
+import { Folded } from "../../components/folded.tsx";
 import { FrameworkState } from "../../components/framework-state.tsx";
 import { HealthBadge } from "../../components/health.tsx";
 import { Card, Facts, Page, Stat, Tabs, useTab } from "../../components/page.tsx";
@@ -181,11 +182,12 @@ function Definition({ service: { app } }: Props): JSX.Element {
     values.length > 0 && <Tags values={values} />;
   const step = app.releaseStep?.cmd ?? app.releaseStep?.args?.join(" ");
   const command = app.cmd ?? app.args?.join(" ");
+  const labels = tags(Object.entries(app.labels).map(([name, value]) => `${name}=${value}`));
   return (
     <Card>
       <Facts
         facts={[
-          ["Command", command && <pre>{command}</pre>],
+          ["Command", command && <Folded><pre>{command}</pre></Folded>],
           ["Image", app.container?.docker?.image],
           ["User", app.user],
           ["Role", app.role],
@@ -197,11 +199,11 @@ function Definition({ service: { app } }: Props): JSX.Element {
               ),
             ),
           ],
-          ["Release step", step && <pre>{step}</pre>],
+          ["Release step", step && <Folded><pre>{step}</pre></Folded>],
           ["Secrets", tags(Object.values(app.secrets).map(({ source }) => source))],
           ["Volumes from", app.volumesFrom],
           ["Dependencies", tags(app.dependencies)],
-          ["Labels", tags(Object.entries(app.labels).map(([name, value]) => `${name}=${value}`))],
+          ["Labels", labels && <Folded>{labels}</Folded>],
         ]}
       />
       <details>

@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import type { TaskView } from "../../../wire/gen/mesarch/v1/operator.ts";
 import { Tags, type Tone } from "../../components/badge.tsx";
+import { Folded } from "../../components/folded.tsx";
 import { Card, Facts } from "../../components/page.tsx";
 import { TASK_STATES } from "../../components/task-state.tsx";
 import { now } from "../../components/time.tsx";
@@ -92,6 +93,7 @@ export function Summary({ task }: { readonly task: Task }): JSX.Element {
   const others = resources
     .filter(({ scalar }) => scalar === undefined)
     .map((resource) => `${resource.name} ${valueText(resource)}`);
+  const labelTags = tags(labels?.labels.map(({ key, value = "" }) => `${key}=${value}`) ?? []);
   const commandLine = command && userCommand(command);
   const addresses = status?.containerStatus?.networkInfos.flatMap(({ ipAddresses }) =>
     ipAddresses.flatMap(({ ipAddress }) => ipAddress ?? []),
@@ -114,9 +116,9 @@ export function Summary({ task }: { readonly task: Task }): JSX.Element {
             ["User", command?.user],
             ["Resources", tags([...scalars, ...others])],
             ["Image", code(container?.docker?.image ?? container?.mesos?.image?.docker?.name)],
-            ["Command", commandLine && <pre>{commandLine}</pre>],
+            ["Command", commandLine && <Folded><pre>{commandLine}</pre></Folded>],
             ["Addresses", tags(addresses ?? [])],
-            ["Labels", tags(labels?.labels.map(({ key, value = "" }) => `${key}=${value}`) ?? [])],
+            ["Labels", labelTags && <Folded>{labelTags}</Folded>],
             ["Launch id", code(launchId)],
             ["Trace id", code(traceparent.split("-")[1])],
           ]}

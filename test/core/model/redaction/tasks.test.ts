@@ -41,6 +41,16 @@ test("the environments of executors and checks, and the secrets of CSI volumes, 
   }
 });
 
+test("the commands of tasks, executors and checks keep only their programs", (t) => {
+  const command = { value: "serve hunter2", arguments: ["serve", "hunter2"] };
+  const container = { docker: { image: "web", parameters: [{ key: "health-cmd", value: "check hunter2" }] } };
+  const task = TaskInfo.fromPartial({ command, container, executor: { command }, healthCheck: { command }, check: { command: { command } } });
+  for (const shown of [withoutSecrets(task), JSON.parse(jsonOf(task, false))]) {
+    t.notRegex(JSON.stringify(shown), /hunter2/);
+    t.is(shown.command.value, "serve (hidden)");
+  }
+});
+
 test("passwords and keys in URIs are redacted in responses and in dumps", (t) => {
   const uris = ["https://ann:hunter2@files.example/a.tgz", "https://files.example/b?signature=hunter2", "/srv/c?d@e"].map((value) => ({ value }));
   const task = TaskInfo.fromPartial({ command: { uris }, executor: { command: { uris } } });

@@ -121,6 +121,8 @@ test("a client that does not know networks can change the name of the network", 
 });
 
 const PRIVATE = {
+  cmd: "serve --password swordfish",
+  releaseStep: { args: ["migrate", "swordfish"] },
   env: { PASSWORD: "swordfish" },
   fetch: ["https://bob:swordfish@example.com/a", "https://example.com/b?key=swordfish"],
   container: {
@@ -129,6 +131,7 @@ const PRIVATE = {
   },
   templates: [{ env: "KEY", text: "swordfish" }],
   healthChecks: [{ protocol: "HTTP", port: 80, path: "/health?token=swordfish" }],
+  readinessChecks: [{ protocol: "COMMAND", command: { value: "redis-cli -a swordfish ping" } }],
   startOrder: "SEQUENTIAL",
   imageVolumes: false,
   minReadySeconds: 3,
@@ -141,6 +144,15 @@ test("a round trip keeps the fields and values that the response hides", async (
     t.notRegex(JSON.stringify(app), /swordfish/);
     await succeed(route, wrap({ ...app, mem: 64 }));
     t.deepEqual(stored(), { ...before, mem: 64 }, route);
+  }
+});
+
+test("a viewer gets only the program of a command, and the owner's page has all of it", async (t) => {
+  const { call, succeed } = await startApi(t);
+  await succeed("POST /v2/apps", idle("web", { cmd: "serve swordfish", labels: { HAPROXY_0_MODE: "http" } }), "bob");
+  for (const path of ["/v2/apps/web", "/v2/groups", "/mesarch/v1/services", "/mesarch/v1/pages/services/web"]) {
+    t.regex(JSON.stringify(await call(`GET ${path}`, undefined, "viewer")), /^(?!.*swordfish)(?=.*HAPROXY_0_MODE":"http).*serve \(hidden\)/, path);
+    t.regex(JSON.stringify(await call(`GET ${path}`, undefined, "bob")), /serve swordfish/, path);
   }
 });
 
