@@ -25,6 +25,7 @@ export function interpolate(text: string, variables: Pick<Variables, "get">, fie
     if (isSet) return value;
     if (operator === "-") return expanded();
     if (operator === "?") field.refuse(`needs the variable ${name}${argument === "" ? "" : ` (${expanded()})`}`, SET_IT);
+    report.recordUnset(field, name);
     report.warn(field, `the variable ${name} is not set, and counts as empty`, `${SET_IT} ${ESCAPE_IT}`);
     return "";
   };

@@ -64,7 +64,7 @@ export function joinNetworks({ keys, project, fields }: Draft, names: readonly s
   const groups = [...new Set(joined.map(({ group }) => group))];
   if (groups.length > MAX_GROUPS) {
     const remedy = "Use fewer networks, and let the other services admit it with x-mesarch: { allowFrom: [GROUP] }.";
-    project.report.warn(keys.require("networks"), `the service joins only the first ${MAX_GROUPS} of these`, remedy);
+    project.report.refuse(keys.require("networks"), `a service can join at most ${MAX_GROUPS} networks`, remedy);
   }
   if (groups.some((group) => group !== `/${project.name}`)) fields["networkGroups"] = groups.slice(0, MAX_GROUPS);
   if (joined.length > 0 && joined.every(({ isInternal }) => isInternal)) fields["outbound"] = false;

@@ -1,5 +1,6 @@
 /** Reads what a service runs: its command, environment and labels. */
 import type { Field } from "../../frameworks/common/documents/field.ts";
+import { HIDDEN } from "../../util/base/redaction.ts";
 import type { Draft } from "./draft.ts";
 import { type EnvFile, readEnvFiles } from "./env-file.ts";
 import { requireFile } from "./links.ts";
@@ -19,10 +20,23 @@ export function readProcess(draft: Draft): void {
   });
   fields["args"] = [...(entrypoint ?? []), ...(keys.read("command", readArguments) ?? [])];
   fields["env"] = readAssignments(draft, "env_file", "environment", (name) => draft.project.variables.get(name));
+  refuseLostValues(draft, fields["env"] as Record<string, string>);
   fields["labels"] = readAssignments(draft, "label_file", "labels", () => "");
   fields["marathonVariables"] = false;
   fields["tty"] = keys.flag("tty");
   fields["taskKillGracePeriodSeconds"] = keys.read("stop_grace_period", readSeconds) ?? DEFAULT_GRACE_SECONDS;
+}
+
+/** As in Docker, an unset variable is empty. But a checkout that lacks `.env` must not replace a deployed password with nothing. */
+function refuseLostValues({ keys, deployed, project: { report } }: Draft, env: Readonly<Record<string, string>>): void {
+  const environment = keys.get("environment");
+  if (deployed === undefined || environment?.node.kind !== "object") return;
+  for (const [name, field] of entriesOf(environment)) {
+    const [variable, before] = [report.unsetIn(field), deployed.env[name]];
+    if (variable === undefined || typeof before !== "string" || before === HIDDEN || before.length <= (env[name] ?? "").length) continue;
+    const remedy = `Set it in the environment, in .env or with --var. To make it empty, add --var '${variable}='.`;
+    report.refuse(field, `the variable ${variable} is not set, so the deployed service would lose its value`, remedy);
+  }
 }
 
 function readArguments(field: Field): string[] {

@@ -14,6 +14,8 @@ export class Report {
   readonly warnings: Problem[] = [];
   /** The first error of each value whose variables could not be replaced, by its location. */
   readonly #unresolved = new Map<string, Problem>();
+  /** The first variable of each value that is not set, by the value's location. */
+  readonly #unset = new Map<string, string>();
   #expanded = 0;
 
   /** Counts text that the translation produces or reads again. Too much of it ends the translation immediately. */
@@ -43,6 +45,15 @@ export class Report {
     const problem = this.errors.at(-1)!;
     if (!this.#unresolved.has(locationOf(problem))) this.#unresolved.set(locationOf(problem), problem);
     return undefined;
+  }
+
+  recordUnset({ node }: Field, variable: string): void {
+    if (!this.#unset.has(locationOf(node))) this.#unset.set(locationOf(node), variable);
+  }
+
+  /** Returns a variable in this value that is not set, and has no default. */
+  unsetIn({ node }: Field): string | undefined {
+    return this.#unset.get(locationOf(node));
   }
 
   refuse(field: Field, message: string, remedy: string): void {

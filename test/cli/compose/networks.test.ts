@@ -47,9 +47,8 @@ test("warnings name a cluster without isolation, short names across projects, an
   );
   t.regex(translate("services: { a: { image: a } }\nnetworks: { b: { external: true } }").warnings.join(), /short names/);
   const names = Array.from({ length: 17 }, (_, i) => `n${i}`);
-  const many = translate(`services: { a: { image: a, networks: [${names}] } }\nnetworks: { ${names.map((name) => `${name}: `)} }`);
-  t.is(many.apps.a.networkGroups.length, 16);
-  t.regex(many.warnings.join(), /only the first 16/);
+  const many = `services: { a: { image: a, networks: [${names}] } }\nnetworks: { ${names.map((name) => `${name}: `)} }`;
+  t.throws(() => translate(many), { message: /at most 16 networks/ });
 });
 
 test("the groups restart nothing that was deployed without them", (t) => {
