@@ -133,6 +133,8 @@ export interface AgentOptions {
   readonly capsCpus?: boolean;
   /** Whether a task starts although the agent cannot close its ports (19.6). Default false. */
   readonly acceptsOpenPorts?: boolean;
+  /** Whether tenants on an isolated network may use the cloud's metadata service (25.3). Default false. */
+  readonly sharesCloudMetadata?: boolean;
   /** For the environment of executors and of commands on the host. */
   readonly executorVariables?: Readonly<Record<string, string>> | undefined;
   /** A file in Docker's format that replaces the built-in seccomp filter of containers. */
@@ -194,6 +196,7 @@ export interface CompiledAgentOptions {
   readonly commonLimits: CommonLimits;
   readonly capsCpus: boolean;
   readonly acceptsOpenPorts: boolean;
+  readonly sharesCloudMetadata: boolean;
   readonly executorVariables: AgentOptions["executorVariables"];
   readonly allowDrills: boolean;
   readonly allowExec: boolean;
@@ -261,6 +264,7 @@ export async function compileAgentOptions(
     serviceNames: options.serviceNames ?? "containers",
     capsCpus: options.capsCpus ?? false,
     acceptsOpenPorts: options.acceptsOpenPorts ?? false,
+    sharesCloudMetadata: options.sharesCloudMetadata ?? false,
     executorVariables: options.executorVariables,
     commonLimits: { swaps: options.swaps ?? true, processes: (options.processesPerTask ?? (await processesPerTask())) || undefined },
     seccompProfile: options.seccompProfile === undefined ? undefined : await readSeccompProfile(options.seccompProfile),

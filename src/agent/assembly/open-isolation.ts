@@ -14,6 +14,9 @@ import { subjectsIn } from "../runs/network-subjects.ts";
 import type { Assembly } from "./assembly.ts";
 import type { HostFirewall } from "./open-firewall.ts";
 
+/** AWS, Compute Engine, Azure, Hetzner and OpenStack all use this address. */
+const METADATA_ADDRESS = "169.254.169.254";
+
 export interface OpenIsolation {
   readonly rules: HostIsolation;
   readonly connections: TenantConnections;
@@ -39,6 +42,7 @@ export async function openIsolation(assembly: Assembly, firewall: HostFirewall, 
     subjects,
     sandbox: paths.sandbox,
     usersFile: paths.networkUsers,
+    metadataAddress: options.sharesCloudMetadata ? undefined : METADATA_ADDRESS,
     hostUsers: () => (options.daemonPorts?.() ?? []).flatMap(({ uid }) => uid ?? []),
     api: services,
     agentId: agent.agentId,

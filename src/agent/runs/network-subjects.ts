@@ -30,5 +30,6 @@ function subjectOf(run: Run): Subject {
     taskIds: first.framework?.name === SERVICES_FRAMEWORK ? launches.flatMap(({ task }) => task?.taskId?.value ?? []) : [],
     isRunning: run.phase === "running",
     hasOwnNetwork: run.networks !== undefined,
+    isRestricted: launches.some(({ grant }) => grant !== undefined),
   };
 }

@@ -117,6 +117,11 @@ export const agentOptions = {
     default: true,
     group: tasks,
   }),
+  shareCloudMetadata: onOff({
+    doc: "On an isolated network, let tenants use the cloud's metadata service, which gives them this host's credentials",
+    default: false,
+    group: tasks,
+  }),
   isolation: list({
     doc: "Isolators to apply to every task, named as in Apache Mesos, for example namespaces/pid,linux/seccomp; default: only the isolation that a task requests",
     default: [],

@@ -122,6 +122,7 @@ async function serve(
       hadoopHome: config.hadoopHome,
     },
     acceptsOpenPorts: !config.requireProtection,
+    sharesCloudMetadata: config.shareCloudMetadata,
     ...(config.cgroups === "off" ? { controlGroup: undefined } : {}),
     swaps: !config.cgroupsLimitSwap,
     capsCpus: config.cgroupsEnableCfs,

@@ -9,6 +9,8 @@ export interface Subject {
   readonly taskIds: readonly string[];
   readonly isRunning: boolean;
   readonly hasOwnNetwork: boolean;
+  /** Its owner may not run tasks as root. */
+  readonly isRestricted: boolean;
 }
 
 export interface Subjects {

@@ -25,6 +25,9 @@ export { readNftables } from "../../../src/agent/networks/firewall/rulesets.ts";
 const subnetOf = (index: number): number => parseAddress(`10.208.${index}.0`)!;
 const ROUTES = new Map([1, 2].map((index) => [subnetOf(index), parseAddress(`192.168.77.${index}`)!]));
 
+/** One test gives this address to the second host. */
+const MOCK_METADATA = "192.168.77.254";
+
 const subjects = new Map<string, Subject>();
 const framework = { isPresent: true, revision: 0, confirmed: "", policies: new Map<string, NetworkPolicy>(), changed: Promise.withResolvers<void>() };
 let restorations = 0;
@@ -67,6 +70,7 @@ export async function start(index: number, plugins: string, daemonUid: number): 
     subjects: Promise.resolve({ get: (runId) => subjects.get(runId), living: () => [...subjects.keys()] }),
     sandbox: (runId) => `/run/sandboxes/${runId}`,
     usersFile: "/run/network-users",
+    metadataAddress: MOCK_METADATA,
     hostUsers: () => [daemonUid],
     api: { call },
     agentId: () => "agent",
@@ -104,7 +108,7 @@ export function apply(isIsolated: boolean, port = 6051, keys: readonly string[] 
 /** Without a policy, the agent has no such run. */
 export function join(runId: string, policy: NetworkPolicy | undefined, request: NetworkRequest): Promise<JoinedNetworks> {
   if (policy !== undefined)
-    subjects.set(runId, { policy, taskIds: framework.policies.has(runId) ? [runId] : [], isRunning: true, hasOwnNetwork: true });
+    subjects.set(runId, { policy, taskIds: framework.policies.has(runId) ? [runId] : [], isRunning: true, hasOwnNetwork: true, isRestricted: policy.identity.owner !== "admin" });
   return agent.networks.join(runId, [request]);
 }
 

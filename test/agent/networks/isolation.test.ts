@@ -523,3 +523,15 @@ test.serial.skipIf(Vxlan.missing)("25.3 a stable address follows the policy of i
   await client.process.sh(`iptables-restore <<'END'\n${rules}END`);
   t.deepEqual(await Promise.all(targets.map(({ address }) => outcome(client.process, address))), ["ok", "ok", "ok", REFUSED]);
 });
+
+test.serial.skipIf(Vxlan.missing)("25.3 tenants cannot connect to the metadata service, but the host and an admin's container can", async (t) => {
+  const [a, b] = await isolationSite(t);
+  const mock = "192.168.77.254";
+  await b.agent.sh(`ip address add ${mock}/24 dev eth0`);
+  await b.agent.listenAt(mock, 80, 53);
+  const [tenant, admin] = await Promise.all([a.startContainer(ALICE), a.startContainer(policyOf("admin"))]);
+  const clients = [tenant.process, await a.startProcess(TENANT_IDS.first), admin.process, a.agent];
+  const outcomesAt = (port: number): Promise<boolean[]> => Promise.all(clients.map((client) => client.reaches(mock, port)));
+  t.deepEqual(await outcomesAt(80), [false, false, true, true]);
+  t.deepEqual(await outcomesAt(53), [true, true, true, true]);
+});

@@ -323,7 +323,7 @@ onHost("the responses behind the web UI's lists have no secret", async (t) => {
   search(t, "overview", await callMaster("/mesarch/v1/operator/getStatus", { overview: true }), /clusterId/);
 });
 
-onHost("a viewer gets no variable, file, login or query from the APIs of Marathon, Chronos and Mesos", async (t) => {
+onHost("a viewer gets no variable, argument, file, login or query from the APIs of Marathon, Chronos and Mesos", async (t) => {
   const responses = [
     JSON.stringify(await callFramework("services", "/v2/apps", { as: "vic" })),
     JSON.stringify(await callFramework("cron", "/v1/scheduler/jobs", { as: "vic" })),
@@ -331,9 +331,9 @@ onHost("a viewer gets no variable, file, login or query from the APIs of Maratho
   ];
   for (const response of responses) {
     t.regex(response, /web|report/);
-    // Their clients, such as load balancers, depend on labels and commands.
+    // Their clients, such as load balancers, depend on labels.
     t.deepEqual(
-      plantedIn(response).filter((value) => !/-(?:label|argument|command|entrypoint)$/.test(value)),
+      plantedIn(response).filter((value) => !/-(?:label|entrypoint)$/.test(value)),
       [],
     );
   }

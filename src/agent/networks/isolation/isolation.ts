@@ -33,6 +33,8 @@ export interface HostIsolationOptions extends FollowerOptions, RunUsersOptions {
   readonly stored: Membership | undefined;
   /** Resolves when the agent has recovered its runs. */
   readonly subjects: Promise<Subjects>;
+  /** The address of the cloud's metadata service. Undefined if tenants may use it. */
+  readonly metadataAddress: string | undefined;
   /** The uids of the daemons. */
   readonly hostUsers: () => readonly number[];
   /** Called when rules that another program had removed are back. */
@@ -229,7 +231,8 @@ export class HostIsolation {
     const users = userIdentities(await this.#users.claims(subjects), this.#options.hostUsers());
     this.#addresses = new Set(endpoints.map(({ address }) => address));
     const tunnelPort = settings.isEncrypted ? undefined : settings.port;
-    const { netdev, ...others } = isolationRules({ labels, range: settings.range, tunnelPort, endpoints, users });
+    const { metadataAddress } = this.#options;
+    const { netdev, ...others } = isolationRules({ labels, range: settings.range, tunnelPort, metadataAddress, endpoints, users });
     // The other tables must exist before the tunnel does, and this one needs its device.
     await this.#tables.set(existsSync(`/proc/sys/net/ipv4/conf/${TUNNEL_DEVICE}`) ? { ...others, netdev } : others);
     if (isDamaged) this.#options.onRestored();
@@ -253,13 +256,14 @@ export class HostIsolation {
     const listed = new Map<string, NetworkPolicy>();
     const shared = new Map<NetworkPolicy | string, Access>();
     const endpoints = runs.flatMap(({ runId, ports, subject }) => {
-      if (subject === undefined) return ports.map((port) => ({ ...port, runId, access: runId === PROBE_RUN_ID ? PROBE_ACCESS : NO_ACCESS }));
+      const withAccess = (access: Access): Endpoint[] => ports.map((port) => ({ ...port, runId, access, isRestricted: subject?.isRestricted ?? true }));
+      if (subject === undefined) return withAccess(runId === PROBE_RUN_ID ? PROBE_ACCESS : NO_ACCESS);
       const policy = policies.of(runId, subject);
       if (policy !== undefined) listed.set(runId, policy);
       const key = policy ?? JSON.stringify(subject.policy);
       const access = shared.get(key) ?? this.#accesses.get(key) ?? accessOf(policy ?? subject.policy);
       shared.set(key, access);
-      return ports.map((port) => ({ ...port, runId, access }));
+      return withAccess(access);
     });
     this.#accesses = shared;
     await policies.keep(listed);

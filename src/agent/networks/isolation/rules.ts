@@ -23,6 +23,8 @@ export interface Access {
 export interface Endpoint extends BridgePort {
   readonly runId: string;
   readonly access: Access;
+  /** It belongs to a tenant. */
+  readonly isRestricted: boolean;
 }
 
 export interface IsolationFacts {
@@ -30,6 +32,8 @@ export interface IsolationFacts {
   readonly range: string;
   /** Undefined if the tunnel's packets are encrypted, so that no process can imitate them. */
   readonly tunnelPort: number | undefined;
+  /** The IPv4 address of the cloud's metadata service. Undefined if tenants may use it. */
+  readonly metadataAddress: string | undefined;
   /** Each has an address of its own. */
   readonly endpoints: readonly Endpoint[];
   /** The users of tasks on the host's network, by uid. */
@@ -124,6 +128,7 @@ function addressSets({ endpoints, users, labels }: IsolationFacts): string[] {
       "ipv4_addr . ipv4_addr",
       endpoints.map(({ address }) => `${address} . ${address}`),
     ),
+    set("restricted", "ipv4_addr", endpoints.filter(({ isRestricted }) => isRestricted).map(addressOf)),
     set("published", "ipv4_addr . inet_proto . inet_service", published),
     set("users", "uid", [...users.keys()].map(String)),
     set("clients", "ipv4_addr . mark", marks(".")),
@@ -131,12 +136,15 @@ function addressSets({ endpoints, users, labels }: IsolationFacts): string[] {
   ];
 }
 
-function hooks({ range, tunnelPort }: IsolationFacts): string[] {
+function hooks({ range, tunnelPort, metadataAddress }: IsolationFacts): string[] {
   // The entry of a connection outlives its container, so its translation alone does not prove that the port is published.
   const acceptPublished = "ct status dnat ip daddr . meta l4proto . th dport @published accept";
   const guard = [`udp dport ${tunnelPort} meta mark ${ENCAPSULATED} meta mark set 0 accept`, `udp dport ${tunnelPort} meta skuid != 0 drop`];
   // The agent's iptables rules do this too, but only the agent restores those after a reload.
   const closeTunnel = (match: string): string[] => (tunnelPort === undefined ? [] : [`${match} udp dport ${tunnelPort} drop`]);
+  // It hands out the host's credentials. Its other ports stay open, because it is also the name server on Compute Engine.
+  const closeMetadata = (match: string): string[] =>
+    metadataAddress === undefined ? [] : [`${match} ip daddr ${metadataAddress} tcp dport { 80, 443 } goto refuse`];
   return [
     filter("ip", "forward", [
       'iifname != "mesarch*" oifname != "mesarch*" accept',
@@ -148,6 +156,7 @@ function hooks({ range, tunnelPort }: IsolationFacts): string[] {
       "ct direction reply goto reply",
       `iifname ${OWN_BRIDGES} jump claim`,
       `iifname ${OWN_BRIDGES} ip saddr @internal oifname != "mesarch*" goto refuse`,
+      ...closeMetadata(`iifname ${OWN_BRIDGES} ip saddr @restricted`),
       `oifname != ${OWN_BRIDGES} accept`,
       acceptPublished,
       // Another agent on the host may have containers there.
@@ -167,6 +176,7 @@ function hooks({ range, tunnelPort }: IsolationFacts): string[] {
     ]),
     filter("ip", "output", [
       ...(tunnelPort === undefined ? [] : guard),
+      ...closeMetadata(`meta skuid ${TENANTS}`),
       "ip daddr != @containers accept",
       // The host routes between neighbours, and would redirect them to the direct path.
       "icmp type redirect drop",
