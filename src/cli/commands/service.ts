@@ -88,7 +88,7 @@ export const define: Define = (command, io) => {
     "apply <file...>",
     "create or update the services in Compose files or in a file of definitions (- for standard input), and follow the rollout",
     async (paths, { pull, ...flags }, client) => {
-      const { prune, fromBackup, startEmpty } = flags;
+      const { prune, fromBackup, startEmpty, beforeIsolation } = flags;
       const from = fromBackup === undefined ? undefined : parseBackupChoice(fromBackup === true ? "latest" : String(fromBackup), "--from-backup");
       const files = await (await loadFileReader()).prepareFiles(client, paths, flags);
       const mayRemove = prune === true;
@@ -102,6 +102,7 @@ export const define: Define = (command, io) => {
           prune: String(mayRemove),
           resolveImages: "true",
           ...(startEmpty === true && { startEmpty: "true" }),
+          ...(beforeIsolation === true && { beforeIsolation: "true" }),
           ...(from !== undefined && { from }),
         },
         source: paths[0]!,
@@ -134,6 +135,7 @@ export const define: Define = (command, io) => {
         "fromBackup",
       ),
     )
+    .option("--before-isolation", "store allowFrom and outbound: false although the cluster network is not isolated yet")
     .option("-y, --yes", YES_HELP);
 
   withFileOptions(command.command("convert <file...>").description("print the definitions that apply would send for these files; needs no cluster"))

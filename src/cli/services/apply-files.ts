@@ -135,9 +135,9 @@ async function prepareCompose(
   return { ...common, dryRunBody: encode(withoutSecrets(group, missing)), storeSecrets };
 }
 
-/** A trial must not be refused for data that the real request leaves behind. */
+/** A trial must not be refused for what the real request accepts, such as data that it leaves behind. */
 function dryRunPath({ spared }: Translation, { startEmpty, fromBackup }: FileFlags): string {
-  const query = new URLSearchParams({ dryRun: "true", force: "true" });
+  const query = new URLSearchParams({ dryRun: "true", force: "true", beforeIsolation: "true" });
   if (startEmpty === true || fromBackup !== undefined) query.set("startEmpty", "true");
   for (const id of spared) query.append("spare", id);
   return `${API}/services?${query}`;

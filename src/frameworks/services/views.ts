@@ -547,6 +547,8 @@ export interface ChangeOptions {
   readonly deferLaunchCheck?: ((check: () => void) => void) | undefined;
   /** Takes over services that are part of a deployment. Without it, such a command fails with `DeploymentConflictError`. */
   readonly force?: boolean | undefined;
+  /** For `apply`: accepts `allowFrom` and `outbound: false` although the network is not isolated yet. */
+  readonly isBeforeIsolation?: boolean | undefined;
   /** Checks the command and returns its changes without making them. */
   readonly dryRun?: boolean | undefined;
   /**

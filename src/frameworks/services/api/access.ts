@@ -17,6 +17,7 @@ import type { apply } from "../machine/commands/apply.ts";
 import { admitChanges, confineDefinitions, type NamedTarget, requireProject } from "./deploy-scope.ts";
 import { servicesWithin, withoutHiddenNames } from "./hidden-names.ts";
 import { ownersAffectedBy } from "./id-owners.ts";
+import { refuseUnenforcedFields } from "./unenforced-fields.ts";
 
 export interface ApiContext {
   readonly services: Services;
@@ -24,6 +25,8 @@ export interface ApiContext {
   readonly names: { checkFree(ids: readonly string[], creator: string): void; warningsOf(ids: readonly string[]): string[] };
   /** Without it, waiting instances have only the task tracker's reason. */
   readonly cluster?: SnapshotCache;
+  /** Whether the cluster needs isolation to protect a service, and has none. Rejects if the masters do not respond. */
+  readonly lacksIsolation?: () => Promise<boolean>;
   readonly exportFailure?: () => string | undefined;
   /** The trace context of the request that is being handled. */
   readonly trace?: RequestTrace;
@@ -123,6 +126,9 @@ export async function applyAs(
     "change",
     [own, ...owners].map((owner) => ({ owner, id: project?.id })),
   );
+  if (context.lacksIsolation !== undefined && options.isBeforeIsolation !== true) {
+    await refuseUnenforcedFields(definitions.apps, (id) => services.queries.definition(id)?.app, context.lacksIsolation);
+  }
   const authorized = new Set([own, ...owners].map(({ principal }) => principal));
   const written = [...definitions.apps, ...definitions.groups].flatMap(({ id, dependencies }) => [id, ...dependencies]);
   const result = await commandAs(context, user, written, options, (checked) => {

@@ -68,7 +68,7 @@ async function authorize(context: ApiContext, user: User, name: string, newId: s
   if (newId !== undefined) {
     const existing = queries.definition(newId);
     // The framework accepts an existing service only if this request has created it.
-    if (existing === undefined) await applyAs(context, user, created, { dryRun: true, createOnly: true });
+    if (existing === undefined) await applyAs(context, user, created, { dryRun: true, createOnly: true, isBeforeIsolation: true });
     else if (existing.owner.principal !== source.owner.principal)
       throw new MesarchError("conflict", `${newId} already exists`, { remedy: "Use another id." });
   }

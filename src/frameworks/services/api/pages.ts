@@ -1,5 +1,5 @@
 /** The endpoints of the web UI: a paged list, and a service with the caller's permissions and its versions. */
-import { definitionWithoutSecrets } from "../../../core/model/redaction/definitions.ts";
+import { definitionForPage } from "../../../core/model/redaction/definitions.ts";
 import { changeForOutput } from "../../../core/model/redaction/output.ts";
 import { rankOf } from "../../../core/model/workload-health.ts";
 import { systemClock } from "../../../sdk/index.ts";
@@ -78,7 +78,7 @@ export const pageRoutes: Routes<ApiContext> = {
       .map((version) => context.services.queries.definition(details.id, version)?.app.instances ?? 0);
     return json({
       ...details,
-      app: definitionWithoutSecrets(details.app),
+      app: definitionForPage(details.app),
       frameworkId: context.frameworkId,
       isStep: isStep(details.app),
       resumesWith: sizes.find((size) => size > 0),

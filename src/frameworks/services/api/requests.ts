@@ -16,7 +16,8 @@ export function flag({ query }: ApiRequest, name: string, absent: boolean = fals
 export function changeOptions(request: ApiRequest): ChangeOptions {
   // An invalid value must be refused before the change, although only its report needs the parameter.
   flag(request, "showSecrets");
-  return { force: flag(request, "force"), dryRun: flag(request, "dryRun"), requestId: requestIdIn(request.query) };
+  const isBeforeIsolation = flag(request, "beforeIsolation");
+  return { force: flag(request, "force"), dryRun: flag(request, "dryRun"), requestId: requestIdIn(request.query), isBeforeIsolation };
 }
 
 export function requestIdIn(query: URLSearchParams): string | undefined {

@@ -1,6 +1,6 @@
 /** Runs one instance of the services framework: the common host, with the services' API and a DNS server. */
 import { GROUP_TABLES_PATH } from "../../../core/model/network/group-table.ts";
-import { hostPort } from "../../../core/model/network/host-port.ts";
+import { hostPort, isLoopback, parseHostPort } from "../../../core/model/network/host-port.ts";
 import type { OutputStream } from "../../../core/model/last-output.ts";
 import { NETWORK_POLICIES_PATH } from "../../../core/model/network/network-policy.ts";
 import { channelProblem } from "../../../core/model/problems/workloads.ts";
@@ -197,6 +197,7 @@ export function servicesFramework(
         frameworkId: session.frameworkId,
         readOutput: (taskId: string, stream: OutputStream) => readOutputEnd(operator, taskId, stream),
         isIsolated: () => isNetworkIsolated(operator),
+        lacksIsolation: () => lacksIsolation(operator),
         cronPrincipal: async (): Promise<string | undefined> => (await findCron(operator))?.principal,
         jobsUsingSecret: async (owner: string, name: string): Promise<string[]> =>
           (await findCron(operator)) === undefined ? [] : jobsUsingSecret(cron, owner, name),
@@ -214,6 +215,12 @@ export function servicesFramework(
 async function isNetworkIsolated(operator: OperatorClient): Promise<boolean> {
   const status = await operator.status({ timeoutMs: LOOKUP_TIMEOUT_MS }).catch(() => undefined);
   return status?.network?.settings?.isIsolated === true;
+}
+
+/** A cluster on loopback, such as that of `mesarch dev`, cannot be isolated, and must run the files that are meant for production. */
+async function lacksIsolation(operator: OperatorClient): Promise<boolean> {
+  const { network, leaderAddress } = await operator.status({ timeoutMs: LOOKUP_TIMEOUT_MS });
+  return network?.settings?.isIsolated !== true && !isLoopback(parseHostPort(leaderAddress)?.host ?? "");
 }
 
 async function isEtcdFull(operator: OperatorClient, signal: AbortSignal): Promise<boolean> {

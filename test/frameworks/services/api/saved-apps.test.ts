@@ -130,8 +130,10 @@ const PRIVATE = {
     volumes: [{ containerPath: "data", persistent: { size: 1 } }],
   },
   templates: [{ env: "KEY", text: "swordfish" }],
-  healthChecks: [{ protocol: "HTTP", port: 80, path: "/health?token=swordfish" }],
-  readinessChecks: [{ protocol: "COMMAND", command: { value: "redis-cli -a swordfish ping" } }],
+  healthChecks: [
+    { protocol: "HTTP", port: 80, path: "/health?token=swordfish" },
+    { protocol: "COMMAND", command: { value: "redis-cli -a swordfish ping" } },
+  ],
   startOrder: "SEQUENTIAL",
   imageVolumes: false,
   minReadySeconds: 3,

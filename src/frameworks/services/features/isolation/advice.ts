@@ -12,6 +12,7 @@ import { admits, identityOfMember, type NetworkMember, networkPolicies } from ".
 import { policyFeedOf } from "./policy-feed.ts";
 import type { ServiceChange } from "../../views.ts";
 import type { ApiContext } from "../../api/access.ts";
+import { addedIsolationFields } from "../../api/unenforced-fields.ts";
 
 export interface IsolationContext extends ApiContext {
   /** Asks the masters whether the cluster network is isolated. It never rejects. */
@@ -44,10 +45,9 @@ export async function isolationWarnings(context: IsolationContext, changes: read
   return [...(await excessWarnings(context, members, selecting)), ...refusals].slice(0, MAX_WARNINGS);
 }
 
-/** These fields are not refused before isolation is on, because services need them at the moment when an admin turns it on. */
+/** For `--before-isolation`, and for a cluster on loopback. Elsewhere these fields are refused. */
 function pendingWarnings({ id, before, after }: ServiceChange): string[] {
-  if (after === undefined || !hasOwnAddress(after)) return [];
-  const added = (["allowFrom", "outbound"] as const).filter((name) => after[name] !== undefined && before?.[name] === undefined);
+  const added = after === undefined ? [] : addedIsolationFields(before, after);
   return added.map((name) => `${id}: ${name} has no effect until the cluster network is isolated. An admin can run: mesarch network isolate.`);
 }
 

@@ -73,6 +73,18 @@ test("apply warns about a new allowFrom or outbound only while the network is no
   t.deepEqual((await (await startShop(t))(APPLY, db, "admin")).warnings, []);
 });
 
+test("a cluster that lacks isolation refuses a new allowFrom or outbound in every API, unless the caller prepares for isolation", async (t) => {
+  const { context } = await startApi(t);
+  const call = clientOf({ ...context, lacksIsolation: async () => true });
+  for (const [name, value] of Object.entries({ allowFrom: ["/reports"], outbound: false })) {
+    const app = contained(`/${name.toLowerCase()}`, { [name]: value });
+    for (const route of [APPLY, "POST /v2/apps"]) t.regex((await call(route, app)).message, new RegExp(`: ${name}.* would have no effect`));
+    t.is((await call(`${APPLY}?beforeIsolation=true`, app)).code, undefined);
+    t.is((await call(APPLY, { ...app, mem: 64 })).code, undefined);
+  }
+  t.is((await call(APPLY, contained("/open", { allowFrom: ["*"] }))).code, undefined);
+});
+
 test("apply warns if a service has more kinds of clients than its policy holds", async (t) => {
   const call = await startShop(t);
   const apps = Array.from({ length: 260 }, (_, i) => contained(`/p${i}/web`));
