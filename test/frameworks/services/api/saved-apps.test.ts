@@ -121,8 +121,6 @@ test("a client that does not know networks can change the name of the network", 
 });
 
 const PRIVATE = {
-  cmd: "serve --password swordfish",
-  releaseStep: { args: ["migrate", "swordfish"] },
   env: { PASSWORD: "swordfish" },
   fetch: ["https://bob:swordfish@example.com/a", "https://example.com/b?key=swordfish"],
   container: {
@@ -147,6 +145,14 @@ test("a round trip keeps the fields and values that the response hides", async (
     await succeed(route, wrap({ ...app, mem: 64 }));
     t.deepEqual(stored(), { ...before, mem: 64 }, route);
   }
+});
+
+test("a round trip keeps the hidden commands of a service and of its release step", async (t) => {
+  const commands = { cmd: "serve --password swordfish", releaseStep: { args: ["migrate", "swordfish"] } };
+  const { app, succeed, stored } = await savedApp(t, commands, "operator");
+  t.notRegex(JSON.stringify(app), /swordfish/);
+  await succeed("PUT /v2/apps/g/web?force=true", { ...app, mem: 64 });
+  t.like(stored(), { ...commands, mem: 64 });
 });
 
 test("a viewer gets only the program of a command, and the owner's page has all of it", async (t) => {
