@@ -32,7 +32,9 @@ export async function encryptionFor(
   if (requested !== undefined || present !== undefined) return requested || undefined;
   const addresses = await publicAddressesOf(parseHostPort(leaderAddress)?.host ?? "localhost");
   if (addresses.every(isForDocumentation)) return undefined;
-  client.note("The leader's address is public, so the network is encrypted, and each agent needs WireGuard. To undo that: mesarch network encrypt --off");
+  client.note(
+    "The leader's address is public, so the network is encrypted, and each agent needs WireGuard. To undo that: mesarch network encrypt --off",
+  );
   return true;
 }
 

@@ -108,7 +108,13 @@ export function apply(isIsolated: boolean, port = 6051, keys: readonly string[] 
 /** Without a policy, the agent has no such run. */
 export function join(runId: string, policy: NetworkPolicy | undefined, request: NetworkRequest): Promise<JoinedNetworks> {
   if (policy !== undefined)
-    subjects.set(runId, { policy, taskIds: framework.policies.has(runId) ? [runId] : [], isRunning: true, hasOwnNetwork: true, isRestricted: policy.identity.owner !== "admin" });
+    subjects.set(runId, {
+      policy,
+      taskIds: framework.policies.has(runId) ? [runId] : [],
+      isRunning: true,
+      hasOwnNetwork: true,
+      isRestricted: policy.identity.owner !== "admin",
+    });
   return agent.networks.join(runId, [request]);
 }
 

@@ -256,7 +256,8 @@ export class HostIsolation {
     const listed = new Map<string, NetworkPolicy>();
     const shared = new Map<NetworkPolicy | string, Access>();
     const endpoints = runs.flatMap(({ runId, ports, subject }) => {
-      const withAccess = (access: Access): Endpoint[] => ports.map((port) => ({ ...port, runId, access, isRestricted: subject?.isRestricted ?? true }));
+      const withAccess = (access: Access): Endpoint[] =>
+        ports.map((port) => ({ ...port, runId, access, isRestricted: subject?.isRestricted ?? true }));
       if (subject === undefined) return withAccess(runId === PROBE_RUN_ID ? PROBE_ACCESS : NO_ACCESS);
       const policy = policies.of(runId, subject);
       if (policy !== undefined) listed.set(runId, policy);

@@ -138,7 +138,12 @@ function Definition({
         facts={[
           ["Schedule", <Schedule {...spec} />],
           ["Warning", warning],
-          ["Command", <Folded><pre>{[spec.command, ...(spec.arguments ?? [])].join(" ")}</pre></Folded>],
+          [
+            "Command",
+            <Folded>
+              <pre>{[spec.command, ...(spec.arguments ?? [])].join(" ")}</pre>
+            </Folded>,
+          ],
           ["Image", spec.container?.image],
           [
             "Resources",

@@ -187,7 +187,14 @@ function Definition({ service: { app } }: Props): JSX.Element {
     <Card>
       <Facts
         facts={[
-          ["Command", command && <Folded><pre>{command}</pre></Folded>],
+          [
+            "Command",
+            command && (
+              <Folded>
+                <pre>{command}</pre>
+              </Folded>
+            ),
+          ],
           ["Image", app.container?.docker?.image],
           ["User", app.user],
           ["Role", app.role],
@@ -199,7 +206,14 @@ function Definition({ service: { app } }: Props): JSX.Element {
               ),
             ),
           ],
-          ["Release step", step && <Folded><pre>{step}</pre></Folded>],
+          [
+            "Release step",
+            step && (
+              <Folded>
+                <pre>{step}</pre>
+              </Folded>
+            ),
+          ],
           ["Secrets", tags(Object.values(app.secrets).map(({ source }) => source))],
           ["Volumes from", app.volumesFrom],
           ["Dependencies", tags(app.dependencies)],

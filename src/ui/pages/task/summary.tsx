@@ -116,7 +116,14 @@ export function Summary({ task }: { readonly task: Task }): JSX.Element {
             ["User", command?.user],
             ["Resources", tags([...scalars, ...others])],
             ["Image", code(container?.docker?.image ?? container?.mesos?.image?.docker?.name)],
-            ["Command", commandLine && <Folded><pre>{commandLine}</pre></Folded>],
+            [
+              "Command",
+              commandLine && (
+                <Folded>
+                  <pre>{commandLine}</pre>
+                </Folded>
+              ),
+            ],
             ["Addresses", tags(addresses ?? [])],
             ["Labels", labelTags && <Folded>{labelTags}</Folded>],
             ["Launch id", code(launchId)],
