@@ -1,9 +1,8 @@
 /** Prefers a private address for a new cluster, and explains what a public one exposes. */
-import { lookup } from "node:dns/promises";
 import { contains, parseAddress, parseRange } from "../../core/model/network/cluster-network.ts";
 import { isLoopback } from "../../core/model/network/host-port.ts";
 import { ipVersion } from "../../core/model/network/ip-address.ts";
-import { primaryAddress } from "../../util/net/host-address.ts";
+import { addressesOf, primaryAddress } from "../../util/net/host-address.ts";
 
 export interface DeviceAddress {
   readonly device: string;
@@ -42,7 +41,7 @@ export function isForDocumentation(address: string): boolean {
 /** Returns the public addresses of a host that is given by its address or its name. */
 export async function publicAddressesOf(host: string): Promise<string[]> {
   if (ipVersion(host) === 4 || ipVersion(host) === 6 || host === "localhost") return [host].filter(isPublic);
-  const resolved = (await lookup(host, { all: true }).catch(() => [])).map(({ address }) => address);
+  const resolved = await addressesOf(host);
   // Debian resolves a host's own name to 127.0.1.1.
   const isOwnName = resolved.length > 0 && resolved.every(isLoopback);
   // The cluster network uses IPv4, and a host in a private network often has a public IPv6 address too.

@@ -57,9 +57,14 @@ export async function ownAddressesOf(name: string): Promise<string[]> {
   return usable.map(({ address }) => address).filter((address) => hasAddress(address) && !isLinkLocal(address));
 }
 
+/** Returns no address if the name does not resolve. */
+export async function addressesOf(name: string): Promise<string[]> {
+  return (await lookup(name, { all: true }).catch(() => [])).map(({ address }) => address);
+}
+
 /** Whether connections to this address or name arrive at this host. */
 export async function leadsHere(address: string, port: number): Promise<boolean> {
-  const resolved = (await lookup(address, { all: true }).catch(() => [])).map((each) => each.address);
+  const resolved = await addressesOf(address);
   if (resolved.some(hasAddress)) return true;
   if (resolved.every(isNeighbourAddress)) return false;
   // NAT may forward the address to this host. If the port is free, this server takes it for the test.
