@@ -68,8 +68,10 @@ function addStoredVolume(draft: Draft, use: VolumeUse, { path, isShared, fill }:
   };
   declareVolumes(draft, (draft.layout?.volumes.findIndex(({ containerPath }) => path.startsWith(`${containerPath}/`)) ?? -1) + 1);
   const { deployed, project } = draft;
-  if (deployed !== undefined && addedVolumeOf(deployed) === undefined && keptImagePaths(deployed).includes(target)) {
-    project.report.warn(field, `hides the data that the service has kept at ${target}`, "If you need it, copy it out before this change.");
+  const hidesData = deployed !== undefined && addedVolumeOf(deployed) === undefined && keptImagePaths(deployed).includes(target);
+  if (hidesData && project.newVolumes !== "empty") {
+    const remedy = "Copy out what you need with mesarch service cp, and apply with --start-empty.";
+    project.report.refuse(field, `would hide the data that the service has kept at ${target}`, remedy);
   }
   draft.isExclusive ||= isShared && !isReadOnly;
   const filled = filledTarget(use);

@@ -7,10 +7,10 @@ import { parametersOf, translate } from "./project.ts";
 type Translated = ReturnType<typeof translate>;
 
 /** Each service is a list of mounts, optionally followed by further keys. */
-function apply(services: Record<string, string>, earlier?: Pick<Translated, "apps">, files: object = {}): Translated {
+function apply(services: Record<string, string>, earlier?: Pick<Translated, "apps">, files: object = {}, options: object = {}): Translated {
   const lines = Object.entries(services).map(([name, keys]) => `  ${name}: { image: a, volumes: ${keys} }\n`);
   const volumes = "volumes: { a:, b: { x-mesarch: { size: 2g } }, c:, own: { x-mesarch: { perInstance: true } } }";
-  return translate({ "compose.yaml": `services:\n${lines.join("")}${volumes}`, ...files }, { deployed: Object.values(earlier?.apps ?? {}) });
+  return translate({ "compose.yaml": `services:\n${lines.join("")}${volumes}`, ...files }, { deployed: Object.values(earlier?.apps ?? {}), ...options });
 }
 
 const sourcesOf = (app): string[] => app.container.volumes.flatMap(({ sharedPath, hostPath }) => sharedPath ?? hostPath ?? []);
@@ -108,7 +108,9 @@ test("a guest whose image keeps data in the holder stays its guest", (t) => {
   const deployed = { apps: { ...apps, cdn: withImageVolumes(apps.cdn, ["/cache"], { holderVolume: "volumes" }) } };
   for (const cdn of ["[]", "[c:/c]"]) t.is(apply({ ...SHARING, cdn }, deployed).apps.cdn.volumesFrom, "/shop/volumes");
   t.is(apply({ ...SHARING, cdn: "[], x-mesarch: { imageVolumes: false }" }, deployed).apps.cdn.volumesFrom, undefined);
-  t.regex(apply({ ...SHARING, cdn: "[c:/cache]" }, deployed).warnings.join(), /hides the data that the service has kept at \/cache/);
+  const hiding = { ...SHARING, cdn: "[c:/cache]" };
+  t.throws(() => apply(hiding, deployed), { message: /would hide the data that the service has kept at \/cache.*--start-empty/ });
+  t.deepEqual(sourcesOf(apply(hiding, deployed, {}, { newVolumes: "empty" }).apps.cdn), ["volumes/volume-c/data"]);
 });
 
 test("a checkout that lacks a copied path does not replace the deployed files with empty ones", (t) => {
