@@ -1,7 +1,6 @@
 /** All of a cluster in one process: the product's masters and agents, and everything around them simulated. */
 import { defaultSuspicionSettings } from "../../src/core/election/suspicion.ts";
 import { defaultMasterSettings } from "../../src/core/master/step/settings.ts";
-import { FIRST_FORMAT } from "../../src/core/registry/formats.ts";
 import { defaultMasterOptions } from "../../src/master/options.ts";
 import type { HistoryEvent, Unrecorded } from "../history/event.ts";
 import { AgentHost } from "./actors/agents.ts";
@@ -74,7 +73,7 @@ export class SimCluster {
       offerTimeoutMs: plan.offerTimeoutMs,
       historyPerFramework: plan.historySlots ?? defaultMasterSettings.historyPerFramework,
     };
-    const initialFormat = plan.oldFormat === true ? FIRST_FORMAT : defaultMasterOptions.initialFormat;
+    const initialFormat = plan.oldFormat === true ? 1 : defaultMasterOptions.initialFormat;
     const mastersWorld = { seed, time, network, server, write, options: { ...(plan.smallBatches && SMALL_BATCHES), machine, initialFormat, heartbeatMs, compactAfterMs: COMPACT_AFTER_MS, canaryMs: Math.max(defaultMasterOptions.canaryMs, 4 * heartbeatMs), suspicion: { ...defaultSuspicionSettings, silenceMs: 4 * heartbeatMs } }, storeMs: storeMs / 2, distanceMs, abandonedLands: plan.abandonedLands, hostChecks: plan.hostChecks };
     this.masters = Array.from({ length: plan.masters }, (_, i) => new MasterNode(mastersWorld, `m${i + 1}`));
     const addresses = this.masters.map(({ address }) => address);

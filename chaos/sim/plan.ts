@@ -110,7 +110,7 @@ export interface Plan {
   readonly historySlots?: number;
   /** A framework's call that takes longer is a flaw. Only for plans without faults. */
   readonly maxCallMs?: number;
-  /** The registry starts in the first format, as an earlier release created it. The order `convert` raises it. */
+  /** The registry starts in the first format, as an earlier release created it. The first leader raises it. */
   readonly oldFormat?: true;
   readonly faults: readonly Fault[];
   readonly actions: readonly Action[];

@@ -3,7 +3,7 @@
  * history, event for event.
  */
 import { createHash } from "node:crypto";
-import { STATE_ROWS_FORMAT } from "../../src/core/registry/formats.ts";
+import { NEWEST_FORMAT } from "../../src/core/registry/formats.ts";
 import { AgentRecord, FrameworkRecord, HeadRecord, LeaderRecord, MetaRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { breakForGood } from "./broken.ts";
 import { COMPACT_AFTER_MS, SimCluster } from "./cluster.ts";
@@ -237,11 +237,10 @@ function isRestoredAgent({ plan, server, agents }: SimCluster, agentId: string):
   return AgentRecord.decode(row.value).standing?.$case === "unreachableAt" && agents.every(({ id }) => id !== "" && id !== agentId);
 }
 
-/** Only an operator's command converts the registry, and an ordered conversion is done in the end (13.1). */
-function wrongFormat({ plan, server }: SimCluster): string[] {
+/** Every leader converts an older registry (13.1). */
+function wrongFormat({ server }: SimCluster): string[] {
   const { format } = MetaRecord.decode(server.get("meta")!.value);
-  const isExpected = plan.oldFormat !== true || plan.orders.some(({ name }) => name === "convert");
-  return isExpected === (format === STATE_ROWS_FORMAT) ? [] : [`the registry has format ${format} in the end`];
+  return format === NEWEST_FORMAT ? [] : [`the registry has format ${format} in the end`];
 }
 
 /** What should have been compacted: all that is older than history is kept for, however short leaderships are (13.3). */

@@ -23,8 +23,8 @@ export const speakers: Readonly<Record<string, readonly string[]>> = {
   "src/master/reporting/master-report.ts": ["#outage"],
   "src/core/model/problems/cluster.ts": ["describeMissingMaster", "describeFailingBackups"],
   "src/core/model/problems/telemetry.ts": ["describeFrameworkExportFailure"],
+  "src/core/model/releases.ts": ["releaseError"],
   "src/master/election/entrance.ts": ["describeRefusal"],
-  "src/master/election/watchtower.ts": ["doubts"],
 };
 /** Shorter texts are names and parts of sentences. */
 const SENTENCE_LENGTH = 12;

@@ -5,7 +5,7 @@ import { afterRestore } from "../core/model/access/recalled-revocations.ts";
 import { idError, newNameError } from "../core/model/ids.ts";
 import type { RestorePort } from "../core/interfaces/registry.ts";
 import { HeadRecord, MetaRecord } from "../wire/gen/mesarch/v1/registry.ts";
-import { FIRST_FORMAT, NEWEST_FORMAT, RESTORING_FORMAT } from "../core/registry/formats.ts";
+import { NEWEST_FORMAT, RESTORING_FORMAT } from "../core/registry/formats.ts";
 
 export interface RestoreOptions {
   /** There is no backup: begin empty under this cluster id; everything is adopted from the agents. */
@@ -53,7 +53,7 @@ export async function restoreRegistry(port: RestorePort, options: RestoreOptions
     ...(old && afterRestore(old, undefined, options.nowSeconds * 1_000)),
     clusterId: old?.clusterId ?? emptyClusterId!,
     generation,
-    format: old?.format ?? FIRST_FORMAT,
+    format: old?.format ?? NEWEST_FORMAT,
     // Of what was before an empty registry nothing is remembered; but that there was something, is (1.4, 5.4).
     lastEpochBefore: old === undefined ? { ...NO_EPOCH } : HeadRecord.decode(found!.head).epoch,
     holdsMaintenance: true,

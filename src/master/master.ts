@@ -28,7 +28,7 @@ import type { Authorities, MetaRecord } from "../wire/gen/mesarch/v1/registry.ts
 import { Announcer } from "./announcer.ts";
 import { RoleCycle } from "./role-cycle.ts";
 import { Candidacy } from "./election/candidacy.ts";
-import { bootstrap, clearOwnName } from "./election/entrance.ts";
+import { awaitSupportedMasters, bootstrap, clearOwnName } from "./election/entrance.ts";
 import { Follower } from "./standby/follower.ts";
 import { observeMaster } from "./reporting/gauges.ts";
 import { LeaseKeeper } from "./election/lease-keeper.ts";
@@ -318,6 +318,7 @@ export class Master implements AsyncDisposable {
     this.views.clusterIs(clusterId);
     this.#deps.telemetry.clusterIs(clusterId);
     await clearOwnName(this.#options, this.#deps, signal);
+    await awaitSupportedMasters(this.views, this.#deps, signal);
     this.#scope.run((inner) => this.#lease.run(inner));
     this.#scope.run((inner) => this.#candidacy.watchQueue(inner));
     this.#scope.run((inner) => tellOutages(this.#deps, this.views, this.#lease, inner));

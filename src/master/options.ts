@@ -6,11 +6,12 @@ import type { RateLimits } from "../core/model/bounds/rate-limits.ts";
 import { type BatchLimitSettings, defaultBatchLimit } from "./leading/batch-limit.ts";
 import { defaultPacing, type PacingSettings } from "./leading/pacer.ts";
 import type { ChoreFailures } from "./reporting/chore-failures.ts";
-import { STATE_ROWS_FORMAT } from "../core/registry/formats.ts";
+import { NEWEST_FORMAT } from "../core/registry/formats.ts";
 import type { BackupStatus } from "../wire/gen/mesarch/v1/backup.ts";
 import type { FailedDisk, Warning } from "../wire/gen/mesarch/v1/overview.ts";
 import type { Address } from "../wire/gen/mesos/v1/mesos.ts";
 import { defaultSessionQueue, type SessionQueueSettings } from "../api/master/session-queue.ts";
+import { OLDEST_PEER_RELEASE } from "../core/model/releases.ts";
 
 /** What a master process is told. Milliseconds unless the name says otherwise. */
 export interface MasterOptions {
@@ -80,7 +81,7 @@ export interface MasterOptions {
 }
 
 export const defaultMasterOptions: Omit<MasterOptions, "name" | "address"> = Object.freeze({
-  version: "0.1.0",
+  version: OLDEST_PEER_RELEASE,
   leaseTtlSeconds: 5,
   heartbeatMs: 100,
   suspicion: defaultSuspicionSettings,
@@ -95,7 +96,7 @@ export const defaultMasterOptions: Omit<MasterOptions, "name" | "address"> = Obj
   stopGraceMs: 10_000,
   cutOffMs: 5_000,
   warmUpRounds: 40,
-  initialFormat: STATE_ROWS_FORMAT,
+  initialFormat: NEWEST_FORMAT,
   weights: new Map(),
   machine: defaultMasterSettings,
 });

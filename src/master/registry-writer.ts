@@ -2,7 +2,6 @@
 import type { Sealer } from "../core/interfaces/task-seal.ts";
 import { type Change, rowKey } from "../core/registry/change.ts";
 import { type EncodedWrite, type RowEncoder, sizeOfWrite } from "../core/registry/row-encoder.ts";
-import { STATE_ROWS_FORMAT } from "../core/registry/formats.ts";
 import { fitsStateRow, stateKey, stateOf } from "../core/registry/state-rows.ts";
 import { assert } from "../util/base/assert.ts";
 import { encoded } from "../wire/encoded.ts";
@@ -31,10 +30,10 @@ export class RegistryWriter implements RowEncoder {
     return size;
   }
 
-  encode(changes: readonly Change[], previous: readonly Change["record"][], format: number): EncodedWrite[] {
+  encode(changes: readonly Change[], previous: readonly Change["record"][]): EncodedWrite[] {
     const writes: EncodedWrite[] = [];
     for (const [i, change] of changes.entries()) {
-      if (format < STATE_ROWS_FORMAT || (change.table !== "tasks" && change.table !== "history")) {
+      if (change.table !== "tasks" && change.table !== "history") {
         writes.push(this.#whole(change, previous[i] === undefined));
       } else if (change.table === "history") {
         assert(
@@ -42,15 +41,15 @@ export class RegistryWriter implements RowEncoder {
           "a history entry takes over only the rows of a deleted task",
         );
         writes.push(...this.#history(change, previous[i] as HistoryRecord | undefined));
-      } else if (!isRetirement(change, changes[i + 1])) writes.push(...this.#task(change, previous[i] as TaskRecord | undefined, format));
+      } else if (!isRetirement(change, changes[i + 1])) writes.push(...this.#task(change, previous[i] as TaskRecord | undefined));
     }
     return writes;
   }
 
-  #task(change: ChangeOf<"tasks">, stored: TaskRecord | undefined, format: number): EncodedWrite[] {
+  #task(change: ChangeOf<"tasks">, stored: TaskRecord | undefined): EncodedWrite[] {
     const { id, record } = change;
     if (stored === undefined) return change.isAdopted ? [this.#whole(change, true), deletion(stateKey(id))] : [this.#whole(change, true)];
-    if (record !== undefined && fitsStateRow(format, stored, record)) return [stateWrite(change, record)];
+    if (record !== undefined && fitsStateRow(stored, record)) return [stateWrite(change, record)];
     // A state row that was left behind would override the new row.
     return [this.#whole(change, false), deletion(stateKey(id))];
   }

@@ -98,7 +98,7 @@ class Leader {
 
   #addAgent(index: number, hasReservation: boolean): void {
     const [session, address, incarnation] = [index + 1, `agent${index}:7051`, { starts: 1, nonce: `i${index}` }];
-    this.#step({ kind: "agentOpened", session, caller: CALLER, greeting: { protocol: 5, agentId: "", incarnation, clusterId: "c1", address } });
+    this.#step({ kind: "agentOpened", session, caller: CALLER, greeting: { agentId: "", incarnation, clusterId: "c1", address } });
     const info = { hostname: `agent${index}`, resources: resourcesOf(`cpus:${AGENT_CPUS};mem:16384;disk:65536;ports:[31000-32000]`), attributes: [] };
     const { count, sumText } = new Digest();
     const report = {

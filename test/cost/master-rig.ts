@@ -8,7 +8,6 @@ import { Event as OperatorEvent } from "../../src/wire/gen/mesos/v1/master/maste
 import { FrameworkInfo_Capability_Type as Capability } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { type Call, Call_Type, Event } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { encodeJson } from "../../src/wire/json/index.ts";
-import { NEWEST_FORMAT } from "../../src/core/registry/formats.ts";
 import { decodeRow } from "../../src/master/registry-codec.ts";
 import type { AgentDouble } from "../core/master/kit/agent-double.ts";
 import type { FrameworkDouble } from "../core/master/kit/framework-double.ts";
@@ -31,8 +30,7 @@ export class MasterRig {
 
   constructor() {
     const { scenario } = this;
-    scenario.state.compatibility = { ...scenario.state.compatibility, format: NEWEST_FORMAT };
-    this.agent = scenario.agent({ protocol: 100, resources: "cpus:1000;mem:1000000;disk:1000000;ports:[1-65535]" });
+    this.agent = scenario.agent({ resources: "cpus:1000;mem:1000000;disk:1000000;ports:[1-65535]" });
     this.framework = scenario.subscribe({ roles: [ROLE], capabilities: [{ type: Capability.MULTI_ROLE }] });
     for (const mesos of [true, false]) scenario.step({ kind: "watched", on: true, mesos });
   }

@@ -4,6 +4,7 @@ import { defaultMasterSettings } from "../../src/core/master/step/settings.ts";
 import { CandidateRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { Call_Type, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { AgentClient, Masters, type Node, SchedulerClient } from "../master/masters.ts";
+import { OLDEST_PEER_RELEASE } from "../../src/core/model/releases.ts";
 
 const TRIO = ["m1", "m2", "m3"];
 
@@ -235,6 +236,7 @@ async function confirmedAgent(masters: Masters, node: Node): Promise<AgentClient
           info,
           address: "a:1",
           registrationNonce: "n1",
+          version: OLDEST_PEER_RELEASE,
           storedEpoch: undefined,
           tasks: undefined,
           listed: true,

@@ -4,6 +4,7 @@ import { AgentBatch } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { accept, RawAgent, RawScheduler, task, until, type Way } from "./rig.ts";
+import { OLDEST_PEER_RELEASE } from "../../src/core/model/releases.ts";
 
 /** Sends corrupted, truncated and random scheduler calls. */
 export async function garbledCalls(way: Way): Promise<void> {
@@ -82,6 +83,7 @@ export async function garbledReports(way: Way): Promise<void> {
         incarnation: { starts: 1, nonce: "n" },
         info: { hostname: "h", resources: [scalar("cpus", 1)] },
         registrationNonce: "n",
+        version: OLDEST_PEER_RELEASE,
         listed: true,
         held: [{ launchId: "0".repeat(32), frameworkId: "f", taskId: "t" }],
       },

@@ -22,6 +22,7 @@ import { Call, Call_Type, type Event, Event_Type } from "../../src/wire/gen/meso
 import { MemoryStore } from "../../chaos/twins/memory-store.ts";
 import { MemoryStoreServer } from "../../chaos/twins/memory-store-server.ts";
 import { eventually } from "../support/time/eventually.ts";
+import { OLDEST_PEER_RELEASE } from "../../src/core/model/releases.ts";
 
 export interface RigDoors {
   /** Default: connections are plain, and nobody is asked who it is. */
@@ -315,6 +316,7 @@ export class RawAgent extends RawStream<MasterBatch> {
         info: { hostname: this.#name, resources: [scalar("cpus", 8), scalar("mem", 4096)] },
         address: "127.0.0.1:1",
         registrationNonce: `n-${this.#name}`,
+        version: OLDEST_PEER_RELEASE,
         listed: true,
         held: this.held,
         ...this.report,

@@ -7,6 +7,7 @@ import { FrameworkInfo, TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { encodeChange } from "../../src/master/registry-codec.ts";
 import { RawAgent, RawScheduler, Rig, task, until } from "./rig.ts";
+import { OLDEST_PEER_RELEASE } from "../../src/core/model/releases.ts";
 
 /** A registry that an earlier leader left, with these tasks of framework `f` on agent `a`. */
 function registry(count: number, state: TaskState, more: (index: number) => object = () => ({})) {
@@ -21,6 +22,7 @@ function registry(count: number, state: TaskState, more: (index: number) => obje
         incarnation: { starts: 1, nonce: "i" },
         address: "127.0.0.1:1",
         registrationNonce: "n-h",
+        version: OLDEST_PEER_RELEASE,
         term: 1,
         standing: { $case: "in", value: true },
         unreachableTimeMs: 0,

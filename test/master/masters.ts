@@ -22,6 +22,7 @@ import { SimProcess } from "../../chaos/sim/world/virtual-time.ts";
 import { MemoryStore } from "../../chaos/twins/memory-store.ts";
 import { MemoryStoreServer } from "../../chaos/twins/memory-store-server.ts";
 import { scheduleOf } from "../support/time/clock-schedule.ts";
+import { OLDEST_PEER_RELEASE } from "../../src/core/model/releases.ts";
 
 export interface Node {
   readonly name: string;
@@ -245,17 +246,17 @@ export class AgentClient {
 }
 
 /** An agent with an empty work directory that this master has taken in. `name` tells it from others. */
-export async function confirmedAgent(masters: Masters, name = "a", amounts = "cpus:2000;mem:100000", master = "m1", { caller = ANONYMOUS, protocol = 1 } = {}): Promise<AgentClient> {
+export async function confirmedAgent(masters: Masters, name = "a", amounts = "cpus:2000;mem:100000", master = "m1", { caller = ANONYMOUS } = {}): Promise<AgentClient> {
   const agent = new AgentClient(masters.node(master), caller);
   const incarnation = { starts: 1, nonce: `n-${name}` };
-  const greeting = { protocol, agentId: "", incarnation, clusterId: "", storedEpoch: undefined, address: `${name}:1` };
+  const greeting = { protocol: 5, agentId: "", incarnation, clusterId: "", storedEpoch: undefined, address: `${name}:1` };
   agent.say({ session: 0, body: { $case: "greeting", value: greeting } });
   await masters.run(50);
   const resources = Resources.parse(amounts);
   const info = { hostname: name, resources: resources.ok ? resources.value.toMesos() : [], attributes: [] };
   const report = {
     agentId: "", clusterId: "", incarnation, info, address: `${name}:1`, registrationNonce: `r-${name}`, storedEpoch: undefined,
-    tasks: undefined, listed: true, held: [],
+    version: OLDEST_PEER_RELEASE, tasks: undefined, listed: true, held: [],
   };
   agent.say({ session: agent.session, body: { $case: "report", value: report } });
   await masters.run(200);

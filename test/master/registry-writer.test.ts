@@ -1,7 +1,6 @@
 /** The sizes that handlers measure before they write or offer. The layout of rows is tested in `state-rows.test.ts`. */
 import test from "ava";
 import type { Change } from "../../src/core/registry/change.ts";
-import { NEWEST_FORMAT } from "../../src/core/registry/formats.ts";
 import { sizeOfWrite } from "../../src/core/registry/row-encoder.ts";
 import { RegistryWriter } from "../../src/master/registry-writer.ts";
 import { AgentRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
@@ -11,7 +10,7 @@ function agentRow(id: string, hostname: string): Change {
 }
 
 function writtenSize(change: Change): number {
-  const [{ key, value }] = new RegistryWriter().encode([change], [undefined], NEWEST_FORMAT);
+  const [{ key, value }] = new RegistryWriter().encode([change], [undefined]);
   return sizeOfWrite(key, value);
 }
 

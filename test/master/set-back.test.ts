@@ -8,6 +8,7 @@ import { AgentInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { defaultMasterSettings } from "../../src/core/master/step/settings.ts";
 import { Digest } from "../../src/core/model/digest.ts";
 import { AgentClient, Masters, SchedulerClient } from "./masters.ts";
+import { OLDEST_PEER_RELEASE } from "../../src/core/model/releases.ts";
 
 const TRIO = ["m1", "m2", "m3"];
 const OPTIONS = { machine: { ...defaultMasterSettings, agentPingIntervalMs: 300 } };
@@ -27,6 +28,7 @@ function report(agent: AgentClient, agentId = "", actedOn?: BatchMark): void {
     info: AgentInfo.fromPartial({ hostname: "host-a" }),
     address: "a:6051",
     registrationNonce: "secret",
+    version: OLDEST_PEER_RELEASE,
     storedEpoch: undefined,
     tasks: { count: digest.count, sum: digest.sumText },
     listed: true,

@@ -9,7 +9,7 @@ import { retire } from "../../src/core/master/tasks/history.ts";
 import { limits } from "../../src/core/model/bounds/limits.ts";
 import { Pipeline } from "../../src/core/pipeline.ts";
 import { fold } from "../../src/core/registry/fold.ts";
-import { NEWEST_FORMAT, STATE_ROWS_FORMAT } from "../../src/core/registry/formats.ts";
+import { NEWEST_FORMAT } from "../../src/core/registry/formats.ts";
 import { effectOfWrite, type EncodedWrite, keyOfWrite } from "../../src/core/registry/row-encoder.ts";
 import { announcement, historyId, stateKey, stateOf, withState } from "../../src/core/registry/state-rows.ts";
 import { Tables } from "../../src/core/registry/tables.ts";
@@ -31,12 +31,10 @@ class Replica {
   readonly server = new MemoryStoreServer();
   readonly standby = new Tables();
   readonly heads: HeadRecord[] = [];
-  readonly #leader: Tables;
   readonly #pipeline: Pipeline<EncodedWrite, never>;
   readonly #position = { revision: 0, headModRevision: 0 };
 
-  constructor(leader: Tables, rows: number = limits.batchRows) {
-    this.#leader = leader;
+  constructor(rows: number = limits.batchRows) {
     this.#pipeline = new Pipeline({ rows, bytes: limits.batchBytes }, keyOfWrite, effectOfWrite);
   }
 
@@ -46,7 +44,7 @@ class Replica {
 
   commit(): void {
     for (let batch = this.#pipeline.next(); batch !== undefined; batch = this.#pipeline.next()) {
-      const head = HeadRecord.fromPartial({ epoch: EPOCH, n: this.heads.length + 1, ...announcement(this.#leader.meta!.format, batch.writes) });
+      const head = HeadRecord.fromPartial({ epoch: EPOCH, n: this.heads.length + 1, ...announcement(batch.writes) });
       this.heads.push(head);
       const revision = this.server.apply([{ key: "head", value: HeadRecord.encode(head).finish() }, ...batch.writes]);
       const decoded = decodeRevision(this.server.since(revision)[0]!.writes, this.standby);
@@ -76,12 +74,6 @@ function contents(tables: Tables): object {
   };
 }
 
-function converted(): Scenario {
-  const s = new Scenario();
-  s.operator(CONVERT);
-  return s;
-}
-
 /** Launches a task and lets it run. Returns a function that finishes it. */
 function launch(s: Scenario, id: string, more: Partial<TaskInfo> = {}): () => void {
   const agent = s.agent({ hostname: id });
@@ -100,59 +92,35 @@ const taskWrites = (s: Scenario): EncodedWrite[] =>
 const shapeOf = ({ key, value }: EncodedWrite): string => `${value === undefined ? "delete" : "put"} ${key[0]}${key.endsWith("/s") ? "/s" : ""}`;
 
 test("4.6 a task's specification is written once in its whole life", (t) => {
-  const s = converted();
+  const s = new Scenario();
   launch(s, "t1")();
   t.is(s.tables.history.size, 1);
   t.deepEqual(taskWrites(s).map(shapeOf), ["put t", "put t/s", "put t/s", "put t/s"]);
   t.is(taskWrites(s).filter(({ value }) => Buffer.from(value!).includes(COMMAND)).length, 1);
 });
 
-test("13.1 an unconverted registry gets only rows and heads that an older master reads", (t) => {
-  const s = new Scenario();
-  launch(s, "t1")();
-  t.deepEqual(taskWrites(s).map(shapeOf), ["put t", "put t", "put t", "delete t", "put h"]);
-  t.deepEqual(announcement(s.tables.meta!.format, taskWrites(s)), { ops: 5 });
-});
-
 test("4.6, 13.16 a task with secrets is always written whole", (t) => {
-  const s = converted();
+  const s = new Scenario();
   const variables = [{ name: "KEY", type: 2, secret: { type: 2, value: { data: Buffer.from("secret") } } }];
   launch(s, "t1", { command: TaskInfo.fromPartial({ command: { value: "true", environment: { variables } } } as object).command })();
   const puts = taskWrites(s).filter(({ value }) => value !== undefined);
   t.deepEqual(puts.map(shapeOf), ["put t", "put t", "put t", "put h"]);
 });
 
-test("13.1 the conversion is one write, is refused while an older master is a candidate, and can be repeated", (t) => {
+test("13.1 a leadership's first write converts an older registry, and the command then writes nothing", (t) => {
   const s = new Scenario();
-  const finish = launch(s, "t1");
-  s.step({ kind: "compatibility", compatibility: { format: STATE_ROWS_FORMAT - 1, canSeal: false } });
-  t.regex(JSON.stringify(s.operator(CONVERT)), /"refused".*upgrade all masters first/);
   t.is(s.tables.meta!.format, 1);
-
-  s.step({ kind: "compatibility", compatibility: { format: NEWEST_FORMAT, canSeal: false } });
-  for (const expected of [["meta"], []]) {
-    t.regex(JSON.stringify(s.operator(CONVERT)), /has format 4; no master can be rolled back/);
-    t.deepEqual(
-      s.steps.at(-1)!.atoms.flatMap(({ writes }) => writes.map(keyOfWrite)),
-      expected,
-    );
-  }
-  finish();
-  t.deepEqual(taskWrites(s).map(shapeOf), ["put t", "put t", "put t/s", "put t/s"]);
-});
-
-test("13.1 an older master, which reads only `ops`, finds the converting batch incomplete", (t) => {
-  const s = converted();
-  const replica = new Replica(s.tables);
-  replica.add(...s.steps);
-  replica.commit();
-  t.like(replica.heads, [{ ops: 0, countedOps: 1 }]);
+  s.agent();
+  const [first] = s.steps.flatMap(({ atoms }) => atoms);
+  t.like(first!.changes, [{ table: "meta", record: { format: NEWEST_FORMAT } }]);
+  t.regex(JSON.stringify(s.operator(CONVERT)), /has format 4/);
+  t.deepEqual(s.steps.at(-1)!.atoms, []);
 });
 
 test("4.6 a task whose state row is damaged is ignored, so that it is not launched again", (t) => {
-  const s = converted();
+  const s = new Scenario();
   launch(s, "t1");
-  const replica = new Replica(s.tables);
+  const replica = new Replica();
   replica.add(...s.steps);
   replica.commit();
   const [launchId] = s.tables.tasks.keys();
@@ -171,9 +139,9 @@ for (const [name, suffix] of [
   ["state row", "/s"],
 ]) {
   test(`4.6 adopting a task whose ${name} was damaged deletes its old state row`, (t) => {
-    const s = converted();
+    const s = new Scenario();
     launch(s, "t1");
-    const replica = new Replica(s.tables);
+    const replica = new Replica();
     replica.add(...s.steps);
     replica.commit();
     const { launchId, frameworkId, agentId, info } = [...s.tables.tasks.values()][0]!;
@@ -200,10 +168,10 @@ test("4.6, 13.1 a state row keeps the fields of a newer version", (t) => {
 });
 
 test("a snapshot's summary counts each task once, and finished ones as history", async (t) => {
-  const s = converted();
+  const s = new Scenario();
   launch(s, "t1")();
   launch(s, "t2");
-  const replica = new Replica(s.tables);
+  const replica = new Replica();
   replica.add(...s.steps);
   replica.commit();
   const rows = new Map(replica.server.rows().map(({ key, value }) => [key, value]));
@@ -228,7 +196,6 @@ const actions = fc.record({
     "wrap",
     "delete",
     "prune",
-    "convert",
   ),
   launch: fc.nat(3),
   variant: fc.nat(7),
@@ -241,7 +208,6 @@ function act({ state, tables }: Scenario, tx: Tx, { kind, launch, variant }: Act
   const stored = tables.tasks.get(launchId);
   const put = (record: TaskRecord | undefined): void => tx.put({ table: "tasks", id: launchId, record });
   const entry = [...tables.history].at(variant % Math.max(1, tables.history.size));
-  if (kind === "convert") return tx.put({ table: "meta", id: "", record: { ...tables.meta!, format: STATE_ROWS_FORMAT } });
   if (kind === "prune") return entry && tx.put({ table: "history", id: entry[0], record: undefined });
   if (kind === "wrap") {
     // The last slot of the ring is filled, so that the next entry reuses the first.
@@ -284,12 +250,11 @@ function act({ state, tables }: Scenario, tx: Tx, { kind, launch, variant }: Act
 
 test("4.6 property: a standby and a load both have the leader's tasks and history, and no row is orphaned", async (t) => {
   const property = fc.property(
-    fc.boolean(),
     fc.integer({ min: 4, max: 30 }),
     fc.array(actions, { maxLength: 60, size: "max" }),
-    (isNew, rows, script) => {
-      const s = isNew ? converted() : new Scenario();
-      const replica = new Replica(s.tables, rows);
+    (rows, script) => {
+      const s = new Scenario();
+      const replica = new Replica(rows);
       replica.add(...s.steps);
       const check = (): void => {
         replica.commit();

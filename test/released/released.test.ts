@@ -14,7 +14,7 @@ import { promisify } from "node:util";
 import test, { type ExecutionContext } from "ava";
 import { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
 import { IMAGE_BLOBS_PATH } from "../../src/core/model/images/uploaded-images.ts";
-import { STATE_ROWS_FORMAT } from "../../src/core/registry/formats.ts";
+import { NEWEST_FORMAT } from "../../src/core/registry/formats.ts";
 import { ApiClient, OperatorClient } from "../../src/sdk/index.ts";
 import { Btrfs } from "../support/hosts/btrfs.ts";
 import { runCliInProcess, runCliWithEnv } from "../support/cli-in-process.ts";
@@ -207,16 +207,12 @@ for (const { name } of folders) {
 
   // Later releases create their registries in the format with state rows.
   if (held !== undefined) continue;
-  test.serial(`${name}: its registry is converted only on command, and keeps its tasks`, async (t) => {
+  test.serial(`${name}: its registry is converted by the first leader, and keeps its tasks`, async (t) => {
     const cluster = await reopened();
     const json = async (...args: string[]) => JSON.parse(await said(t, cluster, ...args, "-o", "json"));
     using operator = new OperatorClient({ masters: cluster.masters });
-    t.true((await operator.status()).registryFormat! < STATE_ROWS_FORMAT);
-    const unconfirmed = await runCliInProcess([cluster.masters], "registry", "convert");
-    t.regex(unconfirmed.err, /not confirmed: .* no master could be rolled back/);
-    t.like(await json("registry", "convert", "--yes"), { kind: "Done", order: "convert" });
+    await eventually("the registry is not converted", async () => (await operator.status()).registryFormat === NEWEST_FORMAT);
     t.like(await json("registry", "convert"), { kind: "Done", order: "convert" });
-    t.is((await operator.status()).registryFormat, STATE_ROWS_FORMAT);
     t.like(column(await listed(cluster.masters, "task list --all"), "state"), expected.tasks);
   });
 }

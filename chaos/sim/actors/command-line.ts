@@ -2,7 +2,7 @@
  * People at the command line: they give orders to whoever leads, and ask again until each is answered. What a restore
  * took back they order anew.
  */
-import { STATE_ROWS_FORMAT } from "../../../src/core/registry/formats.ts";
+import { NEWEST_FORMAT } from "../../../src/core/registry/formats.ts";
 import { epochText } from "../../../src/util/base/epoch.ts";
 import { encoded } from "../../../src/wire/encoded.ts";
 import { OperatorRequest, OperatorResponse } from "../../../src/wire/gen/mesarch/v1/operator.ts";
@@ -114,7 +114,7 @@ export class CommandLine {
   }
 
   #convert(): void {
-    void this.#lastingly("convert", () => this.#ask("convert", { format: STATE_ROWS_FORMAT }, { $case: "convertRegistry", value: {} }));
+    void this.#lastingly("convert", () => this.#ask("convert", { format: NEWEST_FORMAT }, { $case: "convertRegistry", value: {} }));
   }
 
   enableNetwork(range: string): void {

@@ -1,7 +1,7 @@
 /** Writes a full cluster into an empty etcd. That takes a fraction of the time of registering the agents and launching their tasks. */
 import type { TaskSeal } from "../../../src/core/interfaces/task-seal.ts";
 import type { Change } from "../../../src/core/registry/change.ts";
-import { STATE_ROWS_FORMAT } from "../../../src/core/registry/formats.ts";
+import { NEWEST_FORMAT } from "../../../src/core/registry/formats.ts";
 import { fitsStateRow, stateKey, stateOf } from "../../../src/core/registry/state-rows.ts";
 import { connectForRestore } from "../../../src/master/etcd/restore.ts";
 import { encodeChange } from "../../../src/master/registry-codec.ts";
@@ -24,6 +24,7 @@ import {
 import { AUTHORITY_KEY } from "./identities.ts";
 import { AGENT_RESOURCES, type LongTask } from "./scale-load.ts";
 import { healthyStatus, instanceInfo } from "./service-instances.ts";
+import { OLDEST_PEER_RELEASE } from "../../../src/core/model/releases.ts";
 
 /** The quota that `mesarch setup` configures. */
 export const ETCD_QUOTA_BYTES: number = 4 * 2 ** 30;
@@ -32,8 +33,8 @@ export const ETCD_QUOTA_BYTES: number = 4 * 2 ** 30;
 const ROWS_PER_TRANSACTION = 128;
 const WRITERS = 8;
 
-const META = MetaRecord.fromPartial({ clusterId: CLUSTER_ID, generation: 1, format: STATE_ROWS_FORMAT });
-const AGENT = AgentRecord.fromPartial({ term: 1, generation: 1, bootId: BOOT_ID, standing: { $case: "in", value: true } });
+const META = MetaRecord.fromPartial({ clusterId: CLUSTER_ID, generation: 1, format: NEWEST_FORMAT });
+const AGENT = AgentRecord.fromPartial({ term: 1, generation: 1, version: OLDEST_PEER_RELEASE, bootId: BOOT_ID, standing: { $case: "in", value: true } });
 const { TASK_RUNNING, TASK_STAGING } = TaskState;
 const TASK = TaskRecord.fromPartial({ agentTerm: 1, generation: 1, state: TASK_RUNNING, latestState: TASK_RUNNING, seq: 1, role: LONG_ROLE });
 
@@ -87,7 +88,7 @@ function* agentRows({ agentId, framework, tasks, ...registration }: PreloadedAge
 function taskRows(running: TaskRecord, seal: TaskSeal | undefined): Row[] {
   const id = running.launchId;
   const launched = { ...running, state: TASK_STAGING, latestState: TASK_STAGING, seq: 0, status: undefined, uuid: new Uint8Array() };
-  if (!fitsStateRow(STATE_ROWS_FORMAT, launched, running)) return [encode({ table: "tasks", id, record: running }, seal)];
+  if (!fitsStateRow(launched, running)) return [encode({ table: "tasks", id, record: running }, seal)];
   return [encode({ table: "tasks", id, record: launched }, seal), [stateKey(id), encoded(TaskStateRecord, stateOf(running))]];
 }
 

@@ -2,7 +2,6 @@
  * Adds to a message for a master what only the shell knows about the host:
  *
  *   message    gets
- *   greeting   whether the agent takes part in the cluster network
  *   report     the identity of the machine, which reveals a clone (8.22)
  *   pong       everything that can change during a session: faults, warnings and the state of the disks
  */
@@ -19,9 +18,6 @@ export function withHostFacts(message: AgentMessage, context: AgentContext, disk
   const { ports } = context;
   const { body } = message;
   switch (body?.$case) {
-    case "greeting":
-      if (ports.network === undefined) return message;
-      return { ...message, body: { $case: "greeting", value: { ...body.value, supportsNetwork: true } } };
     case "report":
       return { ...message, body: { $case: "report", value: { ...body.value, machine: ports.ownMachine?.() } } };
     case "pong":

@@ -1,5 +1,5 @@
 /** An agent's question to the masters whether another agent may have a snapshot (21.1). */
-import { type ChannelCredentials, status } from "@grpc/grpc-js";
+import type { ChannelCredentials } from "@grpc/grpc-js";
 import type { CheckFetch } from "../../core/interfaces/copy-transport.ts";
 import { onAbort } from "../../util/async/abort.ts";
 import { scaled } from "../../util/async/timeout.ts";
@@ -23,7 +23,7 @@ export function fetchChecker(masters: () => readonly string[], credentials: Chan
   };
 }
 
-/** Resolves with undefined if the call fails. A master of release 0.4.0 lacks the call, which counts as a confirmation. */
+/** Resolves with undefined if the call fails. */
 async function ask(
   address: string,
   request: CheckAssignmentRequest,
@@ -33,8 +33,8 @@ async function ask(
   const { path, requestSerialize, responseDeserialize } = DelegationServiceService.checkAssignment;
   const client = openClient(address, { kind: "member", credentials });
   const { promise, resolve } = Promise.withResolvers<boolean | undefined>();
-  const call = client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, callTimeout(scaled(TIMEOUT_MS)), (error, response) =>
-    resolve(error?.code === status.UNIMPLEMENTED ? true : response?.isAssigned),
+  const call = client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, callTimeout(scaled(TIMEOUT_MS)), (_error, response) =>
+    resolve(response?.isAssigned),
   );
   const stopListening = onAbort(signal, () => call.cancel());
   const answer = await promise;

@@ -1,8 +1,7 @@
 /**
  * One end of a stream between two masters: proves who this process is, and finds out whether the other is who it says
  * (2.19). Each side sends a challenge with its first heartbeat and answers the other's with a keyed hash over both, the
- * direction and the names; the key is the secret in the own candidate's row, which only masters can read. What an older
- * master says carries neither.
+ * direction and the names; the key is the secret in the own candidate's row, which only masters can read.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import type { PeerListener } from "../../core/interfaces/peers.ts";
@@ -125,5 +124,4 @@ const blank: PeerHeartbeat = Object.freeze({
   address: "",
   challenge: none,
   proof: none,
-  proofsOnly: false,
 });

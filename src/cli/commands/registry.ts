@@ -1,7 +1,6 @@
 /** `mesarch registry`: prints the rows, converts their format, and starts a new generation after a restore of etcd. */
 import { tasksForOutput } from "../../core/model/redaction/output.ts";
 import { type SecretsFlags, showSecretsOption, unlessShown } from "../output/show-secrets.ts";
-import { STATE_ROWS_FORMAT } from "../../core/registry/formats.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { connectionOptions } from "../config/client-options.ts";
 import { list, text } from "../config/declare.ts";
@@ -51,12 +50,8 @@ export const define: Define = (command, io) => {
     .description("switch a cluster that an older version created to the current, cheaper format; older masters cannot run afterwards");
   clientCommand(convert)
     .option("-y, --yes", "confirm; without it, the command only shows what it would do")
-    .action((flags: { yes?: boolean }) =>
+    .action(() =>
       withClient(convert, io, async (client) => {
-        if (flags.yes !== true && ((await client.operator.status()).registryFormat ?? 0) < STATE_ROWS_FORMAT) {
-          const message = `not confirmed: the registry would get format ${STATE_ROWS_FORMAT}, and no master could be rolled back to a version without it`;
-          throw new MesarchError("invalid", message, { remedy: "Upgrade all masters and take a backup first. To confirm, add --yes." });
-        }
         await client.done("convert", "registry", await client.operator.convertRegistry());
       }),
     );

@@ -43,7 +43,7 @@ export function fold(state: AgentState, { record, actedOn, pastOperations }: Jou
 
 export function snapshot(state: AgentState): JournalRecord[] {
   const operations = state.reservations.snapshot();
-  // An older agent skips an unknown field, but does not start with an unknown record (15.8).
+  // An agent skips an unknown field, but does not start with an unknown record (13.1).
   const pastOperations = state.reservations.isEmpty ? operations : undefined;
   const records: JournalRecord[] = [
     { record: { $case: "identity", value: state.identity }, actedOn: state.actedOn, ...(pastOperations && { pastOperations }) },

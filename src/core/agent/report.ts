@@ -7,16 +7,12 @@ import type { EpochId } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type AgentState, type AgentTask, type Leader, latestUpdate, phaseOf } from "./state.ts";
 import { stateOf } from "./status-stream.ts";
-
-/**
- * Version of the session's messages that this agent speaks (13.1). 2: it remembers the FrameworkInfo of launches (8.14). 4: it runs
- * executors and task groups (6.8). 5: it applies offer operations (15.3).
- */
-export const SESSION_PROTOCOL = 5;
+import { OLDEST_PEER_RELEASE } from "../model/releases.ts";
+import { SENT_FOR_PREVIOUS_RELEASE } from "../model/rolling-upgrade.ts";
 
 export function greetingOf(state: AgentState): Greeting {
   return {
-    protocol: SESSION_PROTOCOL,
+    ...SENT_FOR_PREVIOUS_RELEASE.greeting,
     agentId: state.identity.agentId,
     incarnation: state.settings.incarnation,
     clusterId: state.identity.clusterId,
@@ -56,7 +52,7 @@ function reportWith(state: AgentState, leader: Leader, listed: boolean, held: He
     ...(!state.confirmedOnce && { history: settings.history, isReclaiming: settings.isReclaiming }),
     shortcomings: settings.shortcomings?.join("; ") || undefined,
     limits: settings.limits,
-    version: settings.version,
+    version: settings.version ?? OLDEST_PEER_RELEASE,
     ...(settings.revocable !== undefined && { revocable: { resources: settings.revocable.toMesos() } }),
     operations: listed ? state.reservations.snapshot() : state.reservations.summary(),
   };

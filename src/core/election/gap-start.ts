@@ -69,11 +69,6 @@ export function canUseHeartbeat(known: KnownLeader | undefined, epoch: Epoch, ha
   return !hasBacklog || (known !== undefined && compareEpochs(known.epoch, epoch) === 0);
 }
 
-/** A leader of 0.6.0 or earlier reports only how long its transaction has been unanswered. It counts as having served until it sent that. */
-export function olderLeader(epoch: Epoch, stuckMs: number, now: number): KnownLeader {
-  return { epoch, beganAt: now - stuckMs, ledMs: 0 };
-}
-
 /** The end of a row's last gap, in milliseconds since its leadership began. */
 export function recordedUntilMs({ stalls }: LeaderRecord): number {
   const last = stalls?.listed.at(-1);

@@ -54,9 +54,9 @@ export function nearlyFull(state: MasterState, _tx: Tx, { reason }: Of<"nearlyFu
 }
 
 export function compatibility(state: MasterState, tx: Tx, input: Of<"compatibility">): void {
-  const couldSealDefinitions = state.compatibility.canSealDefinitions;
+  const couldSeal = state.compatibility.canSeal;
   state.compatibility = input.compatibility;
-  if (input.compatibility.canSealDefinitions !== couldSealDefinitions) storeEncryption.begin(state, tx.now);
+  if (input.compatibility.canSeal !== couldSeal) storeEncryption.begin(state, tx.now);
 }
 
 /** Changes the policy in place, so that long answers that are under way follow the new ACLs, too. */

@@ -16,16 +16,6 @@ export const agentCapabilities: readonly AgentInfo_Capability[] = [
   Capability.TASK_RESOURCE_LIMITS,
 ].map((type) => ({ type }));
 
-/** The first version of the session's messages that has offer operations. */
-export const APPLIES_OPERATIONS = 5;
-
-const OF_OPERATIONS: readonly unknown[] = [Capability.RESOURCE_PROVIDER, Capability.RESIZE_VOLUME, Capability.AGENT_OPERATION_FEEDBACK];
-
-/** @param protocol the version of the agent's session. It is known only while the agent is connected. */
-export function capabilitiesAt(protocol: number = APPLIES_OPERATIONS): AgentInfo_Capability[] {
-  return agentCapabilities.filter(({ type }) => protocol >= APPLIES_OPERATIONS || !OF_OPERATIONS.includes(type));
-}
-
 /** Clients derive the address of the agent's HTTP API from its pid. */
 export function agentPid(host: string, port = AGENT_HTTP_PORT): string {
   return `slave(1)@${hostPort(host, port)}`;

@@ -13,10 +13,10 @@ export interface EncodedWrite {
 }
 
 export interface RowEncoder {
-  /** The size in bytes of a change whose record is written whole. Limits apply to this size, whatever the format (3.9). */
+  /** The size in bytes of a change whose record is written whole. Limits apply to this size, also if only a state row is written (3.9). */
   sizeOf(change: Change): number;
-  /** Encodes one atom for a registry of this format. `previous[i]` is the record that `changes[i]` replaced. */
-  encode(changes: readonly Change[], previous: readonly Change["record"][], format: number): EncodedWrite[];
+  /** Encodes one atom. `previous[i]` is the record that `changes[i]` replaced. */
+  encode(changes: readonly Change[], previous: readonly Change["record"][]): EncodedWrite[];
 }
 
 /** The protobuf framing of one operation. */

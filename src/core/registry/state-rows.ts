@@ -12,7 +12,6 @@ import type { HeadRecord, HistoryRecord, TaskRecord, TaskStateRecord } from "../
 import type { ExecutorID, TaskInfo, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import { hasSecrets } from "../model/access/secrets.ts";
 import { keyPrefixes } from "./change.ts";
-import { STATE_ROWS_FORMAT } from "./formats.ts";
 
 const PREFIX = `${keyPrefixes.tasks}/`;
 const SUFFIX = "/s";
@@ -66,9 +65,9 @@ export function historyId(frameworkId: string, slot: number): string {
  * encrypts them with the key that the masters have at that time (13.16). So is a confidential task with a status message, because a
  * state row is not encrypted.
  */
-export function fitsStateRow(format: number, stored: TaskRecord, next: TaskRecord): boolean {
+export function fitsStateRow(stored: TaskRecord, next: TaskRecord): boolean {
   if (next.confidential === true && Boolean(next.status?.message)) return false;
-  return format >= STATE_ROWS_FORMAT && SPECIFICATION_FIELDS.every((field) => sameContent(stored[field], next[field])) && !hasSecrets(next.info);
+  return SPECIFICATION_FIELDS.every((field) => sameContent(stored[field], next[field])) && !hasSecrets(next.info);
 }
 
 /** `history` is given for a finished task. Unknown fields are included, because a newer version may count them as state (13.1). */
@@ -118,13 +117,9 @@ export function withState(task: TaskRecord, row: TaskStateRecord): TaskRecord {
 
 /**
  * The fields of a head that announce the rows of its batch (3.10). The leader does not know which state rows exist, and etcd does not
- * report the deletion of a missing key, so those deletions are not counted.
- *
- * An older master reads only `ops`. It finds the batch that raises the format incomplete, reloads, and refuses the format. This stops a
- * master that had no candidate key during the conversion from leading later.
+ * report the deletion of a missing key, so those deletions are not counted. Only heads of formats 1 to 3 use `ops`.
  */
-export function announcement(format: number, writes: readonly { key: string; value?: Uint8Array }[]): Pick<HeadRecord, "ops" | "countedOps"> {
-  if (format < STATE_ROWS_FORMAT) return { ops: writes.length };
+export function announcement(writes: readonly { key: string; value?: Uint8Array }[]): Pick<HeadRecord, "ops" | "countedOps"> {
   let countedOps = 0;
   for (const { key, value } of writes) if (value !== undefined || launchOfStateKey(key) === undefined) countedOps += 1;
   return { ops: 0, countedOps };

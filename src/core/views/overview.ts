@@ -17,7 +17,7 @@ const remedies = {
   masterCertificate: "Renew this certificate on the host of the master that has answered.",
   missingMaster: "Start that master. If its host is lost for good, see docs/cluster/hosts.md.",
   noLeader: "Tasks keep running. Check the other warnings, etcd and the masters' logs.",
-  oldMaster: "Upgrade that master: see docs/upgrade/README.md.",
+  oldMaster: "Upgrade or stop that master: see docs/upgrade/README.md.",
   etcdMember: 'Run mesarch host members on a master\'s host, and see "etcd" in docs/reference/warnings.md.',
   setBack: "Tasks keep running. Find out first whether the cluster runs on another etcd: see docs/recover/cluster-state.md, Old masters return.",
   heldMaintenance: "See mesarch maintenance status. Cancel what has ended since the backup, and continue the rest with mesarch snapshot accept.",

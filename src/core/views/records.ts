@@ -25,6 +25,7 @@ import { addressText, subnetText } from "../model/network/cluster-network.ts";
 import { type Protection, protectionProblem } from "../model/network/network-protection.ts";
 import { networkOf } from "../registry/tables/subnets.ts";
 import { CUT_OFF_PROBLEM } from "../model/network/links.ts";
+import { SENT_FOR_PREVIOUS_RELEASE } from "../model/rolling-upgrade.ts";
 
 /** Each agent chooses its version string, so their number needs a bound. */
 const MAX_VERSIONS = 16;
@@ -139,7 +140,7 @@ export function statusView(tables: Tables, live?: LiveFacts, withOverview = fals
     faults: faultsOf(tables, live, [...warnings]),
     overview: withOverview ? overviewOf(tables, warnings) : undefined,
     registryFormat: tables.meta?.format,
-    network: { settings: tables.meta?.network?.settings, supportsProtection: true },
+    network: { settings: tables.meta?.network?.settings, ...SENT_FOR_PREVIOUS_RELEASE.networkStatus },
     ...(tables.meta?.hasTelemetryNamespace === true && { telemetryNamespace: tables.meta.clusterId }),
     ...(jwtWarning && { jwtWarning }),
   };

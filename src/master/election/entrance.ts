@@ -10,6 +10,7 @@ import type { MasterOptions } from "../options.ts";
 import { HeadRecord, MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { decodeCandidate } from "../registry-codec.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
+import { releaseError } from "../../core/model/releases.ts";
 
 /** The defaults that a cluster of an earlier release does not get, because they would change what runs there. */
 const NEW_CLUSTER = {
@@ -87,6 +88,23 @@ export async function clearOwnName(options: MasterOptions, deps: MasterDeps, sig
       });
     }
     if (outcome === "refused") await patiently(deps, signal, () => store.remove(candidate.key, candidate.createRevision, signal));
+  }
+}
+
+/**
+ * Waits while a master of an unsupported release is queued (13.1), so that this master never takes over a cluster that skipped an upgrade.
+ * It does not exit, because the key of a stopped master stays until its lease ends.
+ */
+export async function awaitSupportedMasters(views: LeaderViews, deps: MasterDeps, signal: AbortSignal): Promise<void> {
+  const { store, clock, telemetry } = deps;
+  for (let logged = ""; ; await delay(OBSTACLE_LOOK_MS, signal, clock)) {
+    const candidates = await patiently(deps, signal, () => store.candidates(signal));
+    const records = candidates.flatMap(({ key, value }) => decodeCandidate(key, value) ?? []);
+    const [reason = ""] = records.flatMap(({ master, version }) => releaseError(`master ${master}`, version) ?? []);
+    views.obstacleIs(reason);
+    if (reason === "") return;
+    if (reason !== logged) telemetry.log.error(`this master is not a candidate for leadership: ${reason}`);
+    logged = reason;
   }
 }
 

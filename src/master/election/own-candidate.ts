@@ -7,6 +7,7 @@ import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { CandidateRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
 import { NEWEST_FORMAT } from "../../core/registry/formats.ts";
+import { SENT_FOR_PREVIOUS_RELEASE } from "../../core/model/rolling-upgrade.ts";
 
 /** All that this version reads. */
 const FORMATS = Array.from({ length: NEWEST_FORMAT }, (_, i) => i + 1);
@@ -54,7 +55,7 @@ export class OwnCandidate {
     const { self, store, clock, lease } = this.#options;
     this.#deposals = this.#deposals.filter((at) => clock.now() - at < DEPOSAL_MEMORY_MS);
     const candidateKey = this.key;
-    this.#row = { ...self, formats: FORMATS, opensDefinitions: true, protectsNetwork: true, deposals: this.#deposals.length, reach: undefined };
+    this.#row = { ...self, formats: FORMATS, ...SENT_FOR_PREVIOUS_RELEASE.candidate, deposals: this.#deposals.length, reach: undefined };
     const queued = await store.enqueue(candidateKey, CandidateRecord.encode(this.#row).finish(), signal).catch((error: unknown) => {
       if (error instanceof LeaseLost) lease.lost();
       throw error;

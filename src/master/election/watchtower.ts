@@ -14,6 +14,7 @@ import { type PeerHeartbeat, Verdict_Kind } from "../../wire/gen/mesarch/v1/peer
 import type { CandidateRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { decodeCandidate } from "../registry-codec.ts";
 import { DeathProbes } from "./death-probes.ts";
+import { releaseError } from "../../core/model/releases.ts";
 
 export interface KnownCandidate {
   readonly key: string;
@@ -23,7 +24,7 @@ export interface KnownCandidate {
 }
 
 /** The part of a heartbeat that the master's present state decides. */
-export type OwnState = Omit<PeerHeartbeat, "verdicts" | "challenge" | "proof" | "proofsOnly">;
+export type OwnState = Omit<PeerHeartbeat, "verdicts" | "challenge" | "proof">;
 
 export interface WatchtowerOptions {
   readonly self: { readonly master: string; readonly incarnation: string; readonly address: string };
@@ -68,8 +69,6 @@ export class Watchtower implements AsyncDisposable {
   #lastVerdicts = "";
   /** Whether nothing was suspected when `onChange` was last called. */
   #wasCalm = false;
-  /** From here on nobody is believed without a proof (2.19). */
-  #proofsOnly = false;
   #lastBeatAt: number;
   #longPauseEndedAt = -Infinity;
   #cancelBeat: () => void = () => {};
@@ -102,7 +101,6 @@ export class Watchtower implements AsyncDisposable {
       if (record === undefined) this.#options.onUnreadable(key);
       return record === undefined ? [] : [{ key, createRevision, record, candidate }];
     });
-    if (this.#candidates.length > 1 && this.#unproved().length === 0) this.#proofsOnly = true;
     this.#suspicion.candidatesAre(this.#present(), this.#candidates.map(asSuspect));
     const queued = new Set(this.#candidates.map(({ record }) => record.incarnation));
     for (const incarnation of this.#closedAt.keys()) if (!queued.has(incarnation)) this.#closedAt.delete(incarnation);
@@ -124,14 +122,9 @@ export class Watchtower implements AsyncDisposable {
     return this.#candidates;
   }
 
-  /** Of masters that cannot prove who they are, for operators. */
+  /** Warnings about masters of an unsupported release, which have queued after this one (13.1). */
   get doubts(): readonly string[] {
-    return this.#unproved().map(({ record: { master, address, version } }) => {
-      const who = `master ${master} at ${address} (version ${version || "unknown"}) cannot prove its identity`;
-      return this.#proofsOnly
-        ? `${who}, so its heartbeats are ignored: until it is upgraded, its failure is noticed only when its lease expires`
-        : `${who}, so other programs could send heartbeats in its name: upgrade it`;
-    });
+    return this.#candidates.flatMap(({ record }) => releaseError(`master ${record.master}`, record.version) ?? []);
   }
 
   /** Keys this master may depose now. */
@@ -197,7 +190,7 @@ export class Watchtower implements AsyncDisposable {
     const said = [...this.#suspicion.verdicts(now)];
     this.#lastVerdicts = String(said);
     const verdicts = said.map(([candidateKey, kind]) => ({ candidateKey, kind: toWire[kind] }));
-    this.#options.links.broadcast({ ...this.#options.ownState(), verdicts, challenge: none, proof: none, proofsOnly: this.#proofsOnly });
+    this.#options.links.broadcast({ ...this.#options.ownState(), verdicts, challenge: none, proof: none });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -232,9 +225,9 @@ export class Watchtower implements AsyncDisposable {
     return now;
   }
 
+  /** A heartbeat counts only if its sender has proved that it wrote its row (2.19). */
   #heard(beat: PeerHeartbeat, proved: boolean): void {
-    if (beat.master === this.#options.self.master || !this.#isBelieved(beat.master, proved)) return;
-    if (proved && beat.proofsOnly) this.#proofsOnly = true;
+    if (beat.master === this.#options.self.master || !proved) return;
     const heartbeat: HeardHeartbeat = {
       master: beat.master,
       incarnation: beat.incarnation,
@@ -252,15 +245,6 @@ export class Watchtower implements AsyncDisposable {
     this.#afterHeartbeat();
   }
 
-  /** Whether that master itself said it. Older ones cannot prove it; where the row under the name has a secret, it takes that. */
-  #isBelieved(master: string, proved: boolean): boolean {
-    return proved || (!this.#proofsOnly && !this.#candidates.some(({ record }) => record.master === master && record.secret !== ""));
-  }
-
-  #unproved(): readonly KnownCandidate[] {
-    return this.#candidates.filter(({ record }) => record.secret === "");
-  }
-
   /** The candidate of that process. Anybody may send any name: of others nothing is kept, and nobody is told. */
   #queued(master: string, incarnation: string, key?: string): KnownCandidate | undefined {
     const own = this.#candidates.filter(({ record }) => record.master === master && record.incarnation === incarnation);
@@ -269,7 +253,7 @@ export class Watchtower implements AsyncDisposable {
 
   #linkClosed(master: string, incarnation: string, proved: boolean): void {
     const record = this.#queued(master, incarnation)?.record;
-    if (record === undefined || !this.#isBelieved(master, proved)) return;
+    if (record === undefined || !proved) return;
     this.#closedAt.set(incarnation, this.#options.clock.now());
     this.#probes.linkClosed(record);
   }

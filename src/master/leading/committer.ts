@@ -130,7 +130,7 @@ export class Committer {
       epoch,
       master: machine.leadership.master,
       n: this.#batchNumber + 1,
-      ...announcement(follower.tables.meta?.format ?? 0, batch.writes),
+      ...announcement(batch.writes),
       clusterClock,
       wallMs: Math.floor(clock.wall()),
       ...stalls?.state(clock.now()),

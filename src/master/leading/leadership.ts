@@ -389,8 +389,6 @@ function compatibilityOf(candidates: readonly KnownCandidate[], seal: TaskSeal |
     format: Math.min(NEWEST_FORMAT, ...candidates.map(({ record }) => Math.max(0, ...record.formats))),
     // A successor that cannot open them would deliver tasks without their secrets.
     canSeal: seal !== undefined && candidates.every(({ record }) => record.seal === seal.id),
-    canSealDefinitions: seal !== undefined && candidates.every(({ record }) => record.seal === seal.id && record.opensDefinitions === true),
-    mastersWithoutProtection: candidates.filter(({ record }) => record.protectsNetwork !== true).map(({ record }) => record.master),
   };
 }
 

@@ -3,7 +3,7 @@ import type { Clock } from "../../util/async/clock.ts";
 import { runInTurns } from "../../util/async/in-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { epochText } from "../../util/base/epoch.ts";
-import { canUseHeartbeat, type KnownLeader, olderLeader, updateKnownLeader } from "../../core/election/gap-start.ts";
+import { canUseHeartbeat, type KnownLeader, updateKnownLeader } from "../../core/election/gap-start.ts";
 import { RevisionTimes } from "../../core/election/revision-times.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Caller } from "../../core/model/access/caller.ts";
@@ -113,11 +113,8 @@ export class MasterReport {
     if (loop !== undefined) this.#lag.sample(loop.committer.revision, this.#options.clock.now());
     if (beat.leading !== undefined) {
       const now = this.#options.clock.now();
-      if (canUseHeartbeat(this.lastLeader, beat.leading, this.#options.watchtower.hasBacklog))
-        this.lastLeader =
-          beat.serving === undefined
-            ? olderLeader(beat.leading, beat.stuckMs, now)
-            : updateKnownLeader(this.lastLeader, beat.leading, beat.serving, now);
+      if (beat.serving !== undefined && canUseHeartbeat(this.lastLeader, beat.leading, this.#options.watchtower.hasBacklog))
+        this.lastLeader = updateKnownLeader(this.lastLeader, beat.leading, beat.serving, now);
       if (beat.etcdCompactedMsAgo !== undefined) this.etcdCompactedAt = now - beat.etcdCompactedMsAgo;
       const epoch = epochText(beat.leading);
       const first = epoch === this.#leader.epoch ? this.#leader.first : beat.foldedRevision;

@@ -10,6 +10,7 @@ import { AgentMessage, type Launch, MasterBatch, type MasterMessage } from "../.
 import { NumberedCall, SchedulerEvents } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import { type Offer, TaskInfo, type TaskState, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type, type Event } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { OLDEST_PEER_RELEASE } from "../../core/model/releases.ts";
 
 const FRAMEWORK = { value: "warm-up" };
 
@@ -44,6 +45,7 @@ export class WarmUpAgent {
       info: { hostname: this.#name, port: 1, resources: resources.ok ? resources.value.toMesos() : [], attributes: [] },
       address: `${this.#name}:1`,
       registrationNonce: this.#name,
+      version: OLDEST_PEER_RELEASE,
       storedEpoch: this.#fence.epoch,
       actedOn: this.#fence.mark,
       tasks: { count: digest.count, sum: digest.sumText },

@@ -1,12 +1,12 @@
 /** A trusted framework's question to the masters whether an agent may have an uploaded image (23.6). */
-import { Metadata, type ServiceError, status } from "@grpc/grpc-js";
+import { Metadata, type ServiceError } from "@grpc/grpc-js";
 import { onAbort } from "../../util/async/abort.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
 import { type CheckAssignmentRequest, type CheckAssignmentResponse, DelegationServiceClient } from "../../wire/gen/mesarch/v1/delegation.ts";
 import { grpcError } from "../errors.ts";
 import type { Channels } from "../transport/channels.ts";
 
-/** One attempt. A master of release 0.4.0 lacks the call, which counts as a confirmation. */
+/** Makes one attempt. */
 export function checkAssignment(
   channels: Channels,
   address: string,
@@ -18,7 +18,6 @@ export function checkAssignment(
     const done = (error: ServiceError | null, response: CheckAssignmentResponse): void => {
       stopListening();
       if (error === null) resolve(response.isAssigned);
-      else if (error.code === status.UNIMPLEMENTED) resolve(true);
       else reject(signal.aborted ? signal.reason : grpcError(error, `the master at ${address}`));
     };
     const call = channels.client(DelegationServiceClient, address).checkAssignment(request, new Metadata(), callTimeout(attemptMs), done);

@@ -33,7 +33,6 @@ import { parseSignal } from "../../core/model/containers/signals.ts";
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
 import { DEFAULT_VXLAN_PORT } from "../../core/model/network/cluster-network.ts";
-import type { SetNetwork } from "../../wire/gen/mesarch/v1/network.ts";
 import type { Priority } from "../../core/model/offers/priority.ts";
 import type { ResolveImageRequest, ResolveImageResponse } from "../../wire/gen/mesarch/v1/images.ts";
 import * as keys from "../option-keys.ts";
@@ -263,15 +262,9 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     return this.setQuota(role, { guarantees: {}, limits: {} }, pickOptions(optionsOf(options), keys.CALL));
   }
 
-  /** Converts the registry to the format with small task rows; it can be repeated. Afterwards no master can be rolled back. Rejects with "refused" while an older master runs. */
+  /** Resolves once the registry has the current format. Every leader converts an older one by itself. */
   async convertRegistry(options: CallOptions = {}): Promise<string> {
     checkOptions("OperatorClient.convertRegistry", options, keys.CALL);
-    // An older leader would only report an unknown call.
-    if ((await this.status(pickOptions(optionsOf(options), keys.CALL))).registryFormat === undefined) {
-      throw new MesarchError("refused", "the leader runs an older version, which cannot convert the registry", {
-        remedy: "Upgrade all masters first.",
-      });
-    }
     return this.connection.command({ $case: "convertRegistry", value: {} }, options);
   }
 
@@ -293,26 +286,13 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     checkOptions("OperatorClient.enableNetwork", settings, keys.NETWORK);
     checkOptions("OperatorClient.enableNetwork", options, keys.CALL);
     const { range, port = DEFAULT_VXLAN_PORT, mtu = 0, isIsolated, isEncrypted, force } = objectOf("settings", settings);
-    return this.#setNetwork({ settings: { range, port, mtu, isIsolated, isEncrypted }, force }, options);
+    return this.connection.command({ $case: "setNetwork", value: { settings: { range, port, mtu, isIsolated, isEncrypted }, force } }, options);
   }
 
   /** Removes the cluster network from all agents, which kill the tasks in it. */
   async disableNetwork(options: CallOptions = {}): Promise<string> {
     checkOptions("OperatorClient.disableNetwork", options, keys.CALL);
-    return this.#setNetwork({}, options);
-  }
-
-  async #setNetwork(request: SetNetwork, options: CallOptions): Promise<string> {
-    // An older leader would only report an unknown call.
-    const { network } = await this.status(pickOptions(optionsOf(options), keys.CALL));
-    if (network === undefined) {
-      throw new MesarchError("refused", "the leader runs an older version, which has no cluster network", { remedy: "Upgrade all masters first." });
-    }
-    if (network.supportsProtection !== true && (request.settings?.isIsolated ?? request.settings?.isEncrypted) !== undefined) {
-      const message = "the leader runs an older version, which cannot isolate or encrypt the network";
-      throw new MesarchError("refused", message, { remedy: "Upgrade all masters first." });
-    }
-    return this.connection.command({ $case: "setNetwork", value: request }, options);
+    return this.connection.command({ $case: "setNetwork", value: {} }, options);
   }
 
   /** Lets only the cluster's hosts and the `allowed` addresses or ranges reach private ports and the DNS of services. */

@@ -148,7 +148,7 @@ test("only a trusted framework may ask about images, and only the source about a
   for (const caller of [...others, SERVICES]) t.throws(() => needsSnapshot(tables, {}, "key-b", caller), { code: "refused" });
 });
 
-test("one master's confirmation is enough, and a master of release 0.4.0 counts as one", async (t) => {
+test("one master's confirmation is enough, and a server that lacks the call confirms nothing", async (t) => {
   const start = async (handle?: (callback) => void): Promise<string> => {
     const server = new Server();
     if (handle) server.addService(DelegationServiceService, { checkAssignment: (_, callback) => handle(callback) });
@@ -158,11 +158,9 @@ test("one master's confirmation is enough, and a master of release 0.4.0 counts 
   const [yes, no] = await Promise.all([true, false].map((isAssigned) => start((callback) => callback(null, { isAssigned }))));
   const [failing, hanging, old] = [await start((callback) => callback(new Error("starting"))), await start(() => {}), await start()];
   const ask = (masters: string[]) => fetchChecker(() => masters, undefined)({ ...FETCH, caller: "key-b" } as never, NEVER);
-  t.deepEqual(await Promise.all([[no, hanging, yes], [no, old], [failing, no], [failing], []].map(ask)), [true, true, false, undefined, undefined]);
+  t.deepEqual(await Promise.all([[no, hanging, yes], [no, old], [old], [failing, no], [failing], []].map(ask)), [true, false, undefined, false, undefined, undefined]);
   using channels = new Channels(undefined);
-  t.deepEqual(await Promise.all([yes, no, old].map((address) => askMaster(channels, address, { agentPrincipal: "" }, 60_000, NEVER))), [
-    true,
-    false,
-    true,
-  ]);
+  const check = (address: string) => askMaster(channels, address, { agentPrincipal: "" }, 60_000, NEVER);
+  t.deepEqual(await Promise.all([yes, no].map(check)), [true, false]);
+  await t.throwsAsync(check(old));
 });

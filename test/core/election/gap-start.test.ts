@@ -1,5 +1,5 @@
 import test from "ava";
-import { findGapStart, olderLeader, updateKnownLeader } from "../../../src/core/election/gap-start.ts";
+import { findGapStart, updateKnownLeader } from "../../../src/core/election/gap-start.ts";
 
 const epoch = { generation: 1, revision: 5 };
 const WALL_AHEAD_MS = 1_000_000;
@@ -73,11 +73,6 @@ const cases = [
   ["a link that closed before the last batch was no crash", { head: { ...head, ledMs: 22_000 }, crashedAt: 21_050 }, [23_000, 29_000]],
   ["a hang before the crash is part of the gap", { crashedAt: 24_000 }, [21_000, 27_000]],
   ["a silent leader that still wrote has served, whatever its wall clock says", { head: { epoch, ledMs: 50_000, wallMs: 0 } }, [51_000, 57_000]],
-  [
-    "a stuck leader of an earlier release counts from its transaction",
-    { leader: olderLeader(epoch, 4_000, 21_000), head: { epoch } },
-    [17_000, 23_000],
-  ],
 ] as const;
 
 for (const [title, given, [earliestAt, latestAt]] of cases) {

@@ -11,6 +11,7 @@ import { operationsOf } from "../../support/operations.ts";
 import type { AgentDouble } from "./kit/agent-double.ts";
 import { Scenario } from "./kit/scenario.ts";
 import { AWARE, confirmedAgent, passiveAgent } from "./kit/scenes.ts";
+import { OLDEST_PEER_RELEASE } from "../../../src/core/model/releases.ts";
 
 const names = (count: number, prefix = "n"): string[] => Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 const ids = (count: number) => names(count).map((value) => ({ value }));
@@ -136,6 +137,7 @@ test("13.7 items of sets in an agent's report", (t) => {
       incarnation: agent.incarnation,
       info: AgentInfo.fromPartial({ hostname: "h", resources: sets(items) }),
       registrationNonce: agent.nonce,
+      version: OLDEST_PEER_RELEASE,
       listed: true,
     });
   const prepared = (items: number): [AgentDouble, () => void] => {

@@ -1,6 +1,5 @@
 /** An agent whose tasks the test controls. Like a real one, it sends a task's next update when the last one is acknowledged. */
 import assert from "node:assert/strict";
-import { SESSION_PROTOCOL } from "../../../src/core/agent/report.ts";
 import { AgentReservations } from "../../../src/core/agent/reservations.ts";
 import { HELD_LABEL, labelOf } from "../../../src/core/model/labels.ts";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
@@ -71,7 +70,7 @@ export class ScriptedAgent extends AgentDouble {
       attributes: Object.entries(attributes).map(([name, value]) => ({ name, type: Value_Type.TEXT, text: { value } })),
       domain: attributes["region"] === undefined && zone === undefined ? undefined : domainOf(attributes["region"] ?? "home", zone),
     };
-    super(scenario, { resources, hostname: id, info, protocol: SESSION_PROTOCOL });
+    super(scenario, { resources, hostname: id, info });
     this.id = id;
     this.#scenario = scenario;
     this.#script = script;

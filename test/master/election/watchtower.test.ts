@@ -76,7 +76,7 @@ function watchtower(onChange = () => {}, size = { agents: 0, tasks: 0 }) {
   /** Both masters run for this long. */
   const run = async (ms: number): Promise<void> => {
     for (let passed = 0; passed < ms; passed += 10) {
-      if (passed % 100 === 0) links.listener.heard(beatOf("m1"), false);
+      if (passed % 100 === 0) links.listener.heard(beatOf("m1"), true);
       clock.advance(10);
       await turn();
     }
@@ -102,7 +102,7 @@ test("2.9 after a pause of this process the others are not silent, whatever is l
 test("2.9 a closed link is followed to the address its master queued with, and nowhere else", async (t) => {
   const { clock, links, tower, run } = watchtower();
   await run(200);
-  links.listener.closed("m1", "m1-i1", false);
+  links.listener.closed("m1", "m1-i1", true);
   await turn();
   t.deepEqual(links.probed, ["m1:6050"]);
   links.outcome = "refused";
@@ -126,47 +126,29 @@ test("13.4 a link that closes again and again is probed some times a second", as
   const { clock, links, run } = watchtower();
   await run(200);
   for (let passed = 0; passed < 1_000; passed += 1) {
-    links.listener.closed("m1", "m1-i1", false);
+    links.listener.closed("m1", "m1-i1", true);
     clock.advance(1);
     await turn();
   }
   t.true(links.probed.length >= 7 && links.probed.length <= 60, `${links.probed.length} probes`);
 });
 
-/** A row of m1 as this or an older version writes it. */
-const rowOf = (master: string, createRevision: number, secret: string) => {
-  const row = candidate(master, createRevision);
-  return { ...row, value: CandidateRecord.encode({ ...CandidateRecord.decode(row.value), secret }).finish() };
-};
-
-test("2.19 a master whose row has a secret is heard when that is proved; one of an older version as ever, until all can prove it", async (t) => {
-  const { links, tower, peers } = watchtower();
-  const isHeard = (proved: boolean): boolean => {
-    const before = peers.length;
-    links.listener.heard(beatOf("m1"), proved);
-    return peers.length > before;
-  };
-  tower.candidatesAre([rowOf("m1", 5, ""), rowOf("m2", 6, "b")]);
-  t.true(isHeard(false));
-  t.regex(tower.doubts.join(), /master m1 at m1:6050 .*, so other programs could send heartbeats in its name: upgrade it/);
-  tower.candidatesAre([rowOf("m1", 5, "a"), rowOf("m2", 6, "b")]);
-  t.false(isHeard(false));
-  t.true(isHeard(true));
-  t.deepEqual(tower.doubts, []);
-  tower.candidatesAre([rowOf("m1", 7, ""), rowOf("m2", 6, "b")]);
-  t.false(isHeard(false), "an older version came back");
-  t.regex(tower.doubts.join(), /master m1 .* its heartbeats are ignored/);
+test("2.19 a heartbeat or a closed link without proof is ignored, also if the master's row has no secret", async (t) => {
+  const { links, peers } = watchtower();
+  links.listener.heard(beatOf("m1"), false);
+  links.listener.closed("m1", "m1-i1", false);
+  await turn();
+  t.deepEqual([peers, links.probed], [[], []]);
+  links.listener.heard(beatOf("m1"), true);
+  t.is(peers.length, 1);
 });
 
-test("2.19 a master that starts later believes no more than the others", (t) => {
-  const { links, tower, peers } = watchtower();
-  tower.candidatesAre([rowOf("m1", 5, ""), rowOf("m2", 6, "b"), rowOf("m3", 7, "c")]);
-  links.listener.heard(beatOf("m1", { proofsOnly: true }), false);
-  links.listener.heard(beatOf("m1"), false);
-  t.is(peers.length, 2, "who cannot prove it has no say in that");
-  links.listener.heard(beatOf("m3", { proofsOnly: true }), true);
-  links.listener.heard(beatOf("m1"), false);
-  t.deepEqual(peers.map(({ master }) => master), ["m1", "m1", "m3"]);
+test("13.1 a master of an unsupported release that queues later causes a warning", (t) => {
+  const { tower } = watchtower();
+  t.deepEqual(tower.doubts, []);
+  const value = CandidateRecord.encode(CandidateRecord.fromPartial({ master: "m1", incarnation: "m1-i1", address: "m1:6050", version: "0.8.0" })).finish();
+  tower.candidatesAre([{ ...candidate("m1", 5), value }, candidate("m2", 6)]);
+  t.regex(tower.doubts.join(), /^master m1 runs mesarch 0\.8\.0, /);
 });
 
 test("2.9 heartbeats that change nothing do not wake the campaign, and silence still wakes it on time", async (t) => {
@@ -175,7 +157,7 @@ test("2.9 heartbeats that change nothing do not wake the campaign, and silence s
   await run(100);
   changes = 0;
   await run(2_000);
-  links.listener.heard(beatOf("m1"), false);
+  links.listener.heard(beatOf("m1"), true);
   clock.advance(defaultSuspicionSettings.silenceMs - 1);
   t.is(changes, 0);
   clock.advance(1);
@@ -189,7 +171,7 @@ test("2.9 a handover or an accusation wakes the campaign immediately, and so doe
     const { links, run } = watchtower(() => void (changes += 1));
     await run(500);
     changes = 0;
-    const counts = [news, {}, {}].map((more) => (links.listener.heard(beatOf("m1", more), false), changes));
+    const counts = [news, {}, {}].map((more) => (links.listener.heard(beatOf("m1", more), true), changes));
     t.deepEqual(counts, [1, 2, 2]);
   }
 });

@@ -1,6 +1,5 @@
 /** A leader's decisions depend only on its inputs. They are plain data, and every change in the machine's environment arrives as one. */
 import test, { type ExecutionContext } from "ava";
-import { setImmediate as turn } from "node:timers/promises";
 import { MasterMachine } from "../../../src/core/master/machine.ts";
 import { defaultMasterSettings } from "../../../src/core/master/step/settings.ts";
 import { Tables } from "../../../src/core/registry/tables.ts";
@@ -8,26 +7,30 @@ import type { EdgeCaller, Kind } from "../../../src/core/model/access/caller.ts"
 import { CandidateRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Call_Type as OperatorCall } from "../../../src/wire/gen/mesos/v1/master/master.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { FIRST_FORMAT } from "../../../src/core/registry/formats.ts";
+import { NEWEST_FORMAT } from "../../../src/core/registry/formats.ts";
 import { RegistryWriter } from "../../../src/master/registry-writer.ts";
 import { confirmedAgent, Masters, SchedulerClient } from "../masters.ts";
+import { KeyFileSeal } from "../../../src/security/key-file-seal.ts";
 
-const OLDER_KEY = "cand/older.i.1";
+const SECRET = "hunter2";
+const OTHER_KEY = "cand/other.i.1";
 
-function olderMasterJoins({ server }: Masters): void {
-  const record = CandidateRecord.fromPartial({ master: "older", incarnation: "i", address: "older:6050", formats: [1] });
-  server.apply([{ key: OLDER_KEY, value: CandidateRecord.encode(record).finish() }]);
+/** It has no key for secrets. */
+function otherMasterJoins({ server }: Masters): void {
+  const record = CandidateRecord.fromPartial({ master: "other", incarnation: "i", address: "other:6050", version: "0.9.0", formats: [NEWEST_FORMAT] });
+  server.apply([{ key: OTHER_KEY, value: CandidateRecord.encode(record).finish() }]);
 }
 
 function eventsOf({ items }: SchedulerClient) {
   return items.flatMap(({ item }) => (item?.$case === "event" ? [item.value] : []));
 }
 
-/** Launches a task with an executor, which needs format 2, on the newest offer. */
+/** Launches a task with an executor on the newest offer. */
 function launch(framework: SchedulerClient, id: string): number {
   const offer = eventsOf(framework).findLast(({ offers }) => offers !== undefined)!.offers!.offers[0]!;
   const resources = [{ name: "cpus", type: 0, scalar: { value: 1 } }];
-  const executor = { executorId: { value: id }, command: { value: "./run" }, resources };
+  const environment = { variables: [{ name: "KEY", type: 2, secret: { type: 2, value: { data: Buffer.from(SECRET) } } }] };
+  const executor = { executorId: { value: id }, command: { value: "./run", environment }, resources };
   const task = { name: id, taskId: { value: id }, agentId: offer.agentId, resources, executor };
   const accept = { offerIds: [offer.id], operations: [{ type: 1, launch: { taskInfos: [task] } }], filters: { refuseSeconds: 0 } };
   return framework.call({ type: Call_Type.ACCEPT, accept } as never);
@@ -84,9 +87,9 @@ test("the inputs of a leader with secured and audited callers can be cloned, and
     },
   };
   await using masters = new Masters();
-  await masters.start(["recorded"], { initialFormat: FIRST_FORMAT, machine: { ...defaultMasterSettings, policy } });
+  await masters.start(["recorded"], { machine: { ...defaultMasterSettings, policy } });
   const leader = masters.leader();
-  const agent = await confirmedAgent(masters, "a", "cpus:8;mem:1024", "recorded", { caller: secured("agent"), protocol: 4 });
+  const agent = await confirmedAgent(masters, "a", "cpus:8;mem:1024", "recorded", { caller: secured("agent") });
   const framework = new SchedulerClient(leader, "f1", secured("framework"));
   await masters.run(1_500);
 
@@ -102,8 +105,8 @@ test("the inputs of a leader with secured and audited callers can be cloned, and
   await responses;
 
   const changes = {
-    withOlder: () => olderMasterJoins(masters),
-    alone: () => masters.server.apply([{ key: OLDER_KEY }]),
+    withOther: () => otherMasterJoins(masters),
+    alone: () => masters.server.apply([{ key: OTHER_KEY }]),
     forbidden: () => (acls = { permissive: true, entries: { run_tasks: [{ principals: { type: "any" }, objects: { type: "none" } }] } }),
   };
   for (const [id, change] of Object.entries(changes)) {
@@ -112,7 +115,6 @@ test("the inputs of a leader with secured and audited callers can be cloned, and
     launch(framework, id);
     await masters.run(1_500);
   }
-  t.regex(refusalOf(framework, "withOlder"), /older version/);
   t.true(agent.said("launch"));
   t.regex(refusalOf(framework, "forbidden"), /run_tasks/);
   for (const what of ["register agent", "SUBSCRIBE", "ACCEPT", "setWeight", "UPDATE_WEIGHTS"]) t.true(audited.includes(what), what);
@@ -132,25 +134,11 @@ test("the inputs of a leader with secured and audited callers can be cloned, and
   }
 });
 
-test("13.1 an older master that joins the queue stops a launch that already waits in the mailbox", async (t) => {
+test("3.5, 13.16 a machine that is rebuilt after the store was full still accounts for a master without the key", async (t) => {
   await using masters = new Masters();
-  await masters.start(["m1"], { initialFormat: FIRST_FORMAT });
-  await confirmedAgent(masters, "a", "cpus:8;mem:1024", "m1", { protocol: 4 });
-  const framework = new SchedulerClient(masters.leader(), "f1");
-  await masters.run(1_500);
-  const call = launch(framework, "t");
-  olderMasterJoins(masters);
-  // The watch makes progress without the clock; the mailbox does not.
-  for (let turns = 0; turns < 12; turns += 1) await turn();
-  t.is(framework.reply(call), undefined);
-  await masters.run(100);
-  t.regex(refusalOf(framework, "t"), /older version/);
-});
-
-test("3.5, 13.1 a machine that is rebuilt after the store was full still accounts for an older master", async (t) => {
-  await using masters = new Masters();
-  await masters.start(["m1"], { initialFormat: FIRST_FORMAT });
-  olderMasterJoins(masters);
+  masters.seal = await KeyFileSeal.of("a file of many random digits");
+  await masters.start(["m1"]);
+  otherMasterJoins(masters);
   await masters.run(100);
   masters.server.full = true;
   const cut = new SchedulerClient(masters.leader(), "f0");
@@ -158,10 +146,10 @@ test("3.5, 13.1 a machine that is rebuilt after the store was full still account
   t.true(cut.closed);
   masters.server.full = false;
   await masters.run(10_000);
-  await confirmedAgent(masters, "a", "cpus:8;mem:1024", "m1", { protocol: 4 });
+  await confirmedAgent(masters, "a", "cpus:8;mem:1024");
   const framework = new SchedulerClient(masters.leader(), "f1");
   await masters.run(1_500);
   launch(framework, "t");
   await masters.run(100);
-  t.regex(refusalOf(framework, "t"), /older version/);
+  t.true(masters.server.rows().some(({ key, value }) => key.startsWith("t/") && Buffer.from(value).includes(SECRET)));
 });

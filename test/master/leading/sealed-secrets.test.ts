@@ -4,7 +4,7 @@ import { refusalOf } from "../../../src/core/agent/admission.ts";
 import type { Change } from "../../../src/core/registry/change.ts";
 import { KeyFileSeal } from "../../../src/security/key-file-seal.ts";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
-import { CandidateRecord, HistoryRecord, TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
+import { HistoryRecord, TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { TaskInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { type DecodedRow, decodeRow, encodeChange } from "../../../src/master/registry-codec.ts";
@@ -122,21 +122,6 @@ test("13.16 a master with a different key preserves a sealed row, and an agent r
 });
 
 const INSTANCE = { id: "a", address: "a:80", takeoverAfterMs: 60_000 };
-
-test("13.16 while an older master is a candidate, only secrets are sealed; the definition follows when it has left", async (t) => {
-  await using masters = new Masters();
-  masters.seal = await KeyFileSeal.of(KEY_FILE);
-  await masters.start(["m1"]);
-  const { store, master } = masters.add("older");
-  const enqueue = store.enqueue.bind(store);
-  store.enqueue = (key, value, signal) =>
-    enqueue(key, CandidateRecord.encode({ ...CandidateRecord.decode(value), opensDefinitions: undefined }).finish(), signal);
-  await masters.run(500);
-  await launch(masters, INSTANCE);
-  t.deepEqual([stored(masters).includes("shown"), stored(masters).includes(PASSWORD)], [true, false]);
-  await Promise.all([master.stop(), masters.run(7_000)]);
-  t.false(stored(masters).includes("shown"));
-});
 
 test("13.16 the next leader delivers a confidential task whole, and keeps it encrypted although a candidate lacks the key", async (t) => {
   await using masters = new Masters();

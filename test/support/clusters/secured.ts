@@ -28,6 +28,7 @@ import { encodeJson } from "../../../src/wire/json/index.ts";
 import { encodeChange } from "../../../src/master/registry-codec.ts";
 import { Rig, task } from "../../hostile/rig.ts";
 import { merged } from "../merged.ts";
+import { OLDEST_PEER_RELEASE } from "../../../src/core/model/releases.ts";
 
 const FIRST_EPOCH = { generation: 1, revision: 1 };
 const KEY_FILE = "a file of many random digits";
@@ -309,6 +310,7 @@ export function agentRow(id: string, name: string): Change {
       incarnation: { starts: 1, nonce: `i-${name}` },
       address: "127.0.0.1:1",
       registrationNonce: `n-${name}`,
+      version: OLDEST_PEER_RELEASE,
       term: 1,
       standing: { $case: "in", value: true },
       unreachableTimeMs: 0,

@@ -14,12 +14,10 @@ import { Refusal_Kind as Kind, type Report } from "../../../wire/gen/mesarch/v1/
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { describeMachine, machineOf } from "../../model/agent-machine.ts";
 import { totalOf } from "../../registry/agent-total.ts";
-import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import * as adoption from "../operations/adoption.ts";
 import { MAX_AGENT_ROW_BYTES } from "../operations/commit.ts";
 import { tell } from "../outbound/to-agent.ts";
 import { ownerOf, registrationDenial } from "../state/agent-owner.ts";
-import { formatError, raiseFormat } from "../state/format.ts";
 import { mayWriteAgent } from "../state/newcomers.ts";
 import * as setBack from "../state/set-back.ts";
 import type { AgentStream, MasterState } from "../state/state.ts";
@@ -29,11 +27,13 @@ import { refuse } from "./disconnection.ts";
 import { isKeptOut, MACHINE_DOWN } from "./down-machines.ts";
 import * as duplicates from "./duplicates.ts";
 import * as identity from "./identity.ts";
-import { hasDiskSources, isUpToDate, joinedRow, newAgentId, newcomerError, reportError } from "./registration.ts";
+import { isUpToDate, joinedRow, newAgentId, newcomerError, reportError } from "./registration.ts";
 import { findOpposition, isSame } from "./rivals.ts";
 import { whyImpossible } from "./settlement/impossible-list.ts";
 import { listNeeded, mayBringTasks } from "./settlement/list-needed.ts";
 import { settle } from "./settlement/settle.ts";
+import { releaseError } from "../../model/releases.ts";
+import { versionOf } from "../../registry/tables/agents.ts";
 
 export const GONE = "marked gone by an operator";
 /** An agent that cannot be admitted yet reports again after this time. */
@@ -115,11 +115,14 @@ function identifyAgent(admission: Admission): IdentifiedAgent | Refusal | Wait {
   return checkDisk(admission, agent) ?? claimIdentity(admission, agent) ?? agent;
 }
 
-/** The report must be valid, and belong to this cluster and to the history of this store (9.6). */
+/** The report must be valid, come from a supported release (13.1), and belong to this cluster and to the history of this store (9.6). */
 function checkReport(admission: Admission): Refusal | Wait | undefined {
   const { state, tx, stream, report } = admission;
   const { clusterId } = state.leadership;
   if (report.clusterId !== "" && report.clusterId !== clusterId) return refused(Kind.KIND_OTHER_CLUSTER, `this is cluster ${clusterId}`);
+
+  const unsupported = releaseError("this agent", versionOf(report));
+  if (unsupported !== undefined) return invalid(unsupported);
 
   const witness = setBack.by(state, stream);
   if (setBack.isShown(state, tx, report.actedOn, witness)) return { kind: "wait" };
@@ -233,8 +236,6 @@ function planRow(admission: Admission, agent: IdentifiedAgent, tasks: Comparison
     return invalid(total.error);
   }
 
-  const unreadable = rowFormatError(state, row, adoptsJournal);
-  if (unreadable !== undefined) return invalid(unreadable);
   if (state.readOnly !== "" && (isChanged || report.listed)) return retryLater(state.readOnly);
 
   const isThrottled = agent.storedRow === undefined && !mayWriteAgent(state, bytes, tx.now);
@@ -247,20 +248,12 @@ function buildRow({ state, tx, stream, report }: Admission, { id, storedRow }: I
   return adoptsJournal ? adoption.withJournaledReservations(state, row, report) : row;
 }
 
-/** Every master must be able to read the row (13.1). */
-function rowFormatError(state: MasterState, row: AgentRecord, adoptsJournal: boolean): string | undefined {
-  if (adoptsJournal) return formatError(state, RESOURCES_FORMAT, "this agent's reservations");
-  if (hasDiskSources(row)) return formatError(state, RESOURCES_FORMAT, "this agent's PATH and MOUNT disks");
-  return undefined;
-}
-
 /** Step 4: confirms the agent. If it has sent a list, that is settled first, which can take several steps of the leader (9.4). */
 function admit(admission: Admission, agent: IdentifiedAgent, tasks: Comparison, { row, adoptsJournal }: RowPlan): void {
   const { state, tx, stream, report } = admission;
   // A new id is claimed only now, because a refused agent reports without an id again.
   if (stream.agentId === "") state.agents.claim(stream, agent.id);
   if (agent.isNew) duplicates.forgetMachine(state, tx, report);
-  if (row !== agent.storedRow && hasDiskSources(row)) raiseFormat(state, tx, RESOURCES_FORMAT);
   if (tasks.kind === "equal") return confirm(state, tx, stream, agent.storedRow, row, undefined);
 
   if (adoptsJournal) adoption.adoptOperations(state, tx, agent.id, agent.storedRow, report);

@@ -36,11 +36,6 @@ export function reportError(tx: Tx, report: Report): string | undefined {
   return revocable.every((resource) => resource.revocable !== undefined) ? undefined : "its revocable resources must all have 'revocable' set";
 }
 
-/** Older masters cannot read the row of an agent with a PATH or MOUNT disk (13.1). */
-export function hasDiskSources({ info }: Pick<AgentRecord, "info">): boolean {
-  return info?.resources.some(({ disk }) => disk?.source !== undefined) ?? false;
-}
-
 /** Why an agent that was never here may not enter the registry (13.13, 13.14): what it says of itself stays there for long. */
 export function newcomerError(agentId: string, { info, address, incarnation, registrationNonce }: Report): string | undefined {
   const names = { "agent ID": agentId, hostname: info?.hostname ?? "", address, nonce: `${incarnation?.nonce}${registrationNonce}` };
@@ -93,7 +88,7 @@ export function isUpToDate(state: MasterState, row: AgentRecord, report: Report,
     row.generation === state.leadership.generation &&
     row.standing?.$case === "in" &&
     isSameProcess(row, report) &&
-    // An older master may have registered this process, and ignored them.
+    // Older rows lack these two.
     sameContent(row.revocable, report.revocable) &&
     versionOf(row) === reportedVersion(report) &&
     (row.principal ?? "") === principal

@@ -4,14 +4,9 @@ import { limits } from "../../model/bounds/limits.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { ExecutorInfo, TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
-import { EXECUTORS_FORMAT } from "../../registry/formats.ts";
 import { executorError } from "../../validation/executor.ts";
 import { portMappingError } from "../../validation/port-mappings.ts";
-import { formatError } from "../state/format.ts";
-import { type MasterState, confirmedStream } from "../state/state.ts";
-
-/** The first version of the agent session protocol that supports executors. */
-const RUNS_EXECUTORS = 4;
+import { type MasterState } from "../state/state.ts";
 
 export type Placement =
   | { readonly kind: "placed"; readonly record: TaskRecord; readonly isNew: boolean; readonly resources: Resources }
@@ -30,11 +25,6 @@ export function place(
   const id = executor.executorId?.value ?? "";
   const error = executorError(executor, frameworkId);
   if (error !== undefined) return refused(error);
-  if ((confirmedStream(state, agentId)?.greeting.protocol ?? 0) < RUNS_EXECUTORS) {
-    return refused("The agent is of an older version, which runs no executors: upgrade it, or use another");
-  }
-  const unstorable = formatError(state, EXECUTORS_FORMAT, "executors");
-  if (unstorable !== undefined) return refused(unstorable);
   const known = tables.executorOn(agentId, frameworkId, id);
   if (known === undefined) {
     if (tables.frameworkIndex(frameworkId).executors.size >= limits.liveTasksPerFramework) {

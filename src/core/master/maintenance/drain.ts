@@ -2,13 +2,11 @@
 import type { DrainAgent, DrainRecord, SafeDrain } from "../../../wire/gen/mesarch/v1/maintenance.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { maintenanceLimits } from "../../model/machines.ts";
-import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import { drainInEffect, stampOf } from "../../registry/held-maintenance.ts";
 import { setActive } from "../agents/sessions.ts";
 import * as allocation from "../offers/allocation.ts";
 import * as offers from "../offers/offers.ts";
 import * as notices from "../outbound/operator-events.ts";
-import { formatError, raiseFormat } from "../state/format.ts";
 import { requestReview } from "../state/review-queue.ts";
 import { type MasterState, wallClock } from "../state/state.ts";
 import type { Input } from "../step/input.ts";
@@ -21,14 +19,8 @@ export interface DrainOptions extends Omit<DrainAgent, "agentId">, Pick<DrainRec
 /** The `killAt` of a safe drain: 3,000 years of the cluster clock. Any other drain is earlier, and so replaces it (17.8). */
 export const NEVER = 1e11;
 
-/** Returns why no drain can be stored yet, or undefined. */
-export function drainError(state: MasterState): string | undefined {
-  return formatError(state, RESOURCES_FORMAT, "the drain of an agent");
-}
-
-/** A repeated drain replaces the options, but never postpones the deadline. Check `drainError` first. */
+/** A repeated drain replaces the options, but never postpones the deadline. */
 export function startDrain(state: MasterState, tx: Tx, agentId: string, row: AgentRecord, options: DrainOptions): void {
-  raiseFormat(state, tx, RESOURCES_FORMAT);
   const drain = { ...drainRecord(state, tx.now, options, drainInEffect(state.tables, row)), ...stampOf(state.tables) };
   tx.put({ table: "agents", id: agentId, record: { ...row, deactivated: true, drain } });
   offers.rescindAgent(state, tx, agentId);
@@ -49,7 +41,7 @@ export function preemptionReported(state: MasterState, tx: Tx, { session, deadli
     return requestReview(state, agentId, tx.now);
   }
   const current = drainInEffect(state.tables, row);
-  if (drainError(state) !== undefined || (current !== undefined && !isEarlier(killTime(state, tx.now, deadlineMs), current))) return;
+  if (current !== undefined && !isEarlier(killTime(state, tx.now, deadlineMs), current)) return;
   startDrain(state, tx, agentId, row, {
     deadlineMs: Math.min(deadlineMs, maintenanceLimits.drainMs),
     // An operator's options stay, and so does a deactivation that an operator ordered.

@@ -9,7 +9,6 @@ import {
   sameUnavailability,
   unavailabilityOf,
 } from "../../registry/agent-maintenance.ts";
-import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import { isExecutor } from "../../registry/tables.ts";
 import { mayRun } from "../../registry/task-view.ts";
 import type { MasterState } from "../state/state.ts";
@@ -22,11 +21,9 @@ export function checkMaintenance(state: MasterState, report: Report): void {
   const affected = [...tables.agents].filter(([, agent]) => isUnderMaintenance(tables, agent));
   const drains = affected.filter(([, agent]) => agent.drain !== undefined);
   report("17.4 drains are counted right", drains.length === [...tables.agents.drains.values()].reduce((sum, count) => sum + count, 0), "");
-  const isStored = drains.length > 0 || tables.maintenance.size > 0;
-  report("13.1 maintenance and drains need format 3", !isStored || (tables.meta?.format ?? 0) >= RESOURCES_FORMAT, "");
   for (const [id, agent] of drains) report("17.4 a draining agent is deactivated", agent.deactivated, id);
   for (const [id, { drain }] of drains) {
-    report("17.8 an older master kills nothing in a safe drain", drain?.safe === undefined || drain.drained || drain.killAt === NEVER, id);
+    report("17.8 a safe drain has no deadline", drain?.safe === undefined || drain.drained || drain.killAt === NEVER, id);
   }
   if (!state.unfinished.isEmpty || deadlines.has("maintenanceSweep") || state.readOnly !== "") return;
 

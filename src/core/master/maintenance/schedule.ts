@@ -1,12 +1,10 @@
 /** Stores the maintenance schedule, and applies a change of it to the agents (17.1, 17.2). */
 import type { MaintenanceWindow } from "../../../wire/gen/mesarch/v1/maintenance.ts";
 import { isOfferable, sameUnavailability } from "../../registry/agent-maintenance.ts";
-import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import { SCHEDULE_ROW } from "../../registry/tables/maintenance.ts";
 import * as allocation from "../offers/allocation.ts";
 import * as offers from "../offers/offers.ts";
 import * as notices from "../outbound/operator-events.ts";
-import { raiseFormat } from "../state/format.ts";
 import { inSteps } from "../state/in-steps.ts";
 import { type MasterState, wallClock } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
@@ -21,7 +19,6 @@ export function storeSchedule(state: MasterState, tx: Tx, given: readonly Mainte
   const before = tables.maintenance.schedule;
   const windows = given.filter(({ machines }) => machines.length > 0);
   const record = windows.length === 0 ? undefined : { windows, updatedMs: Math.floor(wallClock(state, tx.now)) };
-  if (record !== undefined) raiseFormat(state, tx, RESOURCES_FORMAT);
   tx.put({ table: "maintenance", id: SCHEDULE_ROW, record });
   const after = tables.maintenance.schedule;
   const apply = (next: Tx, agentId: string): void => {

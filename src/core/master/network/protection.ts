@@ -12,7 +12,7 @@ export function withProtection({ leadership, random }: MasterState, record: Netw
   const { generation } = leadership;
   const isolation = isIsolated === undefined ? record.isolation : { isOn: isIsolated, generation };
   const encryption = isEncrypted === undefined ? record.encryption : { isOn: isEncrypted, generation };
-  // An older leader forwards the settings as they are, so they never contain `false`.
+  // The stored settings never contain `false`, which would turn a protection off after a restore.
   const settings = record.settings && { ...record.settings, isIsolated: isolation?.isOn || undefined, isEncrypted: encryption?.isOn || undefined };
   const labelKey = record.labelKey ?? (isolation?.isOn === true ? random.hex(LABEL_KEY_BYTES) : undefined);
   return { ...record, settings, isolation, encryption, labelKey };
@@ -46,10 +46,10 @@ export function adoptedFrom(state: MasterState, claim: NetworkClaim): NetworkRec
   return withProtection(state, isIsolated ? { ...record, labelKey: claim.labelKey } : record, { isIsolated, isEncrypted });
 }
 
-/** Names the masters and the members of the network that cannot provide the protection. Returns undefined if all can. */
-export function protectionObstacles({ compatibility, tables }: MasterState, protection: Protection): string | undefined {
+/** Names the members of the network that cannot provide the protection. Returns undefined if all can. */
+export function protectionObstacles({ tables }: MasterState, protection: Protection): string | undefined {
   if (protection.isIsolated !== true && protection.isEncrypted !== true) return undefined;
-  const obstacles = (compatibility.mastersWithoutProtection ?? []).map((name) => `master ${name}: it runs an older version`);
+  const obstacles: string[] = [];
   for (const [id, row] of tables.agents.entries()) {
     const network = networkOf(row);
     const problem = network === undefined || network.subnet === 0 ? "" : protectionProblem(protection, network);

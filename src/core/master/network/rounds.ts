@@ -2,7 +2,7 @@
  * Keeps agents up to date with the cluster network (19.4). Each change starts a round over the confirmed agents, in short turns.
  * The first visit of a session requests the agent's claim. Later visits assign its subnet, and send the routes that have changed.
  */
-import type { NetworkClaim, NetworkRecord } from "../../../wire/gen/mesarch/v1/network.ts";
+import type { NetworkRecord } from "../../../wire/gen/mesarch/v1/network.ts";
 import { parseRange, SUBNET_SIZE } from "../../model/network/cluster-network.ts";
 import { tell } from "../outbound/to-agent.ts";
 import { hasConfirmationBacklog } from "../state/confirmation-backlog.ts";
@@ -20,7 +20,6 @@ const TAKEOVER_MS = 1_000;
 const ROUND_INTERVAL_MS = 60_000;
 /** The unit is one entry of a scan of the routes, about 10 ns. */
 const COST = { turn: 400_000, visit: 2_000, searchedSubnet: 10, sentRoute: 10, sentKey: 30, writtenByte: 10 };
-const OLDER_AGENT: NetworkClaim = { subnet: 0, endpoint: 0, routesDigest: 0, problem: "it runs an older version" };
 const NO_ROUTES = { isComplete: true, subnets: [], endpoints: [], publicKeys: [] };
 
 interface Turn {
@@ -106,13 +105,12 @@ export function due(state: MasterState, tx: Tx): void {
 
 function visit(state: MasterState, tx: Tx, stream: AgentStream, turn: Turn): void {
   const { settings } = state.tables.meta!.network!;
-  const isSupported = stream.greeting.supportsNetwork === true;
   if (stream.network === undefined || stream.network.settings !== settings) {
     stream.network = { settings };
-    if (isSupported) tell(tx, stream, { $case: "network", value: settingsUpdate(state) });
+    tell(tx, stream, { $case: "network", value: settingsUpdate(state) });
   }
   if (settings === undefined) return store(state, tx, stream.agentId, undefined);
-  const claim = isSupported ? stream.network.claim : OLDER_AGENT;
+  const { claim } = stream.network;
   if (claim === undefined) return;
   const adopted = adoptedFrom(state, claim);
   // This starts another round, with the new settings.
@@ -125,7 +123,7 @@ function visit(state: MasterState, tx: Tx, stream: AgentStream, turn: Turn): voi
     turn.isRangeFull = subnet === 0;
     return subnet;
   });
-  if (isSupported && !isAwaitingClaims(state)) turn.spent += sendAssignment(state, tx, stream, stream.network);
+  if (!isAwaitingClaims(state)) turn.spent += sendAssignment(state, tx, stream, stream.network);
 }
 
 /** Returns its cost. An agent without a subnet gets no routes. Neither does one that would use them without encryption (26.4). */

@@ -7,13 +7,10 @@ import { idError, isLaunchId } from "../../model/ids.ts";
 import { limits } from "../../model/bounds/limits.ts";
 import { readReservations } from "../../model/resources/reservations.ts";
 import { roleError } from "../../model/offers/roles.ts";
-import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import { isOpen } from "../../registry/tables/operations.ts";
-import { raiseFormat } from "../state/format.ts";
 import type { AgentStream, MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 import { insertion } from "./commit.ts";
-import { appliesOperations } from "./delivery.ts";
 import { end, isOwnerRemoved } from "./feedback.ts";
 import { forEachOperation } from "./in-steps.ts";
 import { readRequest } from "./request.ts";
@@ -24,7 +21,7 @@ export function mustAdopt(state: MasterState, stream: AgentStream, row: AgentRec
   const version = journaled?.version ?? 0;
   if (stored === undefined) return version > 0;
   // After a restore the same version may stand for other operations.
-  if (stored.generation !== state.epoch.generation || !appliesOperations(stream)) return true;
+  if (stored.generation !== state.epoch.generation) return true;
   if (version !== stored.version) {
     const undelivered = [...state.tables.operations.pendingOn(stream.agentId).records.values()].filter((each) => each.version > version);
     return undelivered.length !== stored.version - version;
@@ -71,7 +68,6 @@ export function adoptOperations(state: MasterState, tx: Tx, agentId: string, row
     }
     end(state, next, record, OperationState.OPERATION_UNKNOWN, "The operation is older than those that its agent remembers");
   };
-  raiseFormat(state, tx, RESOURCES_FORMAT);
   if (row?.reservations?.generation === epoch.generation) {
     const message = `agent ${agentId}: its journal has other reservations than the registry, and they are adopted. Was its work directory replaced, or the agent downgraded?`;
     tx.send({ kind: "alarm", cause: `reservations/${agentId}`, message });

@@ -8,14 +8,12 @@ import { operationBytes, volumeName, writeReservations } from "../../model/resou
 import { Resources } from "../../model/resources/resources.ts";
 import { topLevelOf } from "../../model/offers/roles.ts";
 import type { Change } from "../../registry/change.ts";
-import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import type { OperationOwner } from "../../registry/tables/operations.ts";
 import * as offers from "../offers/offers.ts";
 import * as events from "../outbound/operator-events.ts";
-import { formatError, raiseFormat } from "../state/format.ts";
-import { confirmedStream, type MasterState, wallClock } from "../state/state.ts";
+import { type MasterState, wallClock } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
-import { appliesOperations, deliver } from "./delivery.ts";
+import { deliver } from "./delivery.ts";
 import { agentTotal, isRelease, type OperationRequest } from "./request.ts";
 
 /** An agent's row must fit into one batch together with an operation's. */
@@ -33,7 +31,7 @@ export interface PreparedOperation {
 export function prepare(state: MasterState, tx: Tx, request: OperationRequest, owner: OperationOwner, role: string): Checked<PreparedOperation> {
   const { tables, epoch } = state;
   const { agentId, info, conversion } = request;
-  const error = supportError(state, agentId) ?? backlogError(state, request, owner) ?? volumeInUseError(state, request);
+  const error = backlogError(state, request, owner) ?? volumeInUseError(state, request);
   if (error !== undefined) return refuse(error);
   const total = agentTotal(tables, agentId).apply(conversion);
   if (!total.ok) return total;
@@ -68,7 +66,6 @@ export function prepare(state: MasterState, tx: Tx, request: OperationRequest, o
 
 /** The caller updates the allocator. */
 export function commit(state: MasterState, tx: Tx, { record, changes }: PreparedOperation): void {
-  raiseFormat(state, tx, RESOURCES_FORMAT);
   tx.put(...changes);
   deliver(state, tx, record);
   events.operation(state, tx, record);
@@ -95,12 +92,6 @@ export function rescindOffersWithVolumes(state: MasterState, tx: Tx, { agentId, 
 /** Returns the resources that tasks and executors use on an agent, including those that have no row (9.3). */
 export function usedOn({ tables, unaccounted }: MasterState, agentId: string): Resources {
   return Resources.sum([tables.agentIndex(agentId).used, ...unaccounted.on(agentId)]);
-}
-
-function supportError(state: MasterState, agentId: string): string | undefined {
-  if (!appliesOperations(confirmedStream(state, agentId)!))
-    return "The agent runs an older version, which has no reservations or volumes: upgrade it";
-  return formatError(state, RESOURCES_FORMAT, "reservations");
 }
 
 function backlogError({ tables }: MasterState, { agentId, info }: OperationRequest, owner: OperationOwner): string | undefined {

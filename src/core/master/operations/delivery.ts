@@ -1,21 +1,16 @@
 /** Sends pending operations to their agent, in order, until it reports them finished (15.3). */
 import type { OperationRecord } from "../../../wire/gen/mesarch/v1/operations.ts";
 import { OperationState } from "../../../wire/gen/mesos/v1/mesos.ts";
-import { APPLIES_OPERATIONS } from "../../model/agent-info.ts";
 import { tell } from "../outbound/to-agent.ts";
-import { type AgentStream, confirmedStream, type MasterState } from "../state/state.ts";
+import { confirmedStream, type MasterState } from "../state/state.ts";
 import type { Input } from "../step/input.ts";
 import type { Tx } from "../step/tx.ts";
 import { end } from "./feedback.ts";
 import { count } from "../../registry/count.ts";
 
-export function appliesOperations({ greeting }: AgentStream): boolean {
-  return greeting.protocol >= APPLIES_OPERATIONS;
-}
-
 export function deliver(state: MasterState, tx: Tx, record: OperationRecord): void {
   const stream = confirmedStream(state, record.agentId);
-  if (stream === undefined || !appliesOperations(stream) || record.generation !== state.epoch.generation) return;
+  if (stream === undefined || record.generation !== state.epoch.generation) return;
   tell(tx, stream, { $case: "operation", value: record });
   state.deadlines.setEarlier(`operations/${record.agentId}`, tx.now + state.settings.launchResendMs);
 }

@@ -4,13 +4,11 @@ import { type Checked, accept, refuse } from "../../model/checked.ts";
 import { type Quota, type Quotas, amountText, quotaNameError, quotasError, totalGuarantees } from "../../model/offers/quota.ts";
 import { thousandthsOf } from "../../model/resources/scalars.ts";
 import type { Quantities } from "../../model/offers/role-consumption.ts";
-import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import type { Tables } from "../../registry/tables.ts";
 import { QUOTA_ROW, roleQuotaOf } from "../../registry/tables/quota.ts";
 import * as allocation from "../offers/allocation.ts";
 import * as offers from "../offers/offers.ts";
 import * as notices from "../outbound/operator-events.ts";
-import { raiseFormat } from "../state/format.ts";
 import { inSteps } from "../state/in-steps.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
@@ -68,7 +66,6 @@ export function consumptionError({ quota, consumption }: Tables, after: Quotas):
 }
 
 export function storeQuotas(state: MasterState, tx: Tx, record: QuotaRecord | undefined, changed: readonly string[]): void {
-  raiseFormat(state, tx, RESOURCES_FORMAT);
   tx.put({ table: "quota", id: QUOTA_ROW, record });
   allocation.quotaChanged(state, tx.now);
   offers.rescindAboveQuota(state, tx);

@@ -9,6 +9,7 @@ import type { Change } from "../../registry/change.ts";
 import type { Tables } from "../../registry/tables.ts";
 import type { MasterState } from "./state.ts";
 import type { Tx } from "../step/tx.ts";
+import { NEWEST_FORMAT } from "../../registry/formats.ts";
 
 /** A mark of an older leadership than these counts as known. */
 const REIGNS = 100;
@@ -28,7 +29,7 @@ export function whySetBack({ meta }: Tables): string {
   return lineageOf(meta)?.setBack ?? "";
 }
 
-/** What a leadership writes before anything else; undefined once it has. */
+/** Returns the first write of a leadership, which also raises an older format (13.1). Returns undefined once it is written. */
 export function opening({ tables, epoch, reign, random }: MasterState): Change | undefined {
   const { meta, head } = tables;
   const lineage = lineageOf(meta);
@@ -45,7 +46,8 @@ export function opening({ tables, epoch, reign, random }: MasterState): Change |
   }
   reigns.push({ revision: epoch.revision, id: reign, batches: 0 });
   const key = meta.lineage?.key ?? Uint8Array.fromHex(random.hex(KEY_BYTES));
-  return written(meta, { generation: meta.generation, key, reigns: reigns.slice(-REIGNS), setBack: lineage?.setBack ?? "" });
+  const converted = { ...meta, format: NEWEST_FORMAT };
+  return written(converted, { generation: meta.generation, key, reigns: reigns.slice(-REIGNS), setBack: lineage?.setBack ?? "" });
 }
 
 export function listsLeadership(change: Change | undefined, { revision }: Epoch): boolean {

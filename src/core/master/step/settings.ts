@@ -59,14 +59,10 @@ export const defaultMasterSettings: MasterSettings = Object.freeze({
 
 /** What every master in the candidate queue can read. A leader writes nothing that a successor would misread. */
 export interface Compatibility {
-  /** The newest registry format (13.1). */
+  /** The newest registry format. A release with a new format must not write it before this allows it (13.1). */
   readonly format: number;
-  /** Whether they all have this master's key for sealing the secrets of tasks. */
+  /** Whether they all have this master's key for sealing secrets and definitions. */
   readonly canSeal: boolean;
-  /** Whether they can also decrypt the definition of a confidential task. */
-  readonly canSealDefinitions?: boolean;
-  /** The names of those that cannot lead an isolated or encrypted network (19.7). */
-  readonly mastersWithoutProtection?: readonly string[];
 }
 
 /** Which leadership a machine serves. */

@@ -74,7 +74,7 @@ export class Tx {
       undo.unshift(before);
     }
     if (changes.length === 0) return void this.#undo.pop();
-    const writes = this.#encoder.encode(changes, previous, this.#tables.meta?.format ?? 0);
+    const writes = this.#encoder.encode(changes, previous);
     let bytes = 0;
     for (const { key, value } of writes) bytes += sizeOfWrite(key, value);
     // Sizes are validated on arrival. An atom that escaped validation must not reach etcd, which would reject it (3.9).

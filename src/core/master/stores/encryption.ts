@@ -10,9 +10,9 @@ const BYTES_AT_ONCE = storeLimits.valueBytes / 2;
 const PAUSE_MS = 50;
 const RETRY_MS = 5_000;
 
-/** Call it at promotion, and when `canSealDefinitions` has changed. */
+/** Call it at promotion, and when `canSeal` has changed. */
 export function begin(state: MasterState, now: number): void {
-  state.encryptionScan = state.compatibility.canSealDefinitions === true ? launchesToCheck(state.tables) : undefined;
+  state.encryptionScan = state.compatibility.canSeal ? launchesToCheck(state.tables) : undefined;
   schedule(state, now);
 }
 

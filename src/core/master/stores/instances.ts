@@ -8,12 +8,10 @@ import type { Call } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { asFramework, denial } from "../../authorization/policy.ts";
 import { hostOf } from "../../model/network/host-port.ts";
 import { clusterStoreLimits, keyError } from "../../model/bounds/store-limits.ts";
-import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import { activeHost } from "../../registry/tables/stores.ts";
 import { subscribeCallError } from "../../validation/framework.ts";
 import { type Admission, admit, wasRemoved } from "../frameworks/admission.ts";
 import * as frameworks from "../frameworks/subscribe.ts";
-import { formatError, raiseFormat } from "../state/format.ts";
 import * as setBack from "../state/set-back.ts";
 import { type MasterState, wallClock, whenClockShows } from "../state/state.ts";
 import type { Input } from "../step/input.ts";
@@ -55,8 +53,7 @@ function campaign(state: MasterState, tx: Tx, input: SubscribeInput, instance: I
   const store = storeId === undefined ? undefined : stores.get(storeId);
   const ended = termError(state, store, instance);
   if (ended !== undefined) return ended;
-  const unstorable =
-    store === undefined ? (formatError(state, RESOURCES_FORMAT, "the stores of frameworks") ?? newStoreError(state, owner)) : undefined;
+  const unstorable = store === undefined ? newStoreError(state, owner) : undefined;
   if (unstorable !== undefined) return unstorable;
 
   // An instance whose framework was removed during its term gets the usual error for that.
@@ -140,7 +137,6 @@ function beginTerm(state: MasterState, tx: Tx, input: SubscribeInput, admission:
     version: before?.version ?? 0,
     deleted: false,
   };
-  raiseFormat(state, tx, RESOURCES_FORMAT);
   tx.put({ table: "stores", id: storeId, record });
   standbys.wakeAll(state, tx, storeId);
   activate(state, tx, input, admission, storeId);

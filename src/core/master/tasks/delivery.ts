@@ -19,8 +19,6 @@ import type { Tx } from "../step/tx.ts";
 import { versionForLaunch } from "../operations/delivery.ts";
 import { withPriority } from "../../model/offers/priority.ts";
 
-/** Version of the session's messages from which on agents remember the FrameworkInfo of launches (8.14). */
-const REMEMBERS_FRAMEWORKS = 2;
 /** What giving an order costs, in items of a step: its row is measured. */
 const ORDER_COST = 5;
 
@@ -159,9 +157,8 @@ function frameworkFor({ tables }: MasterState, tx: Tx, stream: AgentStream, fram
   const record = tables.frameworks.get(frameworkId);
   const info = record?.info;
   if (record === undefined || info === undefined) return info;
-  const remembers = stream.greeting.protocol >= REMEMBERS_FRAMEWORKS;
-  if (remembers && stream.frameworks.get(frameworkId) === info) return undefined;
-  if (remembers) stream.frameworks.put(frameworkId, info);
+  if (stream.frameworks.get(frameworkId) === info) return undefined;
+  stream.frameworks.put(frameworkId, info);
   stream.unread += tx.sizeOf({ table: "frameworks", id: frameworkId, record });
   return info;
 }

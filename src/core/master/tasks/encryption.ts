@@ -10,7 +10,7 @@ import type { Tx } from "../step/tx.ts";
 
 /** An executor is left out, because a master without the key must still compare it with the executors of new tasks. */
 export function isConfidential({ compatibility, tables }: MasterState, frameworkId: string, info: TaskInfo | undefined): boolean {
-  return compatibility.canSealDefinitions === true && info?.executor === undefined && tables.stores.idByFramework(frameworkId) !== undefined;
+  return compatibility.canSeal && info?.executor === undefined && tables.stores.idByFramework(frameworkId) !== undefined;
 }
 
 /** Yields the launch ids of all frameworks that have a store. The history comes last, so a task that ends meanwhile is found there. */

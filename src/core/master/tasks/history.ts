@@ -27,7 +27,7 @@ export function retire(state: MasterState, tx: Tx, last: TaskRecord): void {
   const number = state.tables.frameworkIndex(last.frameworkId).nextHistory;
   const slot = number % state.settings.historyPerFramework;
   const stored = state.tables.tasks.get(last.launchId);
-  const keepsRows = stored !== undefined && fitsStateRow(state.tables.meta?.format ?? 0, stored, last);
+  const keepsRows = stored !== undefined && fitsStateRow(stored, last);
   const record: HistoryRecord = { task: last, at: clusterClock(state, tx.now), number, slot: keepsRows ? slot : undefined };
   const entry: Change = { table: "history", id: historyId(last.frameworkId, slot), record };
   tx.put({ table: "tasks", id: last.launchId, record: undefined }, entry);

@@ -29,11 +29,9 @@ import * as notices from "../outbound/operator-events.ts";
 import { TaskSummary } from "../../registry/task-summary.ts";
 import * as reconcile from "./reconcile.ts";
 import { sameContent } from "../../../util/base/same-content.ts";
-import { EXECUTORS_FORMAT, RESOURCES_FORMAT } from "../../registry/formats.ts";
 import { isSettled, toldState } from "../../registry/task-view.ts";
 import { type Subscription, type MasterState, clusterClock } from "../state/state.ts";
 import { type Verdict, masterStatus } from "../outbound/task-status.ts";
-import { formatError, raiseFormat } from "../state/format.ts";
 import type { Tx } from "../step/tx.ts";
 import { isConfidential } from "./encryption.ts";
 import { inferredType } from "../../validation/checks.ts";
@@ -116,8 +114,6 @@ export function book(
   const wanted = Resources.sum(all.map(({ resources }) => resources));
   const mixed = mixedRevocableError(wanted);
   if (mixed !== undefined) return refused(`Task and its executor use invalid resources: ${mixed}`);
-  const tooOld = wanted.hasTraits ? formatError(state, RESOURCES_FORMAT, "tasks with revocable resources") : undefined;
-  if (tooOld !== undefined) return refused(tooOld);
   // One at a time: in their sum, a port or a volume that two of them name would count once.
   const rest = all.reduce<Resources | undefined>((left, { resources }) => left && remainderAfter(left, resources), grant.resources);
   if (rest === undefined) {
@@ -130,8 +126,6 @@ export function book(
   if (sizes.reduce((sum, size) => sum + size, 0) > limits.batchBytes) {
     return refused(`What is launched together is larger than ${limits.batchBytes} bytes`);
   }
-  if (host?.isNew === true) raiseFormat(state, tx, EXECUTORS_FORMAT);
-  if (wanted.hasTraits) raiseFormat(state, tx, RESOURCES_FORMAT);
   tx.put(...changes);
   grant.resources = rest;
   state.claims.charges.refund(grant.frameworkId, grant.agentId, wanted);

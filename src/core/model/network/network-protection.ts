@@ -7,7 +7,7 @@ type Abilities = Pick<SubnetRecord, "isolationProblem" | "publicKey">;
 /** Returns why the agent cannot provide the protection, or an empty string. */
 export function protectionProblem({ isIsolated, isEncrypted }: Protection, { isolationProblem, publicKey }: Abilities): string {
   if (isIsolated !== true && isEncrypted !== true) return "";
-  if (isolationProblem === undefined) return `it runs an older version, which cannot ${isIsolated ? "isolate containers" : "encrypt the network"}`;
+  if (isolationProblem === undefined) return `it has not reported whether it can ${isIsolated ? "isolate containers" : "encrypt the network"}`;
   if (isIsolated === true && isolationProblem !== "") return isolationProblem;
   return isEncrypted === true && publicKey === undefined ? "it cannot encrypt the network, which needs WireGuard" : "";
 }

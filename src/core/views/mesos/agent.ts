@@ -1,5 +1,5 @@
 /** An agent as the Mesos master API reports it. */
-import { agentPid, capabilitiesAt } from "../../model/agent-info.ts";
+import { agentPid, agentCapabilities } from "../../model/agent-info.ts";
 import { hostOf } from "../../model/network/host-port.ts";
 import { MESOS_VERSION } from "../../model/master-info.ts";
 import { Resources } from "../../model/resources/resources.ts";
@@ -30,7 +30,7 @@ export function agentMessage(tables: Tables, id: string, record: AgentRecord, li
     totalResources: reported(total.ok ? total.value.resources : Resources.none),
     allocatedResources: allocated(usedOn(tables, id)),
     offeredResources: allocated([...(live.offersByAgent.get(id) ?? [])].flatMap((offer) => live.offers.get(offer) ?? [])),
-    capabilities: capabilitiesAt(live.agents.confirmed.get(id)?.greeting?.protocol),
+    capabilities: [...agentCapabilities],
     resourceProviders: [],
     ...(record.drain && { drainInfo: drainInfo(record.drain), estimatedDrainStartTime: timeInfo(record.drain.startedMs) }),
   };

@@ -28,10 +28,10 @@ test("8.15 what an agent's host cannot do is told beside it, as its newest proce
   }
 });
 
-test("the version of an agent follows upgrades and rollbacks, is 0.1.0 if it reports none, and is counted for the status", (t) => {
+test("the version of an agent follows upgrades and rollbacks, and is counted for the status", (t) => {
   const s = new Scenario();
   const agent = confirmedAgent(s);
-  for (const [reported, shown] of [["0.2.0+1a2b3c4d", "0.2.0+1a2b3c4d"], ["x".repeat(1000), "x".repeat(64)], [undefined, "0.1.0"]]) {
+  for (const [reported, shown] of [["0.10.0+1a2b3c4d", "0.10.0+1a2b3c4d"], ["1.0.0", "1.0.0"], ["x".repeat(1000), "x".repeat(64)], ["0.9.0", "0.9.0"]]) {
     agent.reported.version = reported;
     agent.restartAndList();
     t.is(agentRow(agentView(s.tables, agent.id, s.agentRow(agent))).version, shown);
@@ -63,15 +63,18 @@ test("9.2 equal digests: confirmed without a write", (t) => {
   t.is(agent.received("listWanted").length, 0);
 });
 
-test("9.2 the row of a 0.1.0 agent, which has no version, is confirmed without a write", (t) => {
-  const { s, agent } = runningWithOffer();
-  const row = { ...s.agentRow(agent), version: undefined };
-  s.tables.apply({ table: "agents", id: agent.id, record: row });
-  s.failover();
-  agent.connectAndReport();
-  t.true(agent.confirmed);
-  t.is(s.agentRow(agent), row);
-  t.is(agentRow(agentView(s.tables, agent.id, row)).version, "0.1.0");
+test("13.1 an agent of a release before 0.9.0 is refused with the remedy, and keeps its tasks until it is upgraded", (t) => {
+  for (const version of ["0.8.12+1a2b3c4d", undefined]) {
+    const { s, agent } = runningWithOffer();
+    agent.reported.version = version;
+    agent.restartAndList();
+    t.false(agent.confirmed);
+    t.like(agent.received("refusal").at(-1), { kind: Kind.KIND_INVALID });
+    t.regex(agent.received("refusal").at(-1)!.reason, /runs mesarch 0\.(8\.12|1\.0), .* Upgrade every host to 0\.9\.0 first/);
+    agent.reported.version = "0.9.0";
+    agent.restartAndList();
+    t.deepEqual([agent.confirmed, s.tables.tasks.size], [true, 1]);
+  }
 });
 
 test("an AgentInfo is validated whenever it would be stored, and ignored in a report that only repeats the row", (t) => {
@@ -81,7 +84,7 @@ test("an AgentInfo is validated whenever it would be stored, and ignored in a re
   s.failover();
   agent.connectAndReport();
   t.true(agent.confirmed);
-  agent.reported.version = "0.3.0";
+  agent.reported.version = "0.10.0";
   s.failover();
   agent.connectAndReport();
   t.is(agent.received("refusal").at(-1)?.reason, "the report has no AgentInfo");
@@ -375,7 +378,7 @@ test("a report that makes no sense is refused, and a better one taken in the sam
   s.step({
     kind: "agentReport",
     session,
-    report: { agentId: "", clusterId: "", address: "", registrationNonce: "", listed: false, held: [] },
+    report: { agentId: "", clusterId: "", address: "", registrationNonce: "", version: "0.9.0", listed: false, held: [] },
   });
   t.is(agent.received("refusal")[0]!.kind, Kind.KIND_INVALID);
   agent.report();

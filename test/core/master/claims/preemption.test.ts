@@ -52,7 +52,7 @@ for (const [title, tasks, wanted, victims, total = "cpus:4"] of choices) {
 
 test("20.4: a task with a persistent volume is not preempted", (t) => {
   const rig = new Rig();
-  const agent = rig.agent({ a: 2 }, { resources: "cpus:4;disk(work):10", protocol: 99 });
+  const agent = rig.agent({ a: 2 }, { resources: "cpus:4;disk(work):10" });
   const volume = { ...scalar("disk", 10, "work"), disk: { persistence: { id: "v" }, volume: { containerPath: "data", mode: 1 } } };
   rig.work.operate([{ type: 4, create: { volumes: [volume] } }], [...rig.work.offers.keys()]);
   rig.launch(agent, "b", { priority: "batch", resources: [scalar("cpus", 2), volume] });

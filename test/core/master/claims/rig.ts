@@ -46,7 +46,7 @@ export class Rig {
   /** Adds an agent with 4 cpus, and launches the tasks on it, oldest first. A number stands for a batch task with that many cpus. */
   agent(tasks: Record<string, number | object>, options: AgentOptions = {}): AgentDouble {
     const hostname = `h${this.agents.length + 1}`;
-    const agent = this.s.agent({ hostname, address: `${hostname}:1`, resources: "cpus:4", protocol: 4, ...options });
+    const agent = this.s.agent({ hostname, address: `${hostname}:1`, resources: "cpus:4", ...options });
     this.agents.push(agent);
     for (const [id, given] of Object.entries(tasks)) this.launch(agent, id, given);
     return agent;

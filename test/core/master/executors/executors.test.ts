@@ -36,7 +36,7 @@ function groupOf(tasks: TaskInfo[], executor = DEFAULT): Offer_Operation {
 
 function started(): { s: Scenario; agent: AgentDouble; framework: FrameworkDouble } {
   const s = new Scenario();
-  const agent = s.agent({ protocol: 4, resources: RESOURCES });
+  const agent = s.agent({ resources: RESOURCES });
   return { s, agent, framework: s.subscribe() };
 }
 
@@ -70,7 +70,7 @@ test("6.8 a new executor is launched before its task, and holds its own resource
 
 test("the operator API reports an executor's resources and their role", (t) => {
   const s = new Scenario();
-  const agent = s.agent({ protocol: 4, resources: RESOURCES });
+  const agent = s.agent({ resources: RESOURCES });
   s.subscribe({ role: "web" }).accept([executorTask("a", agent.id)]);
   const [executor] = list(queryLeader(s, { about: "executors" }), "executors");
   t.like(executor, { agentId: { value: agent.id }, executorInfo: { executorId: { value: "e" } } });
@@ -96,23 +96,18 @@ test("6.8 an executor's end is reported as FAILURE, and its row is deleted", (t)
   t.is(s.tables.tasks.size, 0);
 });
 
-test("an executor is rejected if it differs from a running one with its id, or if the agent is too old", (t) => {
+test("an executor is rejected if it differs from a running one with its id", (t) => {
   const { s, agent, framework } = started();
   framework.accept([executorTask("a", agent.id)], undefined, 0);
   s.advance(1_000);
   framework.accept([executorTask("b", agent.id, { ...CUSTOM, command: { ...command, value: "./other" } })], undefined, 0);
   t.deepEqual(framework.states, ["b ERROR"]);
   t.regex(framework.update().message!, /not compatible/);
-  const old = new Scenario();
-  const older = old.agent({ protocol: 3 });
-  const other = old.subscribe();
-  other.accept([executorTask("a", older.id)]);
-  t.regex(other.update().message!, /older version/);
 });
 
 test("an executor may map only its own ports and those of the tasks launched with it", (t) => {
   const s = new Scenario();
-  const agent = s.agent({ protocol: 4, resources: `${RESOURCES};ports:[31000-31001]` });
+  const agent = s.agent({ resources: `${RESOURCES};ports:[31000-31001]` });
   const framework = s.subscribe();
   const port = (begin: number) => ({ name: "ports", type: ValueType.RANGES, ranges: { range: [{ begin: BigInt(begin), end: BigInt(begin) }] }, reservations: [] });
   const networkInfos = [31000, 31001].map((hostPort) => ({ name: `n${hostPort}`, portMappings: [{ hostPort, containerPort: 80 }], ipAddresses: [], groups: [] }));
@@ -434,19 +429,6 @@ test("operators and frameworks see executors, and task lists exclude them", (t) 
   const rows = queryLeader(s, { about: "state" });
   t.deepEqual(list(rows, "executors").map(({ executorInfo, agentId }) => [executorInfo!.executorId!.value, agentId!.value]), [["e", agent.id]]);
   t.deepEqual(list(rows, "tasks").map(({ taskId }) => taskId!.value), ["a"]);
-});
-
-test("13.1 executors are rejected until all masters support them, and the first one raises the registry format", (t) => {
-  const { s, agent, framework } = started();
-  s.step({ kind: "compatibility", compatibility: { format: 1, canSeal: false } });
-  framework.accept([executorTask("a", agent.id)], undefined, 0);
-  t.regex(framework.update().message!, /upgrade all masters/);
-  t.is(s.tables.meta!.format, 1);
-  s.step({ kind: "compatibility", compatibility: { format: 2, canSeal: false } });
-  s.advance(1_000);
-  framework.accept([executorTask("b", agent.id)], undefined, 0);
-  t.is(s.tables.meta!.format, 2);
-  t.truthy(s.tables.executorOn(agent.id, framework.id, "e"));
 });
 
 test("13.8 a long message for an executor is sent in parts, one per step", (t) => {

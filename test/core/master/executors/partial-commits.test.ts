@@ -27,7 +27,7 @@ interface Group {
 /** Launches a group, of which the agent receives only the launches in `received`. */
 function launch(executor: ExecutorInfo, taskIds: readonly string[], received: readonly string[]): Group {
   const s = new Scenario();
-  const agent = s.agent({ protocol: 4, resources: "cpus:8;mem:4096;disk:1000" });
+  const agent = s.agent({ resources: "cpus:8;mem:4096;disk:1000" });
   const framework = s.subscribe();
   const launchGroup = { executor, taskGroup: { tasks: taskIds.map((id) => task(id, agent.id)) } };
   framework.operate([{ type: OperationType.LAUNCH_GROUP, launchGroup }], [framework.offer().id!.value!]);

@@ -8,6 +8,7 @@ import type { EpochId, Incarnation } from "../../../../src/wire/gen/mesarch/v1/r
 import type { AgentInfo, TaskStatus } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { TaskState, TaskStatus_Source } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Scenario } from "./scenario.ts";
+import { OLDEST_PEER_RELEASE } from "../../../../src/core/model/releases.ts";
 
 type Body = NonNullable<MasterMessage["body"]>;
 
@@ -16,9 +17,6 @@ export interface AgentOptions {
   readonly hostname?: string;
   readonly address?: string;
   readonly info?: Partial<AgentInfo>;
-  /** Version of the session's messages that it speaks. Default: the oldest. */
-  readonly protocol?: number;
-  readonly supportsNetwork?: boolean;
   /** Answer `lead` and `listWanted`, pong pings, forget after a final acknowledgement. Default: true. */
   readonly automatic?: boolean;
   /** If false, `launch` and `settle` are only recorded, as if lost, and an epoch is stored only with `confirm`. Default: true. */
@@ -95,8 +93,7 @@ export class AgentDouble {
       session: this.session,
       caller: this.caller,
       greeting: {
-        protocol: this.#options.protocol ?? 1,
-        supportsNetwork: this.#options.supportsNetwork,
+        protocol: 5,
         agentId: this.id,
         incarnation: this.incarnation,
         clusterId: "c1",
@@ -148,6 +145,7 @@ export class AgentDouble {
         info: { hostname: this.hostname, resources: resources.value.toMesos(), attributes: [], port: 5051, ...this.#options.info },
         address: this.#address,
         registrationNonce: this.nonce,
+        version: OLDEST_PEER_RELEASE,
         storedEpoch,
         tasks: { count: digest.count, sum: digest.sumText },
         listed: false,

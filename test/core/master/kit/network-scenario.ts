@@ -31,7 +31,7 @@ export class Network extends Scenario {
   }
 
   join(fields: Partial<Member> = {}, ms = 2_000): Member {
-    const member = Object.assign(new Member(this, { supportsNetwork: true }), fields);
+    const member = Object.assign(new Member(this, {}), fields);
     this.members.push(member);
     member.connect();
     this.pass(ms);

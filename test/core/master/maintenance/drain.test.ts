@@ -44,9 +44,6 @@ test("17.4 an invalid DRAIN_AGENT changes nothing", (t) => {
   t.is(mesosDrain(s, "nobody"), "400 Unknown agent");
   t.is(mesosDrain(s, agent.id, { maxGracePeriod: { seconds: -1n } }), "400 'drain_agent.max_grace_period' is negative");
   t.regex(drain(s, agent.id, { deadlineMs: 1e15 }), /^invalid: 'deadline_ms'/);
-  s.step({ kind: "compatibility", compatibility: { format: 2, canSeal: false } });
-  t.regex(mesosDrain(s, agent.id), /^400 .*upgrade all masters first/);
-  s.step({ kind: "compatibility", compatibility: { format: 3, canSeal: false } });
   schedule(s, windowOf([HOST]));
   t.regex(mesosDrain(s, agent.id), /^400 Agent .* is part of a maintenance schedule/);
   t.like(s.tables.agents.get(agent.id), { deactivated: false, drain: undefined });
@@ -255,7 +252,7 @@ for (const [limit, options, limitMs] of [
 
 test("17.4 an agent is not drained while an offer operation is pending", (t) => {
   const s = new Scenario();
-  const agent = s.agent({ protocol: 5 });
+  const agent = s.agent();
   const reservations = [{ type: ReservationType.DYNAMIC, role: "db", principal: "op" }];
   const operation = { type: OperationType.RESERVE, reserve: { resources: [{ ...scalar("cpus", 1), reservations }], source: [] } };
   s.operator({ $case: "applyOperation", value: { agentId: agent.id, operation } });

@@ -25,7 +25,7 @@ export interface World {
 /** One agent that runs the task `t`, and whose other resources are offered. */
 export function running(info: Partial<FrameworkInfo> = {}, more: Partial<TaskInfo> = {}, options: ScenarioOptions = {}): World {
   const s = new Scenario(options);
-  const agent = s.agent({ protocol: 4 });
+  const agent = s.agent();
   const framework = s.subscribe({ failoverTimeout: 3_600, ...info });
   framework.accept([task("t", agent.id, more)], undefined, 0);
   agent.update("t", TaskState.TASK_RUNNING);

@@ -72,13 +72,3 @@ test("17.7 a notice keeps the options of an operator's drain", (t) => {
   report(world, 15_000);
   t.like(rowOf(world).drain, { markGone: true, maxGraceMs: 1_000 });
 });
-
-test("17.7 a notice is ignored while an older master is present, and applies when it is repeated", (t) => {
-  const world = running();
-  world.s.step({ kind: "compatibility", compatibility: { format: 2, canSeal: false } });
-  report(world, 15_000);
-  t.false(rowOf(world).deactivated);
-  world.s.step({ kind: "compatibility", compatibility: { format: 3, canSeal: false } });
-  report(world, 10_000);
-  t.true(rowOf(world).deactivated);
-});

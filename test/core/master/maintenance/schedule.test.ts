@@ -67,17 +67,6 @@ test("17.1 a merge moves and removes machines, and leaves the others", (t) => {
   t.deepEqual(windows(s), [windowOf([a!]), windowOf([b!], 3)]);
 });
 
-test("13.1 the first schedule raises the format, and is refused while an older master is a candidate", (t) => {
-  const s = new Scenario();
-  s.step({ kind: "compatibility", compatibility: { format: 2, canSeal: false } });
-  t.is(schedule(s), "200");
-  t.regex(schedule(s, windowOf([HOST])), /^400 .*upgrade all masters first/);
-  t.is(s.tables.meta?.format, 1);
-  s.step({ kind: "compatibility", compatibility: { format: 3, canSeal: false } });
-  t.is(schedule(s, windowOf([HOST])), "200");
-  t.is(s.tables.meta?.format, 3);
-});
-
 test("17.3 a window replaces the agent's offers, and sends an inverse offer to the frameworks with tasks there", (t) => {
   const { s, agent, framework } = running();
   const [before, idle] = [framework.offer(), s.subscribe({ name: "idle" }, { suppressedRoles: ["*"] })];

@@ -106,17 +106,16 @@ test("19.7 turning protection on names the hosts that cannot follow, and force l
   s.enable();
   const [able, older, lacking] = [s.join(), s.join({ isolationProblem: undefined }), s.join({ isolationProblem: "no nftables" })];
   s.join({ problem: "not root", isolationProblem: "not a member" });
-  s.step({ kind: "compatibility", compatibility: { format: 4, canSeal: false, mastersWithoutProtection: ["m2"] } });
   const refusal = s.enable(undefined, { isIsolated: true });
   t.is(refusal.code, "conflict");
-  t.regex(refusal.message, /\(master m2: it runs an older version; agent \S+: it runs an older version, [^;]+; agent \S+: no nftables\)/);
+  t.regex(refusal.message, /\(agent \S+: it has not reported [^;]+; agent \S+: no nftables\)/);
   t.regex(s.enable(undefined, { isEncrypted: true }).message, /needs WireGuard/);
   t.false(s.tables.meta.network.isolation.isOn);
 
   s.enable(undefined, { isIsolated: true }, true);
   s.pass();
   const problems = () => [able, older, lacking].map((member) => s.agentRow(member).network.problem);
-  t.deepEqual(problems(), ["", "it runs an older version, which cannot isolate containers", "no nftables"]);
+  t.deepEqual(problems(), ["", "it has not reported whether it can isolate containers", "no nftables"]);
   t.like(s.agentRow(s.join({ isolationProblem: undefined })).network, { subnet: 0 });
   s.enable(undefined, { isIsolated: false });
   s.pass();

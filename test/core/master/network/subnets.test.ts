@@ -11,7 +11,6 @@ test("19.1 agents get nothing before the network is enabled, and lose everything
   s.enable();
   s.pass();
   t.is(agent.membership.subnet, s.agentRow(agent).network.subnet);
-  t.is(s.tables.meta.format, 1);
   s.operator({ $case: "setNetwork", value: {} });
   s.pass();
   t.deepEqual([agent.membership, s.agentRow(agent).network], [undefined, undefined]);
@@ -58,13 +57,10 @@ test("19.2 an unreachable agent stays routed until a full range needs its subnet
   t.deepEqual([a.membership, late.membership.subnet], [undefined, subnet]);
 });
 
-test("19.2 older agents and unsuitable hosts get no subnet, and a later problem takes none away", (t) => {
+test("19.2 unsuitable hosts get no subnet, and a later problem takes none away", (t) => {
   const { s, a, b } = withTwoMembers();
-  const older = s.agent();
   Object.assign(a, { problem: "ip failed", isAsked: true });
   const unsuitable = s.join({ problem: "not root" });
-  t.like(s.agentRow(older).network, { subnet: 0, problem: "it runs an older version" });
-  t.false(older.heard.some(({ $case }) => $case === "network"));
   t.like(s.agentRow(unsuitable).network, { subnet: 0, problem: "not root" });
   t.is(s.agentRow(a).network.problem, "ip failed");
   t.is(b.membership.routes.size, 2);

@@ -28,14 +28,12 @@ test("15.2, 15.3 one ACCEPT reserves, creates a volume and launches on it, and t
   t.like(statuses(framework).at(-1), { agentId: { value: agent.id }, convertedResources: [{ allocationInfo: { role: "db" }, disk: DATA.disk }] });
 });
 
-test("15.2 an operation's row and its agent's row are one atom, and the first one raises the format", (t) => {
+test("15.2 an operation's row and its agent's row are one atom", (t) => {
   const { s, framework } = cluster();
-  t.is(s.tables.meta?.format, 1);
   const from = s.steps.length;
   operate(framework, reserve([reserved("cpus", 1)]));
   const atoms = s.steps.slice(from).flatMap(({ atoms }) => atoms.map(({ changes }) => changes.map(({ table }) => table).join("+")));
-  t.deepEqual(atoms, ["meta", "agents+operations"]);
-  t.is(s.tables.meta?.format, 3);
+  t.deepEqual(atoms, ["agents+operations"]);
 });
 
 test("a framework is offered what it has just reserved despite its filter, and other roles are not", (t) => {
@@ -313,21 +311,6 @@ test("15.3 an agent that finishes nothing gets a bounded number of operations", 
   operate(framework, ...Array.from({ length: limits.pendingOperations + 1 }, (_, at) => reserve([reserved("mem", 1)], `r${at}`)));
   t.like(statuses(framework), [{ message: "The agent has 1000 unfinished operations: try again later, and see its log if they do not finish" }]);
   t.is(s.tables.operations.size, limits.pendingOperations);
-});
-
-test("15.8 operations are refused for an older agent, and while an older master is a candidate", (t) => {
-  const s = new Scenario();
-  const old = s.agent({ protocol: 4 });
-  const framework = b.subscribe(s);
-  operate(framework, reserve([reserved("cpus", 1)], "r"));
-  t.regex(statuses(framework)[0]!.message!, /older version.*upgrade it/);
-  t.deepEqual(old.of("operation"), []);
-  old.disconnect();
-  b.joinAgent(s);
-  s.step({ kind: "compatibility", compatibility: { format: 2, canSeal: false } });
-  operate(framework, reserve([reserved("cpus", 1)], "r"));
-  t.regex(statuses(framework)[1]!.message!, /upgrade all masters first/);
-  t.is(s.tables.meta?.format, 1);
 });
 
 test("3.5, 13.3 a read-only leader refuses operations, and a nearly full store still takes those that release", (t) => {

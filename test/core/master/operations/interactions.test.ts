@@ -3,11 +3,11 @@ import test from "ava";
 import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { Resources } from "../../../../src/core/model/resources/resources.ts";
 import { type QuotaChange, updateQuotaRequest } from "../../../../src/sdk/operator/quota.ts";
-import { AgentInfo_Capability_Type as Capability, type Resource } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
+import { type Resource } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { valueOf } from "../../model/resources/messages.ts";
 import { type FrameworkDouble, launchOf, scalar, task } from "../kit/framework-double.ts";
 import { Scenario } from "../kit/scenario.ts";
-import { drain, grpc, query } from "../maintenance/kit.ts";
+import { drain, grpc } from "../maintenance/kit.ts";
 import * as b from "./builders.ts";
 
 const { ADMIN, cluster, command, create, destroy, operate, reservationsOf, reserve, reserved, volume } = b;
@@ -48,7 +48,7 @@ test("16.2 a tenant's command cannot reserve what another role is guaranteed", (
 test("16.5 a command that reserves rescinds the offers on other agents that the limit no longer allows", (t) => {
   const { s, agent, framework } = cluster();
   setQuota(s, "db", { limits: { cpus: 4 } });
-  const other = s.agent({ protocol: 5 });
+  const other = s.agent();
   t.is(framework.offer().agentId?.value, agent.id);
   t.is(command(s, other.id, reserve([reserved("cpus", 3)]), TENANT), "PENDING");
   t.is(offered(framework).scalar("cpus"), 4_000);
@@ -132,16 +132,3 @@ for (const [bound, label] of [
     t.is(command(s, agent.id, b.unreserve([labelled("db/0", 0)])), "PENDING");
   });
 }
-
-test("15.8 an older agent is not listed with the capabilities of offer operations", (t) => {
-  const s = new Scenario();
-  const [older, current] = [s.agent({ protocol: 4 }), b.joinAgent(s)];
-  const capabilitiesOf = (id: string): unknown[] =>
-    query(s, "agents")
-      .getAgents!.agents.find(({ agentInfo }) => agentInfo?.id?.value === id)!
-      .capabilities.map(({ type }) => type);
-  t.deepEqual(
-    capabilitiesOf(current.id).filter((type) => !capabilitiesOf(older.id).includes(type)),
-    [Capability.RESOURCE_PROVIDER, Capability.RESIZE_VOLUME, Capability.AGENT_OPERATION_FEEDBACK],
-  );
-});

@@ -1,6 +1,5 @@
 import test from "ava";
 import { Refusal_Kind } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
-import { AgentDouble } from "../kit/agent-double.ts";
 import { launchOf } from "../kit/framework-double.ts";
 import type { LiveAgent } from "../kit/live-agent.ts";
 import * as b from "./builders.ts";
@@ -230,18 +229,6 @@ test("15.5 an agent whose journal was set back decides too, with an alarm", (t) 
   t.regex(s.said("alarm")[0]!.message, /other reservations than the registry/);
 });
 
-test("15.5, 15.8 reservations are not adopted while an older master is a candidate", (t) => {
-  const { s, agent } = withData();
-  s.tables.apply({ table: "meta", id: "", record: { ...s.tables.meta!, format: 2 } });
-  b.restore(s, []);
-  s.step({ kind: "compatibility", compatibility: { format: 2, canSeal: false } });
-  reconnect(s, agent);
-  t.regex(agent.of("refusal").at(-1)!.reason, /upgrade all masters/);
-  s.step({ kind: "compatibility", compatibility: { format: 3, canSeal: false } });
-  reconnect(s, agent);
-  t.deepEqual([reservationsOf(s, agent), s.tables.meta?.format], [WITH_VOLUME, 3]);
-});
-
 test("15.7 an agent that returns with other resources keeps its id, its task and its volume", (t) => {
   const { s, agent, framework } = withData();
   operate(framework, reserve([reserved("mem", 4000)]), unreserve([reserved("mem", 4000)]), launchOf([b.taskOn("t", agent, DATA)]));
@@ -273,7 +260,7 @@ test("15.7 resources cannot be taken from under a volume, or from under a pendin
   t.deepEqual([takeFeedback(framework), contents(agent)], [["r FINISHED"], [["row"]]]);
 });
 
-test("15.8 a snapshot has a record that older agents refuse only while there are reservations", (t) => {
+test("8.3 a snapshot has a record of operations only while there are reservations", (t) => {
   const { s, agent, framework } = withData();
   const kinds = (): unknown[] => agent.world.machine.snapshot().map(({ record }) => record?.$case);
   t.deepEqual(kinds(), ["identity", "operations"]);
@@ -283,14 +270,4 @@ test("15.8 a snapshot has a record that older agents refuse only while there are
   agent.restart(true);
   reconnect(s, agent);
   t.deepEqual([agent.state.reservations.version, s.said("alarm")], [4, []]);
-});
-
-test("15.8 an agent that is downgraded before it gets an operation is never sent that", (t) => {
-  const { s, agent, framework } = cluster();
-  operate(framework, reserve([reserved("cpus", 1)], "r"));
-  agent.disconnect();
-  const old = new AgentDouble(s, { protocol: 4, address: s.tables.agents.get(agent.id).address });
-  Object.assign(old, { id: agent.id, nonce: agent.state.identity.registrationNonce, incarnation: { starts: 9, nonce: "old" } });
-  old.connect();
-  t.deepEqual([old.confirmed, old.of("operation"), takeFeedback(framework), reservationsOf(s, agent)], [true, [], ["r DROPPED"], ""]);
 });

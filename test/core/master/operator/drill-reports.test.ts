@@ -3,9 +3,8 @@ import { encodeReport } from "../../../../src/core/model/stored-drill-report.ts"
 import { sampleReport } from "../../../support/fakes/drill-report.ts";
 import { Scenario } from "../kit/scenario.ts";
 
-function scenario(format = 4) {
+function scenario() {
   const s = new Scenario();
-  s.state.tables.meta = { ...s.state.tables.meta, format };
   const storeJson = (json) => s.operator({ $case: "storeDrillReport", value: { json } }).code ?? "stored";
   const list = () => s.operator({ $case: "listDrillReports", value: {} }).response.answer.value.reports.map((json) => JSON.parse(json));
   return { s, storeJson, store: (report) => storeJson(JSON.stringify(report)), list };
@@ -53,14 +52,4 @@ test("a long report is abridged, and keeps its verdict and totals", (t) => {
   t.is(storeJson(encodeReport(sampleReport("long", rounds))), "stored");
   t.like(list()[0], { abridged: true, verdict: "missed", rounds: 1_000, failover_ms: { max: 1_001 } });
   t.regex(list()[0].findings.at(-1), /^round 1000: /);
-});
-
-test("13.1 a report never raises the registry's format", (t) => {
-  for (const [format, result] of [
-    [2, "conflict"],
-    [3, "stored"],
-  ]) {
-    const { s, store } = scenario(format);
-    t.deepEqual([store(sampleReport()), s.state.tables.meta.format], [result, format]);
-  }
 });

@@ -26,15 +26,11 @@ test("6.11: the row of a revoked owner is deleted, so that it gains no rights wh
   t.true(scenario.state.tables.owners.has("guest"));
 });
 
-test("6.11, 13.1: only the leader records owners, within a bound, and not while an older master is a candidate", (t) => {
+test("6.11 only the leader records owners, within a bound", (t) => {
   const scenario = new Scenario();
-  const { tables, compatibility } = scenario.state;
+  const { tables } = scenario.state;
   t.like(record(scenario, "bob", {}, ADMIN), { kind: "operatorRefusal", code: "refused" });
-  scenario.step({ kind: "compatibility", compatibility: { ...compatibility, format: 2 } });
-  t.regex(record(scenario, "bob").message, /upgrade all masters first/);
-  scenario.step({ kind: "compatibility", compatibility });
   t.is(record(scenario, "bob").kind, "operatorReply");
-  t.is(tables.meta!.format, 3);
 
   for (let i = 1; i < limits.owners; i++) tables.apply({ table: "owners", id: `p${i}`, record: recordOf(`p${i}`) });
   t.regex(record(scenario, "eve").message, /10000 principals own services or jobs already/);

@@ -69,7 +69,7 @@ for (const [call, message] of [
     const answer = mesos(scenario, call);
     t.is(answer.code, 400);
     t.regex(answer.message, message);
-    t.deepEqual([scenario.tables.quota.size, scenario.tables.meta?.format], [0, 1]);
+    t.is(scenario.tables.quota.size, 0);
   });
 }
 
@@ -84,17 +84,6 @@ test("16.1 SET_QUOTA sets guarantee and limit once, conflicts above the capacity
   });
   t.is(mesos(scenario, { type: CallType.REMOVE_QUOTA, removeQuota: { role: "a" } }).code, 200);
   t.is(scenario.tables.quota.size, 0);
-});
-
-test("16.1 the first quota raises the format, and is refused while an older master is a candidate", (t) => {
-  const scenario = new Scenario();
-  const { compatibility } = scenario.state;
-  scenario.step({ kind: "compatibility", compatibility: { ...compatibility, format: 2 } });
-  t.regex(setQuota(scenario, "a", { limits: { cpus: 1 } }), /^conflict: .*upgrade all masters first/);
-  t.is(setQuota(scenario, "a", { limits: {}, guarantees: {} }), "the quota is unchanged");
-  scenario.step({ kind: "compatibility", compatibility });
-  t.is(setQuota(scenario, "a", { limits: { cpus: 1 } }), "the quota of role a is updated");
-  t.is(scenario.tables.meta?.format, 3);
 });
 
 test("16.1 a limit below the consumption needs force, and kills nothing", (t) => {
@@ -161,7 +150,7 @@ test("16.4 after a failover, headroom is held back on the agents that have confi
 
 test("16.2 a framework cannot get around its limit by reserving", (t) => {
   const scenario = new Scenario();
-  for (let i = 0; i < 2; i++) scenario.agent({ protocol: 5 });
+  for (let i = 0; i < 2; i++) scenario.agent();
   setQuota(scenario, "a", { limits: { cpus: 2 } });
   const framework = scenario.subscribe({ roles: ["a", "free"], capabilities: [{ type: Capability.MULTI_ROLE }] }, { suppressedRoles: ["free"] });
   const reserveOn = (offer: Offer, resources: Resources): void => {
@@ -213,7 +202,7 @@ test("16.6 a framework sees only its own roles, also in the explanation of its o
   t.like(query(scenario, { $case: "listQuotas", value: {} }, caller), { quotas: [{ role: "a" }] });
 });
 
-test("16.7 revocable resources are offered only with the capability, and need format 3 only when a task uses them", (t) => {
+test("16.7 revocable resources are offered only with the capability, and a task cannot mix them with others", (t) => {
   const scenario = new Scenario();
   const agent = scenario.agent({ automatic: false });
   const revocable = having("cpus:2", { revocable: true });
@@ -224,7 +213,6 @@ test("16.7 revocable resources are offered only with the capability, and need fo
     [plain, framework].map((each) => String(resourcesOf(each.offer()))),
     ["cpus:4;mem:4096", "cpus[revocable]:2"],
   );
-  t.is(scenario.tables.meta?.format, 1);
 
   const launch = (id: string, resources: Resources): void => {
     framework.accept([task(id, agent.id, { resources: resources.toMesos() })], undefined, 0);
@@ -235,19 +223,12 @@ test("16.7 revocable resources are offered only with the capability, and need fo
     state: TaskState.TASK_ERROR,
     message: "Task uses invalid resources: revocable and non-revocable 'cpus' cannot be used together",
   });
-  const { compatibility } = scenario.state;
-  scenario.step({ kind: "compatibility", compatibility: { ...compatibility, format: 2 } });
-  launch("early", revocable);
-  t.regex(framework.update().message ?? "", /upgrade all masters first/);
-  scenario.step({ kind: "compatibility", compatibility });
   launch("valid", revocable);
-  t.deepEqual([agent.held.size, scenario.tables.meta?.format], [1, 3]);
+  t.is(agent.held.size, 1);
 });
 
-test("an agent with a MOUNT disk raises the format, and an AgentInfo cannot declare a dynamic reservation", (t) => {
+test("an AgentInfo can declare a MOUNT disk, but not a dynamic reservation", (t) => {
   const scenario = new Scenario();
   t.false(scenario.agent({ info: { resources: reserved("cpus:1", "a").toMesos() } }).confirmed);
-  t.is(scenario.tables.meta?.format, 1);
   t.true(scenario.agent({ resources: "cpus:1;disk[mount /m]:100" }).confirmed);
-  t.is(scenario.tables.meta?.format, 3);
 });

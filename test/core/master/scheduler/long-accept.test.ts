@@ -55,7 +55,7 @@ test("3.8 an ACCEPT of many tasks is handled in short steps, in its order, and t
 
 test("3.8 so is one of many task groups: each of their tasks counts", (t) => {
   const s = new Scenario();
-  const agent = s.agent({ protocol: 4, resources: `${MANY};disk:1000` });
+  const agent = s.agent({ resources: `${MANY};disk:1000` });
   const framework = s.subscribe();
   const resources = [scalar("cpus", 1), scalar("mem", 32), scalar("disk", 10)];
   const groups = ["a", "b", "c"].map((name): Offer_Operation => {

@@ -250,16 +250,6 @@ test("18.1, 6.12 a trusted framework that is restarted with credentials gets the
   t.is(new InstanceDouble(s, "c", { caller: framework("ann") }).role, "standby of b:80");
 });
 
-test("13.1 the first store raises the registry's format, and is refused while an older master is a candidate", (t) => {
-  const s = new Scenario();
-  s.step({ kind: "compatibility", compatibility: { format: 2, canSeal: false } });
-  t.regex(new InstanceDouble(s, "a").role, /older version/);
-  t.deepEqual([s.tables.stores.size, s.tables.frameworks.size, s.tables.meta!.format], [0, 0, 1]);
-  s.step({ kind: "compatibility", compatibility: { format: 3, canSeal: false } });
-  t.is(new InstanceDouble(s, "a").role, "active 1");
-  t.is(s.tables.meta!.format, 3);
-});
-
 test("3.5 a read-only leader lets the active instance continue and read, and defers takeovers", (t) => {
   const { s, a, b } = pair();
   a.write([put("k", "1")]);

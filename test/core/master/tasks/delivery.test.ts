@@ -5,6 +5,7 @@ import { MasterMessage } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
 import { TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Scenario } from "../kit/scenario.ts";
 import { AWARE, confirmedAgent, launched } from "../kit/scenes.ts";
+import { task } from "../kit/framework-double.ts";
 
 test("6.1 a launch without word for 30 s on a live session is said again", (t) => {
   const { s, agent } = launched();
@@ -128,18 +129,21 @@ test("4.1 the tasks of a removed framework are killed on agents that come back l
 const MIB = 1024 * 1024;
 
 /** An agent that has missed all launches of a framework with a FrameworkInfo of 200 KiB, and is back. */
-function missed(count: number, protocol: number) {
+function missed(count: number, taskBytes = 0) {
   const s = new Scenario();
   s.checking = false;
   const agent = confirmedAgent(s, "a", `cpus:${count};mem:${128 * count}`);
   const framework = s.subscribe({ ...AWARE, labels: { labels: [{ key: "l", value: "x".repeat(200 * 1024) }] } });
   agent.disconnect();
   agent.connect();
-  agent.configure({ protocol });
   agent.report();
   const ids = Array.from({ length: count }, (_, n) => `t${n}`);
   s.advance(1_100);
-  framework.launch(agent, ...ids);
+  framework.accept(
+    ids.map((id) => task(id, agent.id, { data: new Uint8Array(taskBytes) })),
+    undefined,
+    0,
+  );
   s.failover();
   agent.connect();
   agent.report();
@@ -148,8 +152,8 @@ function missed(count: number, protocol: number) {
   return { s, agent, ids, bytes };
 }
 
-test("8.14 a FrameworkInfo is said once in a session to an agent that remembers it", (t) => {
-  const { agent, ids, bytes } = missed(300, 2);
+test("8.14 a FrameworkInfo is said once in a session", (t) => {
+  const { agent, ids, bytes } = missed(300);
   agent.report({ listed: true });
   const launches = agent.received("launch");
   t.is(launches.length, ids.length);
@@ -158,8 +162,8 @@ test("8.14 a FrameworkInfo is said once in a session to an agent that remembers 
   t.true(bytes() < MIB);
 });
 
-test("8.14 to older agents it is said each time, and launches go as fast as they are taken", (t) => {
-  const { s, agent, ids, bytes } = missed(100, 1);
+test("8.14 large launches are sent as fast as the agent reads them", (t) => {
+  const { s, agent, ids, bytes } = missed(100, 200 * 1024);
   agent.report({ listed: true });
   for (let turns = 0; agent.received("launch").length < ids.length; turns += 1) {
     t.true(bytes() < 5 * MIB, `in turn ${turns}`);
@@ -169,11 +173,10 @@ test("8.14 to older agents it is said each time, and launches go as fast as they
     s.clearOutput();
     s.step({ kind: "agentRead", session: agent.session });
   }
-  t.true(agent.received("launch").every(({ framework }) => framework !== undefined));
 });
 
 test("6.1 the invariant accepts a launch without a timer only while it waits for the agent to read", (t) => {
-  const { s, agent } = missed(100, 1);
+  const { s, agent } = missed(100, 200 * 1024);
   agent.report({ listed: true });
   const rejected = () => new Set(violations(s.state).flatMap(({ invariant, detail }) => (invariant.startsWith("6.1") ? [detail] : [])));
   const stream = confirmedStream(s.state, agent.id)!;

@@ -33,14 +33,13 @@ const { command, container, healthCheck, check, labels, discovery, data } = Task
 });
 const DEFINITION = { command, container, healthCheck, check, labels, discovery, data };
 
-function setSupport(s: Scenario, canSealDefinitions: boolean): void {
-  s.step({ kind: "compatibility", compatibility: { format: NEWEST_FORMAT, canSeal: true, canSealDefinitions } });
+function setSupport(s: Scenario, canSeal: boolean): void {
+  s.step({ kind: "compatibility", compatibility: { format: NEWEST_FORMAT, canSeal } });
 }
 
 /** One task keeps running, and another fails with a message that quotes its definition. */
-function scenario({ isSupported = true, hasStateRows = true, hasStore = true } = {}): Scenario {
+function scenario({ isSupported = true, hasStore = true } = {}): Scenario {
   const s = new Scenario({ seal });
-  if (hasStateRows) s.operator({ $case: "convertRegistry", value: {} });
   setSupport(s, isSupported);
   const agent = s.agent();
   const framework = hasStore ? new InstanceDouble(s, "a") : s.subscribe();
@@ -64,30 +63,26 @@ function load(s: Scenario, key: KeyFileSeal): Tables {
   return tables;
 }
 
-for (const hasStateRows of [true, false]) {
-  const layout = hasStateRows ? "with state rows" : "without state rows";
+test("13.16 no write contains a confidential task's definition or message, and the next master reads both", (t) => {
+  const s = scenario();
+  t.deepEqual([s.tables.tasks.size, s.tables.history.size, countClear(writesOf(s))], [1, 1, 0]);
+  t.deepEqual(contents(load(s, seal)), contents(s.tables));
+});
 
-  test(`13.16 no write contains a confidential task's definition or message, and the next master reads both, ${layout}`, (t) => {
-    const s = scenario({ hasStateRows });
-    t.deepEqual([s.tables.tasks.size, s.tables.history.size, countClear(writesOf(s))], [1, 1, 0]);
-    t.deepEqual(contents(load(s, seal)), contents(s.tables));
-  });
-
-  test(`13.16 tasks and history stay readable for an older master, and are encrypted once after it has left, ${layout}`, (t) => {
-    const s = scenario({ hasStateRows, isSupported: false });
-    s.advance(10_000);
-    t.deepEqual(contents(load(s, undefined)), contents(s.tables));
-    setSupport(s, true);
-    s.advance(10_000);
-    t.is(countClear(rowsOf(s)), 0);
-    t.deepEqual(contents(load(s, seal)), contents(s.tables));
-    const written = writesOf(s).length;
-    s.failover();
-    setSupport(s, true);
-    s.advance(10_000);
-    t.is(writesOf(s).length, written);
-  });
-}
+test("13.16 tasks and history stay readable for a master without the key, and are encrypted once after it has left", (t) => {
+  const s = scenario({ isSupported: false });
+  s.advance(10_000);
+  t.deepEqual(contents(load(s, undefined)), contents(s.tables));
+  setSupport(s, true);
+  s.advance(10_000);
+  t.is(countClear(rowsOf(s)), 0);
+  t.deepEqual(contents(load(s, seal)), contents(s.tables));
+  const written = writesOf(s).length;
+  s.failover();
+  setSupport(s, true);
+  s.advance(10_000);
+  t.is(writesOf(s).length, written);
+});
 
 test("13.16 the tasks of a framework without a store are not confidential", (t) => {
   const s = scenario({ hasStore: false });

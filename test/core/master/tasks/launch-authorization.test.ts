@@ -14,7 +14,7 @@ const NOTHING = { privileges: [], capabilities: [], hostPaths: [] };
 
 function start({ policy = {}, caller = { kind: "framework", principal: "ads" } } = {}) {
   const s = new Scenario({ settings: { policy } });
-  const agent = s.agent({ protocol: 4, resources: "cpus:8;mem:4096;disk:1000" });
+  const agent = s.agent({ resources: "cpus:8;mem:4096;disk:1000" });
   const framework = s.subscribe({ user: "nobody", principal: caller.principal }, { principal: caller.principal, caller });
   /** Returns the launches that the agent received, or the message of the refusal. */
   const operate = (operation) => {

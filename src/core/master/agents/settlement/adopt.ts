@@ -16,9 +16,6 @@ import { type MasterState, clusterClock, wallClock } from "../../state/state.ts"
 import { isSettled, toldState } from "../../../registry/task-view.ts";
 import * as history from "../../tasks/history.ts";
 import * as notices from "../../outbound/operator-events.ts";
-import { RESOURCES_FORMAT } from "../../../registry/formats.ts";
-import { resourcesOf } from "../../../registry/tables/tasks.ts";
-import { raiseFormat } from "../../state/format.ts";
 import type { Tx } from "../../step/tx.ts";
 import { isConfidential } from "../../tasks/encryption.ts";
 import { frameworkError } from "../../../validation/framework.ts";
@@ -79,8 +76,6 @@ function further(one: TaskState, other: TaskState): TaskState {
 }
 
 function put(state: MasterState, tx: Tx, task: TaskChange): void {
-  // After a restore, this may be the first task with revocable resources, which an older master cannot read (16.7).
-  if (resourcesOf(task.record).hasTraits) raiseFormat(state, tx, RESOURCES_FORMAT);
   tx.put(task);
   notices.task(state, tx, task.record);
 }

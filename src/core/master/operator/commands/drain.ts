@@ -10,7 +10,7 @@ import { machineText } from "../../../validation/maintenance.ts";
 import { frameworkAddress } from "../../../views/framework-address.ts";
 import type { MasterState } from "../../state/state.ts";
 import { requestReview } from "../../state/review-queue.ts";
-import { drainError, type DrainOptions, startDrain } from "../../maintenance/drain.ts";
+import { type DrainOptions, startDrain } from "../../maintenance/drain.ts";
 import * as notices from "../../outbound/operator-events.ts";
 import { badRequest, type CommandEntry, done, refuse, type Rejection, unknownId } from "../command.ts";
 
@@ -33,8 +33,6 @@ export const drainAgent: CommandEntry<"drainAgent", DrainArgs> = {
     if (row.standing?.$case === "goneAt") return done(`agent ${agentId} had already been marked as gone`, UNKNOWN_AGENT);
     const machine = args.unlessScheduled ? state.tables.maintenance.schedule.ofAgent(row)?.machine : undefined;
     if (machine !== undefined) return refuse("invalid", `Agent ${agentId} is part of a maintenance schedule under ${machineText(machine)}`);
-    const tooOld = drainError(state);
-    if (tooOld !== undefined) return refuse("invalid", tooOld);
     const unsafe = args.safe && safeDrainError(state, agentId, row);
     if (unsafe !== undefined) return refuse("conflict", unsafe);
     startDrain(state, tx, agentId, row, args);

@@ -3,7 +3,6 @@ import { surplusReports } from "../../../model/drill-retention.ts";
 import { utf8Length } from "../../../model/ids.ts";
 import { decodeReport, storedReportLimits } from "../../../model/stored-drill-report.ts";
 import { deleteReport, putReport, storedReports } from "../../../registry/drill-reports.ts";
-import { RESOURCES_FORMAT } from "../../../registry/formats.ts";
 import { type CommandEntry, done, refuse } from "../command.ts";
 
 export const storeDrillReport: CommandEntry<"storeDrillReport"> = {
@@ -15,9 +14,6 @@ export const storeDrillReport: CommandEntry<"storeDrillReport"> = {
     const report = decodeReport(json);
     if (report === undefined) return refuse("invalid", "this is not the report of a drill");
     const { id } = report;
-    // A drill is run to test an upgrade, so it must not raise the format and prevent the rollback.
-    if (tables.meta!.format < RESOURCES_FORMAT)
-      return refuse("conflict", "the registry's format is too old for reports: see mesarch registry convert");
     const reports = storedReports(tables);
     const existing = reports.find((each) => each.id === id);
     if (existing !== undefined) return existing.json === json ? done("stored") : refuse("conflict", `another report has the id ${id}`);

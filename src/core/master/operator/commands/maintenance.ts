@@ -3,12 +3,10 @@ import type { MaintenanceWindow, ScheduledMachine, SetMachinesDown, UpdateMainte
 import { Call_Type as CallType } from "../../../../wire/gen/mesos/v1/master/master.ts";
 import type { Unavailability } from "../../../../wire/gen/mesos/v1/mesos.ts";
 import { machineKey } from "../../../model/machines.ts";
-import { RESOURCES_FORMAT } from "../../../registry/formats.ts";
 import { stampOf } from "../../../registry/held-maintenance.ts";
 import { machineCountError, machinesError, machineText, scheduleError } from "../../../validation/maintenance.ts";
 import { begin } from "../../maintenance/review.ts";
 import { storeSchedule } from "../../maintenance/schedule.ts";
-import { formatError } from "../../state/format.ts";
 import { inSteps, ITEMS_AT_ONCE } from "../../state/in-steps.ts";
 import type { MasterState } from "../../state/state.ts";
 import type { Tx } from "../../step/tx.ts";
@@ -50,8 +48,6 @@ function update(state: MasterState, tx: Tx, { schedule, merge, remove }: UpdateM
     if (!machine.down || kept.has(machineKey(machine))) continue;
     return refuse("invalid", `${machineText(machine)} is deactivated and cannot be removed from the schedule (schedule.windows): bring it up`);
   }
-  const tooOld = kept.size > 0 ? formatError(state, RESOURCES_FORMAT, "a maintenance schedule") : undefined;
-  if (tooOld !== undefined) return refuse("invalid", tooOld);
   storeSchedule(state, tx, windows);
   return done(`the maintenance schedule has ${machineCount(kept.size)}`);
 }

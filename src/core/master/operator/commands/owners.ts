@@ -3,8 +3,6 @@ import { sameContent } from "../../../../util/base/same-content.ts";
 import { readGrant } from "../../../model/access/caller.ts";
 import { limits } from "../../../model/bounds/limits.ts";
 import type { Change } from "../../../registry/change.ts";
-import { RESOURCES_FORMAT } from "../../../registry/formats.ts";
-import { formatError, raiseFormat } from "../../state/format.ts";
 import { type CommandEntry, done, refuse } from "../command.ts";
 
 export const recordOwner: CommandEntry<"recordOwner"> = {
@@ -16,14 +14,11 @@ export const recordOwner: CommandEntry<"recordOwner"> = {
     // A password or an external token has no stamp, so only later revocations of its principal apply.
     const record = given!.credentialId === "" ? { ...given!, stamp: meta?.revocations?.stamp ?? 0 } : given!;
     if (sameContent(owners.get(principal), record)) return done("recorded");
-    const unstorable = formatError(state, RESOURCES_FORMAT, "the owners of tasks");
-    if (unstorable !== undefined) return refuse("refused", unstorable);
     const change: Change = { table: "owners", id: principal, record };
     if (tx.sizeOf(change) > limits.ownerBytes) return refuse("invalid", `the name, roles and users of an owner may take ${limits.ownerBytes} bytes`);
     if (!owners.has(principal) && owners.size >= limits.owners) {
       return refuse("refused", `${limits.owners} principals own services or jobs already: revoke those that have left, with mesarch identity revoke`);
     }
-    raiseFormat(state, tx, RESOURCES_FORMAT);
     tx.put(change);
     return done("recorded");
   },

@@ -9,9 +9,7 @@ import { MAX_QUOTA_NAMES, MAX_QUOTA_ROLES, quotaRoleError } from "../../../model
 import { entriesFromMesos } from "../../../model/resources/mesos-resources.ts";
 import { UNRESERVED } from "../../../model/resources/resource-traits.ts";
 import { unitsOf } from "../../../model/resources/scalars.ts";
-import { RESOURCES_FORMAT } from "../../../registry/formats.ts";
 import { QUOTA_ROW, quotaRecordOf } from "../../../registry/tables/quota.ts";
-import { formatError } from "../../state/format.ts";
 import { type CommandEntry, done, refuse, type Rejection } from "../command.ts";
 import { changedRoles, consumptionError, overcommitError, quotasAfter, storeQuotas } from "../quota.ts";
 
@@ -56,8 +54,6 @@ export const updateQuota: CommandEntry<"updateQuota", QuotaChange> = {
     const record = quotaRecordOf(after.value);
     if (tx.sizeOf({ table: "quota", id: QUOTA_ROW, record }) > limits.infoBytes)
       return refuse("invalid", `all quotas together are larger than ${limits.infoBytes} bytes`);
-    const tooOld = formatError(state, RESOURCES_FORMAT, "quota");
-    if (tooOld !== undefined) return refuse("conflict", tooOld);
 
     storeQuotas(state, tx, record, changed);
     const [only] = changed;

@@ -51,8 +51,6 @@ export interface PeerHeartbeat {
   challenge: Uint8Array;
   /** Answers the other side's challenge; a message that has one is no heartbeat. */
   proof: Uint8Array;
-  /** The sender has seen a queue in which everybody can prove himself, and believes nobody else any more. */
-  proofsOnly: boolean;
   hostProbes?: HostProbeList | undefined;
   backup?:
     | BackupStatus
@@ -167,7 +165,6 @@ function createBasePeerHeartbeat(): PeerHeartbeat {
     address: "",
     challenge: NO_BYTES,
     proof: NO_BYTES,
-    proofsOnly: false,
     hostProbes: undefined,
     backup: undefined,
     fillingDisks: undefined,
@@ -225,9 +222,6 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     }
     if (message.proof.length !== 0) {
       writer.uint32(114).bytes(message.proof);
-    }
-    if (message.proofsOnly !== false) {
-      writer.uint32(120).bool(message.proofsOnly);
     }
     if (message.hostProbes !== undefined) {
       HostProbeList.encode(message.hostProbes, writer.uint32(130).fork()).join();
@@ -344,11 +338,6 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
             message.proof = reader.bytes();
             continue;
           }
-          case 15: {
-            if (tag !== 120) break;
-            message.proofsOnly = reader.bool();
-            continue;
-          }
           case 16: {
             if (tag !== 130) break;
             message.hostProbes = HostProbeList.decode(reader, reader.uint32());
@@ -435,7 +424,6 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     message.address = object.address ?? "";
     message.challenge = object.challenge ?? NO_BYTES;
     message.proof = object.proof ?? NO_BYTES;
-    message.proofsOnly = object.proofsOnly ?? false;
     message.hostProbes = (object.hostProbes !== undefined && object.hostProbes !== null)
       ? HostProbeList.fromPartial(object.hostProbes)
       : undefined;

@@ -1,0 +1,14 @@
+/**
+ * Everything that this release sends only for release 0.9.0, which takes a peer without it for an older one. Nothing here is read.
+ * The next release deletes this file, and marks the protobuf fields as `reserved`.
+ */
+export const SENT_FOR_PREVIOUS_RELEASE = {
+  /** In a master's candidate row. Without them, a leader encrypts no definitions, and refuses to isolate or encrypt the network. */
+  candidate: { opensDefinitions: true, protectsNetwork: true },
+  /** In an agent's greeting. Without them, a leader sends no executors, offer operations or routes of the cluster network. */
+  greeting: { protocol: 5, supportsNetwork: true },
+  /** In the network part of the cluster's status. Without it, the command refuses to isolate or encrypt the network. */
+  networkStatus: { supportsProtection: true },
+  /** In an ingress's request for its table. Without them, the framework reports it as outdated, and repeats shared certificates. */
+  feedRequest: { knowsPassthrough: true, sharesCertificates: true },
+} as const;
