@@ -124,10 +124,10 @@ export const define: Define = (command, io) => {
       new Option("--builder <program>", "Compose: the program for build; default: the first that works").choices(["docker", "podman", "buildah"]),
     )
     .addOption(
-      new Option("--pull <policy>", "missing keeps the deployed image of a tag, also while its registry is down; default: pull_policy, or always").choices([
-        "always",
-        "missing",
-      ]),
+      new Option(
+        "--pull <policy>",
+        "missing keeps the deployed image of a tag, also while its registry is down; default: pull_policy, or always",
+      ).choices(["always", "missing"]),
     )
     .option("--from-backup [time or id]", "start new services with the data of their backups; default: the latest")
     .addOption(

@@ -110,7 +110,8 @@ async function prepareCompose(
   const stored = new Set(secrets.size === 0 ? [] : ((await call(client, { path: `${API}/secrets` })) as string[]));
   const missing = new Set(secrets.keys()).difference(stored);
   const draft = withSecretsDigests(translation);
-  const findUnresolved = (): Promise<readonly string[]> => unresolvedServices(client, withoutSecrets(draft, missing), deployed, dryRunPath(translation, flags));
+  const findUnresolved = (): Promise<readonly string[]> =>
+    unresolvedServices(client, withoutSecrets(draft, missing), deployed, dryRunPath(translation, flags));
   const group = await withProjectImages(client, draft, { localImages, deployed: [...deployed, ...kept], findUnresolved }, flags);
   const applied = { group, writablePaths: translation.writablePaths, paths, flags };
   const common = {

@@ -109,7 +109,12 @@ function withOverrideNote(translation: Translation, [path = "", ...others]: read
   return { ...translation, notes: [`${override} is not used, because the command does not name it`, ...translation.notes] };
 }
 
-function readDefinitionFile({ path, content }: SourceFile, document: DocumentNode, given: Variables, envFiles: readonly SourceFile[]): DefinitionFile {
+function readDefinitionFile(
+  { path, content }: SourceFile,
+  document: DocumentNode,
+  given: Variables,
+  envFiles: readonly SourceFile[],
+): DefinitionFile {
   const report = new Report();
   const { node, used, isChanged } = fillVariables(document, path, new Map([...readEnvFiles(envFiles, given, report), ...given]), report);
   report.check();

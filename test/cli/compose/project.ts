@@ -34,7 +34,10 @@ export function translate(given: string | Record<string, string | Uint8Array>, {
     profiles: [],
     ...options,
   });
-  const apps = readDefinitions(documentOf(translation.group), { isStrict: true }).apps.map((app) => [app.id.split("/").at(-1), JSON.parse(JSON.stringify(app))]);
+  const apps = readDefinitions(documentOf(translation.group), { isStrict: true }).apps.map((app) => [
+    app.id.split("/").at(-1),
+    JSON.parse(JSON.stringify(app)),
+  ]);
   return { ...translation, apps: Object.fromEntries(apps) };
 }
 

@@ -75,7 +75,11 @@ const FORMATS = {
   definition: {
     read: readServices,
     names: FIELD_NAMES,
-    samples: [{ id: "shop", dependencies: ["/base"], groups: [{ id: "a", apps: [WEB, DATABASE] }] }, withDefaults(WEB), { app: withDefaults(DATABASE) }],
+    samples: [
+      { id: "shop", dependencies: ["/base"], groups: [{ id: "a", apps: [WEB, DATABASE] }] },
+      withDefaults(WEB),
+      { app: withDefaults(DATABASE) },
+    ],
   },
   job: { read: (json: unknown) => readJobs(documentOf(json)), names: JOB_NAMES, samples: [{ jobs: [JOB] }, storedJob] },
 };
@@ -111,7 +115,11 @@ for (const [kind, { read, names, samples }] of Object.entries(FORMATS)) {
   test(`a ${kind} in which any field has an unknown name is refused with that name`, async (t) => {
     for (const json of samples) t.notThrows(() => read(json));
     const unknownName = fc.stringMatching(/^[a-z][A-Za-z_]{0,15}$/).filter((name) => !names.has(name) && name.length > 3);
-    const property = fc.property(fc.constantFrom(...fields), unknownName, ({ json, path }, name) => refusalOf(json, path, name)?.message.includes(name) === true);
+    const property = fc.property(
+      fc.constantFrom(...fields),
+      unknownName,
+      ({ json, path }, name) => refusalOf(json, path, name)?.message.includes(name) === true,
+    );
     await t.notThrowsAsync(fc.assert(property, runs(1_000)));
   });
 

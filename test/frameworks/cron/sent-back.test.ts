@@ -34,7 +34,13 @@ for (const [before, change, meant] of [
 }
 
 test("cron apply accepts the list of jobs that Chronos' API returns", (t) => {
-  const { spec } = read({ schedule: "R//PT1H", overlap: "queue", fetch: [a], container: networked, environmentVariables: [{ name: "A", value: "b" }] });
+  const { spec } = read({
+    schedule: "R//PT1H",
+    overlap: "queue",
+    fetch: [a],
+    container: networked,
+    environmentVariables: [{ name: "A", value: "b" }],
+  });
   t.deepEqual(readJobs(documentOf([response(spec)])), { jobs: [{ spec, disabled: undefined }], warnings: [] });
 });
 

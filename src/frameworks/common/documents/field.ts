@@ -211,7 +211,8 @@ export class Fields {
   unknownField(name: string, otherNames: Iterable<string> = []): Problem {
     const { keyPosition, value } = this.#entries.get(name)!;
     const meant = name.length > 64 ? undefined : (synonymOf(name, this.#known) ?? nearest(name, this.#known) ?? nearest(name, otherNames));
-    const removal = name === "x-mesarch" ? "Move its fields up one level: only Compose files have this key." : "Remove it, or begin its name with x-.";
+    const removal =
+      name === "x-mesarch" ? "Move its fields up one level: only Compose files have this key." : "Remove it, or begin its name with x-.";
     return {
       field: childOf(this.self, name, value).path,
       position: keyPosition ?? value.position,

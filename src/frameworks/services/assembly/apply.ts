@@ -33,7 +33,11 @@ async function applyBody(context: ApplyContext, request: ApiRequest, fromBackup?
   const startsEmpty = flag(request, "startEmpty");
   const spared = request.query.getAll("spare").map((id) => resolveId(id));
   const chosen = request.query.get("chosenImageVolumes");
-  const data = { hasDataDefaults: true, usesKeptVolumes: () => !startsEmpty, chosenImageVolumes: chosen === null ? undefined : new Set(chosen.split(",")) };
+  const data = {
+    hasDataDefaults: true,
+    usesKeptVolumes: () => !startsEmpty,
+    chosenImageVolumes: chosen === null ? undefined : new Set(chosen.split(",")),
+  };
   const options = { ...changeOptions(request), ...data, prune: flag(request, "prune"), spared };
   const plain = startsEmpty ? applyEmpty : apply;
   const run: typeof apply = fromBackup === undefined ? plain : (state, all, checked) => applyFromBackup(state, all, fromBackup, checked);

@@ -55,8 +55,18 @@ test("keys that begin with x- are accepted at any depth, without a warning", asy
 
 test("apply accepts every response of Marathon's API, and changes nothing", async (t) => {
   const { succeed } = await startApi(t);
-  const container = { docker: image, portMappings: [{ containerPort: 80, name: "http" }], volumes: [{ containerPath: "data", persistent: { size: 8 } }] };
-  const extended = { container, durability: { copies: 1 }, routes: [{ host: "a.example" }], readinessChecks: [{ portName: "http" }], priority: "batch" };
+  const container = {
+    docker: image,
+    portMappings: [{ containerPort: 80, name: "http" }],
+    volumes: [{ containerPath: "data", persistent: { size: 8 } }],
+  };
+  const extended = {
+    container,
+    durability: { copies: 1 },
+    routes: [{ host: "a.example" }],
+    readinessChecks: [{ portName: "http" }],
+    priority: "batch",
+  };
   await succeed(APPLY, { id: "shop", apps: [idle("db", extended), idle("web", { healthChecks: [{}], uris: ["http://a.example/b"] })] });
   const embed = "embed=apps.tasks&embed=apps.readiness&embed=apps.failures";
   for (const path of ["apps", "apps/shop/db", "apps/shop/web", "groups", "groups/shop"]) {

@@ -101,9 +101,13 @@ async function withResolvedImages(
     const preview = await run({ images, dryRun: true, force: true });
     const stale = preview.changes.find(({ id, after }) => errors.has(id) && !keeps(id) && after?.imageDigest !== undefined)?.after;
     if (stale !== undefined) {
-      throw new MesarchError("conflict", `${stale.id} would keep the image ${shortDigest(stale.imageDigest!)}, ${reasonOf(stale, errors.get(stale.id)!)}`, {
-        remedy: "Apply again when the tag can be resolved. To keep that image, add --pull missing.",
-      });
+      throw new MesarchError(
+        "conflict",
+        `${stale.id} would keep the image ${shortDigest(stale.imageDigest!)}, ${reasonOf(stale, errors.get(stale.id)!)}`,
+        {
+          remedy: "Apply again when the tag can be resolved. To keep that image, add --pull missing.",
+        },
+      );
     }
   }
   const result = await run({ images });

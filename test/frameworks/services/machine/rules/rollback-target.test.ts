@@ -43,7 +43,14 @@ test("a rollback does not return to a first version that never worked", (t) => {
 
 test("a second rollback does not return to an unfinished rollout that had a ready instance, also after a takeover", (t) => {
   const cluster = deployed("v1");
-  const fields = { cmd: "v2", cpus: 0.1, mem: 32, instances: 3, constraints: [["hostname", "UNIQUE"]], upgradeStrategy: { minimumHealthCapacity: 0 } };
+  const fields = {
+    cmd: "v2",
+    cpus: 0.1,
+    mem: 32,
+    instances: 3,
+    constraints: [["hostname", "UNIQUE"]],
+    upgradeStrategy: { minimumHealthCapacity: 0 },
+  };
   cluster.apply(fields, OPTIONS);
   cluster.run(30_000);
   t.like(cluster.service(), { status: "deploying", counts: { updated: 2 } });
