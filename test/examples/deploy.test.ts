@@ -14,7 +14,7 @@ const FILES = {
   "bin/apt-get": "#!/bin/sh\nexit 100\n",
   "examples/mariadb/service.yaml": "@ROLE@ @ARCHIVE@\n",
   "examples/mariadb/package.sh": "${FETCH:-true}\ntouch server\n",
-  "examples/web/service.yaml": "web.@DOMAIN@ mariadb.services.mesarch\n",
+  "examples/web/service.yaml": "- host: web.localhost\nmariadb.services.mesarch\n",
   "examples/web/package.sh": "",
 };
 
@@ -77,9 +77,9 @@ test("the definition gets the role and the archive's URL or absolute path, and o
 test("a web application gets its domain, and the database's address where names do not resolve", (t) => {
   const { deploy } = checkout(t);
   const cluster = { ARCHIVE_URL: "https://files.example", DOMAIN: "shop.example" };
-  t.is(deploy(["web"]).stdout, "web.localhost {{address mariadb 0}}\n");
-  t.is(deploy(["web"], cluster).stdout, "web.shop.example mariadb.services.mesarch\n");
-  t.is(deploy(["web"], { ...cluster, SERVICE_NAMES: "no" }).stdout, "web.shop.example {{address mariadb 0}}\n");
+  t.is(deploy(["web"]).stdout, "- host: web.localhost\n{{address mariadb 0}}\n");
+  t.is(deploy(["web"], cluster).stdout, "- host: web.shop.example\nmariadb.services.mesarch\n");
+  t.is(deploy(["web"], { ...cluster, SERVICE_NAMES: "no" }).stdout, "- host: web.shop.example\n{{address mariadb 0}}\n");
 });
 
 test("packages whose fetch failed are not marked as complete, and nothing is deployed", (t) => {

@@ -60,6 +60,15 @@ export class Report {
     this.attempt(() => field.refuse(message, remedy));
   }
 
+  /** Between braces, YAML reads `replicas:3` as a key without a value, which would count as absent. */
+  refuseJoinedKeys({ node, path }: Field): void {
+    for (const [key, { keyPosition, value }] of node.kind === "object" ? node.entries : []) {
+      if (!isNull({ node: value }) || !key.includes(":")) continue;
+      const field = new Field({ ...value, position: keyPosition }, [path, key.slice(0, 100).split(":", 1)[0]].filter(Boolean).join("."));
+      this.refuse(field, "has no value, and so no effect", "Put a space after the colon.");
+    }
+  }
+
   /** Unlike `Field.warn`, this keeps any number of warnings. */
   warn({ path, node }: Field, message: string, remedy: string): void {
     this.warnings.push({ field: path, position: node.position, message, remedy });
@@ -143,6 +152,7 @@ export class Keys {
   }
 
   refuseUnknown(): void {
+    this.#report.refuseJoinedKeys(this.self);
     for (const [name, field] of this.#fields) {
       if (this.#known.has(name)) continue;
       const meant = nearest(name.slice(0, 64), this.#known);

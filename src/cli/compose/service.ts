@@ -113,6 +113,7 @@ function readRestOfDeploy(draft: Draft, deploy: Keys | undefined): void {
 
 /** Returns the fields of `x-mesarch` to merge into the definition. Its routes have been read with the ports, and a guest's holder has its durability. */
 function readExtension({ project, fields }: Draft, field: Field): DocumentNode {
+  project.report.refuseJoinedKeys(field);
   const entries = field.entries(Infinity).filter(([name]) => name !== "routes" && !(name === "durability" && "volumesFrom" in fields));
   for (const [name, value] of entries) {
     if (Object.hasOwn(COMPOSE_KEYS, name)) project.report.refuse(value, "cannot be set here", `Use ${COMPOSE_KEYS[name]}.`);

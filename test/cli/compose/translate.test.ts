@@ -308,6 +308,11 @@ test("a slip in a canary is refused, and a limit that lets all requests fail get
   t.regex(withCanary("maxErrorRate: 1").warnings.join(), /x-mesarch\.canary/);
 });
 
+test("a key without a space after its colon is refused", (t) => {
+  t.throws(() => translate(project("deploy: { replicas:3 }")), { message: /deploy\.replicas: has no value/ });
+  t.throws(() => translate(project("x-mesarch: { autoRollback:true }")), { message: /x-mesarch\.autoRollback: has no value/ });
+});
+
 test("an autoscaled service mounts a named volume as several replicas do, and is warned of the default reservation", (t) => {
   const autoscale = "x-mesarch: { autoscale: { max: 5, cpuPercent: 70 } }";
   const { apps, warnings } = translate(project(`volumes: ["data:/data"], ${autoscale}`, "volumes: { data: }"));
