@@ -15,8 +15,8 @@ export const canaryBugs: readonly PlantedBug[] = [
   {
     name: "canaries: a takeover forgets that a version is unpromoted",
     file: "src/frameworks/services/machine/load.ts",
-    find: "if (hasCanary(service)) keepEarlierReleasesOut(state, service);",
-    replace: "service.record = { ...service.record, unpromoted: undefined };",
+    find: "awaitDependencies(state, service);",
+    replace: "service.record = { ...service.record, unpromoted: undefined }; awaitDependencies(state, service);",
     seeds: 30,
     ...search,
   },

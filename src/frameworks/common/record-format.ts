@@ -10,19 +10,15 @@ const KEY = "format";
 
 /**
  * Call this before anything else in a term, and use the term that it returns. Rejects if the records are newer than `readable`.
- * A framework that reads more than `format` stores the higher number itself, before the first record that needs it.
  *
  * While etcd is nearly full, a write that adds bytes waits, and all later writes wait behind it, also those that free space. So a
  * missing number is stored only after another write has made the store grow.
- *
- * @param onRead receives the number that the store had.
  */
 export async function withRecordFormat(
   term: Term,
   framework: string,
   format: number,
   readable: number = format,
-  onRead?: (stored: number) => void,
 ): Promise<Term> {
   const { store } = term;
   const entry = await store.get(KEY);
@@ -36,7 +32,6 @@ export async function withRecordFormat(
       },
     );
   }
-  onRead?.(stored);
   const writeFormat = (): Promise<number> => store.write([{ key: KEY, value: String(format) }]);
   // A higher number must be durable before the first record that needs it.
   if (stored < format) await writeFormat();

@@ -19,7 +19,7 @@ import type { Feature } from "./machine/feature.ts";
 import { ServicesMachine } from "./machine/machine.ts";
 import { killOneOff, type OneOffRequest, renewOneOff, startOneOff } from "./machine/tasks/one-offs.ts";
 import type { Queries } from "./machine/views/queries.ts";
-import { CANARY_FORMAT, RECORD_FORMAT } from "./machine/records.ts";
+import { MAX_READABLE_FORMAT, RECORD_FORMAT } from "./machine/records.ts";
 import { putSecret, type PutSecretOptions, removeSecret, type RemoveSecretOptions } from "./machine/secrets/secrets.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { State } from "./machine/state.ts";
@@ -94,8 +94,7 @@ export class Services {
   static async start(given: Term, options: ServicesOptions): Promise<Services> {
     const { clock = systemClock, newUuid = randomUUID } = options;
     const now = steadyWallTime(clock);
-    let storedFormat = RECORD_FORMAT;
-    const term = await withRecordFormat(given, "services", RECORD_FORMAT, CANARY_FORMAT, (stored) => (storedFormat = stored));
+    const term = await withRecordFormat(given, "services", RECORD_FORMAT, MAX_READABLE_FORMAT);
     const lineage = await lineageOf(term, newUuid, now());
     const settings = {
       ...defaultSettings,
@@ -107,7 +106,6 @@ export class Services {
     };
     const machine = new ServicesMachine(settings, options.features, now());
     machine.clockOffset = clockOffsetOf(term, now());
-    machine.storedFormat = storedFormat;
     machine.isStoreFull = term.store.usage.bytes > term.store.usage.maxBytes * FULL_SHARE_OF_STORE;
     let hasJournal = false;
     const load = (key: string, value: Uint8Array): void => {

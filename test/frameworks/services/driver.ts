@@ -134,7 +134,6 @@ export class SimulatedCluster extends Harness<Uint8Array> {
     const isRestored = this.scenario.state.epoch.generation > 1;
     this.machine = new ServicesMachine({ ...defaultSettings, idPrefix, isRestored, principal: "services", ...this.#settings }, features, this.now);
     if (this.hasClusterClock) this.machine.clockOffset = this.now - this.monotonic;
-    this.machine.storedFormat = Number(new TextDecoder().decode(this.store.get("format")));
     const keys = [...this.store.keys()].sort();
     for (const prefix of this.machine.loadOrder) for (const key of keys) if (key.startsWith(prefix)) this.machine.load(key, this.store.get(key)!);
     this.machine.finishLoading();

@@ -33,8 +33,6 @@ import {
 } from "./records.ts";
 import { awaitDependencies, joinDeployment } from "./rollout/deployments.ts";
 import { adoptStep } from "./rollout/release-steps.ts";
-import { keepEarlierReleasesOut } from "./rollout/canary-format.ts";
-import { hasCanary } from "./rules/canary.ts";
 import { loadRestore } from "./tasks/restores.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
 import { loadPage, type PastPage } from "./history/past-instances.ts";
@@ -169,7 +167,6 @@ export function finishLoading(state: State): void {
   for (const { id, pending } of state.rollouts.deployments.values()) if (pending === 0) state.rollouts.deployments.delete(id);
   for (const service of state.services.values()) {
     if (isDeploying(service)) completeRules(service);
-    if (hasCanary(service)) keepEarlierReleasesOut(state, service);
     awaitDependencies(state, service);
     adoptStep(state, service);
     adoptHomes(state, service);

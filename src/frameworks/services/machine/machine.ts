@@ -36,8 +36,6 @@ import { keepRoomForRecoveries, noteLacks } from "./room/lacks.ts";
 import { reviewNeed } from "./room/needs.ts";
 import { converge } from "./converge/converge.ts";
 import { beginHold, reviewHold, reviewHoldsOn, sweepHolds, withoutHeldEnds } from "./instances/address-holds.ts";
-import { CANARY_FORMAT } from "./records.ts";
-import { admitEarlierReleases } from "./rollout/canary-format.ts";
 import { isSettling, settleRestore } from "./tasks/restores.ts";
 import type { Settings } from "./settings.ts";
 import { State } from "./state.ts";
@@ -131,11 +129,6 @@ export class ServicesMachine {
     this.#state.clockOffset = offset;
   }
 
-  /** Set it before the first `load`. */
-  set storedFormat(format: number) {
-    this.#state.rollouts.isCanaryFormatStored = format === CANARY_FORMAT;
-  }
-
   set isStoreFull(isFull: boolean) {
     this.#state.isStoreFull = isFull;
   }
@@ -214,7 +207,6 @@ export class ServicesMachine {
     answerInverseOffers(state);
     this.#drainTracker();
     reviewHealth(state, this.queries);
-    admitEarlierReleases(state);
     const settledAt = settleRestore(state);
     if (this.isReconciled && state.servingSince === undefined) {
       state.servingSince = now;

@@ -37,8 +37,8 @@ import type { LocalPath } from "../../../core/model/images/image-facts.ts";
 const utf8 = new TextDecoder();
 
 export const RECORD_FORMAT = 1;
-/** The format of a store in which a canary awaits its promotion. Releases up to 0.7.0 would give its version to all instances. */
-export const CANARY_FORMAT = 3;
+/** Stores with the formats 1 to 3 have the same records. */
+export const MAX_READABLE_FORMAT = 3;
 
 export interface GroupRecord extends Group {
   readonly owner: Owner;

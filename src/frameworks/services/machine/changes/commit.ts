@@ -20,7 +20,6 @@ import { indexesAfterReturn } from "../volumes/kept-volumes.ts";
 import { transferVolumes } from "../volumes/removals.ts";
 import { skipFutileRestarts } from "../volumes/volume-constraints.ts";
 import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
-import { keepEarlierReleasesOut } from "../rollout/canary-format.ts";
 import { summarizeChange } from "./change-summary.ts";
 import { pinVersion } from "./image-digests.ts";
 import { renewOwner } from "./owners.ts";
@@ -167,7 +166,6 @@ function storeVersion(state: State, { service, existing, proposed }: ChangedServ
   const { deployment, indexes, pendingSteps, isScaling, abandoned } = next;
   const { version } = deployment;
   const unpromoted = unpromotedAfter(service, proposed);
-  if (app.canary !== undefined && unpromoted?.includes(proposed.runVersion) === true) keepEarlierReleasesOut(state, service);
   if (existing !== undefined) countCurrent(state, service, -1);
   // An owner without room for another version can still scale down or remove routes.
   const overwritesCurrent = onlyGivesUp(proposed) && !hasRoomFor(state, service, app);

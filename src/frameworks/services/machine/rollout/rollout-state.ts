@@ -1,7 +1,6 @@
 /** The part of the machine's state that concerns deployments. */
 import { Counter } from "../indexes.ts";
 import type { ServiceRecord } from "../records.ts";
-import type { Service } from "../state.ts";
 
 export interface Deployment {
   readonly id: string;
@@ -34,7 +33,4 @@ export class RolloutState {
   readonly stopped = new Counter<string>();
   /** For each service or group: the services to look at when its deployments have ended. */
   readonly dependents = new Map<string, Set<string>>();
-  /** Has each service with a canary, and may have some whose canary has ended; see canary-format.ts. */
-  readonly canaries = new Set<Service>();
-  isCanaryFormatStored: boolean = false;
 }

@@ -207,27 +207,24 @@ test("30.1: removing the field finishes the rollout", (t) => {
   const world = released("good", MANUAL, 10_000);
   world.release("good", { canary: false });
   world.passUntil(isOver(world), 15_000);
-  t.deepEqual([world.serving, world.format], [GOOD, 1]);
+  t.deepEqual(world.serving, GOOD);
 });
 
-test("30.3: a takeover after any write keeps earlier releases out exactly until the canary has ended", (t) => {
-  const isUnpromoted = (world) => {
-    const { unpromoted, version, proven } = JSON.parse(new TextDecoder().decode(world.store.get("service/web")));
-    return unpromoted?.includes(version) === true && proven[0] !== version;
-  };
+test("30.1: a takeover after any write of a release or a promotion spreads no unpromoted version", (t) => {
   for (let effects = 0; effects < 5; effects++) {
     const world = new World(MANUAL);
-    world.onStep = () => t.true(!isUnpromoted(world) || world.format === 3);
     world.crashAfter(effects);
     world.release("good");
     world.pass(1_000);
-    t.is(world.format, isUnpromoted(world) ? 3 : 1);
     world.release("good");
     world.pass(10_000);
+    t.deepEqual([world.serving, world.most.good], [MIXED, 1]);
     world.crashAfter(effects);
     world.promote();
     world.pass(10_000);
-    t.is(world.format, isUnpromoted(world) ? 3 : 1);
+    world.promote();
+    world.passUntil(isOver(world));
+    t.deepEqual(world.serving, GOOD);
   }
 });
 
@@ -285,7 +282,7 @@ test("a rollback reaches a notification channel once, with the counts", async (t
   t.deepEqual([others, rig.warnings], [[], []]);
 });
 
-test("30.3: a service with a canary can be removed while another one has a canary", (t) => {
+test("a service with a canary can be removed while another one has a canary", (t) => {
   const world = released("good", MANUAL, 10_000);
   for (const cmd of ["old", "good"]) {
     world.apply({ id: "other", cmd, ...MANUAL });
@@ -295,7 +292,7 @@ test("30.3: a service with a canary can be removed while another one has a canar
   world.passUntil(() => world.machine.queries.serviceIds().length === 1);
   world.promote();
   world.passUntil(isOver(world));
-  t.deepEqual([world.serving, world.format], [GOOD, 1]);
+  t.deepEqual(world.serving, GOOD);
 });
 
 test("30.1: a removal that is undone does not promote the canary", (t) => {
@@ -303,7 +300,7 @@ test("30.1: a removal that is undone does not promote the canary", (t) => {
   const { deploymentId } = world.command((state) => commands.remove(state, "/web", { force: true }));
   world.command((state) => commands.cancelDeployment(state, deploymentId, {}));
   world.pass(30_000);
-  t.deepEqual([world.serving, world.format], [MIXED, 3]);
+  t.deepEqual(world.serving, MIXED);
 });
 
 test("30.2: the time in which a service is being suspended does not promote its canary", (t) => {

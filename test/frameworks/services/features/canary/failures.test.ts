@@ -32,7 +32,7 @@ for (const [failure, inject] of Object.entries(FAILURES)) {
         world.passUntil(() => isReached(world, cmd));
         inject(world, cmd);
         world.passUntil(() => world.service().status === "running");
-        t.deepEqual([world.serving, world.format], [[expected, expected, expected], 1], `${cmd}, when ${phase}`);
+        t.deepEqual(world.serving, [expected, expected, expected], `${cmd}, when ${phase}`);
         t.true((world.most.bad ?? 0) <= 1, phase);
       }
     }

@@ -1,6 +1,7 @@
 /** Canary releases together with other features, on the simulated machine. */
 import test from "ava";
 import * as commands from "../../../../../src/frameworks/services/machine/commands/commands.ts";
+import { hasCanary } from "../../../../../src/frameworks/services/machine/rules/canary.ts";
 import { factsOf } from "../../../../../src/frameworks/services/features/notifications/alerts/cluster-check.ts";
 import { findServiceProblems } from "../../../../../src/frameworks/services/features/notifications/alerts/service-problems.ts";
 import { serviceProblems } from "../../../../../src/frameworks/services/problems.ts";
@@ -81,10 +82,10 @@ test("a version that is applied to a suspended service has no canary", (t) => {
   world.pass(10_000);
   world.release("good");
   world.pass(10_000);
-  t.deepEqual([world.serving, world.format], [["good", "good", "good"], 1]);
+  t.deepEqual(world.serving, ["good", "good", "good"]);
 });
 
-test("30.3: a suspended or cancelled canary keeps earlier releases out until a rollback, or the removal of the field", (t) => {
+test("30.1: a suspended or cancelled canary stays unpromoted until a rollback, or the removal of the field", (t) => {
   const suspend = (world) => scale(world, 0);
   const cancel = (world) => world.command((state) => commands.endDeployment(state, world.service().deploymentId, {}));
   const rollBack = (world) => world.command((state) => commands.rollback(state, "/web", undefined, {}));
@@ -96,12 +97,12 @@ test("30.3: a suspended or cancelled canary keeps earlier releases out until a r
     [cancel, accept, "good", 3],
   ]) {
     const world = new World(MANUAL);
-    const formats = [() => world.release("good"), interrupt, end].map((step) => {
+    const canaries = [() => world.release("good"), interrupt, end].map((step) => {
       step(world);
       world.pass(10_000);
-      return world.format;
+      return world.command((state) => hasCanary(state.services.get("/web")));
     });
-    t.deepEqual([formats, world.service().app.cmd, world.serving.length], [[3, 3, 1], cmd, count]);
+    t.deepEqual([canaries, world.service().app.cmd, world.serving.length], [[true, true, false], cmd, count]);
   }
 });
 
@@ -115,6 +116,6 @@ test("30.2: a canary that fails after a suspension is rolled back, also if it is
     }
     if (cmd === "good") world.release("bad");
     world.pass(40_000);
-    t.deepEqual([world.serving, world.service().rollout.state, world.format], [OLD, "rolled_back", 1]);
+    t.deepEqual([world.serving, world.service().rollout.state], [OLD, "rolled_back"]);
   }
 });

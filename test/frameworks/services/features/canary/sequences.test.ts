@@ -76,7 +76,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
       world.pass(pick([0, 250, 1_000, 4_000, 15_000]));
     }
     world.release("final", timed);
-    world.passUntil(() => world.service().status === "running" && world.serving.every((cmd) => cmd === "final") && world.format === 1);
+    world.passUntil(() => world.service().status === "running" && world.serving.every((cmd) => cmd === "final"));
     t.true(widest <= allowed, `${widest} indexes after ${names.join(", ")}`);
   });
 }

@@ -60,10 +60,6 @@ export class World extends SilentCluster {
       .sort();
   }
 
-  get format() {
-    return Number(new TextDecoder().decode(this.store.get("format")) || 1);
-  }
-
   get messages() {
     return this.machine.queries.events("/web").map(({ message }) => message);
   }
