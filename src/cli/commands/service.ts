@@ -327,7 +327,8 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           if (source !== undefined) noteUncopied(client, report.uncopied ?? [], isCompose === true);
           if (flags.dryRun !== true && flags.detach === true) await noteWaits(client, report);
           if (flags.dryRun === true || flags.detach === true) {
-            await awaitProbes(client, report, waitMs);
+            using interrupt = stopSignal(io);
+            await awaitProbes(api, report, { waitMs, signal: interrupt.signal, note: client.note });
             for (const line of report.hostPaths ?? []) client.note(printable(line));
             await noteLateIngresses(client, report, { isDetached: true });
             await noteRoutes(client, report, httpPorts);

@@ -10,7 +10,10 @@ type Translated = ReturnType<typeof translate>;
 function apply(services: Record<string, string>, earlier?: Pick<Translated, "apps">, files: object = {}, options: object = {}): Translated {
   const lines = Object.entries(services).map(([name, keys]) => `  ${name}: { image: a, volumes: ${keys} }\n`);
   const volumes = "volumes: { a:, b: { x-mesarch: { size: 2g } }, c:, own: { x-mesarch: { perInstance: true } } }";
-  return translate({ "compose.yaml": `services:\n${lines.join("")}${volumes}`, ...files }, { deployed: Object.values(earlier?.apps ?? {}), ...options });
+  return translate(
+    { "compose.yaml": `services:\n${lines.join("")}${volumes}`, ...files },
+    { deployed: Object.values(earlier?.apps ?? {}), ...options },
+  );
 }
 
 const sourcesOf = (app): string[] => app.container.volumes.flatMap(({ sharedPath, hostPath }) => sharedPath ?? hostPath ?? []);

@@ -85,6 +85,7 @@ test("apply and the first backup report a wrong bucket", async (t) => {
   await storeSecrets();
   writeProject("bakcups");
   await t.throwsAsync(host.sh("mesarch service apply compose.yaml"), { message: /does not start: .*the bucket does not exist[^]*--start-empty/ });
+  await t.throwsAsync(host.sh("mesarch service apply --detach compose.yaml"), { message: /does not start: .*the bucket does not exist/ });
   writeProject("backpus");
   await t.throwsAsync(host.sh("mesarch service apply compose.yaml --start-empty"), { message: /cannot be backed up: the bucket does not exist/ });
   t.regex(await eventually("the first backup", async () => (await backupsOf("sqlite")).problem), /the bucket does not exist/);

@@ -3,7 +3,10 @@ import { remove } from "../../../../../src/frameworks/services/machine/commands/
 import { DATABASE, HomeCluster, MINUTE, mounting } from "./home-cluster.ts";
 
 const FILE = { force: true, hasDataDefaults: true };
-const project = (id: string, fields: object = {}, group: string = "shop") => ({ id: group, apps: [{ id, cpus: 0.1, mem: 32, ...DATABASE, ...fields }] });
+const project = (id: string, fields: object = {}, group: string = "shop") => ({
+  id: group,
+  apps: [{ id, cpus: 0.1, mem: 32, ...DATABASE, ...fields }],
+});
 
 /** /shop/db has written to its path on the last agent, which is not the first choice of a later launch. */
 function deployed(): HomeCluster {
