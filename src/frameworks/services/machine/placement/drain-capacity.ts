@@ -7,7 +7,6 @@ import type { Location } from "../records.ts";
 import { capacityOf } from "../rules/rollout.ts";
 import { currentVersion, type Service } from "../state.ts";
 import { waitsForHome } from "../rules/homes.ts";
-import { hasImageVolume } from "./rebalance-rules.ts";
 
 /** A snapshot of one service. Creating it takes time in proportion to the service's instances. */
 export class DrainCapacity {
@@ -42,12 +41,6 @@ export class DrainCapacity {
     const here = this.#volumesByAgent.get(agentId) ?? 0;
     return here > 0 && this.#count - here < Math.max(1, this.minReady);
   }
-}
-
-/** Whether a move would delete the service's only data in a `VOLUME` of its image. A safe drain moves it only with `--stop-immovable`. */
-export function hasOnlyImageData(instance: Instance): boolean {
-  const { record, volumes } = instance.service;
-  return record.indexes.length === 1 && volumes.size === 0 && hasImageVolume(instance);
 }
 
 /** Counts the service's indexes that have a ready instance which `matches`. */

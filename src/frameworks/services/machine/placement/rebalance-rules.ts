@@ -34,6 +34,12 @@ export function hasImageVolume({ service, record }: Instance): boolean {
   return (record.image?.volumes.length ?? 0) > 0 && currentVersion(service).app.imageVolumes !== false;
 }
 
+/** Whether a move would delete the service's only data in a `VOLUME` of its image. A safe drain moves it only with `--stop-immovable`. */
+export function hasOnlyImageData(instance: Instance): boolean {
+  const { record, volumes } = instance.service;
+  return record.indexes.length === 1 && volumes.size === 0 && hasImageVolume(instance);
+}
+
 /** A move would start that work again. */
 export function doesOnePieceOfWork(app: App): boolean {
   return app.restartPolicy !== undefined && app.ports.length + app.healthChecks.length + (app.routes?.length ?? 0) === 0;

@@ -5,7 +5,8 @@ import type { Instance } from "../instances/instance-state.ts";
 import { mayServe } from "../instances/orphan-traffic.ts";
 import { hasCanary } from "../rules/canary.ts";
 import { currentVersion, isRemoving, runsOnEveryHost, type State } from "../state.ts";
-import { countReady, DrainCapacity, hasOnlyImageData } from "../placement/drain-capacity.ts";
+import { countReady, DrainCapacity } from "../placement/drain-capacity.ts";
+import { hasOnlyImageData } from "../placement/rebalance-rules.ts";
 
 const CAUSES: Readonly<Record<DrainImpact["cause"], string>> = {
   volumes: "it can never move, because its volumes are there",
