@@ -1,4 +1,4 @@
-/** What `--detach` reports while a repository is searched for earlier backups. */
+/** Tests the result of `--detach` while a repository is searched for earlier backups. */
 import test from "ava";
 import { awaitProbes } from "../../../src/cli/data/backup-probes.ts";
 import { MesarchError } from "../../../src/sdk/index.ts";
