@@ -8,7 +8,6 @@ import { toMesarchError } from "../util/base/errors.ts";
 import { printable } from "../util/base/printable.ts";
 import type { Client } from "./client.ts";
 import { frameworkApi } from "./framework-api.ts";
-import { explainMissing } from "./framework-features.ts";
 import type { Colors } from "./output/color.ts";
 import { type Line, problemLines } from "./output/problems.ts";
 import { describeVolumes, summarizeProtection } from "./output/protection.ts";
@@ -40,11 +39,10 @@ async function read(client: Client, name: "services" | "cron", all: boolean): Pr
     if (!isConnected) return { error: `the framework ${name} is not connected` };
     exists = true;
     const api = frameworkApi({ ...client, config: { ...client.config, timeout } }, name);
-    return (await api.call({ path: `/mesarch/v1/health?all=${all}` }).catch(explainMissing(api, "health", name))).body as HealthReport;
+    return (await api.call({ path: `/mesarch/v1/health?all=${all}` })).body as HealthReport;
   } catch (error) {
     const { code, message } = toMesarchError(error);
-    // Masters from before the built-in frameworks reject the lookup as invalid.
-    if (!exists && (code === "not_found" || code === "invalid")) return undefined;
+    if (!exists && code === "not_found") return undefined;
     return { error: message };
   }
 }

@@ -1,11 +1,10 @@
-/** How the command line reads the health of workloads, also from the frameworks of release e87e5cc9. */
+/** How the command line reads the health of workloads. */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import test from "ava";
-import { readEvents } from "../../src/cli/services/events.ts";
 import { statusText } from "../../src/cli/services/views.ts";
 import { workloadEvents } from "../../src/cli/workload-events.ts";
-import { needsAttention, noteReasons, readWorkloads } from "../../src/cli/workload-health.ts";
+import { noteReasons } from "../../src/cli/workload-health.ts";
 import { MesarchError } from "../../src/util/base/errors.ts";
 
 const released = (path: string) => [404, { code: "not_found", message: `there is no endpoint ${path}` }];
@@ -25,14 +24,6 @@ async function clientOf(t, respond) {
   return { operator: { findFramework }, config: { timeout: 60_000 }, io: { env: {} }, note: () => {} };
 }
 
-test("a framework of an earlier release has an unknown health, and no events", async (t) => {
-  const client = await clientOf(t, released);
-  const workloads = await readWorkloads(client);
-  t.deepEqual(workloads, { services: { error: "the framework services is of an earlier release" }, jobs: undefined });
-  t.true(needsAttention(workloads));
-  await t.throwsAsync(readEvents(client, "web"), { message: /earlier release, which keeps no events/ });
-});
-
 test("a service without a health state is shown with its status", (t) => {
   const counts = { ready: 1, updated: 1 };
   const view = { id: "/web", status: "degraded", owner: { principal: "" }, app: { instances: 2 }, counts, waiting: [], versions: [], instances: [] };
@@ -40,7 +31,7 @@ test("a service without a health state is shown with its status", (t) => {
   noteReasons({ config: { output: "table" }, note: t.fail }, [{ name: "/web" }]);
 });
 
-test("following the events continues through an upgrade of the framework", async (t) => {
+test("following the events continues after an error of the framework", async (t) => {
   const workload = { name: "/web", health: { state: "down", reason: "a health check fails" } };
   let requests = 0;
   const client = await clientOf(t, (path) => (++requests === 1 ? released(path) : [200, { counts: {}, workloads: [workload] }]));

@@ -58,7 +58,7 @@ export const define: Define = (command, io) => {
   const remove = command.command("remove <name>").alias("rm").description("remove a channel");
   clientCommand(remove).action((name: string) =>
     withClient(remove, io, async (client) => {
-      await call(client, { method: "DELETE", path: channelPath(name) }, "notifications");
+      await call(client, { method: "DELETE", path: channelPath(name) });
       await client.done("remove", name, `channel ${name} is removed`);
     }),
   );
@@ -78,7 +78,7 @@ function defineAdd(command: Command, io: Io): void {
     .action((name: string, flags: ChannelFlags) =>
       withClient(command, io, async (client) => {
         const request = { method: "PUT", path: channelPath(name), body: await readChannelFlags(flags, io) };
-        const { change } = (await call(client, request, "notifications")) as { change: ChannelChange };
+        const { change } = (await call(client, request)) as { change: ChannelChange };
         await client.done("add", name, `channel ${name} is ${change}; try it with: mesarch notify test ${name}`);
       }),
     );
@@ -90,7 +90,7 @@ async function testChannels(client: Client, name: string | undefined): Promise<v
   const paths = names.map((each) => `${channelPath(each)}/test`);
   const patient = { ...client, config: { ...client.config, timeout: client.config.timeout + scaled(TEST_TIMEOUT_MS) } };
   client.note(`testing ${names.join(", ")}`);
-  const views = (await Promise.all(paths.map((path) => call(patient, { method: "POST", path }, "notifications")))) as ChannelView[];
+  const views = (await Promise.all(paths.map((path) => call(patient, { method: "POST", path })))) as ChannelView[];
   await client.list({ ...channels, columns: channels.columns.filter(({ header }) => header !== "LAST DELIVERY") }, views);
   noteRefusals(client, views);
   const failed = views.filter(({ lastDelivery }) => lastDelivery?.error !== undefined);
@@ -110,7 +110,7 @@ function resultOf({ error, reply, retryAt }: Delivery): string {
 }
 
 async function listChannels(client: Client): Promise<ChannelView[]> {
-  return (await call(client, { path: CHANNELS_PATH }, "notifications")) as ChannelView[];
+  return (await call(client, { path: CHANNELS_PATH })) as ChannelView[];
 }
 
 /** The name is checked here too, because a URL in its place would reach the audit log as part of the path. */

@@ -18,7 +18,7 @@ import { isInteractive } from "../confirm.ts";
 import { waitWhileClone } from "../daemons/clone-guard.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { frameworkApi } from "../framework-api.ts";
-import { explainMissing, explainWarnings, lacksFeature, missingFeature, requireFields } from "../framework-features.ts";
+import { isFromPreviousRelease, NEWER_FIELDS_ADVICE } from "../previous-release.ts";
 import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
 import type { PreparedFiles } from "../services/apply-files.ts";
@@ -71,8 +71,7 @@ type ChangeCall = ApiCall &
     readonly query?: Readonly<Record<string, string>>;
     readonly source?: string;
     readonly mayRemove?: boolean;
-    /** Earlier releases lack its endpoint. */
-    readonly feature?: "canary" | "backups";
+    readonly isPromotion?: boolean;
   };
 type ChangeRequest = (args: string[], flags: Record<string, unknown>, client: Client) => ChangeCall | Promise<ChangeCall>;
 
@@ -158,7 +157,7 @@ export const define: Define = (command, io) => {
       method: "POST",
       path: pathOf("promote", id),
       query: { version: version ?? ((await call(client, { path: pathOf("services", id) })) as ServiceView).runVersion },
-      feature: "canary",
+      isPromotion: true,
     }),
   );
   change("rollback <id> [version]", "return to a version; default: the last other one that has worked", ([id = "", version]) => ({
@@ -285,8 +284,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             httpPorts,
             isCompose,
             needsDurability,
-            needsCanary,
-            feature = query?.["from"] === undefined ? undefined : "backups",
+            isPromotion,
             keptImages,
             spared = [],
             chosenImageVolumes,
@@ -302,16 +300,14 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             const body = dryRun ? (dryRunBody ?? rest.body) : rest.body;
             const reply = await api.call({ ...rest, body, path: `${path}?${parameters}` }).catch(async (error: unknown) => {
               if (source !== undefined && error instanceof MesarchError && error.code === "invalid") {
-                await requireFields(api, error, new TextDecoder().decode(body as Uint8Array));
-                throw new MesarchError("invalid", `${source}: ${error.message}`, { remedy: error.remedy });
+                const remedy = [error.remedy, isFromPreviousRelease(error.cause) && `Note: ${NEWER_FIELDS_ADVICE}.`].filter(Boolean).join("\n");
+                throw new MesarchError("invalid", `${source}: ${error.message}`, { remedy: remedy || undefined });
               }
-              return feature === undefined ? Promise.reject(error) : explainMissing(api, feature)(error);
+              throw error;
             });
             return [unlessShown(flags, reply.body as ChangeReport, reportForOutput), reply];
           };
-          const [preview, previewReply] = needsDurability === true || needsCanary === true ? await send(true) : [];
-          if (needsDurability === true && preview!.uncopied === undefined) throw missingFeature("durability");
-          if (needsCanary === true && (await lacksFeature(api, "canary", previewReply))) throw missingFeature("canary");
+          const [preview] = needsDurability === true ? await send(true) : [];
           if (mayRemove === true && spared.length > 0) requireSpared((await send(true))[0], spared);
           for (const warning of preview?.fullVolumes ?? []) client.note(`warning: ${warning}`);
           if (mayRemove === true && flags.yes !== true && flags.dryRun !== true && isInteractive(io)) await confirmRemoval(io, (await send(true))[0]);
@@ -319,10 +315,11 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           const [report, reply] = await send(flags.dryRun === true);
           if (preview === undefined) for (const warning of report.fullVolumes ?? []) client.note(`warning: ${warning}`);
           for (const line of removalNotes(report)) client.note(line);
-          const explained = await explainWarnings(api, reply, report.warnings, isCompose === true);
-          const others = report.warnings.slice(printedWarnings).filter((warning) => !explained.has(warning));
-          for (const warning of new Set([...explained.values(), ...others])) client.note(`warning: ${warning}`);
-          if (isForPeople(client)) io.stdout.write(feature === "canary" ? promotedText(report) : changesText(report));
+          // That release can have other warnings than those that were printed, so none is left out.
+          const mayLackFields = source !== undefined && report.warnings.length > 0 && isFromPreviousRelease(reply);
+          const warnings = mayLackFields ? [...report.warnings, NEWER_FIELDS_ADVICE] : report.warnings.slice(printedWarnings);
+          for (const warning of new Set(warnings)) client.note(`warning: ${warning}`);
+          if (isForPeople(client)) io.stdout.write(isPromotion === true ? promotedText(report) : changesText(report));
           else await client.document({ kind: "ServiceChange", ...report });
           if (source !== undefined) noteUncopied(client, report.uncopied ?? [], isCompose === true);
           if (flags.dryRun !== true && flags.detach === true) await noteWaits(client, report);

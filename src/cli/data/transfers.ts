@@ -8,7 +8,6 @@ import { printable } from "../../util/base/printable.ts";
 import type { Client } from "../client.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { frameworkApi } from "../framework-api.ts";
-import { missingFeature } from "../framework-features.ts";
 import { stopSignal } from "../io.ts";
 import { age, measuredSize } from "../output/render.ts";
 import { call, details, pathOf } from "../services/requests.ts";
@@ -41,9 +40,7 @@ const MAX_FAILURES = 3;
 
 /** For a guest, returns its holder; see `holderDetails`. */
 export async function copiesDetails(client: Client, name: string, setsBack: boolean = false): Promise<ServiceDetails> {
-  const service = await details(client, name);
-  if (service.protection === undefined) throw missingFeature("copies");
-  return holderDetails(client, service, setsBack);
+  return holderDetails(client, await details(client, name), setsBack);
 }
 
 /** The index may be omitted if only one has volumes. */

@@ -3,7 +3,7 @@ import { hostPathsOf, withoutDisposable } from "../../frameworks/services/defini
 import { keepsOwnData } from "../../frameworks/services/launch/one-off.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import type { ApiClient } from "../../sdk/index.ts";
-import { lacksFeature } from "../framework-features.ts";
+import { isFromPreviousRelease } from "../previous-release.ts";
 import { type Finding, skipped, someOf, warning } from "./finding.ts";
 
 interface Change {
@@ -40,7 +40,7 @@ const CHANGES: readonly Change[] = [
 
 export async function examineDataDefaults(api: Pick<ApiClient, "call">): Promise<readonly Finding[]> {
   try {
-    if (!(await lacksFeature(api, "dataDefaults", await api.call({ path: "/mesarch/v1/services?id=/none" })))) return [];
+    if (!isFromPreviousRelease(await api.call({ path: "/mesarch/v1/services?id=/none" }))) return [];
     const services = (await api.call({ path: "/mesarch/v1/services" })).body as readonly ServiceView[];
     return CHANGES.flatMap(({ affects, effect, remedy }) => {
       const ids = services.filter(affects).map(({ id }) => id);

@@ -4,7 +4,7 @@ import { hasOwnAddress } from "../../frameworks/services/definitions/isolation.t
 import { describeGap, protectionGaps } from "../../frameworks/services/definitions/protection-gaps.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import type { ApiClient } from "../../sdk/index.ts";
-import { lacksFeature } from "../framework-features.ts";
+import { isFromPreviousRelease } from "../previous-release.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { type Finding, skipped, someOf, warning } from "./finding.ts";
 
@@ -24,7 +24,7 @@ export async function examineProtections(
   return [
     ...checkGaps(services),
     ...(facts.status.network?.settings?.isIsolated === true ? [] : checkOutbound(services)),
-    ...((await lacksFeature(api, "openRoutes", reply)) ? checkPasswords(services) : []),
+    ...(isFromPreviousRelease(reply) ? checkPasswords(services) : []),
   ];
 }
 

@@ -7,7 +7,6 @@ import { OVERWRITE_SUFFIX } from "../../core/model/containers/local-mounts.ts";
 import { isUploadedImage, UPLOADS_HOST } from "../../core/model/images/uploaded-images.ts";
 import type { ApiClient } from "../../sdk/delegation/api-client.ts";
 import { type DirectoryImage, type LocalImage, placeholderFor } from "../compose/local-images.ts";
-import { explainMissing } from "../framework-features.ts";
 import type { Io } from "../io.ts";
 import { hasUnknownBases, planBuilds } from "./build-plan.ts";
 import type { BuilderName } from "./builder.ts";
@@ -59,9 +58,8 @@ function nameOf(reference: string): string {
   return isUploadedImage(reference) ? reference : placeholderFor(reference);
 }
 
-/** Also finds out, before a long build, whether the cluster would accept an upload. */
 async function clusterArchitecture({ api, signal }: ProvideOptions, service: string): Promise<string> {
-  return (await askMissing({ api, service, signal }, []).catch(explainMissing(api, "uploads", service))).architecture;
+  return (await askMissing({ api, service, signal }, [])).architecture;
 }
 
 /** Archives can be larger than a /tmp that is in memory. */

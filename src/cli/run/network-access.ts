@@ -6,7 +6,6 @@ import { GROUP_NAME_REMEDY, isGroupName } from "../../frameworks/common/network-
 import { NETWORK_ACCESS_PATH, type ServiceAccess } from "../../frameworks/common/service-access.ts";
 import type { ApiClient, TaskInfo } from "../../sdk/index.ts";
 import { UsageError } from "../config/usage-error.ts";
-import { explainMissing } from "../framework-features.ts";
 
 export type NetworkAccess = Omit<ServiceAccess, "secrets">;
 
@@ -29,7 +28,7 @@ export async function requestAccess(services: Pick<ApiClient, "call">, { service
   const networkGroups = networkGroup && [...new Set(networkGroup)];
   if (group === undefined && (networkGroups?.length ?? 0) < 2) return { networkGroups };
   const request = { method: "POST", path: NETWORK_ACCESS_PATH, body: { group, networkGroups }, isIdempotent: true };
-  return (await services.call(request).catch(explainMissing(services, "networkAccess"))).body as NetworkAccess;
+  return (await services.call(request)).body as NetworkAccess;
 }
 
 export function addAccess(task: TaskInfo, { networkGroups = [], searchDomain, hasStableAddresses }: NetworkAccess): void {

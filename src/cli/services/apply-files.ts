@@ -32,10 +32,8 @@ export interface PreparedFiles {
   readonly noteLocalEdits?: (isRolledOut: boolean) => Promise<void>;
   /** Set for a Compose project. */
   readonly isCompose?: boolean;
-  /** A framework that does not know `durability` must not get this request. */
+  /** A dry run comes first, so that its warnings about full volumes precede the change. */
   readonly needsDurability?: boolean;
-  /** The same for `canary`. */
-  readonly needsCanary?: boolean;
   /** The services whose tags are not resolved again. */
   readonly keptImages?: readonly string[] | undefined;
   /** The services that `--prune` must not remove, although the body lacks them. */
@@ -53,7 +51,7 @@ export async function prepareFiles(client: Client, paths: readonly string[], fla
   printNotes(client.io, files);
   const document = await withLocalArchives(client, files.document, paths[0]!, flags);
   const original = document === files.document ? files.original : undefined;
-  return { body: original ?? encode(document), printedWarnings: files.readerWarnings, ...requiredFeatures(document) };
+  return { body: original ?? encode(document), printedWarnings: files.readerWarnings, needsDurability: needsDurability(document) };
 }
 
 export async function convertFiles(io: Io, paths: readonly string[], flags: FileFlags & { readonly output: string }): Promise<void> {
@@ -122,7 +120,7 @@ async function prepareCompose(
     spared: translation.spared,
     chosenImageVolumes: translation.chosenImageVolumes,
     isCompose: true,
-    ...requiredFeatures(group),
+    needsDurability: needsDurability(group),
   };
   if (secrets.size === 0) return common;
   const storeSecrets = async (): Promise<void> => {
@@ -168,18 +166,15 @@ function withoutSecrets(group: Translation["group"], missing: ReadonlySet<string
   return { ...group, apps };
 }
 
-/** `copies: 0` alone asks for nothing, so an earlier release may ignore it. */
+/** `copies: 0` alone asks for nothing. */
 function asksForDurability(durability: unknown): boolean {
   if (durability === undefined || durability === null) return false;
   const { copies, ...others } = durability as Record<string, unknown>;
   return copies !== 0 || Object.values(others).some((value) => value !== undefined);
 }
 
-function requiredFeatures(document: unknown): Pick<PreparedFiles, "needsDurability" | "needsCanary"> {
-  return {
-    needsDurability: someService(document, ({ durability }) => asksForDurability(durability)),
-    needsCanary: someService(document, ({ canary }) => Boolean(canary)),
-  };
+function needsDurability(document: unknown): boolean {
+  return someService(document, ({ durability }) => asksForDurability(durability));
 }
 
 function someService(document: unknown, matches: (fields: Record<string, unknown>) => boolean): boolean {

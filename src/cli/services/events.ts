@@ -25,5 +25,5 @@ export function defineEventsCommand(parent: Command, io: Io): void {
 }
 
 export async function readEvents(client: Client, id: string): Promise<HistoryEvent[]> {
-  return (await call(client, { path: pathOf("events", id) }, "events")) as HistoryEvent[];
+  return (await call(client, { path: pathOf("events", id) })) as HistoryEvent[];
 }

@@ -1,13 +1,9 @@
-/** Keeps port 443 private if the cluster refuses only that part of `--publish`. Earlier releases deployed such a file in that way. */
-import type { ChangeReport } from "../../frameworks/services/api/native.ts";
+/** Keeps port 443 private if the cluster refuses only that part of `--publish`. */
 import type { App } from "../../frameworks/services/definitions/app.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Translation } from "../compose/translate.ts";
-import { NO_PASSTHROUGH } from "../framework-features.ts";
 
-type DryRun = (translation: Translation) => Promise<Pick<ChangeReport, "warnings">>;
-
-const OUTDATED = "the services framework is of an earlier release, which cannot pass TLS through until it is upgraded";
+type DryRun = (translation: Translation) => Promise<unknown>;
 
 /** @param translate leaves port 443 private if it gets a reason. */
 export async function withHttpsIfAccepted(translate: (refusal?: string) => Translation, dryRun: DryRun): Promise<Translation> {
@@ -21,10 +17,10 @@ export async function withHttpsIfAccepted(translate: (refusal?: string) => Trans
 
 async function refusalOf(translation: Translation, dryRun: DryRun): Promise<string | undefined> {
   try {
-    const { warnings } = await dryRun(translation);
-    return warnings.some((warning) => NO_PASSTHROUGH.test(warning)) ? OUTDATED : undefined;
+    await dryRun(translation);
+    return undefined;
   } catch (error) {
     if (!(error instanceof MesarchError) || !["invalid", "refused", "conflict"].includes(error.code)) throw error;
-    return NO_PASSTHROUGH.test(error.message) ? OUTDATED : `the cluster refuses its route (${error.message})`;
+    return `the cluster refuses its route (${error.message})`;
   }
 }

@@ -29,7 +29,7 @@ export function defineImagesCommand(command: Command, io: Io): void {
 }
 
 async function listImages(client: Client): Promise<void> {
-  const found = (await call(client, { path: IMAGES_PATH }, "images")) as ImageList;
+  const found = (await call(client, { path: IMAGES_PATH })) as ImageList;
   if (client.config.output !== "table" && client.config.output !== "wide") {
     return client.document({ kind: "ImageList", items: found.images, usage: found.usage });
   }

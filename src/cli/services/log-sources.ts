@@ -6,8 +6,6 @@ import type { LogLocation } from "../../sdk/operator/logs.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import type { AgentView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { Client } from "../client.ts";
-import { frameworkApi } from "../framework-api.ts";
-import { lacksFeature } from "../framework-features.ts";
 import { call, pathOf } from "./requests.ts";
 
 export interface LogSource {
@@ -43,15 +41,8 @@ function stepOf({ app, releaseStep: step, rollout }: ServiceDetails): LogSource[
   return isStep(app) || (step.state !== "succeeded" && rollout !== undefined) ? [{ taskId: step.taskId, index: "step", host: step.host }] : [];
 }
 
-/** Returns undefined if the framework is of a release that keeps no such list. */
-export async function readPastInstances(client: Client, id: string, sinceMs: number): Promise<PastInstances | undefined> {
-  try {
-    return (await call(client, { path: `${pathOf("past-instances", id)}?since=${Math.floor(sinceMs)}` })) as PastInstances;
-  } catch (error) {
-    const { code, cause } = toMesarchError(error);
-    if (code === "not_found" && (await lacksFeature(frameworkApi(client, "services"), "pastInstances", cause))) return undefined;
-    throw error;
-  }
+export async function readPastInstances(client: Client, id: string, sinceMs: number): Promise<PastInstances> {
+  return (await call(client, { path: `${pathOf("past-instances", id)}?since=${Math.floor(sinceMs)}` })) as PastInstances;
 }
 
 /** Finds the agents of instances, also of those that the masters no longer remember. */

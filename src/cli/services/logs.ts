@@ -4,7 +4,6 @@ import { delay } from "../../util/async/abort.ts";
 import { scaled } from "../../util/async/timeout.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import type { Client } from "../client.ts";
-import { missingFeature } from "../framework-features.ts";
 import type { Io, Sink } from "../io.ts";
 import { type Lines, mergeByTime } from "../task/log-lines.ts";
 import { ALL_OUTPUT, LinePrinter, type LogSelection, needsTimes, type ReadLog, readLines } from "../task/print-logs.ts";
@@ -155,13 +154,11 @@ class ServiceLogs {
 
   async #pastSources(notesGaps: boolean): Promise<LogSource[]> {
     const past = await readPastInstances(this.#client, this.#id, this.#pastSince);
-    if (notesGaps && past === undefined) {
-      this.#client.note(missingFeature("pastInstances").message);
-    } else if (notesGaps && past?.incompleteUntil !== undefined && past.incompleteUntil >= this.#pastSince) {
+    if (notesGaps && past.incompleteUntil !== undefined && past.incompleteUntil >= this.#pastSince) {
       this.#client.note(`instances that ended before ${new Date(past.incompleteUntil).toISOString()} are missing, because they are no longer listed`);
     }
-    this.#pastSince = past?.instances.at(-1)?.endedAt ?? this.#pastSince;
-    return this.#chosen(past?.instances ?? []);
+    this.#pastSince = past.instances.at(-1)?.endedAt ?? this.#pastSince;
+    return this.#chosen(past.instances);
   }
 
   #checkCount(id: string, count: number): void {

@@ -1,18 +1,14 @@
 /** Requests to the services framework. */
 import type { ServiceDetails } from "../../frameworks/services/api/native.ts";
-import type { Capability } from "../../frameworks/services/api/capabilities.ts";
 import type { ApiCall } from "../../sdk/delegation/api-client.ts";
 import type { Client } from "../client.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { frameworkApi } from "../framework-api.ts";
-import { explainMissing } from "../framework-features.ts";
 
 export const API = "/mesarch/v1";
 
-/** `feature` is the one that brought the endpoint, if earlier releases lack it. */
-export async function call(client: Client, request: ApiCall, feature?: Capability): Promise<unknown> {
-  const api = frameworkApi(client, "services");
-  return (await api.call(request).catch(feature && explainMissing(api, feature))).body;
+export async function call(client: Client, request: ApiCall): Promise<unknown> {
+  return (await frameworkApi(client, "services").call(request)).body;
 }
 
 export async function details(client: Client, id: string): Promise<ServiceDetails> {

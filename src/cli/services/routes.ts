@@ -119,7 +119,7 @@ export function defineAcme(command: Command, io: Io): void {
   const renew = command.command("renew <name>").description("order a host name's certificate now, as far as its owner's budget allows");
   clientCommand(renew).action((name: string) =>
     withClient(renew, io, async (client) => {
-      const { nextOrderAt, obstacle } = (await call(client, { method: "POST", path: pathOf("acme/renew", name) }, "renewal")) as RenewalView;
+      const { nextOrderAt, obstacle } = (await call(client, { method: "POST", path: pathOf("acme/renew", name) })) as RenewalView;
       const when = obstacle === undefined ? "now" : `at ${new Date(nextOrderAt).toISOString()}, because ${obstacle}`;
       await client.done("renew", name, printable(`the certificate of ${name} is ordered ${when}; mesarch route list shows the result`));
     }),

@@ -1,6 +1,6 @@
 /** `mesarch service run`: the services framework launches the command, and this process follows it through the masters. */
 import type { Command } from "commander";
-import { endMessageOf, keepsOwnData, type OneOffCommand } from "../../frameworks/services/launch/one-off.ts";
+import { endMessageOf, type OneOffCommand } from "../../frameworks/services/launch/one-off.ts";
 import type { OneOffView } from "../../frameworks/services/views.ts";
 import { exitStatus, isTerminal, taskStateName } from "../../sdk/tasks/tasks.ts";
 import { delay } from "../../util/async/abort.ts";
@@ -13,12 +13,10 @@ import { connectionOptions } from "../config/client-options.ts";
 import { duration, type Values } from "../config/declare.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { Exit } from "../exit-codes.ts";
-import { frameworkApi } from "../framework-api.ts";
-import { lacksFeature, missingFeature } from "../framework-features.ts";
 import { type Io, stopSignal, writeOn } from "../io.ts";
 import { execArguments, type ExecFlags } from "../task/exec-command.ts";
 import { attachTo, locateTask } from "../task/task-session.ts";
-import { call, details, pathOf } from "./requests.ts";
+import { call, pathOf } from "./requests.ts";
 
 const POLL_MS = 250;
 /** Every command waits briefly for an offer, so a shorter wait is not reported. */
@@ -99,10 +97,7 @@ async function run(client: Client, id: string, argv: string[], options: RunFlags
 export async function submit(client: Client, id: string, query: URLSearchParams, body: OneOffCommand): Promise<string> {
   const path = `${pathOf("run", id)}?${query}`;
   try {
-    const api = frameworkApi(client, "services");
-    const reply = await api.call({ method: "POST", path, body });
-    const { taskId, earlierVersion } = reply.body as OneOffView;
-    if (query.get("volumes") === "true" && (await lacksFeature(api, "runVolumes", reply))) await warnOfMissingVolumes(client, id);
+    const { taskId, earlierVersion } = (await call(client, { method: "POST", path, body })) as OneOffView;
     if (earlierVersion !== undefined)
       client.note(`using version ${earlierVersion}, which still serves; add --latest for that of the stopped rollout`);
     return taskId;
@@ -113,14 +108,6 @@ export async function submit(client: Client, id: string, query: URLSearchParams,
       remedy: `${remedy}\nThe command may have started. Check mesarch task list --all before you repeat it.`.trim(),
     });
   }
-}
-
-/** Never rejects, because the command has been accepted. A service that cannot be read may have volumes. */
-async function warnOfMissingVolumes(client: Client, id: string): Promise<void> {
-  const hasData = await details(client, id)
-    .then(({ app }) => keepsOwnData(app))
-    .catch(() => true);
-  if (hasData) client.note(`warning: ${missingFeature("runVolumes", id).message}. Upgrade all hosts, or use mesarch service exec`);
 }
 
 /** @param resubmit starts the command again after a launch that was dropped for a held port (28.3), and returns its new task id. */

@@ -24,7 +24,7 @@ export function defineUsageCommand(parent: Command, io: Io): void {
   const command = parent.command("usage <id>").description("show a service's CPU, memory, requests and errors during the last day");
   clientCommand(command).action((id: string) =>
     withClient(command, io, async (client) => {
-      const view = (await call(client, { path: pathOf("usage", id) }, "usage")) as UsageView;
+      const view = (await call(client, { path: pathOf("usage", id) })) as UsageView;
       if (client.config.output !== "table" && client.config.output !== "wide") return client.document({ kind: "ServiceUsage", ...view });
       io.stdout.write(table(columns, rowsOf(view)));
       client.note(`Totals over all instances in the last ${age(view.instances.length * view.stepMs)}, in intervals of ${age(view.stepMs)}.`);

@@ -3,6 +3,9 @@
 /** A rolling upgrade starts from this release or a later one. */
 export const OLDEST_PEER_RELEASE = "0.9.0";
 
+/** The services framework lists this in the header `mesarch-features`, and release 0.9.0 does not. */
+export const CURRENT_SERVICES_FEATURE = "safeDefaults";
+
 const UPGRADE_REMEDY = `Upgrade every host to ${OLDEST_PEER_RELEASE} first, or stop all masters and agents and upgrade them together: see docs/upgrade/README.md`;
 const OLDEST = numbersOf(OLDEST_PEER_RELEASE)!;
 

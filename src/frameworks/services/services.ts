@@ -10,7 +10,8 @@ import { MachineRunner, type Output } from "../common/machine-runner.ts";
 import { withRecordFormat } from "../common/record-format.ts";
 import { LINEAGE_LENGTH } from "../routing/feed.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
-import { CAPABILITIES } from "./api/capabilities.ts";
+import { CURRENT_SERVICES_FEATURE } from "../../core/model/releases.ts";
+import { SENT_FOR_PREVIOUS_RELEASE } from "../../core/model/rolling-upgrade.ts";
 import { completeJournal, JOURNAL_PREFIX, withJournal } from "./journal.ts";
 import { confirmTerm, lineageOf, startOf } from "./lineage.ts";
 import { apply, type ApplyOptions } from "./machine/commands/apply.ts";
@@ -58,7 +59,7 @@ const FULL_SHARE_OF_STORE = 0.95;
 
 export const servicesInfo: Omit<Framework, "start"> = {
   name: "services",
-  features: CAPABILITIES,
+  features: [...SENT_FOR_PREVIOUS_RELEASE.servicesFeatures, CURRENT_SERVICES_FEATURE],
   capabilities: ["GPU_RESOURCES", "REGION_AWARE", "RESERVATION_REFINEMENT"],
   // A safe drain then never kills an instance, even while this framework is down.
   labels: { "mesarch.moves_tasks": "true" },

@@ -55,11 +55,8 @@ test("port 443 stays private if the cluster refuses nothing else", async (t) => 
     return `${group.apps[0].routes.map((route) => route.tls ?? route.port)} ${warnings}`;
   };
   const refuse = (code, message) => Promise.reject(new MesarchError(code, message));
-  const unknown = "routes[0].httpPort: is not a field of a route";
   t.is(await outcome(() => ({ warnings: [] })), "passthrough ");
   t.is(await outcome(() => refuse("refused", "something else")), "passthrough ");
-  t.regex(await outcome((isNew) => ({ warnings: isNew ? [unknown] : [] })), /^80 .*earlier release/);
-  t.regex(await outcome((isNew) => (isNew ? refuse("invalid", unknown) : { warnings: [] })), /^80 .*earlier release/);
   t.regex(await outcome((isNew) => (isNew ? refuse("refused", "only admins may") : { warnings: [] })), /^80 .*only admins may/);
 });
 

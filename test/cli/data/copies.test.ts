@@ -35,8 +35,8 @@ async function start(t, views: readonly object[], respond: (url: URL) => unknown
   const server = createServer((request, response) => {
     const url = new URL(request.url, "http://localhost");
     if (request.method !== "GET" && url.searchParams.get("dryRun") !== "true") changes.push(url);
-    // Release 0.3.0 lacks these endpoints.
-    if (/^\/mesarch\/v1\/(network-access|kept-definitions)/.test(url.pathname)) return void response.writeHead(404, { connection: "close" }).end();
+    // Release 0.9.0 lacks this endpoint.
+    if (/^\/mesarch\/v1\/kept-definitions/.test(url.pathname)) return void response.writeHead(404, { connection: "close" }).end();
     const body =
       url.pathname === "/mesarch/v1/services/db" ? views[Math.min(position++, views.length - 1)] : url.searchParams.has("group") ? [] : respond(url);
     response.writeHead(body?.code === "unavailable" ? 503 : body?.code ? 409 : 200, { connection: "close" }).end(JSON.stringify(body));

@@ -32,7 +32,7 @@ test("doctor names the services whose data the next release treats differently, 
     findings.map(({ message }) => message.split("This affects ")[1]),
     ["/uploads, /replicas", "/cache", "/migrates"],
   );
-  t.deepEqual(await examine(views, "hostPaths,dataDefaults"), []);
+  t.deepEqual(await examine(views, "hostPaths,safeDefaults"), []);
 });
 
 test("services that cannot be read are not reported as unaffected", async (t) => {

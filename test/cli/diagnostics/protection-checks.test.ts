@@ -9,7 +9,7 @@ const ADMIN = { host: "shop.example", path: "/admin", basicAuth: { secret: "staf
 const factsOf = (isIsolated: boolean) => ({ status: { network: { settings: { isIsolated } } } });
 
 /** The services are /s0, /s1 and so on. Their fields are not checked, like those that an earlier release has stored. */
-async function messagesOf(t, stored: object[], { features = "openRoutes", isIsolated = true } = {}): Promise<string[]> {
+async function messagesOf(t, stored: object[], { features = "safeDefaults", isIsolated = true } = {}): Promise<string[]> {
   const body = stored.map((fields, index) => ({ id: `/s${index}`, app: { ...app({}), ...fields } }));
   const findings = await examineProtections({ call: async () => ({ body, headers: { [FEATURES_HEADER]: features } }) }, factsOf(isIsolated), HEALTH);
   t.false(findings.some(affectsExitCode));

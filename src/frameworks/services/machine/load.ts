@@ -34,7 +34,7 @@ import {
 import { awaitDependencies, joinDeployment } from "./rollout/deployments.ts";
 import { adoptStep } from "./rollout/release-steps.ts";
 import { loadRestore } from "./tasks/restores.ts";
-import { isDeploying, type Service, type State } from "./state.ts";
+import { isDeploying, type State } from "./state.ts";
 import { loadPage, type PastPage } from "./history/past-instances.ts";
 import { loadLoss } from "./volumes/losses.ts";
 import { addRemoval, deleteRemoval, resumeRetention, transferVolumes } from "./volumes/removals.ts";

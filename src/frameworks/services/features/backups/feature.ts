@@ -1,7 +1,7 @@
 /** Connects the backups of volumes to the core. */
 import type { Feature } from "../../machine/feature.ts";
 import { parseTimedRecord } from "../../machine/past-times.ts";
-import { type BackupRecord, BackupState } from "./machine/backup-state.ts";
+import type { BackupRecord } from "./machine/backup-state.ts";
 import { applyBackupChange, dropBackups, loadBackups } from "./machine/backup-tasks.ts";
 import { backupViews, restoreWaits } from "./machine/backup-views.ts";
 import { holdAddedIndexes } from "./machine/first-starts.ts";

@@ -8,7 +8,6 @@ import { indexesFor } from "../../../machine/changes/scaling.ts";
 import { writeVersion } from "../../../machine/versions/stored-versions.ts";
 import { progressAfterScaling } from "../../../machine/rollout/rollout-progress.ts";
 import { isHalted, rulesFor } from "../../../machine/rules/rollout-rules.ts";
-import { needsStep } from "../../../machine/rules/rollout-view.ts";
 import { currentVersion, isDeploying, type Service, type State, updateService } from "../../../machine/state.ts";
 
 /** The count must be in the service's range, whose maximum is already counted against its owner's limit. */
