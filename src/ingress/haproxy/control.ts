@@ -53,7 +53,7 @@ export type StatRow<Column extends string> = { readonly proxy: string; readonly 
 
 /** An open HTTP request or TCP connection. */
 export interface Stream {
-  /** The `peerName` of its TCP connection, whatever a PROXY header says. Undefined for a Unix socket. */
+  /** The `peerName` of its TCP connection, also if it has sent a PROXY header. Undefined for a Unix socket. */
   readonly client: string | undefined;
   readonly backend: string;
   readonly server: string;

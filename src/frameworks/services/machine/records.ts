@@ -396,7 +396,6 @@ export function secretName(source: string): string {
 }
 
 export const keys = {
-  format: "format",
   group: (id: string): string => `group${id}`,
   version: (id: string, version: string): string => `version${id}@${version}`,
   service: (id: string): string => `service${id}`,

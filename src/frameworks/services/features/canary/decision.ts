@@ -1,8 +1,8 @@
 /**
  * Decides whether a canary is promoted or rolled back (30.2). `VERDICTS` has every cause of a verdict.
  *
- * Only failures for which the canary's version is to blame cause a rollback. Whatever else speaks against it, and whatever the counts
- * cannot show, leaves it undecided.
+ * Only failures for which the canary's version is to blame cause a rollback. Other bad signs, and failures that the counts
+ * cannot show, leave it undecided.
  */
 import { unansweredOf } from "../../../../core/model/usage-reports.ts";
 import type { Canary } from "../../definitions/app.ts";
@@ -14,7 +14,7 @@ export interface Traffic {
   readonly recent: Comparison;
   /** The most reports of one ingress in which the canary has dropped requests, since it became ready. */
   readonly reportsWithDrops: number;
-  /** Whether a route speaks HTTP/2 to the instances. HAProxy cannot read a gRPC status in trailers. */
+  /** Whether a route uses HTTP/2 to the instances. HAProxy cannot read a gRPC status in trailers. */
   readonly mayUseGrpc: boolean;
   /** Completes "waiting for a report from …". */
   readonly silentIngress: string | undefined;
