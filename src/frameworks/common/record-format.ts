@@ -14,12 +14,7 @@ const KEY = "format";
  * While etcd is nearly full, a write that adds bytes waits, and all later writes wait behind it, also those that free space. So a
  * missing number is stored only after another write has made the store grow.
  */
-export async function withRecordFormat(
-  term: Term,
-  framework: string,
-  format: number,
-  readable: number = format,
-): Promise<Term> {
+export async function withRecordFormat(term: Term, framework: string, format: number, readable: number = format): Promise<Term> {
   const { store } = term;
   const entry = await store.get(KEY);
   const stored = entry === undefined ? 1 : Number(new TextDecoder().decode(entry.value));
