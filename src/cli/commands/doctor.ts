@@ -43,7 +43,7 @@ function report(sections: Examination["sections"], pc: Colors): string {
     commandLines(step)
       .map((command) => `${" ".repeat(29)}${printable(command)}\n`)
       .join("");
-  const text = Object.entries(sections).map(([section, findings]) => `${pc.bold(TITLES[section])}\n${findings.map(lines).join("")}`);
+  const text = Object.entries(sections).map(([section, findings]) => `${pc.bold(TITLES[section]!)}\n${findings.map(lines).join("")}`);
   const { failure = [], warning = [], skipped = [] } = Object.groupBy(Object.values(sections).flat(), ({ status }) => status);
   return `${text.join("\n")}\n${counted(failure.length, "failure")}, ${counted(warning.length, "warning")}, ${skipped.length} skipped\n`;
 }
