@@ -1,5 +1,5 @@
 # shellcheck shell=sh
 maven lib
 ln -s lib lib-worker
-echo 2.8.0 >RELEASE
+echo 3.2.0 >RELEASE
 java_archive wordcount.jar WordCountTopology

@@ -62,7 +62,7 @@ async function withFetched(site: Site, paths: readonly string[], command: string
 testExample({
   name: "hadoop",
   system: "Hadoop",
-  version: "3.4",
+  version: "3.5",
   ran: "HDFS on volumes, a word count on YARN, hdfs:// URIs",
   programs: ["java", "curl"],
   needs: MEMORY_LIMITS,

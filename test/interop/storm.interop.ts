@@ -28,7 +28,7 @@ function workerPids(site: Site): number[] {
 testExample({
   name: "storm",
   system: "Storm",
-  version: "2.8",
+  version: "3.2",
   ran: "three ZooKeeper servers, Nimbus, a topology on two supervisors",
   programs: ["java", "bash"],
   needs: MEMORY_LIMITS,

@@ -15,7 +15,7 @@ import org.apache.pekko.util.ByteString;
 
 /** A Pekko gRPC server on loopback. Its messages are plain text, so it needs no generated code. The argument is its port. */
 public class PekkoServer {
-  static final ActorSystem SYSTEM = ActorSystem.create("shop", ConfigFactory.parseString("pekko.http.server.preview.enable-http2 = on"));
+  static final ActorSystem SYSTEM = ActorSystem.create("shop", ConfigFactory.parseString("pekko.http.server.enable-http2 = on"));
 
   static final ProtobufSerializer<String> TEXT = new ProtobufSerializer<String>() {
     public ByteString serialize(String text) {

@@ -8,7 +8,9 @@
     <dependency>
       <groupId>org.apache.pekko</groupId>
       <artifactId>pekko-grpc-runtime_2.13</artifactId>
-      <version>1.1.1</version>
+      <version>2.0.0</version>
+      <!-- Only gRPC-Web needs it. -->
+      <exclusions><exclusion><groupId>org.apache.pekko</groupId><artifactId>pekko-http-cors_2.13</artifactId></exclusion></exclusions>
     </dependency>
   </dependencies>
 </project>
