@@ -127,14 +127,14 @@ test("a directory keeps its modes, links and long names, and only a change of it
 
 test("a build uses the first program that works, for the cluster's architecture, without the cluster's credentials", async (t) => {
   const { root, provide, write, archive, layersOf, output } = setUp(t);
-  const image = { kind: "build", build: { context: root, options: ["--target=run"], environment: { NPM_TOKEN: "npm" } } };
+  const image = { kind: "build", build: { context: root, options: ["--secret=id=npm,env=NPM_TOKEN"], environment: { NPM_TOKEN: "npm" } } };
   await t.throwsAsync(provide(image), { message: /docker is not installed; podman is not installed; buildah is not installed/ });
   write("bin/docker", "#!/bin/sh\necho no engine >&2; exit 1", 0o755);
   const { path } = archive("built.tar", { "web:1": [Buffer.from("built")] });
-  write("bin/podman", `#!/bin/sh\ncase $1 in build) echo "$* [$MESARCH_TOKEN$NPM_TOKEN]";; save) /bin/cp '${path}' "$3";; esac`, 0o755);
+  write("bin/podman", `#!/bin/sh\ncase $1 in build) echo "$* [$MESARCH_TOKEN$BUILDKIT_SECRET_0]";; save) /bin/cp '${path}' "$3";; esac`, 0o755);
   t.is(String(layersOf(await provide(image))), "built");
   const command = output.find((line) => line.startsWith("build ")).replaceAll(/ --tag=\S+/g, "");
-  t.is(command, `build --format=docker --platform=linux/arm64 --target=run ${root} [npm]\n`);
+  t.is(command, `build --format=docker --platform=linux/arm64 --secret=id=npm,env=BUILDKIT_SECRET_0 ${root} [npm]\n`);
 
   write("bin/podman", '#!/bin/sh\n[ "$1" = info ]');
   await t.throwsAsync(provide(image), { message: /the build of .* failed: podman exited with status 1/ });
