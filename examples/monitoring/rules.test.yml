@@ -76,6 +76,7 @@ tests:
           values: "-129540x20",
         }
       - { series: 'mesarch_leader_status{job="other"}', values: "1x20" }
+      - { series: 'mesarch_leader_available{job="other"}', values: "1x20" }
     alert_rule_test:
       - { eval_time: 50s, alertname: MesarchDrillOverdue }
       - eval_time: 70s
@@ -89,13 +90,15 @@ tests:
     interval: 10s
     input_series:
       - { series: 'mesarch_leader_status{job="mesarch",instance="m1"}', values: "1x30 _x400" }
+      - { series: 'mesarch_leader_available{job="mesarch",instance="m1"}', values: "1x30 _x400" }
       - { series: 'mesarch_leader_status{job="mesarch",instance="m2"}', values: "0x31 1x400" }
+      - { series: 'mesarch_leader_available{job="mesarch",instance="m2"}', values: "1x430" }
       - {
-          series: 'mesarch_failover_total{job="mesarch",instance="m2",cause="crash"}',
+          series: 'mesarch_outage_duration_seconds_count{job="mesarch",instance="m2",kind="failover"}',
           values: "0x30 1x100 2x100 3x200",
         }
       - {
-          series: 'mesarch_failover_total{job="mesarch",instance="m2",cause="handover"}',
+          series: 'mesarch_outage_duration_seconds_count{job="mesarch",instance="m2",kind="drill"}',
           values: "0x30 9x400",
         }
     alert_rule_test:
@@ -120,10 +123,10 @@ tests:
                 summary: "There is one master only, and nobody to take over from it",
                 runbook_url: "docs/recover/troubleshooting.md#process-down",
               }
-  - name: lost leases count as failovers
+  - name: cold starts count as failovers
     interval: 10s
     input_series:
-      - series: 'mesarch_failover_total{job="mesarch",instance="m2",cause="expiry"}'
+      - series: 'mesarch_outage_duration_seconds_count{job="mesarch",instance="m2",kind="cold_start"}'
         values: "0x30 1x100 2x100 3x200"
     alert_rule_test:
       - eval_time: 55m
@@ -137,7 +140,9 @@ tests:
     interval: 10s
     input_series:
       - { series: 'mesarch_leader_status{job="mesarch",instance="m1"}', values: "0x30" }
+      - { series: 'mesarch_leader_available{job="mesarch",instance="m1"}', values: "0x30" }
       - { series: 'mesarch_leader_status{job="mesarch",instance="m2"}', values: "0x30" }
+      - { series: 'mesarch_leader_available{job="mesarch",instance="m2"}', values: "0x30" }
     alert_rule_test:
       - { eval_time: 10s, alertname: MesarchNoLeader }
       - eval_time: 1m
@@ -169,6 +174,7 @@ tests:
     interval: 10s
     input_series:
       - { series: 'mesarch_leader_status{job="mesarch",instance="m2"}', values: "1x30" }
+      - { series: 'mesarch_leader_available{job="mesarch",instance="m2"}', values: "1x30" }
       - { series: 'up{job="mesarch",instance="m1"}', values: "0x30" }
       - { series: 'up{job="other",instance="x"}', values: "0x30" }
     alert_rule_test:
@@ -184,6 +190,10 @@ tests:
   - name: a slow failover and a slow etcd
     interval: 10s
     input_series:
+      - series: 'mesarch_outage_duration_seconds_count{job="mesarch",kind="failover"}'
+        values: "0x30 1x60"
+      - series: 'mesarch_outage_duration_seconds_bucket{job="mesarch",kind="failover",le="5"}'
+        values: "0x90"
       - {
           series: 'mesarch_failover_duration_seconds_count{job="mesarch",phase="loaded"}',
           values: "0x30 1x60",
@@ -305,6 +315,8 @@ tests:
     interval: 1m
     input_series:
       - series: 'mesarch_leader_status{job="mesarch"}'
+        values: 1x20
+      - series: 'mesarch_leader_available{job="mesarch"}'
         values: 1x20
       - series: 'mesarch_service_instances_desired{job="mesarch",service="/worker"}'
         values: 2x20

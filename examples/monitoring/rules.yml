@@ -16,7 +16,7 @@ groups:
           sum by (job) (increase(mesarch_failover_duration_seconds_bucket{phase="loaded",le=~"1|1[.]0"}[7d]))
           / (sum by (job) (increase(mesarch_failover_duration_seconds_count{phase="loaded"}[7d])) > 0)
 
-      # A collector repeats the last values of a killed master. A running one exports its uptime every 5 s, in releases after 0.6.0.
+      # A collector repeats the last values of a killed master. A running one exports its uptime every 5 s.
       - record: instance:mesarch_master_stale:info
         expr: >-
           group by (job, instance) (mesarch_leader_available)
@@ -27,14 +27,13 @@ groups:
       #   3. 0, if all masters are stale;
       #   4. a recent export, because a collector that has restarted is empty until the next one;
       #   5. 0 for an hour, so that the alert continues when the collector drops the masters.
-      # Masters up to 0.6.0 have only mesarch_leader_status.
       - record: job:mesarch_leader_available:max
         expr: >-
           max by (job) (
-            (mesarch_leader_available or mesarch_leader_status) and mesarch_leader_status == 1
+            mesarch_leader_available and mesarch_leader_status == 1
             unless on (job, instance) instance:mesarch_master_stale:info
           )
-          or max by (job) ((mesarch_leader_available or mesarch_leader_status) unless on (job, instance) instance:mesarch_master_stale:info)
+          or max by (job) (mesarch_leader_available unless on (job, instance) instance:mesarch_master_stale:info)
           or 0 * group by (job) (instance:mesarch_master_stale:info)
           or group by (job) (changes(process_uptime_seconds{job=~".+/mesarch-master"}[2m]) > 0)
           or 0 * group by (job) (last_over_time(instance:mesarch_master_stale:info[1h]))
@@ -120,13 +119,9 @@ groups:
           summary: There is one master only, and nobody to take over from it
           runbook_url: docs/recover/troubleshooting.md#process-down
 
-      # Drills count in neither of the next two alerts. The parts after "or" are for masters up to 0.6.0.
+      # Drills count in neither of the next two alerts.
       - alert: MesarchLeadershipUnstable
-        expr: >-
-          sum by (job) (
-            increase(mesarch_outage_duration_seconds_count{kind=~"failover|cold_start"}[1h])
-            or on (job, instance) increase(mesarch_failover_total{cause!~"bootstrap|handover"}[1h])
-          ) > 2.5
+        expr: sum by (job) (increase(mesarch_outage_duration_seconds_count{kind=~"failover|cold_start"}[1h])) > 2.5
         labels: { severity: warning }
         annotations:
           summary: "{{ $value | humanize }} failovers in an hour"
@@ -135,8 +130,6 @@ groups:
         expr: >-
           mesarch_outage_duration_seconds_count{kind!~"drill|cold_start"}
           - ignoring (le) group_right mesarch_outage_duration_seconds_bucket{le=~"5|5[.]0"}
-          or on (job, instance) mesarch_failover_duration_seconds_count{phase="loaded"}
-          - ignoring (le) group_right mesarch_failover_duration_seconds_bucket{le=~"5|5[.]0"}
       # 1 in the evaluation that first sees a slow failover, unless that has just ended MesarchNoLeader.
       - record: job:mesarch_slow_failovers:new
         expr: >-

@@ -15,7 +15,7 @@ const REPAIR_INTERVAL_MS = 10_000;
 const PAUSE_MS = 100;
 /** How long a launch waits for the leader's first update, and for the subnet. A run must start within a minute. */
 const WAIT_MS = { update: 5_000, subnet: 45_000 };
-const NO_LABEL_KEY = "the leader runs an older version, which cannot add a host to an isolated network";
+const NO_LABEL_KEY = "the leader has not sent the key of the isolated network";
 
 export class NetworkMember {
   readonly #host: NetworkHost;

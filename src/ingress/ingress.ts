@@ -217,7 +217,6 @@ export class Ingress {
       host,
       httpPort: ifOpen(httpPort),
       httpsPort: ifOpen(httpsPort),
-      knowsPassthrough: true,
       ...(this.tracesRequests && { tracesRequests: true }),
       haproxyVersion: this.#haproxyVersion,
       failedPorts: this.#failedPorts,

@@ -84,7 +84,7 @@ export async function renew(masters: readonly string[], { key, chain: cert, auth
   );
 }
 
-/** Returns the addresses of the machines with this agent's host name, if there are several. Masters up to release 0.6.0 reject the call. */
+/** Returns the addresses of the machines with this agent's host name, if there are several. */
 export function fetchNamesakes(masters: readonly string[], { key, chain: cert, authorities: ca }: Identity): Promise<string[]> {
   const material = { key, cert, ca };
   return tryEachMaster(masters, (address) => {

@@ -88,7 +88,7 @@ test("19.7 no container joins an isolated network on a host that cannot isolate 
   await ready();
   t.like(seen.claims, [{ problem: "", isolationProblem: "no nftables" }]);
   await receive({ settings: isolated });
-  await t.throwsAsync(ready(), { code: "unavailable", message: /the leader runs an older version/ });
+  await t.throwsAsync(ready(), { code: "unavailable", message: /has not sent the key/ });
   await receive({ settings: isolated, labelKey: LABEL_KEY });
   await t.throwsAsync(ready(), { code: "unavailable", message: /no nftables/ });
   seen.isolationProblem = "";

@@ -1,12 +1,9 @@
 /** The parts of `service forward` and `service cp` that need no cluster. */
-import { once } from "node:events";
-import { createServer } from "node:http";
 import test from "ava";
 import { planCopy } from "../../src/cli/services/cp.ts";
 import { forwardedPort, parsePortArgument } from "../../src/cli/services/forward/ports.ts";
 import { Targets } from "../../src/cli/services/forward/targets.ts";
 import { progressOn } from "../../src/cli/task/copy-progress.ts";
-import { AgentContainers } from "../../src/sdk/operator/agent-containers.ts";
 import { MesarchError } from "../../src/util/base/errors.ts";
 import { ManualClock } from "../support/time/manual-clock.ts";
 
@@ -83,11 +80,4 @@ test("without a terminal, a long copy prints a plain line of progress every 10 s
     onProgress({ files: 0, bytes: second, skipped: 0, failed: 0 }, 100);
   }
   t.deepEqual(lines, ["copying: 10B of 100B\n", "copying: 20B of 100B\n"]);
-});
-
-test("an agent without the endpoint is reported as too old", async (t) => {
-  await using server = createServer((_, response) => response.writeHead(404).end("Not found"));
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  using agent = new AgentContainers(`127.0.0.1:${(server.address() as any).port}`);
-  await t.throwsAsync(agent.channel({ value: "run" }, { kind: "check", port: 80 }, new AbortController().signal), { message: /is too old/ });
 });

@@ -20,16 +20,11 @@ const stopped = (role, name = "h3") => ({
   [`target_info{instance="${role}",service_name="mesarch-${role}",mesarch_name="${name}"}`]: VANISHES,
 });
 const problem = (kind, subject, values = "_x7 1x53") => ({ [`mesarch_problems{kind="${kind}",subject="${subject}"}`]: values });
-const oldSlowOutages = (values, le = "5") => ({
-  'mesarch_failover_duration_seconds_count{instance="m1",phase="loaded"}': values,
-  [`mesarch_failover_duration_seconds_bucket{instance="m1",phase="loaded",le="${le}"}`]: NEVER,
-  'mesarch_failover_total{instance="m1",cause="expiry"}': values,
-});
 const outages = (kind, values, le) => ({
   [`mesarch_outage_duration_seconds_count{instance="m1",kind="${kind}"}`]: values,
   [`mesarch_outage_duration_seconds_bucket{instance="m1",kind="${kind}",le="${le}"}`]: NEVER,
 });
-const slowOutages = (kind, values, le = "5") => ({ ...oldSlowOutages(values, le), ...outages("failover", NEVER, le), ...outages(kind, values, le) });
+const slowOutages = (kind, values, le = "5") => ({ ...outages("failover", NEVER, le), ...outages(kind, values, le) });
 const uptime = (name, values) => ({ [`process_uptime_seconds{${COLLECTED},instance="${name}"}`]: values });
 const KILLED_LEADER = { ...master("m1", "1x16 stale", "1x16 stale", COLLECTED), ...uptime("m1", "0+10x5 50x10 stale") };
 const LOST_HOST = {
@@ -48,7 +43,6 @@ const CAUSES = {
   "a cold start": [{ ...HEALTHY, ...slowOutages("cold_start", BEGINS) }],
   "long stalls": [{ ...HEALTHY, ...slowOutages("stall", "0x5 4x55") }, "FailoverSlow"],
   "a slow failover in Prometheus 3": [{ ...HEALTHY, ...slowOutages("failover", BEGINS, "5.0") }, "FailoverSlow"],
-  "a slow failover of an older master in Prometheus 3": [{ ...HEALTHY, ...oldSlowOutages(BEGINS, "5.0") }, "FailoverSlow"],
   "a slow failover while scrapes fail": [{ ...HEALTHY, ...slowOutages("failover", "0x5 stale _x40 1x14") }, "FailoverSlow"],
   "frequent failovers": [{ ...HEALTHY, 'mesarch_outage_duration_seconds_count{kind="failover"}': "0x5 3x55" }, "LeadershipUnstable"],
   "a quorum that is lost and returns": [

@@ -182,21 +182,7 @@ test("a snapshot's summary counts each task once, and finished ones as history",
 
 /** Few launch ids, task ids and history slots, so that each is reused often, also within one batch. */
 const actions = fc.record({
-  kind: fc.constantFrom(
-    "adopt",
-    "adopt",
-    "adopt",
-    "update",
-    "update",
-    "respecify",
-    "retire",
-    "retire",
-    "retire",
-    "wrap",
-    "wrap",
-    "delete",
-    "prune",
-  ),
+  kind: fc.constantFrom("adopt", "adopt", "adopt", "update", "update", "respecify", "retire", "retire", "retire", "wrap", "wrap", "delete", "prune"),
   launch: fc.nat(3),
   variant: fc.nat(7),
   then: fc.constantFrom("queue", "queue", "queue", "queue", "commit", "commit", "rollBack"),
@@ -249,27 +235,23 @@ function act({ state, tables }: Scenario, tx: Tx, { kind, launch, variant }: Act
 }
 
 test("4.6 property: a standby and a load both have the leader's tasks and history, and no row is orphaned", async (t) => {
-  const property = fc.property(
-    fc.integer({ min: 4, max: 30 }),
-    fc.array(actions, { maxLength: 60, size: "max" }),
-    (rows, script) => {
-      const s = new Scenario();
-      const replica = new Replica(rows);
-      replica.add(...s.steps);
-      const check = (): void => {
-        replica.commit();
-        const { tables, foreign } = replica.load();
-        t.deepEqual([contents(replica.standby), contents(tables), foreign], [contents(s.tables), contents(s.tables), []]);
-      };
-      for (const action of script) {
-        const tx = new Tx(s.tables, s.now, new RegistryWriter());
-        act(s, tx, action);
-        if (action.then === "rollBack") tx.rollBack();
-        else replica.add(tx.finish());
-        if (action.then === "commit") check();
-      }
-      check();
-    },
-  );
+  const property = fc.property(fc.integer({ min: 4, max: 30 }), fc.array(actions, { maxLength: 60, size: "max" }), (rows, script) => {
+    const s = new Scenario();
+    const replica = new Replica(rows);
+    replica.add(...s.steps);
+    const check = (): void => {
+      replica.commit();
+      const { tables, foreign } = replica.load();
+      t.deepEqual([contents(replica.standby), contents(tables), foreign], [contents(s.tables), contents(s.tables), []]);
+    };
+    for (const action of script) {
+      const tx = new Tx(s.tables, s.now, new RegistryWriter());
+      act(s, tx, action);
+      if (action.then === "rollBack") tx.rollBack();
+      else replica.add(tx.finish());
+      if (action.then === "commit") check();
+    }
+    check();
+  });
   await fc.assert(property, runs(300));
 });

@@ -34,7 +34,13 @@ const ROWS_PER_TRANSACTION = 128;
 const WRITERS = 8;
 
 const META = MetaRecord.fromPartial({ clusterId: CLUSTER_ID, generation: 1, format: NEWEST_FORMAT });
-const AGENT = AgentRecord.fromPartial({ term: 1, generation: 1, version: OLDEST_PEER_RELEASE, bootId: BOOT_ID, standing: { $case: "in", value: true } });
+const AGENT = AgentRecord.fromPartial({
+  term: 1,
+  generation: 1,
+  version: OLDEST_PEER_RELEASE,
+  bootId: BOOT_ID,
+  standing: { $case: "in", value: true },
+});
 const { TASK_RUNNING, TASK_STAGING } = TaskState;
 const TASK = TaskRecord.fromPartial({ agentTerm: 1, generation: 1, state: TASK_RUNNING, latestState: TASK_RUNNING, seq: 1, role: LONG_ROLE });
 

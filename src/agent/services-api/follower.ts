@@ -16,8 +16,6 @@ export interface FollowerOptions {
 interface Endpoint {
   readonly path: string;
   readonly retryMs: number;
-  /** Set if an earlier release of the framework lacks the path. That is not reported as an outage. */
-  readonly mayBeMissing?: boolean;
 }
 
 /** Longer than the framework holds a poll. */
@@ -95,8 +93,7 @@ export class Follower<Request extends { readonly agentId: string }> {
   #noteFailure(error: unknown): void {
     const now = this.#options.clock.now();
     this.#outage ??= { since: now, isReported: false };
-    const isMissing = this.#endpoint.mayBeMissing === true && (error as { readonly code?: unknown }).code === "not_found";
-    if (isMissing || this.#outage.isReported || now - this.#outage.since < QUIET_MS) return;
+    if (this.#outage.isReported || now - this.#outage.since < QUIET_MS) return;
     this.#outage.isReported = true;
     this.#options.onUnreachable(error);
   }

@@ -48,7 +48,7 @@ export class ServicesClient implements ServicesApi {
     const [active, ...standbys] = this.instances();
     if (active === undefined) {
       throw new MesarchError("unavailable", "the leader has listed no instance of the services framework", {
-        remedy: "Start the framework, and upgrade the masters if they are older than this agent.",
+        remedy: "Start the framework.",
       });
     }
     using ended = anySignal([request.signal, this.#takeover.signal]);

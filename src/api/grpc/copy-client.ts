@@ -1,5 +1,5 @@
 /** Calls the `CopyService` of other agents. */
-import { type ChannelCredentials, type Client, type ServiceError, status } from "@grpc/grpc-js";
+import type { ChannelCredentials, Client } from "@grpc/grpc-js";
 import type { CopyTransport, FetchAnswer, FetchRequest, Receiver, RenewAnswer, RenewRequest } from "../../core/interfaces/copy-transport.ts";
 import { COPY_MESSAGES } from "../../core/model/volumes/copy-labels.ts";
 import { onAbort } from "../../util/async/abort.ts";
@@ -101,6 +101,5 @@ function checked<T>(kind: keyof typeof COPY_MESSAGES, answer: unknown): T {
 }
 
 function unavailable(cause: unknown): MesarchError {
-  const isOlder = (cause as ServiceError).code === status.UNIMPLEMENTED;
-  return new MesarchError("unavailable", isOlder ? "its release has no copies of volumes" : toMesarchError(cause).message, { cause });
+  return new MesarchError("unavailable", toMesarchError(cause).message, { cause });
 }

@@ -6,7 +6,6 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import { connectionOptions } from "../config/client-options.ts";
 import { describeRenewals } from "../../core/model/access/renewals.ts";
-import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { Renewals } from "../../wire/gen/mesarch/v1/credentials.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
@@ -45,7 +44,8 @@ export const define: Define = (command, io) => {
   clientCommand(replace, connectionOptions).action(() =>
     withClient(replace, io, async (client) => {
       await client.operator.changeAuthority("replace");
-      for (const line of await notesAfterReplacement(client.operator)) client.note(line);
+      client.note("a new CA now issues certificates; connected daemons are renewing theirs, and users renew with their next command");
+      client.note("mesarch identity list shows who still has the old CA. To stop trusting it, run: mesarch authority forget");
     }),
   );
   const forget = command
@@ -63,20 +63,6 @@ export const define: Define = (command, io) => {
       }),
     );
 };
-
-/** A leader of 0.7.0 or earlier requests no renewals. This never rejects, because a repeated command would replace the CA again. */
-export async function notesAfterReplacement(operator: OperatorClient): Promise<string[]> {
-  const response = await operator.call({ $case: "listCredentials", value: { tokens: false } }, { timeoutMs: LOOKUP_MS }).catch(() => undefined);
-  const page = response?.answer?.$case === "credentials" ? response.answer.value : undefined;
-  const done = "a new CA now issues certificates";
-  const next = "mesarch identity list shows who still has the old CA. To stop trusting it, run: mesarch authority forget";
-  if (page === undefined) return [done, next];
-  if (page.renewals !== undefined) return [`${done}; connected daemons are renewing theirs, and users renew with their next command`, next];
-  return [
-    `${done}, but the leader runs an older version, so daemons may take up to 30 days to renew theirs`,
-    "After that time, or after upgrading all hosts, run: mesarch authority forget",
-  ];
-}
 
 /** `setup` and `join` log root in on each master's host, and the cluster does not record where a login is stored. This never rejects. */
 async function notesOnRootLogins({ operator, hasDefaultMasters, io }: Client): Promise<string[]> {

@@ -107,7 +107,7 @@ async function publishPorts(client: Client, framework: string, taskName: string 
 
 /** Without `taskName`, it removes all entries of the framework. A misspelt name must not look like a closed port. */
 async function unpublishPorts(client: Client, framework: string, taskName: string | undefined): Promise<void> {
-  const all = (await client.operator.hostAccess())?.publicPorts?.entries ?? [];
+  const all = (await client.operator.hostAccess()).publicPorts?.entries ?? [];
   const entries = all.filter((entry) => entry.framework === framework && entry.taskName === (taskName ?? entry.taskName));
   if (entries.length === 0) {
     throw new MesarchError("not_found", "no ports are published under this name", { remedy: "See the published ones: mesarch network list" });
@@ -121,8 +121,7 @@ async function restrictAccess(client: Client, given: readonly string[] | undefin
   const sources = given?.flatMap((each) => each.split(",")).filter((source) => source !== "none");
   const error = sources?.map(allowedError).find((each) => each !== undefined);
   if (error !== undefined) throw new UsageError(`--allow ${error}`);
-  const allowed = sources ?? (await client.operator.hostAccess())?.allowed;
-  await client.done("restrict", "network", await client.operator.restrictAccess(allowed));
+  await client.done("restrict", "network", await client.operator.restrictAccess(sources ?? (await client.operator.hostAccess()).allowed));
 }
 
 async function listSubnets(client: Client): Promise<void> {
@@ -130,8 +129,8 @@ async function listSubnets(client: Client): Promise<void> {
   if (settings === undefined) client.note("the cluster network is not enabled; an admin can run: mesarch network enable");
   else client.note(`range ${settings.range}, UDP port ${settings.port}, MTU ${settings.mtu || "automatic"}; ${describeProtection(settings)}`);
   const access = await client.operator.hostAccess();
-  if (access?.isRestricted === true) client.note(`private ports accept only ${["the cluster's hosts", ...access.allowed].join(", ")}`);
-  for (const { framework, taskName, ports } of access?.publicPorts?.entries ?? []) {
+  if (access.isRestricted) client.note(`private ports accept only ${["the cluster's hosts", ...access.allowed].join(", ")}`);
+  for (const { framework, taskName, ports } of access.publicPorts?.entries ?? []) {
     client.note(printable(`public ports of the framework ${framework}${taskName === "" ? "" : `, task ${taskName}`}: ${ports.join(", ")}`));
   }
   const agents = settings === undefined ? [] : await client.operator.agents();

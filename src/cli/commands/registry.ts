@@ -47,9 +47,9 @@ export const define: Define = (command, io) => {
 
   const convert = command
     .command("convert")
-    .description("switch a cluster that an older version created to the current, cheaper format; older masters cannot run afterwards");
+    .description("check that the registry has the current format; every leader converts an older one by itself");
   clientCommand(convert)
-    .option("-y, --yes", "confirm; without it, the command only shows what it would do")
+    .option("-y, --yes", "has no effect")
     .action(() =>
       withClient(convert, io, async (client) => {
         await client.done("convert", "registry", await client.operator.convertRegistry());

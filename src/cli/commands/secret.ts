@@ -50,10 +50,8 @@ export const define: Define = (command, io) => {
   );
 };
 
-/** A framework of an earlier release sends only names. */
 async function listSecrets(client: Client): Promise<void> {
-  const found = (await call(client, { path: `${API}/secrets?details=true` })) as (SecretView | string)[];
-  const views = found.map((each) => (typeof each === "string" ? { name: each, changedAt: null, outdatedServices: null } : each));
+  const views = (await call(client, { path: `${API}/secrets?details=true` })) as SecretView[];
   await client.list(secrets, views);
   if (!isForPeople(client)) return;
   const outdated = new Set(views.flatMap(({ outdatedServices }) => outdatedServices ?? []));
@@ -61,10 +59,8 @@ async function listSecrets(client: Client): Promise<void> {
   if (views.some(({ changedAt }) => changedAt === null)) client.note("unknown: the value was stored by an earlier release, which recorded no time");
 }
 
-/** A framework of an earlier release sends no details. */
-async function reportStored(client: Client, name: string, { isChanged, changedAt, outdatedServices }: Partial<StoredSecret>): Promise<void> {
-  const parts = [`secret ${name} is ${isChanged === false ? "unchanged" : "stored"}`];
-  if (isChanged === undefined) parts.push("running instances get it when they are restarted");
+async function reportStored(client: Client, name: string, { isChanged, changedAt, outdatedServices }: StoredSecret): Promise<void> {
+  const parts = [`secret ${name} is ${isChanged ? "stored" : "unchanged"}`];
   if (outdatedServices?.length)
     parts.push(`still running with an old value: ${describeServices(outdatedServices)}`, `run: ${restartCommand(outdatedServices)}`);
   const message = parts.join("; ");

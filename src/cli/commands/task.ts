@@ -79,7 +79,7 @@ including the page cache. Tasks of the same custom executor share a container, a
           const filter = await taskFilter(client, named);
           const find = async (): Promise<readonly TaskView[]> =>
             ids.length === 0 ? (await operator.tasks(filter)).tasks : Promise.all(ids.map((id) => operator.task(id)));
-          using taken = new TaskStats(config.timeout, () => operator.agents(), (address) => operator.containersAt(address));
+          using taken = new TaskStats(config.timeout, (address) => operator.containersAt(address));
           using stop = stopSignal(io);
           await showStats(client, taken, { find, isNamed: ids.length > 0, intervalMs: interval, isLive: isLiveOutput(client, once), signal: stop.signal });
         },

@@ -55,11 +55,7 @@ export const define: Define = (command, io) => {
           async (client, given) => {
             const { operator, config } = client;
             const { sortBy, interval } = given as Values<typeof common>;
-            using stats = new TaskStats(
-              config.timeout,
-              () => operator.agents(),
-              (address) => operator.containersAt(address),
-            );
+            using stats = new TaskStats(config.timeout, (address) => operator.containersAt(address));
             using stop = stopSignal(io);
             const take = await sampler(client, stats, given, stop.signal);
             const sorted = async (): Promise<Frame<R>> => {

@@ -12,18 +12,16 @@ export async function examineAccess(operator: OperatorClient, facts: ClusterFact
   const view = await operator.hostAccess({ allowStale: facts.isStale }).catch((error: Error) => error);
   if (view instanceof Error) return [skipped("private-ports", view.message, "Run this command again.")];
   const setting = checkAccess(view);
-  const gaps = view?.isRestricted === true ? await examineOpenPorts(operator, facts, view) : [];
+  const gaps = view.isRestricted ? await examineOpenPorts(operator, facts, view) : [];
   return setting.status === "ok" && gaps.length > 0 ? gaps : [setting, ...gaps];
 }
 
-/** `view` is undefined if the leader is of a release without this setting. */
-export function checkAccess(view: HostAccessView | undefined): Finding {
-  if (view?.isRestricted !== true) {
-    const first = view === undefined ? "Upgrade all hosts, then run" : "Run";
+export function checkAccess(view: HostAccessView): Finding {
+  if (!view.isRestricted) {
     return warning(
       "private-ports",
       "anyone who can reach a host can look up all services and connect to the ports of their tasks",
-      `${first} mesarch network restrict, with --allow for load balancers and other clients outside the cluster. See docs/network/private-ports.md.`,
+      "Run mesarch network restrict, with --allow for load balancers and other clients outside the cluster. See docs/network/private-ports.md.",
     );
   }
   if (view.omittedHosts > 0) {

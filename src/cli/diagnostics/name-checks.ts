@@ -42,7 +42,7 @@ function asWarning({ message, remedy = "See the agent's log." }: Problem): Findi
 
 function checkTables(problem: Problem | undefined): Finding[] {
   if (problem === undefined) return [];
-  const remedy = "Start or upgrade the services framework, and open its --api-port to this host.";
+  const remedy = "Start the services framework, and open its --api-port to this host.";
   return [warning(CHECK, `stable addresses on this host do not follow their instances: ${problem.message}`, remedy)];
 }
 

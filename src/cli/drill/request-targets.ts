@@ -141,10 +141,6 @@ async function routeDestinations(id: string, { api, signal }: TargetSearch): Pro
   // This fails for an unknown service, whose list of routes would only be empty.
   await api.call({ path: pathOf("services", id), signal });
   const routes = (await api.call({ path: `${API}/routes?${new URLSearchParams({ id, ingresses: "true" })}`, signal })).body as RouteView[];
-  if (routes.some(({ viaIngresses }) => viaIngresses === undefined))
-    throw new MesarchError("conflict", "the services framework is of an earlier release, which does not list its ingresses", {
-      remedy: "Upgrade it, or use --url.",
-    });
   const served = routes.flatMap(({ viaIngresses = [] }, index) => viaIngresses.map((via) => ({ ...via, route: `${id} ${index}` })));
   if (served.length > 0)
     return served.map(({ host, url, route }) => ({ url: new URL(url.replace("//*.", "//mesarch-drill.")), address: host, route }));

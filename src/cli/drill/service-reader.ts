@@ -18,13 +18,10 @@ export async function reasonToSkip(
 ): Promise<string | undefined> {
   try {
     if (!(await operator.findFramework("services", { signal })).isConnected) return "the services framework is not connected";
-    const [first] = await readServices(api, signal);
-    if (first === undefined) return "there is no service that you may view";
-    return first.health === undefined ? "the services framework is of release 0.2.0" : undefined;
+    return (await readServices(api, signal)).length === 0 ? "there is no service that you may view" : undefined;
   } catch (error) {
     signal.throwIfAborted();
     const { code, message } = toMesarchError(error);
-    // Masters from before the built-in frameworks reject the lookup as invalid.
-    return code === "not_found" || code === "invalid" ? "the cluster has no services framework" : message;
+    return code === "not_found" ? "the cluster has no services framework" : message;
   }
 }

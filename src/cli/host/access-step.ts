@@ -20,7 +20,7 @@ export function accessStep(host: Host, identity: string, { isRestricted, allowed
     async run() {
       using operator = await adminClient(host, identity);
       const current = await host.until("a leader", "master", async () => ({ view: await operator.hostAccess() }));
-      await (isRestricted ? operator.restrictAccess(allowed ?? current.view?.allowed) : operator.unrestrictAccess());
+      await (isRestricted ? operator.restrictAccess(allowed ?? current.view.allowed) : operator.unrestrictAccess());
       await host.withRecord({ ...(await readRecord(host.paths)), pendingAccess: undefined }).writeRecord();
     },
   };

@@ -105,7 +105,7 @@ async function readAgent({ operator }: Client, agent: AgentView): Promise<TaskCo
   const [daemon] = daemonsOf([], [agent]);
   if (daemon === undefined) throw new Error(agent.connected ? "it has no HTTP API" : "it is not connected");
   const { status, text } = await operator.readPage("agent", daemon.address, CONNECTIONS_ENDPOINT, AGENT_TIMEOUT_MS);
-  if (status !== 200) throw new Error(status === 404 ? "it runs an older version" : text.trim().slice(0, 300));
+  if (status !== 200) throw new Error(text.trim().slice(0, 300));
   return JSON.parse(text) as TaskConnections[];
 }
 

@@ -12,7 +12,7 @@ export function rangeOf({ autoscale }: App): string {
 export function autoscaleLines({ id, app, autoscaling }: ServiceView, now: number): string[] {
   if (app.autoscale === undefined) return [];
   const range = `autoscale: ${app.autoscale.min} to ${app.autoscale.max} instances`;
-  if (autoscaling === undefined) return [`${range}; not in effect, because the services framework is of an earlier release`];
+  if (autoscaling === undefined) return [range];
   if (app.instances === 0) return [`${range}; suspended. To resume it, run mesarch service scale ${id} ${app.autoscale.min}`];
   const { scalesDownAt } = autoscaling;
   const outlook = scalesDownAt === undefined ? "" : `; scales down in ${age(Math.max(0, scalesDownAt - now))} if the load stays low`;

@@ -5,12 +5,9 @@ import type { Translation } from "../compose/translate.ts";
 
 /**
  * The caller's own rights do not matter, because a service is launched with those of its owner.
- *
- * @param isRequired undefined for the masters of earlier releases, which may require a limit without reporting that.
  */
 export function withRequiredMemoryLimits(translation: Translation, isRequired: boolean | undefined): Translation {
-  if (isRequired === false) return translation;
-  const reason = isRequired === true ? "this cluster requires a memory limit" : "the masters are of an earlier release";
+  if (isRequired !== true) return translation;
   const limits = new Map(
     (translation.group.apps as readonly Partial<App>[])
       .filter(({ resourceLimits }) => resourceLimits?.mem === "unlimited")
@@ -22,7 +19,8 @@ export function withRequiredMemoryLimits(translation: Translation, isRequired: b
   });
   const warnings = Array.from(
     Map.groupBy(limits.keys(), (id) => limits.get(id)),
-    ([limit, ids]) => `${ids.join(", ")}: an instance is killed beyond ${limit} MiB, because ${reason}. To choose another limit, set mem_limit.`,
+    ([limit, ids]) =>
+      `${ids.join(", ")}: an instance is killed beyond ${limit} MiB, because this cluster requires a memory limit. To choose another limit, set mem_limit.`,
   );
   return { ...translation, group: { ...translation.group, apps }, warnings: [...translation.warnings, ...warnings] };
 }

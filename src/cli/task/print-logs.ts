@@ -158,7 +158,7 @@ export class LinePrinter {
     const { timestamps, signal } = this.#selection;
     if (followsGap) this.#noteOnce(`${name}: the log was rotated, so some earlier output is gone`);
     if (needsTimes(this.#selection) && span === undefined) {
-      this.#noteOnce(`${name}: its agent runs an earlier release and records no times, so its lines are neither selected nor ordered by time`);
+      this.#noteOnce(`${name}: its agent has recorded no times, so its lines are neither selected nor ordered by time`);
     }
     if (span !== undefined && isApproximate(span)) {
       const which = timestamps ? "lines marked with ~" : "some lines";

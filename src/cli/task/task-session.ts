@@ -6,7 +6,7 @@ import { hostPort, parseHostPort } from "../../core/model/network/host-port.ts";
 import { AgentContainers, type InputStream, type OutputPart } from "../../sdk/operator/agent-containers.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { isTerminal, taskStateName } from "../../sdk/tasks/tasks.ts";
-import type { AgentView, TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
+import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { CommandInfo, ContainerID } from "../../wire/gen/mesos/v1/mesos.ts";
 import { untilDetached } from "./detach-keys.ts";
 import { Exit } from "../exit-codes.ts";
@@ -35,11 +35,11 @@ const SIGNAL_NUMBERS = { SIGINT: 2, SIGTERM: 15 } as const;
 
 /** Locates a task. This is a session's only use of the masters, so a later failover does not affect it. */
 export async function locateTask(operator: OperatorClient, id: string): Promise<TaskLocation> {
-  return taskLocation(await operator.task(id), () => operator.agents());
+  return taskLocation(await operator.task(id));
 }
 
-export async function taskLocation(task: TaskView, agents: () => Promise<readonly AgentView[]>): Promise<TaskLocation> {
-  const { record, shownState, agentAddress, agentHttpPort } = task;
+export function taskLocation(task: TaskView): TaskLocation {
+  const { record, shownState, agentAddress, agentHttpPort: port = 0 } = task;
   const { agentId = "", launchId = "", runId = launchId, status, info } = record ?? {};
   const taskId = info?.taskId?.value ?? launchId;
   const state = taskStateName(shownState);
@@ -48,8 +48,6 @@ export async function taskLocation(task: TaskView, agents: () => Promise<readonl
   if (at === undefined || status?.containerStatus === undefined) {
     throw new MesarchError("unavailable", `task ${taskId} is not running yet (${state})`, { remedy: "Try again in a moment." });
   }
-  // An older master does not include the agent's HTTP port in the task view.
-  const port = agentHttpPort ?? (await agents()).find((each) => each.id === agentId)?.record?.info?.port ?? 0;
   if (port === 0) {
     throw new MesarchError("refused", `agent ${agentId} has its HTTP API disabled, which is needed to reach its tasks`, {
       remedy: `Restart the agent at ${agentAddress} with --http-port.`,

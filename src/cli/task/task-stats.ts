@@ -93,17 +93,13 @@ export async function showSamples<R extends object>(
 
 export class TaskStats implements Disposable {
   readonly #timeoutMs: number;
-  readonly #listAgents: () => Promise<readonly AgentView[]>;
   readonly #open: OpenAgent;
   readonly #agents = new Map<string, AgentContainers>();
   #previous: ReadonlyMap<string, ResourceStatistics> = new Map();
 
-  /** `listAgents` is called only if the master is too old to include the agent's HTTP port in the task view. */
-  constructor(timeoutMs: number, listAgents: () => Promise<readonly AgentView[]>, open: OpenAgent) {
+  constructor(timeoutMs: number, open: OpenAgent) {
     this.#open = open;
     this.#timeoutMs = timeoutMs;
-    let agents: Promise<readonly AgentView[]> | undefined;
-    this.#listAgents = () => (agents ??= listAgents());
   }
 
   /** Samples the tasks that are running. Rejects only with the signal's reason. */
@@ -135,8 +131,8 @@ export class TaskStats implements Disposable {
   }
 
   /** Rejects with the reason if the task cannot be reached. */
-  locate(task: TaskView): Promise<TaskLocation> {
-    return taskLocation(task, this.#listAgents);
+  async locate(task: TaskView): Promise<TaskLocation> {
+    return taskLocation(task);
   }
 
   [Symbol.dispose](): void {

@@ -30,7 +30,7 @@ export function completeUpdate(before: NetworkUpdate | undefined, update: Networ
 export function membershipAfter(before: Membership | undefined, update: NetworkUpdate): Membership | undefined {
   const { settings, assignment, labelKey } = completeUpdate(before, update);
   if (settings === undefined || assignment?.subnet === 0) return undefined;
-  // An older leader forwards the settings without the key. The agent reports a problem until a newer one leads.
+  // No rules can be made without the key. The agent reports a problem until it has one.
   if (settings.isIsolated === true && labelKey === undefined) return before;
   if (assignment === undefined) {
     if (before?.settings.range !== settings.range) return undefined;

@@ -17,8 +17,7 @@ export function accessReader(operator: OperatorClient, identity: string | undefi
       const { body } = await services.call({ method: "POST", path: SERVICE_ACCESS_PATH, headers, body: request, isIdempotent: true });
       return body as ServiceAccess;
     } catch (cause) {
-      const error = toMesarchError(cause);
-      return error.code === "not_found" ? new MesarchError("unavailable", "its version is too old; upgrade it") : error;
+      return toMesarchError(cause);
     }
   };
 }

@@ -29,8 +29,6 @@ export const UNKNOWN_POSITION: FeedPosition = { feed: "unknown", revision: 0, sn
 export interface FeedRequest extends IngressStatus {
   /** Identifies the process. */
   readonly id: string;
-  /** The reader understands `sameAs`. Releases up to 0.3.0 do not. */
-  readonly sharesCertificates?: boolean | undefined;
   readonly received?: FeedPosition | undefined;
   /** The position of the table that is in effect. */
   readonly applied?: FeedPosition | undefined;

@@ -9,6 +9,7 @@ import { drainingReport } from "./draining.ts";
 import { FeedCopy, type ReceivedTable } from "./feed-copy.ts";
 import { FEED_PATH, type FeedPage, type FeedPosition, type FeedRequest, MAX_REPORTED } from "./feed.ts";
 import type { IngressStatus } from "./table.ts";
+import { SENT_FOR_PREVIOUS_RELEASE } from "../../core/model/rolling-upgrade.ts";
 
 type Status = IngressStatus & Pick<FeedRequest, "saved">;
 
@@ -44,7 +45,7 @@ export async function followRoutingTable(options: FollowerOptions): Promise<void
   while (!signal.aborted) {
     let pauseMs = BATCH_MS;
     try {
-      const page = await poll(options, { id, sharesCertificates: true, received, applied });
+      const page = await poll(options, { id, ...SENT_FOR_PREVIOUS_RELEASE.feedRequest, received, applied });
       if (page === undefined) continue;
       copy.add(page);
       received = page.position;

@@ -54,7 +54,7 @@ export function tableToServe(previous: ServedTable | undefined, received: Receiv
   if (before === undefined || received.acceptedLineages.has(lineage)) return table;
   const current = withoutOpenedRoutes(services, before);
   const names = new Names({ ...table, services: current });
-  // If an earlier release sent the kept routes, only a survivor shows that the framework is the same.
+  // If the saved table has no framework id, only a survivor shows that the framework is the same.
   const isSameFramework = before.frameworkId === undefined ? received.survivors.size > 0 : before.frameworkId === frameworkId;
   const isTracked = before.isTracked || isSameFramework;
   const survivors = new Set(received.survivors.values().flatMap((ids) => ids));
@@ -133,9 +133,7 @@ function withoutOpenedRoutes(services: RoutingTable["services"], before: Kept): 
     const isBypass = ({ host, passthrough }: HttpRoute): boolean =>
       passthrough !== undefined && inspected.has(host) && inspected.get(host) === service.owner;
     const stillProtected = service.pools.flatMap(protectedKeys);
-    // A framework of release 0.3.0 sends no owners.
-    const stays = (key: string): boolean =>
-      !owners.has(key) || stillProtected.includes(key) || (service.owner ?? owners.get(key)) !== owners.get(key);
+    const stays = (key: string): boolean => !owners.has(key) || stillProtected.includes(key) || service.owner !== owners.get(key);
     const pools = service.pools.map((pool) => ({
       ...pool,
       httpRoutes: pool.httpRoutes.filter((route) => stays(httpKey(route)) && !isBypass(route)),
@@ -204,7 +202,7 @@ function mergeServices(kept: Kept, current: RoutingTable["services"], isServing:
   return merged;
 }
 
-/** A framework of an earlier release sends no owners, so none of its services is known to be the same. */
+/** A service of a saved table without owners is not known to be the same as any other. */
 function ownService(services: RoutingTable["services"], id: string, owner: string | undefined): RoutedService | undefined {
   return owner !== undefined && services.get(id)?.owner === owner ? services.get(id) : undefined;
 }

@@ -129,8 +129,6 @@ export interface IngressStatus {
   /** Undefined if it does not listen for that protocol. */
   readonly httpPort?: number | undefined;
   readonly httpsPort?: number | undefined;
-  /** Only a services framework of 0.9.0 reads it, and reports a route problem without it. */
-  readonly knowsPassthrough?: boolean | undefined;
   /** It needs the parts of the table that only spans use. Releases up to 0.8.0 do not send it. */
   readonly tracesRequests?: boolean | undefined;
   /** That of the running worker, such as `2.6`. Releases up to 0.7.0 do not send it. */

@@ -1,5 +1,5 @@
 /** Calls to the agent of a task: its files, and signals. They do not depend on the masters. */
-import { type ClientReadableStream, Metadata, type ServiceError, status } from "@grpc/grpc-js";
+import { type ClientReadableStream, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { onAbort } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { AgentOperatorServiceClient, type FileEntries, type LogChunk } from "../../wire/gen/mesarch/v1/agent_operator.ts";
@@ -68,7 +68,7 @@ async function* receive<T>(
     }
   } catch (error) {
     signal?.throwIfAborted();
-    throw isLate ? new MesarchError("timed_out", `${what}: no answer within ${timeoutMs} ms`) : agentError(error as ServiceError, what);
+    throw isLate ? new MesarchError("timed_out", `${what}: no answer within ${timeoutMs} ms`) : grpcError(error as ServiceError, what);
   } finally {
     cancelTimer();
     stopListening();
@@ -86,7 +86,7 @@ export async function sendSignal(connection: Connection, task: TaskView, number:
   const error = await promise.finally(onAbort(options.signal, () => call.cancel()));
   if (error === null) return;
   options.signal?.throwIfAborted();
-  const failure = agentError(error, describe(task));
+  const failure = grpcError(error, describe(task));
   // Only the agent's own refusal, or a connection that was never made, proves that nothing was sent.
   const isCertain = error.metadata.get(CODE_KEY).length > 0 || NEVER_CONNECTED.test(error.details);
   const isUncertain = !isCertain && (failure.code === "unavailable" || failure.code === "timed_out");
@@ -108,7 +108,7 @@ export async function resolveOnAgent(
   using agent = connection.agents.borrow(ImageServiceClient, address);
   const { promise, resolve, reject } = Promise.withResolvers<ResolveImageResponse>();
   const call = agent.client.resolveImage(request, new Metadata(), callTimeout(options.timeoutMs ?? connection.timeoutMs), (error, response) =>
-    error === null ? resolve(response) : reject(agentError(error, `agent ${address}`)),
+    error === null ? resolve(response) : reject(grpcError(error, `agent ${address}`)),
   );
   return await promise.finally(onAbort(options.signal, () => call.cancel()));
 }
@@ -120,11 +120,4 @@ function launchIdOf({ record, agentAddress }: TaskView): string {
 
 function describe({ record, agentAddress }: TaskView): string {
   return `task "${record?.info?.taskId?.value ?? ""}" at agent ${agentAddress}`;
-}
-
-function agentError(error: ServiceError, what: string): MesarchError {
-  if (error.code !== status.UNIMPLEMENTED) return grpcError(error, what);
-  return new MesarchError("refused", `${what}: the agent's version does not have this call`, {
-    remedy: "Upgrade the agent; its tasks keep running.",
-  });
 }

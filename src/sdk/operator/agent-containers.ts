@@ -135,9 +135,7 @@ export class AgentContainers implements Disposable {
     const request = this.#http.openUpload(this.#address, { path: `${CHANNEL_PATH}?${query}`, silenceMs: 0, signal });
     const response = await this.#awaitResponse(request).catch((error: MesarchError) => {
       request.destroy();
-      const reported = decodeChannelError(error.message);
-      if (reported !== undefined || error.code !== "not_found") throw reported ?? error;
-      throw new MesarchError("conflict", `the agent at ${this.#address} is too old to forward ports or copy files`, { remedy: "Upgrade it." });
+      throw decodeChannelError(error.message) ?? error;
     });
     return {
       output: channelData(this.#parts(response, signal)),

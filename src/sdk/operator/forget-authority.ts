@@ -4,10 +4,8 @@
  */
 import { delay } from "../../util/async/abort.ts";
 import { NO_EPOCH } from "../../util/base/epoch.ts";
-import { type ErrorCode, MesarchError, toMesarchError } from "../../util/base/errors.ts";
+import { type ErrorCode, toMesarchError } from "../../util/base/errors.ts";
 import { forgetRefusal } from "../../core/model/access/renewals.ts";
-import { CERTIFICATE_DAYS } from "../../security/authority.ts";
-import { knownAuthorities } from "../../security/replacement/known-authorities.ts";
 import type { CredentialPage, CredentialView, Renewals } from "../../wire/gen/mesarch/v1/credentials.ts";
 import type { CallOptions } from "../scheduler/pending-calls.ts";
 import type { OperatorConnection } from "./connection.ts";
@@ -28,7 +26,7 @@ export interface ForgetOptions extends CallOptions {
 export interface EndedCredentials {
   readonly identities: readonly CredentialView[];
   readonly tokens: readonly CredentialView[];
-  /** False if the lists lack some, because they are full or the leader is of an older release. */
+  /** False if the lists lack some, because they are full. */
   readonly isComplete: boolean;
 }
 
@@ -46,13 +44,12 @@ export async function forgetAuthorities(
     try {
       const { renewals } = await fetchPage(connection, false, undefined, options);
       hasReachedLeader = true;
-      if (renewals === undefined && !force) await requireExpiredCertificates(connection);
       if (renewals !== undefined && !isLast && shouldWait(renewals, force)) {
         onProgress(renewals);
         continue;
       }
       // If an earlier attempt took effect without a response, the lists no longer show what it ended.
-      if (ended === undefined || renewals?.connected !== 0) ended = await listEnded(connection, renewals !== undefined, options);
+      if (ended === undefined || renewals?.connected !== 0) ended = await listEnded(connection, options);
       const { address } = await connection.nextLeader(NO_EPOCH, options);
       await changeAuthority(connection.masters, address, "forget", options.timeoutMs ?? connection.timeoutMs, force || undefined);
       return ended;
@@ -67,24 +64,11 @@ function shouldWait(renewals: Renewals, force: boolean): boolean {
   return force ? renewals.renewing > 0 || renewals.isStarting : forgetRefusal(renewals) !== undefined;
 }
 
-/** An older leader does not know who is connected. Only the age of the newest CA can then show that nothing depends on the others. */
-async function requireExpiredCertificates({ own, clock, tracker }: OperatorConnection): Promise<void> {
-  const held = own.identity?.held();
-  if (held === undefined) return;
-  await own.identity!.renewOnRequest(held, tracker.leader?.address ?? "");
-  const authorities = knownAuthorities(own.identity!.identity!.authorities);
-  const isReplaced = new Set(authorities.map(({ name }) => name)).size > 1;
-  if (!isReplaced || authorities.every(({ createdMs }) => clock.wall() - createdMs >= CERTIFICATE_DAYS * 86_400_000)) return;
-  throw new MesarchError("refused", "the leader runs an older version, which cannot tell who would be locked out", {
-    remedy: `Upgrade all masters first, or wait until ${CERTIFICATE_DAYS} days after the replacement. With --force, every certificate of the old CA ends now.`,
-  });
-}
-
-async function listEnded(connection: OperatorConnection, isKnown: boolean, options: CallOptions): Promise<EndedCredentials> {
+async function listEnded(connection: OperatorConnection, options: CallOptions): Promise<EndedCredentials> {
   const identities = await listCredentials((after) => fetchPage(connection, false, after, options));
   const tokens = await listCredentials((after) => fetchPage(connection, true, after, options));
   const ends = ({ ca, revoked }: CredentialView): boolean => !revoked && (ca === "old" || ca === "unknown");
-  return { identities: identities.credentials.filter(ends), tokens: tokens.credentials.filter(ends), isComplete: isKnown && !identities.incomplete };
+  return { identities: identities.credentials.filter(ends), tokens: tokens.credentials.filter(ends), isComplete: !identities.incomplete };
 }
 
 function fetchPage(connection: OperatorConnection, tokens: boolean, after: string | undefined, options: CallOptions): Promise<CredentialPage> {

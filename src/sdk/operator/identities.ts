@@ -1,7 +1,6 @@
 /** Admin commands for the cluster's built-in CA. */
-import { Metadata, type ServiceError, status } from "@grpc/grpc-js";
+import { Metadata, type ServiceError } from "@grpc/grpc-js";
 import { onAbort } from "../../util/async/abort.ts";
-import { MesarchError } from "../../util/base/errors.ts";
 import type { Grant } from "../../core/model/access/caller.ts";
 import { grantText } from "../../core/model/access/caller.ts";
 import { ChangeAuthorityRequest_Change as Change, IdentityServiceClient } from "../../wire/gen/mesarch/v1/identity.ts";
@@ -63,8 +62,7 @@ export function createLoginLink(channels: Channels, address: string, timeoutMs: 
     const call = client.createLoginLink({}, new Metadata(), callTimeout(timeoutMs), (error: ServiceError | null, response) => {
       stopListening();
       if (error === null) resolve({ url: response.url, lifeMs: response.lifeMs });
-      else if (error.code !== status.UNIMPLEMENTED) reject(grpcError(error, "creating a link to the web UI"));
-      else reject(new MesarchError("not_found", `the master at ${address} has no web UI`, { remedy: "Upgrade the masters." }));
+      else reject(grpcError(error, "creating a link to the web UI"));
     });
     const stopListening = onAbort(signal, () => call.cancel());
   });

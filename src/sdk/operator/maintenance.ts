@@ -39,7 +39,7 @@ export interface DrainOptions extends CallOptions {
   readonly markGone?: boolean | undefined;
   /**
    * Waits without a limit for services, and for other frameworks that decline the inverse offer or have the label `mesarch.moves_tasks`.
-   * `deadlineMs` applies to the rest, and defaults to two minutes. An older master rejects the call with "invalid".
+   * `deadlineMs` applies to the rest, and defaults to two minutes.
    * Default: true, unless `deadlineMs` is given.
    */
   readonly safe?: boolean | undefined;
@@ -165,14 +165,6 @@ export function drainRequest(agentId: string, options: DrainOptions): Request {
   }
   if (stopImmovable && !safe) throw invalidArgument("safe", "true if stopImmovable is set", safe);
   return safe ? { $case: "drainAgentSafely", value: { ...value, stopImmovable } } : { $case: "drainAgent", value };
-}
-
-/** @internal An older master rejects a call that it does not know as "invalid". */
-export function withUpgradeHint(error: unknown): unknown {
-  if (!(error instanceof MesarchError) || error.code !== "invalid") return error;
-  return new MesarchError("invalid", `the safe drain was not started: ${error.message}`, {
-    remedy: "Older masters do not know this call. Check their versions with `mesarch master list`.",
-  });
 }
 
 function windowMessage(window: MaintenanceWindow): Window {

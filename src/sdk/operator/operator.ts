@@ -16,7 +16,7 @@ import { idOf, invalidArgument, numberOf, objectOf, optionsOf, stringOf, strings
 import { grpcError } from "../errors.ts";
 import { type AuthorityChange, changeAuthority, createLoginLink, createToken, type LoginLink } from "./identities.ts";
 import type { Leader } from "../discovery/leader.ts";
-import { type DrainOptions, drainRequest, Maintenance, withUpgradeHint } from "./maintenance.ts";
+import { type DrainOptions, drainRequest, Maintenance } from "./maintenance.ts";
 import { agentHttp } from "../transport/own-credentials.ts";
 import type { CallOptions } from "../scheduler/pending-calls.ts";
 import { type EndedCredentials, forgetAuthorities, type ForgetOptions } from "./forget-authority.ts";
@@ -320,7 +320,7 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     const { framework, taskName = "", ports } = declaration;
     const value = { framework, taskName, ports: [...stringsOf("ports", ports)] };
     stringsOf("framework and taskName", [framework, taskName]);
-    if ((await this.hostAccess(pickOptions(optionsOf(options), keys.CALL)))?.publicPorts === undefined) {
+    if ((await this.hostAccess(pickOptions(optionsOf(options), keys.CALL))).publicPorts === undefined) {
       throw new MesarchError("refused", "the leader runs an older version, which cannot store public ports", {
         remedy: "Upgrade all masters first.",
       });
@@ -329,11 +329,8 @@ export class OperatorClient extends OperatorQueries implements Disposable {
   }
 
   async #setHostAccess(isRestricted: boolean, allowed: string[] | undefined, options: CallOptions): Promise<string> {
-    const current = await this.hostAccess(pickOptions(optionsOf(options), keys.CALL));
-    if (current === undefined) {
-      throw new MesarchError("refused", "the leader runs an older version, which cannot restrict access", { remedy: "Upgrade all masters first." });
-    }
-    return this.connection.command({ $case: "setHostAccess", value: { isRestricted, allowed: allowed ?? current.allowed } }, options);
+    const sources = allowed ?? (await this.hostAccess(pickOptions(optionsOf(options), keys.CALL))).allowed;
+    return this.connection.command({ $case: "setHostAccess", value: { isRestricted, allowed: sources } }, options);
   }
 
   /** For the framework `services`: these hosts belong to the cluster, although they may have no agent. */
@@ -394,9 +391,7 @@ export class OperatorClient extends OperatorQueries implements Disposable {
   /** Deactivates an agent and empties it. Resolves when the drain is durable; `maintenance.agent` shows its progress. */
   async drainAgent(agentId: string, options: DrainOptions = {}): Promise<string> {
     checkOptions("OperatorClient.drainAgent", options, keys.DRAIN);
-    return this.connection.command(drainRequest(agentId, options), options).catch((error: unknown) => {
-      throw (options.safe ?? options.deadlineMs === undefined) ? withUpgradeHint(error) : error;
-    });
+    return this.connection.command(drainRequest(agentId, options), options);
   }
 
   /** The agent stays deactivated, and tasks that are already being killed still end. */

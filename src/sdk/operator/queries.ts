@@ -241,20 +241,15 @@ export abstract class OperatorQueries {
   }
 
   /**
-   * Which sources may reach private ports. Resolves to undefined if the master is of a release without this setting.
+   * Which sources may reach private ports.
    * With `waitsForChange`, the leader may delay its answer for up to 3 s while the digest is `knownDigest`.
    */
   async hostAccess(
     options: ReadOptions & { readonly knownDigest?: number | undefined; readonly waitsForChange?: boolean | undefined } = {},
-  ): Promise<HostAccessView | undefined> {
+  ): Promise<HostAccessView> {
     checkOptions("OperatorClient.hostAccess", options, keys.HOST_ACCESS);
     const { knownDigest, waitsForChange, ...rest } = options;
-    try {
-      return await this.connection.query({ $case: "getHostAccess", value: { knownDigest, waitsForChange } }, "hostAccess", rest);
-    } catch (error) {
-      if (error instanceof MesarchError && error.code === "invalid" && error.message.includes("no call")) return undefined;
-      throw error;
-    }
+    return this.connection.query({ $case: "getHostAccess", value: { knownDigest, waitsForChange } }, "hostAccess", rest);
   }
 
   /** Finds the API of the framework with this name. Rejects with "not_found". The leader may delay an answer that equals `waitsWhile` for up to 3 s. */

@@ -16,6 +16,7 @@ import type { Term } from "./term.ts";
 import { systemClock } from "../../util/async/clock.ts";
 import * as keys from "../option-keys.ts";
 import { checkOptions } from "../unknown-options.ts";
+import { assert } from "../../util/base/assert.ts";
 
 /** The framework's `failoverTimeoutSeconds` defaults to a week here. Its `id` is needed only to take over an existing framework. */
 export interface CampaignOptions extends Omit<SchedulerOptions, "connectTimeoutMs" | "authorization"> {
@@ -194,18 +195,10 @@ export class Campaign implements AsyncIterable<Term>, AsyncDisposable {
     }
     if (connection.signal.aborted || this.#stopped.signal.aborted) return undefined;
     const { term, usage } = this.#status ?? {};
-    if (term === undefined || usage === undefined) return this.#rejectOldMaster(session);
+    assert(term !== undefined && usage !== undefined, "the leader subscribes an instance only for a term");
     const store = new RemoteStore((call) => connection.callStore(call), usage);
     const clusterClockMs = (): number | undefined => (this.#clockOffset === undefined ? undefined : this.#clockOffset + this.#now());
     return { number: term.number, generation: term.generation, session, store, clusterClockMs, signal: connection.signal };
-  }
-
-  /** An older master ignored the instance and subscribed a plain framework. It is removed if it was created by that. */
-  async #rejectOldMaster(session: SchedulerSession): Promise<never> {
-    if (this.#frameworkId === undefined && this.#options.framework.id === undefined) await session.teardown().catch(() => {});
-    throw new MesarchError("refused", "the leading master is of an older version, which has no stores for frameworks", {
-      remedy: "Upgrade all masters first.",
-    });
   }
 }
 

@@ -39,7 +39,7 @@ function withOwnBytes(status: TaskStatus): TaskStatus {
 
 function applyLiveUpdate(state: TrackerState, entry: Entry, status: TaskStatus): void {
   entry.launchError = undefined;
-  if (status.state !== TaskState.TASK_UNREACHABLE) state.unconfirmed.confirm(entry.task.taskId);
+  if (status.state !== TaskState.TASK_UNREACHABLE) state.unconfirmed.remove(entry.task.taskId);
   if (entry.task.phase !== "killing") {
     state.followUps.cancelChecks(entry);
     // If the launch never reached the master, no update follows when the agent returns.
@@ -53,7 +53,7 @@ function applyLiveUpdate(state: TrackerState, entry: Entry, status: TaskStatus):
 
 function applyFinalUpdate(state: TrackerState, entry: Entry, status: TaskStatus): void {
   entry.task = withStatus(entry.task, status);
-  state.unconfirmed.end(entry.task.taskId);
+  state.unconfirmed.remove(entry.task.taskId);
   const outcome = outcomeOf(entry.task, status);
   const { demand, task } = entry;
   const policy = demand === undefined || task.phase === "killing" ? "never" : (demand.desired.relaunch ?? "never_started");

@@ -199,8 +199,8 @@ export class TaskTracker {
     return this.#isConnected ? claims.wakeAt : undefined;
   }
 
-  #subscribed({ frameworkId, leader }: Extract<SchedulerEvent, { type: "subscribed" }>): void {
-    this.#state.unconfirmed.subscribed(frameworkId, leader?.epoch?.generation ?? -1);
+  #subscribed({ leader }: Extract<SchedulerEvent, { type: "subscribed" }>): void {
+    this.#state.unconfirmed.subscribed(leader?.epoch?.generation ?? -1);
     this.#isConnected = true;
     this.#state.claims.repeat();
     this.#state.spreading.agents.noteSubscription();

@@ -1,4 +1,4 @@
-/** Shows the health of a service or job. A framework of release 0.2.0 reports only a status. */
+/** Shows the health of a service or job. */
 import type { JSX } from "preact";
 import { type Health, type HealthState, isUnhealthy } from "../../core/model/workload-health.ts";
 import { formatEnum } from "../format.ts";
@@ -6,8 +6,7 @@ import { Badge, type Tone } from "./badge.tsx";
 import type { Filter } from "./list.tsx";
 
 interface HealthProps {
-  readonly health: Health | undefined;
-  readonly status?: string;
+  readonly health: Health;
 }
 
 export const HEALTH_TONES: Readonly<Record<HealthState, Tone>> = {
@@ -30,18 +29,16 @@ export const HEALTH_FILTER: Filter<unknown> = {
   },
 };
 
-export function HealthBadge({ health, status = "" }: HealthProps): JSX.Element {
-  return (
-    <Badge tone={health && HEALTH_TONES[health.state]}>{formatEnum(health?.state ?? status)}</Badge>
-  );
+export function HealthBadge({ health }: HealthProps): JSX.Element {
+  return <Badge tone={HEALTH_TONES[health.state]}>{formatEnum(health.state)}</Badge>;
 }
 
 /** The state, with its whole reason if it is unhealthy. */
-export function HealthCell({ health, status }: HealthProps): JSX.Element {
+export function HealthCell({ health }: HealthProps): JSX.Element {
   return (
     <>
-      <HealthBadge health={health} status={status} />
-      {health && isUnhealthy(health.state) && <small class="reason">{health.reason}</small>}
+      <HealthBadge health={health} />
+      {isUnhealthy(health.state) && <small class="reason">{health.reason}</small>}
     </>
   );
 }

@@ -2,7 +2,6 @@ import { setImmediate as settle } from "node:timers/promises";
 import test from "ava";
 import { Follower } from "../../../src/agent/services-api/follower.ts";
 import { abortable } from "../../../src/util/async/abort.ts";
-import { MesarchError } from "../../../src/util/base/errors.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const { signal: never } = new AbortController();
@@ -36,14 +35,6 @@ test("an outage is reported once after 15 s, and ends with a reply that can be r
   await pollAfter(60_000, unreadable);
   t.deepEqual(await pollAfter(0), { method: "POST", path: "/feed", body: { agentId: "agent", revision: "1" } });
   t.deepEqual([follower.isFailing, reports], [false, ["unreadable", "recovered"]]);
-});
-
-test("a missing path is reported unless the endpoint may be missing", async (t) => {
-  for (const mayBeMissing of [false, true]) {
-    const { reports, follower, pollAfter } = setUp(() => Promise.reject(new MesarchError("not_found", "no such path")), { mayBeMissing });
-    for (const ms of [0, 15_000]) await pollAfter(ms);
-    t.deepEqual([follower.isFailing, reports], [true, mayBeMissing ? [] : ["no such path"]]);
-  }
 });
 
 test("an interrupted poll is no failure, and one that times out is retried after the pause", async (t) => {

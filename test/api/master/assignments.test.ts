@@ -158,7 +158,14 @@ test("one master's confirmation is enough, and a server that lacks the call conf
   const [yes, no] = await Promise.all([true, false].map((isAssigned) => start((callback) => callback(null, { isAssigned }))));
   const [failing, hanging, old] = [await start((callback) => callback(new Error("starting"))), await start(() => {}), await start()];
   const ask = (masters: string[]) => fetchChecker(() => masters, undefined)({ ...FETCH, caller: "key-b" } as never, NEVER);
-  t.deepEqual(await Promise.all([[no, hanging, yes], [no, old], [old], [failing, no], [failing], []].map(ask)), [true, false, undefined, false, undefined, undefined]);
+  t.deepEqual(await Promise.all([[no, hanging, yes], [no, old], [old], [failing, no], [failing], []].map(ask)), [
+    true,
+    false,
+    undefined,
+    false,
+    undefined,
+    undefined,
+  ]);
   using channels = new Channels(undefined);
   const check = (address: string) => askMaster(channels, address, { agentPrincipal: "" }, 60_000, NEVER);
   t.deepEqual(await Promise.all([yes, no].map(check)), [true, false]);

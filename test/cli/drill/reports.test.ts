@@ -79,7 +79,7 @@ test("drill run: what cannot be meant ends with 64 before anybody is asked", asy
   for (const line of lines) t.is(await runCli(["drill", ...line], memoryIo()), 64, line.join(" "));
 });
 
-test("drill report adds the cluster's reports to the local ones, and works with an older leader", async (t) => {
+test("drill report adds the cluster's reports to the local ones, and works if the leader refuses", async (t) => {
   await using master = await FakeMaster.start("m1");
   master.lead(5);
   const env = { HOME: directory(t), MESARCH_MASTERS: master.address };
@@ -92,8 +92,8 @@ test("drill report adds the cluster's reports to the local ones, and works with 
   master.onOperator = () => ({ $case: "drillReports", value: { reports: [3, 2].map((second) => JSON.stringify(reportAt(second))) } });
   t.deepEqual((await mesarch()).items.map(({ id }) => id), [3, 2, 1].map(idAt));
   t.like(await mesarch("20260101-000003"), reportAt(3));
-  master.onOperator = () => ({ refuse: status.INVALID_ARGUMENT, details: "the request contains no call" });
+  master.onOperator = () => ({ refuse: status.PERMISSION_DENIED, details: "not allowed" });
   const { items, err } = await mesarch();
   t.is(items.length, 2);
-  t.regex(err, /only the reports on this host were read: masters up to release 0.6.0 keep no reports/);
+  t.regex(err, /only the reports on this host were read: .*not allowed/);
 });

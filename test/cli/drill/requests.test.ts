@@ -253,7 +253,6 @@ test("a route is requested at its ingress, also with a private certificate, whic
   t.deepEqual(seen, ["shop.test", `shop.test:${port}`]);
   await t.throwsAsync(findTargets([new URL(`https://127.0.0.1:${port}`)], [], search([])), { message: /SELF_SIGNED/ });
   await t.throwsAsync(findTargets([], ["web"], search([{ viaIngresses: [] }])), { message: /no ingress forwards/ });
-  await t.throwsAsync(findTargets([], ["web"], search([{}])), { message: /earlier release/ });
 });
 
 test("flags that would measure nothing are rejected", async (t) => {

@@ -47,11 +47,10 @@ test("setup restricts a new cluster, also after an interruption, and changes an 
 
 test("doctor names the command for an unrestricted cluster, without changing its exit code", (t) => {
   const view = { isRestricted: false, allowed: [], digest: 0, omittedHosts: 0 };
-  for (const finding of [checkAccess(view), checkAccess(undefined)]) {
-    t.is(finding.status, "warning");
-    t.regex(finding.remedy!, /mesarch network restrict/);
-    t.false(affectsExitCode(finding));
-  }
+  const finding = checkAccess(view);
+  t.is(finding.status, "warning");
+  t.regex(finding.remedy!, /mesarch network restrict/);
+  t.false(affectsExitCode(finding));
   t.is(checkAccess({ ...view, isRestricted: true }).status, "ok");
   t.is(checkAccess({ ...view, isRestricted: true, omittedHosts: 1 }).status, "failure");
 });

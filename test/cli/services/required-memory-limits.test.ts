@@ -16,12 +16,6 @@ test("where the cluster requires a memory limit, services get the default, with 
   t.regex(limited.warnings.join("\n"), /^web, worker: .* 2048 MiB.*requires.*mem_limit\.\ndb: .* 8192 MiB.*mem_limit\.$/);
 });
 
-test("the masters of an earlier release may require a limit, so services keep the default there", (t) => {
-  const limited = withRequiredMemoryLimits(project, undefined);
-  t.deepEqual(limitsOf(limited), [2048, 2048, 8192, 64]);
-  t.regex(limited.warnings[0], /earlier release/);
-});
-
 test("the masters' refusal of a service without a limit names mem_limit", (t) => {
   t.regex(memoryLimitDenial({ requiresMemoryLimit: true }, {}, { scalar: () => 1 }, { mem: { value: Infinity } }), /mem_limit/);
 });

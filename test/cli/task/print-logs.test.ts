@@ -41,7 +41,7 @@ test("timestamps leave the bytes as they are, and mark approximate times with on
 test("all lines are printed, with a note, if the agent records no times", async (t) => {
   const { out, notes } = await printed([part("a\nb", 0), part("c\n", 3)], { timestamps: true, sinceMs: 5_000 });
   t.is(out, "unknown a\nunknown bc\n");
-  t.regex(notes.join("\n"), /^task t1: its agent runs an earlier release[^\n]*$/);
+  t.regex(notes.join("\n"), /^task t1: its agent has recorded no times[^\n]*$/);
 });
 
 test("both streams are passed on apart, unless a flag chooses one", async (t) => {

@@ -1,24 +1,22 @@
 import test from "ava";
 import { execIn, locateTask } from "../../../src/cli/task/task-session.ts";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
-import type { AgentView, OperatorClient, TaskView } from "../../../src/sdk/index.ts";
+import type { OperatorClient, TaskView } from "../../../src/sdk/index.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { runCliInProcess } from "../../support/cli-in-process.ts";
 import { memoryIo } from "../../support/fakes/memory-io.ts";
 
 const containerId = { value: "c1" };
 
-function operator(task: Partial<TaskView>, port?: number): OperatorClient {
+function operator(task: Partial<TaskView>): OperatorClient {
   const record = { agentId: "S1", launchId: "l1", info: { taskId: { value: "web-1" } }, status: { containerStatus: { containerId } } };
-  const agent = { id: "S1", record: { info: { port } } } as AgentView;
   const view = { record, shownState: TaskState.TASK_RUNNING, agentAddress: "10.0.0.7:6051", ...task } as TaskView;
-  return { task: async () => view, agents: async () => [agent] } as unknown as OperatorClient;
+  return { task: async () => view } as unknown as OperatorClient;
 }
 
-test("a task is located at its agent's HTTP port, which older masters report only in the agent list", async (t) => {
+test("a task is located at its agent's HTTP port", async (t) => {
   const location = { taskId: "web-1", agent: "10.0.0.7:5052", containerId };
   t.deepEqual(await locateTask(operator({ agentHttpPort: 5052 }), "web"), location);
-  t.deepEqual(await locateTask(operator({}, 5052), "web"), location);
 });
 
 test("locating an unreachable task fails with the reason", async (t) => {

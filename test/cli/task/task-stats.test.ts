@@ -58,11 +58,7 @@ const SECOND = { ...FIRST, timestamp: 12, cpusUserTimeSecs: 3, cpusSystemTimeSec
 test("CPU usage is computed from two samples; a task on an unreachable agent is listed without statistics", async (t) => {
   const port = await agent(t, FIRST, SECOND);
   const tasks = [task("web", port), task("lost", 0), task("ended", port, { shownState: TaskState.TASK_FINISHED })];
-  using stats = new TaskStats(
-    5_000,
-    async () => [],
-    async (address) => new AgentContainers(address),
-  );
+  using stats = new TaskStats(5_000, async (address) => new AgentContainers(address));
   const { client: shown, lists, io } = client();
   await showStats(shown, stats, { find: async () => tasks, isNamed: false, intervalMs: 1, isLive: false, signal });
   const [[web, lost, ...others]] = lists as [[StatsRow, StatsRow]];
@@ -73,11 +69,7 @@ test("CPU usage is computed from two samples; a task on an unreachable agent is 
 });
 
 test("a task that is requested by name must be running", async (t) => {
-  using stats = new TaskStats(
-    5_000,
-    async () => [],
-    async (address) => new AgentContainers(address),
-  );
+  using stats = new TaskStats(5_000, async (address) => new AgentContainers(address));
   const find = async () => [task("done", 0, { shownState: TaskState.TASK_FAILED })];
   await t.throwsAsync(showStats(client().client, stats, { find, isNamed: true, intervalMs: 1, isLive: false, signal }), {
     message: "task done has ended (TASK_FAILED)",
@@ -87,11 +79,7 @@ test("a task that is requested by name must be running", async (t) => {
 test("on a terminal the table is refreshed in place until the named tasks have terminated", async (t) => {
   const port = await agent(t, FIRST, SECOND);
   const states = [TaskState.TASK_RUNNING, TaskState.TASK_RUNNING, TaskState.TASK_FINISHED];
-  using stats = new TaskStats(
-    5_000,
-    async () => [],
-    async (address) => new AgentContainers(address),
-  );
+  using stats = new TaskStats(5_000, async (address) => new AgentContainers(address));
   const { client: shown, io } = client();
   const find = async () => [task("web", port, { shownState: states.shift()! })];
   await showStats(shown, stats, { find, isNamed: true, intervalMs: 1, isLive: true, signal });

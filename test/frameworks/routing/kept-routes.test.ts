@@ -84,7 +84,7 @@ test("only the framework that launched the kept backends decides whether they ha
   t.deepEqual(backendIds(serve(first, other, other)), ["a"]);
 });
 
-test("with a framework of release 0.3.0, kept backends stay until their address is reused, and join no other route", (t) => {
+test("from a saved table without owners, kept backends stay until their address is reused, and join no other route", (t) => {
   t.deepEqual(backendIds(serve(before(undefined), received("second"))), ["a"]);
   const other = { pools: [{ name: "default", httpRoutes: [], tcpPorts: [5432], backends: [backend("b")] }] };
   t.deepEqual(backendIds(serve(before(undefined), received("second", { services: { "/db": other } }))), []);

@@ -17,7 +17,13 @@ const OTHER_KEY = "cand/other.i.1";
 
 /** It has no key for secrets. */
 function otherMasterJoins({ server }: Masters): void {
-  const record = CandidateRecord.fromPartial({ master: "other", incarnation: "i", address: "other:6050", version: "0.9.0", formats: [NEWEST_FORMAT] });
+  const record = CandidateRecord.fromPartial({
+    master: "other",
+    incarnation: "i",
+    address: "other:6050",
+    version: "0.9.0",
+    formats: [NEWEST_FORMAT],
+  });
   server.apply([{ key: OTHER_KEY, value: CandidateRecord.encode(record).finish() }]);
 }
 

@@ -19,14 +19,6 @@ async function clientOf(t, tasks?) {
   return { operator, agent };
 }
 
-test("an older agent is named as the cause", async (t) => {
-  const { operator } = await clientOf(t);
-  const expected = { code: "refused", message: /the agent's version does not have this call/ };
-  await t.throwsAsync(operator.signalTask("web", "HUP"), expected);
-  using files = await operator.files("web");
-  await t.throwsAsync(Array.fromAsync(files.list(".")), expected);
-});
-
 test("a signal whose reply is lost is not sent again, and is reported as uncertain", async (t) => {
   const requests: object[] = [];
   const { operator, agent } = await clientOf(t, {

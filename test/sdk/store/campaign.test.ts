@@ -5,7 +5,7 @@ import { campaign, type Term } from "../../../src/sdk/index.ts";
 import { Campaign, type CampaignOptions } from "../../../src/sdk/store/campaign.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { Reply } from "../../../src/wire/gen/mesarch/v1/scheduler.ts";
-import { Call_Type, Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { Rig as MasterRig } from "../../hostile/rig.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 import { type ScriptedStream, ScriptedTransport } from "../../support/fakes/scripted-transport.ts";
@@ -127,17 +127,6 @@ test("18.2 a write that failed in the master ends the term, since its outcome is
   rig.reply(500);
   await t.throwsAsync(write, { code: "internal" });
   t.true(term.signal.aborted);
-});
-
-test("13.1 with a leader of an older version the loop throws, and leaves no framework behind", async (t) => {
-  const rig = new Rig(t);
-  const failure = t.throwsAsync(rig.next(), { code: "refused", message: /older version/ });
-  await turn();
-  rig.stream.subscribed();
-  await turn();
-  t.is(rig.stream.sent.at(-1)!.call!.type, Call_Type.TEARDOWN);
-  rig.reply(202);
-  await failure;
 });
 
 test("the signal ends the loop of a standby without an error", async (t) => {

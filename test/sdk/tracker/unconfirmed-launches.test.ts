@@ -7,11 +7,10 @@ const answer = (state: TaskState, more: object) => updated("t", state, { uuid: u
 const message = "Reconciliation: Task is unknown to the agent";
 const never = answer(TaskState.TASK_DROPPED, { arrival: Arrival.ARRIVAL_NEVER });
 const unknown = answer(TaskState.TASK_GONE, { arrival: Arrival.ARRIVAL_UNKNOWN, message });
-const releasedNoRecord = answer(TaskState.TASK_GONE, { message });
 
-function adopted(launch: object = {}): TaskTracker {
+function adopted(): TaskTracker {
   const tracker = new TaskTracker();
-  tracker.adopt(desired("t"), { taskId: "t", agentId: "a", origin, ...launch });
+  tracker.adopt(desired("t"), { taskId: "t", agentId: "a", origin });
   tracker.handle(subscribed);
   return tracker;
 }
@@ -62,24 +61,6 @@ test("10.3 a dead offer permits no relaunch if the cluster was restored since", 
   t.is(resultOf(launched(), restored, dropped), "unknown");
 });
 
-test("with a released master, a launch is repeated only if the same registry has no record of it", (t) => {
-  t.is(resultOf(adopted(), releasedNoRecord), "relaunching");
-  t.is(resultOf(adopted(), answer(TaskState.TASK_GONE, { message: "Reconciliation: Latest task state" })), "unknown");
-  t.is(resultOf(launched(), releasedNoRecord), "unknown", "the ACCEPT may still be on its way");
-  for (const other of [undefined, "a program's own field", { ...origin, frameworkId: "removed" }, { ...origin, offerId: "0-1-ab-O3" }]) {
-    t.is(resultOf(adopted({ origin: other }), releasedNoRecord), "unknown");
-  }
-});
-
-test("with a released master, a launch is unknown if so many tasks may have ended that it could be forgotten", (t) => {
-  const resultWithOthers = (state: TaskState | undefined): string => {
-    const tracker = adopted();
-    tracker.take(0);
-    for (let i = 0; i < 500; i++) {
-      tracker.adopt(`other-${i}`, { taskId: `other-${i}` });
-      if (state !== undefined) tracker.handle(reconciled(`other-${i}`, state));
-    }
-    return resultOf(tracker, releasedNoRecord);
-  };
-  t.deepEqual([undefined, TaskState.TASK_GONE, TaskState.TASK_RUNNING].map(resultWithOthers), ["unknown", "unknown", "relaunching"]);
+test("10.10 a launch is not repeated only because a master has no record of it", (t) => {
+  t.is(resultOf(adopted(), answer(TaskState.TASK_GONE, { message })), "unknown");
 });

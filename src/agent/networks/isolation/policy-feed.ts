@@ -22,7 +22,7 @@ export class PolicyFeed {
 
   constructor(options: FollowerOptions, consumer: PolicyConsumer) {
     this.#clock = options.clock;
-    this.#follower = new Follower(options, { path: NETWORK_POLICIES_PATH, retryMs: RETRY_MS, mayBeMissing: true });
+    this.#follower = new Follower(options, { path: NETWORK_POLICIES_PATH, retryMs: RETRY_MS });
     this.#consumer = consumer;
   }
 

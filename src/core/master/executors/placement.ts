@@ -6,7 +6,7 @@ import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { ExecutorInfo, TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { executorError } from "../../validation/executor.ts";
 import { portMappingError } from "../../validation/port-mappings.ts";
-import { type MasterState } from "../state/state.ts";
+import type { MasterState } from "../state/state.ts";
 
 export type Placement =
   | { readonly kind: "placed"; readonly record: TaskRecord; readonly isNew: boolean; readonly resources: Resources }

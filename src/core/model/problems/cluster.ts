@@ -1,4 +1,4 @@
-/** Finds the problems of hosts, masters and etcd in a status. It also accepts the status of every earlier release. */
+/** Finds the problems of hosts, masters and etcd in a status. The status for a deploy token has no `faults`. */
 import type { BackupStatus } from "../../../wire/gen/mesarch/v1/backup.ts";
 import type { MissingMaster, Status } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { DiskUse, EtcdMember, FailedDisk, Shrinkage, Warning } from "../../../wire/gen/mesarch/v1/overview.ts";

@@ -6,7 +6,6 @@ import type { UsageView } from "../../../frameworks/services/features/usage/usag
 import { Card } from "../../components/page.tsx";
 import { Empty, Loaded } from "../../components/states.tsx";
 import { type Column, Table } from "../../components/table.tsx";
-import { ApiError } from "../../data/api-error.ts";
 import { FrameworkUnavailable, pathSegment, readFramework } from "../../data/framework-api.ts";
 import { useLive } from "../../data/use-live.ts";
 import { formatDuration, formatTime } from "../../format.ts";
@@ -28,16 +27,6 @@ export function ServiceUsage({ service }: { readonly service: ServiceReport }): 
   const load = (signal: AbortSignal): Promise<UsageView> =>
     readFramework("services", `usage/${pathSegment(id)}`, signal);
   const live = useLive(load, [id], { everyMs: REFRESH_MS });
-  // The page itself reports a service that is gone, so this is a framework without the endpoint.
-  if (live.error instanceof ApiError && live.error.kind === "not-found") {
-    return (
-      <Card flush>
-        <Empty icon="info" title="The services framework keeps no usage history">
-          The charts appear once its active instance runs release 0.4.0 or later.
-        </Empty>
-      </Card>
-    );
-  }
   // The page also reports an outage, above the data that it still has.
   const isReported = live.error instanceof FrameworkUnavailable && live.data !== undefined;
   return (

@@ -3,7 +3,7 @@ import test from "ava";
 import type { Caller } from "../../../../src/core/model/access/caller.ts";
 import { Resources } from "../../../../src/core/model/resources/resources.ts";
 import { type QuotaChange, updateQuotaRequest } from "../../../../src/sdk/operator/quota.ts";
-import { type Resource } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
+import type { Resource } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { valueOf } from "../../model/resources/messages.ts";
 import { type FrameworkDouble, launchOf, scalar, task } from "../kit/framework-double.ts";
 import { Scenario } from "../kit/scenario.ts";

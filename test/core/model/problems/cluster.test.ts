@@ -71,7 +71,7 @@ test("a program that uses libmesos is listed, but causes no notification, alert 
   t.deepEqual(effectsOf(sharedPathWarning("/mesos")), each(1));
 });
 
-test("the status of an earlier release gives each of its warnings once, and counts the lost hosts", (t) => {
+test("a status without faults, as a deploy token gets it, gives each of its warnings once, and counts the lost hosts", (t) => {
   const missingMasters = { masters: [{ name: "h2", address: "10.0.0.2" }], isComplete: true };
   const message = "the master h2 at 10.0.0.2 is missing: it is not running, or cannot be reached";
   const status = { leader: "h1", warnings: [message], missingMasters, agentsUnreachable: 0 };

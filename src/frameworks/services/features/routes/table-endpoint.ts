@@ -48,7 +48,6 @@ function readRequest(fields: Fields): FeedRequest {
     unreached: list("unreached").map((id) => id.string(64)),
     drainingBits: fields.get("drainingBits")?.string(BITMAP_DIGITS),
     waiting: list("waiting").map((each) => each.object(readWaiting)),
-    sharesCertificates: fields.get("sharesCertificates")?.boolean(),
     kept: fields.get("kept")?.object(readKept),
     keptBackends: list("keptBackends").map((id) => id.string(64)),
     received: fields.get("received")?.object(readPosition),

@@ -10,7 +10,7 @@ import type { Writer } from "../volumes/copies/set-records.ts";
 import { updateSet } from "../volumes/copies/set-updates.ts";
 import { isAgentAway, isVerified, rivalsOf } from "../volumes/copies/sets.ts";
 import { giveUpOrphans } from "../volumes/copies/orphan-writers.ts";
-import { acceptedDataOf, chooseWriter, mayRunOnSilentHost, waitReasonOf } from "../volumes/inventory/decision.ts";
+import { acceptedDataOf, chooseWriter, waitReasonOf } from "../volumes/inventory/decision.ts";
 
 export interface AcceptOptions extends Pick<ChangeOptions, "author"> {
   /** The operator's statement about the hosts that have not reported. */
@@ -29,7 +29,7 @@ export function acceptWriter(state: State, service: Service, index: number, { au
   const choice = chooseWriter(facts);
   const reason = waitReasonOf(facts, choice);
   const isInProgress = reason === "lookup" || reason === "inProgress";
-  if (!isHostOff && (isInProgress || mayRunOnSilentHost(facts, choice))) {
+  if (!isHostOff && (isInProgress || choice.silent.length > 0)) {
     updateSet(state, writer, { acceptance: { givenIn: currentLineage(state), data: acceptedDataOf(facts, choice), author } });
     return true;
   }

@@ -13,7 +13,7 @@ export function hostNotices(state: State, service: Service): Notice[] {
   if (coverage === undefined) return [];
   const notices: Notice[] = [];
   const add = (message: string, indexes: readonly number[] = []): void => void notices.push({ code: "every_host", message, indexes });
-  if (!roster.isListed) add("waiting for the list of agents. If this lasts, upgrade the masters");
+  if (!roster.isListed) add("waiting for the list of agents. If this lasts, see mesarch status");
   else if (coverage.limit !== undefined) add(`some hosts get no instance, because ${coverage.limit.message}`);
   else if (coverage.unseen === 0 && service.record.indexes.length === 0) add("no active agent meets its constraints and has its networks");
   const suspects = [...service.instances.values()].filter((instance) => isSuspect(state, instance)).map(({ record }) => record.index);

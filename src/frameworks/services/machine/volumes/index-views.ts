@@ -197,7 +197,7 @@ function unreportedAdvice(state: State, writer: Writer): string {
   const unlisted = hasOtherPrincipal(state, writer)
     ? "its agent has not listed it. It was made under another principal, as before the cluster was secured. " +
       "If that lasts, upgrade the masters and that agent, and check --trusted-frameworks"
-    : "its agent has not listed it yet. If that lasts, check the disk of that host, or upgrade that agent";
+    : "its agent has not listed it yet. If that lasts, check the disk of that host, and that agent's log";
   const step = isVolumeAway(state, copy) ? `${absenceOf(state, copy)}. Waiting for it loses nothing` : unlisted;
   return `Its copy on ${copy.host} has not reported a snapshot. It may still have the data, but ${step}`;
 }
@@ -239,7 +239,9 @@ function whyNoCopy(state: State, service: Service, volume: VolumeRecord): string
   }
   if (set?.address === undefined) {
     const isRunning = launchedAt(service, index).some(({ phase, record }) => phase === "running" && record.taskId === set?.launch?.taskId);
-    return isRunning ? `the agent on ${host} is too old for copies. Upgrade it, and run mesarch service restart ${serviceId}` : undefined;
+    return isRunning
+      ? `the agent on ${host} has not reported on the volumes. If that lasts, see its log, and run mesarch service restart ${serviceId}`
+      : undefined;
   }
   if (isWriter(volume) && !isVerified(state, volume)) return inventoryAdvice(state, volume);
   if (isWriterAway(state, volume)) return absenceOf(state, volume);

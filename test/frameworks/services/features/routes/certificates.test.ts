@@ -104,29 +104,27 @@ test("a certificate is stored encrypted, is due after two thirds of its life, an
   t.is(reader.read().certificates[host].key, key);
 });
 
-test("a certificate of many hosts is sent once, and to an earlier release for each host", async (t) => {
+test("a certificate of many hosts is sent once", async (t) => {
   const { cluster, store } = start();
   const hosts = Array.from({ length: 640 }, (_, i) => `h${i}.${host}`);
   store((await selfSigned(`*.${host}`, cluster.now)).pem);
   for (let i = 0; i < hosts.length; i += 32) {
     cluster.apply({ id: `/s${i}`, instances: 0, routes: hosts.slice(i, i + 32).map((each) => ({ host: each, tls: { secret: "tls" } })) });
   }
-  const readers = [true, false].map((shares) => ({ shares, copy: new FeedCopy(), position: undefined }));
+  const reader = { copy: new FeedCopy(), position: undefined };
   for (let round = 0; round < 2; round++) {
     const { pem, key } = await selfSigned(`*.${host}`, cluster.now);
     store(pem);
-    for (const reader of readers) {
-      let sent = 0;
-      for (let page; page?.isComplete !== true; reader.position = page.position) {
-        page = JSON.parse(JSON.stringify(cluster.machine.command(cluster.now, (state) => feedPage(state, reader.position, reader.shares))));
-        sent += page.entries.filter(({ value }) => value?.key !== undefined).length;
-        reader.copy.add(page);
-      }
-      const { certificates } = reader.copy.table();
-      t.deepEqual([sent, certificates.size], [reader.shares ? 1 : hosts.length, hosts.length]);
-      t.like([...new Set(certificates.values())], [{ key }]);
-      t.is(new Set(certificates.values()).size, 1);
+    let sent = 0;
+    for (let page; page?.isComplete !== true; reader.position = page.position) {
+      page = JSON.parse(JSON.stringify(cluster.machine.command(cluster.now, (state) => feedPage(state, reader.position))));
+      sent += page.entries.filter(({ value }) => value?.key !== undefined).length;
+      reader.copy.add(page);
     }
+    const { certificates } = reader.copy.table();
+    t.deepEqual([sent, certificates.size], [1, hosts.length]);
+    t.like([...new Set(certificates.values())], [{ key }]);
+    t.is(new Set(certificates.values()).size, 1);
   }
 });
 

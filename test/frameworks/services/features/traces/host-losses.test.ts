@@ -48,7 +48,7 @@ class Scene {
     this.keys("span/")
       .map((key) => JSON.parse(Buffer.from(this.cluster.store.get(key))))
       .filter((span) => span.name === `mesarch.${name}`);
-  page = (received?) => this.cluster.command((state) => feedPage(state, received, true, true));
+  page = (received?) => this.cluster.command((state) => feedPage(state, received, true));
   routed = () => this.page().entries.find(({ key }) => key === "/web").value;
 
   #report(state) {

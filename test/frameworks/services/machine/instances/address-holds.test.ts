@@ -87,7 +87,7 @@ test("28.2: a hold lasts until the ingress has applied and saved a table without
   t.false(isHeldWith(() => ({})));
 });
 
-test("28.4: for an ingress of 0.4.0, which reports no saved table, the applied one counts", (t) => {
+test("28.3: for an ingress that reports no saved table, the applied one counts", (t) => {
   const site = Site.running();
   const before = site.reader.position;
   site.senders = [() => site.follow({ applied: before, saved: undefined })];

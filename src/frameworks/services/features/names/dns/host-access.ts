@@ -13,7 +13,7 @@ export interface HostAccessDeps {
   readonly onError: (error: unknown) => void;
 }
 
-/** The least time between the starts of two queries. The leader holds one until the list changes (18.12), unless it is of an earlier release. */
+/** The least time between the starts of two queries. The leader holds one until the list changes (18.12). */
 const POLL_MS = 2_000;
 const MASTERS_MS = 60_000;
 /** The masters drop a host that has not been reported for a day. */
@@ -49,7 +49,8 @@ export class HostAccessFollower implements Disposable {
     const reportMeanwhile = (): void => void this.#reportHosts().catch((error: unknown) => this.#noteFailure(error));
     if (this.#view !== undefined) this.#cancel = clock.after(POLL_MS, reportMeanwhile);
     try {
-      if (await this.#readSources().finally(this.#cancel)) await this.#reportHosts();
+      await this.#readSources().finally(this.#cancel);
+      await this.#reportHosts();
       this.#hasFailed = false;
     } catch (error) {
       this.#noteFailure(error);
@@ -62,24 +63,17 @@ export class HostAccessFollower implements Disposable {
     this.#hasFailed = true;
   }
 
-  /** Resolves to false if the master is of a release without this setting. */
-  async #readSources(): Promise<boolean> {
+  async #readSources(): Promise<void> {
     const { operator, clock, setSources } = this.#deps;
     const known = this.#view;
     const since = known === undefined ? { allowStale: true } : { allowStale: false, knownDigest: known.digest, waitsForChange: true };
     const view = await operator.hostAccess({ ...since, signal: this.#stop.signal });
-    if (view === undefined) {
-      // An older leader during an upgrade must not lift a restriction.
-      if (known === undefined) setSources("all");
-      return false;
-    }
-    if (view.sources === undefined && clock.now() < this.#resolveAt) return true;
+    if (view.sources === undefined && clock.now() < this.#resolveAt) return;
     const sources = view.sources ?? known?.sources ?? "";
     const { ipv4, ipv6, refreshMs = Infinity } = await this.#resolver.resolve(sources);
     this.#view = { ...view, sources };
     this.#resolveAt = clock.now() + refreshMs;
     setSources(view.isRestricted ? [...ipv4, ...ipv6] : "all");
-    return true;
   }
 
   async #reportHosts(): Promise<void> {

@@ -15,17 +15,12 @@ const ENTRY_COST = 5;
 /** It may have to be parsed. */
 const CERTIFICATE_COST = 100;
 
-export function feedPage(
-  state: State,
-  received: FeedPosition | undefined,
-  sharesCertificates: boolean = false,
-  tracesRequests: boolean = false,
-): FeedPage {
+export function feedPage(state: State, received: FeedPosition | undefined, tracesRequests: boolean = false): FeedPage {
   const { log, traceKey } = state.of(RoutingState);
   const feed = state.settings.idPrefix;
   const from = received?.feed === feed && log.canContinue(received) ? received : { feed, revision: 0, snapshotRevision: log.revision };
   const entries: FeedEntry[] = [];
-  const sentHosts = sharesCertificates ? new Map<Certificate, string>() : undefined;
+  const sentHosts = new Map<Certificate, string>();
   let cost = 0;
   let { revision } = log;
   for (const change of log.after(from.revision)) {
@@ -51,10 +46,10 @@ function entryOf(state: State, { kind, key }: Change, tracesRequests: boolean): 
   return { kind: "challenges", key, value: state.of(RoutingState).challenges.get(key) };
 }
 
-/** @param sentHosts for each certificate, a host with which the reader has received it. Undefined if the reader needs a copy for each host. */
-function certificateEntry(state: State, { key, revision }: Change, sentHosts: Map<Certificate, string> | undefined): FeedEntry {
+/** @param sentHosts for each certificate, a host with which the reader has received it. */
+function certificateEntry(state: State, { key, revision }: Change, sentHosts: Map<Certificate, string>): FeedEntry {
   const value = servedCertificate(state, key);
-  if (value === undefined || sentHosts === undefined) return { kind: "certificates", key, value };
+  if (value === undefined) return { kind: "certificates", key, value };
   const sameAs = sentHosts.get(value) ?? earlierHost(state, key, value, revision);
   sentHosts.set(value, sameAs ?? key);
   return sameAs === undefined ? { kind: "certificates", key, value } : { kind: "certificates", key, sameAs };

@@ -16,7 +16,7 @@ const EXPIRY_MS = 3 * POLL_MS;
 const RECONNECT_MS = 3_000;
 
 /** Returns whether the ingress is new. It should then get no table before the machine's next output is stored. */
-export function reportIngress(state: State, { id, applied, received: _received, sharesCertificates: _shares, ...status }: FeedRequest): boolean {
+export function reportIngress(state: State, { id, applied, received: _received, ...status }: FeedRequest): boolean {
   const { ingresses } = state.of(RoutingState);
   const revisionOf = (position: FeedPosition | undefined): number => (position?.feed === state.settings.idPrefix ? position.revision : -1);
   const earlier = ingresses.get(id);

@@ -53,7 +53,7 @@ export function imageViewOf(state: State, service: Service, writer: VolumeRecord
   }
   if (images.state === "present") return { state: "present" };
   if (images.state === "failed") return { state: "failed", message: `${host} cannot fetch an image: ${images.message}` };
-  const cause = images.message === undefined ? "its agent is too old; upgrade it" : `only the instance may have access: ${images.message}`;
+  const cause = images.message === undefined ? "its agent has not reported on the images" : `only the instance may have access: ${images.message}`;
   return { state: "unknown", message: `${host} fetches no image beforehand, because ${cause}` };
 }
 

@@ -20,8 +20,8 @@ import { copyOf, isDue, isVerified, isVolumeAway, wakeSet } from "./sets.ts";
 
 const FIRST_RETRY_MS = 1_000;
 const MAX_RETRY_MS = 30_000;
-/** An agent of release 0.5.0 never answers. */
-const ATTEMPTS_OF_OLD_AGENT = 4;
+/** An agent that is in contact may hang, as on a stalled disk. */
+const MAX_AWAITED_ATTEMPTS = 4;
 
 export function requestListings(state: State, _service: Service, writer: Writer): void {
   for (const copy of writer.set.copies) {
@@ -56,9 +56,9 @@ export function isListedAsEmpty(state: State, writer: Writer, copy: CopyRecord):
   return isUnreported(copy) && listingOf(state, writer, copy)?.isEmpty === true;
 }
 
-/** Such a copy gets no task yet. So the task of an unconfirmed copy is always its first one, unless its agent is too old to answer. */
+/** Such a copy gets no task yet. So the task of an unconfirmed copy is always its first one, unless its agent does not answer. */
 export function awaitsListing(state: State, writer: Writer, copy: CopyRecord): boolean {
-  return !copy.isConfirmed && isUnreported(copy) && (listingOf(state, writer, copy)?.attempts ?? 0) <= ATTEMPTS_OF_OLD_AGENT;
+  return !copy.isConfirmed && isUnreported(copy) && (listingOf(state, writer, copy)?.attempts ?? 0) <= MAX_AWAITED_ATTEMPTS;
 }
 
 /** A framework gets its principal when the cluster is secured, but its earlier reservations do not. Releases up to 0.9.0 then omit their sets. */

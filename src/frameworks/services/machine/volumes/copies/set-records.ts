@@ -87,7 +87,7 @@ export interface CopyRecord extends Location, Reported, Pick<VolumeRecord, "toke
   readonly clock?: { readonly generation: number; readonly offsetMs: number } | undefined;
   /** Its newest snapshot when it was last found to be old although the writer was up. */
   readonly leftBehindAt?: SnapshotId | undefined;
-  /** The last report about the images that `key` identifies. It is `unknown` without a message if the agent is too old (21.10). */
+  /** The last report about the images that `key` identifies. It is `unknown` without a message if the agent has reported nothing about them (21.10). */
   readonly images?: (ImagesReport & { readonly key: string }) | undefined;
 }
 

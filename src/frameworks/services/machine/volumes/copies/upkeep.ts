@@ -11,7 +11,7 @@ import { isCopyAvailable, isDue, isGood, isInService, isSound, isTransferring } 
 import { isContained } from "./surplus.ts";
 import { dropWaiting } from "./task-slots.ts";
 
-/** An agent of release 0.3.0 runs the task, and never reports. */
+/** A task that runs for this long without a report hangs. */
 const FIRST_REPORT_MS = 30_000;
 const AVOIDED_MS = 600_000;
 const CONTACT_POLL_MS = 250;
@@ -70,7 +70,7 @@ export function noteUnsupported(state: State, writer: Writer, { agentId, host, a
   const isRunning = state.tracker.get(task?.taskId ?? "")?.status?.state === TaskState.TASK_RUNNING;
   const isSilent = address === undefined && isRunning && isDue(state, writer, task!.launchedAt + FIRST_REPORT_MS);
   if (problem?.code !== "unsupported" && !isSilent) return undefined;
-  const reason = `${host} cannot store copies: ${problem?.message ?? "its agent is too old; upgrade it"} (it is tried again every ten minutes)`;
+  const reason = `${host} cannot store copies: ${problem?.message ?? "its agent does not report on the copy; see its log"} (it is tried again every ten minutes)`;
   for (const [id, { until }] of state.copies.unsupported) if (until <= state.now) state.copies.unsupported.delete(id);
   state.copies.unsupported.set(agentId, { reason, until: state.now + AVOIDED_MS });
   return reason;

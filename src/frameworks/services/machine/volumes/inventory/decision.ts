@@ -42,18 +42,13 @@ export const CASES: readonly Case[] = [
   },
   {
     when: "The owner has accepted the data in contact, and no instance can be running on a silent host",
-    applies: (facts, choice) => facts.areAgentsKnown && isAccepted(facts, choice) && !mayRunOnSilentHost(facts, choice),
+    applies: (facts, choice) => facts.areAgentsKnown && isAccepted(facts, choice) && choice.silent.length === 0,
     decision: { kind: "accept" },
   },
   {
     when: "An answer is on its way, from the masters or from an agent in contact",
     applies: (_, choice) => isProven(choice) || choice.silent.some(({ isAboutToAnswer }) => isAboutToAnswer),
     decision: { kind: "wait", reason: "inProgress" },
-  },
-  {
-    when: "All silent agents are too old to answer",
-    applies: (_, { silent }) => silent.length > 0 && silent.every(({ isTooOld }) => isTooOld),
-    decision: { kind: "wait", reason: "oldAgents" },
   },
   {
     when: "An awaited agent is silent",
@@ -78,7 +73,7 @@ interface Case {
   readonly decision: Decision;
 }
 
-export type WaitReason = "lookup" | "inProgress" | "oldAgents" | "silentHosts" | "goneHosts" | "noWriter";
+export type WaitReason = "lookup" | "inProgress" | "silentHosts" | "goneHosts" | "noWriter";
 
 export type Decision = { readonly kind: "wait"; readonly reason: WaitReason } | { readonly kind: "switchLineage" | "confirm" | "adopt" | "accept" };
 
@@ -103,8 +98,6 @@ export interface Facts {
   /** The masters have sent their whole list of agents. */
   readonly areAgentsKnown: boolean;
   readonly isLookingUp: boolean;
-  /** An instance without a record may write to this data on another volume. */
-  readonly mayHaveRival: boolean;
 }
 
 export interface AgentFacts {
@@ -113,7 +106,6 @@ export interface AgentFacts {
   readonly isNamed: boolean;
   readonly hasListed: boolean;
   readonly isAboutToAnswer: boolean;
-  readonly isTooOld: boolean;
   readonly isAway: boolean;
   readonly isGone: boolean;
 }
@@ -171,7 +163,7 @@ export function isInUse(set: FoundSet | undefined): boolean {
   return set?.state.role === "writer" && set.writer?.isRunning === true;
 }
 
-/** The set with which an acceptance continues. Undefined if the record stays as it is: no listed set has any data, or only its agent is too old. */
+/** The set with which an acceptance continues. Undefined if the record stays as it is: no listed set has any data, or its agent is in contact but does not answer. */
 export function newestSetOf({ record: { agent }, sets }: Facts, { writer }: WriterChoice): FoundSet | undefined {
   if (writer === "recorded" && !agent.hasListed && !agent.isAway) return undefined;
   const filled = sets.filter((set) => newestDataOf(set) !== undefined);
@@ -182,13 +174,6 @@ export function newestSetOf({ record: { agent }, sets }: Facts, { writer }: Writ
 export function acceptedDataOf(facts: Facts, choice: WriterChoice = chooseWriter(facts)): SnapshotId {
   const found = newestSetOf(facts, choice);
   return found === undefined ? NO_DATA : newestDataOf(found)!;
-}
-
-/** An agent of release 0.5.0 lists no sets, but its tasks are known while it is in contact. */
-export function mayRunOnSilentHost({ mayHaveRival }: Facts, { silent }: WriterChoice): boolean {
-  if (silent.length === 0) return false;
-  const areTasksKnown = silent.length < MAX_SILENT && silent.every(({ isTooOld, isAway }) => isTooOld && !isAway);
-  return !areTasksKnown || mayHaveRival;
 }
 
 /** Whether the writer is known without the owner's acceptance. */

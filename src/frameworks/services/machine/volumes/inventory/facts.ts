@@ -1,10 +1,9 @@
 /** Collects the facts from which decision.ts decides. It changes nothing. */
-import { orphansOf } from "../../instances/orphan-traffic.ts";
 import { currentLineage } from "../../instances/task-ids.ts";
 import type { VolumeRecord } from "../../records.ts";
 import type { State } from "../../state.ts";
 import type { Writer } from "../copies/set-records.ts";
-import { isAgentAway, isVerified, rivalsOf, setNameOf } from "../copies/sets.ts";
+import { isAgentAway, isVerified, setNameOf } from "../copies/sets.ts";
 import { type AgentFacts, type Facts, highestGeneration, MAX_SILENT } from "./decision.ts";
 import type { FoundSet } from "./inventory-state.ts";
 import { isLookingUp } from "./unrecorded-writers.ts";
@@ -23,7 +22,6 @@ export function factsOf(state: State, recorded: Writer): Facts {
     isServing: state.servingSince !== undefined,
     areAgentsKnown: state.roster.isListed,
     isLookingUp: isLookingUp(state, serviceId),
-    mayHaveRival: orphansOf(state, serviceId).some(({ record }) => record.launch === undefined) || rivalsOf(state, recorded).length > 0,
   };
 }
 
@@ -59,7 +57,6 @@ function agentsOf(state: State, recorded: Writer, sets: readonly FoundSet[]): Ag
     isNamed: named.has(agentId),
     hasListed: inventory.hasListed(agentId, recorded.serviceId),
     isAboutToAnswer: isAboutToAnswer(state, agentId, recorded.serviceId),
-    isTooOld: inventory.isTooOld(agentId),
     isAway: isAgentAway(state, agentId),
     isGone: inventory.gone.has(agentId),
   }));

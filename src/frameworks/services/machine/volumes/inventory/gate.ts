@@ -67,11 +67,6 @@ function explain(state: State, volume: VolumeRecord): readonly [cause: string, r
       ];
     case "inProgress":
       return [IN_PROGRESS];
-    case "oldAgents":
-      return [
-        unreported,
-        `Upgrade the masters and that agent. Or make sure that the instance does not run there, and run ${accept} --host-is-off ${outcome}.`,
-      ];
     case "silentHosts":
       return [unreported, `Waiting for that loses nothing. Or switch ${hosts} off, and run ${accept} --host-is-off ${outcome}.`];
     case "goneHosts":

@@ -25,8 +25,8 @@ export interface Question {
   creating?: ReadonlySet<string>;
 }
 
-/** An agent or a master of release 0.5.0 never answers. */
-const ATTEMPTS_OF_OLD_AGENT = 4;
+/** An agent that is in contact may hang, as on a stalled disk. */
+const MAX_AWAITED_ATTEMPTS = 4;
 
 export class Inventory {
   /** Identifies the requests. Undefined while no inventory is needed. */
@@ -66,11 +66,11 @@ export class Inventory {
 
   /** Whether the service needs an answer of this agent, and can expect one. */
   awaits(agentId: string, serviceId: string): boolean {
-    return this.id !== undefined && !this.hasListed(agentId, serviceId) && !this.isTooOld(agentId);
+    return this.id !== undefined && !this.hasListed(agentId, serviceId) && !this.isUnresponsive(agentId);
   }
 
-  isTooOld(agentId: string): boolean {
-    return (this.questions.get(agentId)?.attempts ?? 0) > ATTEMPTS_OF_OLD_AGENT;
+  isUnresponsive(agentId: string): boolean {
+    return (this.questions.get(agentId)?.attempts ?? 0) > MAX_AWAITED_ATTEMPTS;
   }
 
   add(set: FoundSet): void {

@@ -19,7 +19,6 @@ import type { FoundSet } from "./inventory-state.ts";
 import { NOT_VERIFIED, type Writer } from "../copies/set-records.ts";
 import { updateSet } from "../copies/set-updates.ts";
 import { copyOf, isAgentAway, isVerified, serviceIdOfSet, wakeSet } from "../copies/sets.ts";
-import { MAX_SILENT } from "./decision.ts";
 
 const RETRY_MS = { first: 1_000, max: 60_000 } as const;
 /** Paces the agents without recorded volumes, so that a large cluster is asked at 2,000 agents a second. */
@@ -65,10 +64,7 @@ export function repeatQuestion(state: State, agentId: string): void {
   if (isAway) return askAboutAgent(state, agentId);
   question.attempts += 1;
   state.calls.push({ type: "message", agentId, executorId: INVENTORY_EXECUTOR, data: encodeInventory({ id: id!, from: question.from }) });
-  if (!state.copies.inventory.isTooOld(agentId)) return;
-  wakeHolders(state, agentId);
-  // An acceptance does not wait for a few such agents.
-  if (questions.size < MAX_SILENT) wakeUnverified(state);
+  if (state.copies.inventory.isUnresponsive(agentId)) wakeHolders(state, agentId);
 }
 
 function refreshVolumes(state: State, agentId: string): void {

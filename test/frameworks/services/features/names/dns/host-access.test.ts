@@ -71,12 +71,12 @@ function follow(t, first: () => unknown) {
 
 const noMaster = () => Promise.reject(new Error("no master"));
 
-test("19.6 DNS is local until the setting is known, and keeps the list through an outage and an older leader", async (t) => {
+test("19.6 DNS is local until the setting is known, and keeps the list through an outage", async (t) => {
   const { cluster, poll, allowed } = follow(t, noMaster);
   const inside = ["172.30.0.9", "10.0.0.1", "::ffff:10.0.0.1", "10.208.3.2", "fd00::1"];
   await poll();
   t.deepEqual(allowed(...inside), ["172.30.0.9"]);
-  for (const respond of [() => RESTRICTED, () => ({ ...RESTRICTED, sources: undefined }), noMaster, () => undefined]) {
+  for (const respond of [() => RESTRICTED, () => ({ ...RESTRICTED, sources: undefined }), noMaster]) {
     cluster.respond = respond;
     await poll();
     t.deepEqual(allowed(...inside, "10.0.0.2", "fd00::2"), inside);
@@ -84,13 +84,6 @@ test("19.6 DNS is local until the setting is known, and keeps the list through a
   cluster.respond = () => ({ isRestricted: false, sources: "", digest: 0 });
   await poll();
   t.deepEqual(allowed("10.0.0.2"), ["10.0.0.2"]);
-});
-
-test("19.6 with older masters, DNS answers everyone and nothing is reported", async (t) => {
-  const { cluster, poll, allowed } = follow(t, () => undefined);
-  await poll();
-  t.deepEqual(allowed("192.0.2.1"), ["192.0.2.1"]);
-  t.deepEqual(cluster.reports, []);
 });
 
 test("19.6 the hosts of masters and ingresses are reported when one is new", async (t) => {

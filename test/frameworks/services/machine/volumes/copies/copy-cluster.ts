@@ -24,7 +24,7 @@ export class CopyCluster extends SimulatedCluster {
   /** By the id of the first volume. */
   readonly sets = new Map<string, ScriptedSet>();
   /** By agent id. An `old` agent ignores instructions. */
-  readonly defects = new Map<string, "old" | "unsupported">();
+  readonly defects = new Map<string, "silent" | "unsupported">();
   /** By agent id: what it reports about the images of a copy. Undefined is an agent of release 0.4.0. Default: they are present. */
   readonly imageReports = new Map<string, ImagesReport | undefined>();
   /** `after`: the writer becomes a copy, but its last snapshot does not arrive. */
@@ -142,7 +142,7 @@ export class CopyCluster extends SimulatedCluster {
 
   /** An `old` agent does not answer. */
   override listSets(agent: ScriptedAgent) {
-    if (this.defects.get(agent.id) === "old") return undefined;
+    if (this.defects.get(agent.id) === "silent") return undefined;
     return Resources.of(agent.total.volumes())
       .toMesos({ reservations: "refined" })
       .flatMap((resource) => {
@@ -193,7 +193,8 @@ export class CopyCluster extends SimulatedCluster {
 
   override report(task: SimulatedTask, changes: Partial<TaskStatus>): void {
     const instruction = instructionIn(task);
-    if (instruction === undefined || instruction.action === "read" || this.defects.get(task.agent.id) === "old") return super.report(task, changes);
+    if (instruction === undefined || instruction.action === "read" || this.defects.get(task.agent.id) === "silent")
+      return super.report(task, changes);
     // The launch has not arrived.
     if (!this.#reachesPeers(task.agent) && !isTerminal(changes.state)) return;
     const progress = this.#progress.get(task) ?? { nextAt: 0 };

@@ -109,13 +109,13 @@ test("21.10: a move does not stop an instance whose secret was removed, and the 
   t.deepEqual([cluster.downMs, cluster.view().copies[0]!.state], [0, "current"]);
 });
 
-test("21.10: a move does not wait for an agent of release 0.4.0, or for credentials that only the instance has", (t) => {
+test("21.10: a move does not wait for an agent that reports no images, or for credentials that only the instance has", (t) => {
   const cluster = CopyCluster.running({ ...withImage("db:1"), fetch: [{ uri: "file:///etc/docker.tar.gz" }] }, 2, ({ imageReports }) => {
     imageReports.set("agent0", { state: "unknown", message: "denied" }).set("agent1", undefined);
   });
   t.true(instructionIn(follower(cluster)).images[0].mayLackAccess);
   for (const [host, cause] of [
-    ["agent1", /too old/],
+    ["agent1", /has not reported/],
     ["agent0", /only the instance may have access: denied/],
   ]) {
     t.is(cluster.view().copies[0]!.image!.state, "unknown");

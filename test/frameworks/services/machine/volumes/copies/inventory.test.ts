@@ -573,19 +573,7 @@ test("I69: a waiting acceptance does not cover the loss of data that came into c
   t.deepEqual([cluster.act(accept, 0), readyOn(cluster)], [[0], ["agent1"]]);
 });
 
-test("21.7: agents of release 0.5.0 that are in contact need no --host-is-off, also if the acceptance precedes their timeout", (t) => {
-  for (const waitMs of [0, 2 * MINUTE]) {
-    const cluster = CopyCluster.running();
-    cluster.listSets = () => undefined;
-    cluster.backUp()();
-    cluster.crash(cluster.liveTasks("/web")[0]);
-    cluster.runUntil(() => cluster.machine.isReconciled);
-    cluster.run(waitMs);
-    t.deepEqual([cluster.act(accept, 0), readyOn(cluster), cluster.dataOf()], [[0], ["agent0"], cluster.writes]);
-  }
-});
-
-test("I67: an acceptance without --host-is-off does not replace a later instance that runs on an agent of release 0.5.0", (t) => {
+test("I67: an acceptance without --host-is-off does not replace a later instance that runs on an agent that does not answer", (t) => {
   const cluster = CopyCluster.running();
   const restore = cluster.backUp();
   cluster.move();
@@ -697,14 +685,14 @@ test("21.7: the volumes of a removed service are not purged if the service was r
   t.deepEqual([readyOn(cluster), cluster.dataOf()], [["agent0"], cluster.writes]);
 });
 
-test("21.7: an agent of release 0.5.0 delays a plain volume only briefly, and the owner of a copy is told to upgrade it", (t) => {
+test("21.7: an agent that does not answer delays a plain volume only briefly, and the owner of a copy must state that it is off", (t) => {
   for (const hasCopy of [false, true]) {
     const cluster = CopyCluster.running(hasCopy ? {} : { durability: undefined });
     cluster.listSets = () => undefined;
     cluster.backUp()();
     cluster.crash(cluster.liveTasks("/web")[0]);
     cluster.run(hasCopy ? 2 * MINUTE : 25 * SECOND);
-    if (hasCopy) t.regex(waitsFor(cluster), /Upgrade the masters and that agent/);
+    if (hasCopy) t.regex(waitsFor(cluster), /has not reported its volumes.* --host-is-off/);
     if (hasCopy) acceptAsOff(cluster);
     t.deepEqual([readyOn(cluster), cluster.dataOf()], [["agent0"], cluster.writes]);
   }

@@ -124,13 +124,13 @@ test("21.12: a copy whose own host is gone delays nothing", (t) => {
   t.like(cluster.instances(), [{ hold: "ready" }]);
 });
 
-test("21.12: the copy of an agent that is too old to answer stays, and a wipe ends the wait", (t) => {
+test("21.12: the copy of an agent that does not answer stays, and a wipe ends the wait", (t) => {
   const cluster = withUnreportedCopy();
   loseWriter(cluster);
   wipeAndSwitchBack(cluster);
-  cluster.defects.set("agent1", "old");
+  cluster.defects.set("agent1", "silent");
   returnCopyHost(cluster);
-  t.regex(waitsFor(cluster), /upgrade that agent\. To start empty instead, run mesarch data wipe/);
+  t.regex(waitsFor(cluster), /that agent's log\. To start empty instead, run mesarch data wipe/);
   cluster.command((state) => wipe(state, "/web", cluster.machine.queries.volumes("/web")[0].persistenceId));
   cluster.run(MINUTE);
   t.is(readyOn(cluster).length, 1);
@@ -165,7 +165,7 @@ test("21.12: neither an incomplete page, nor one that has a successor, nor the a
   const cluster = withUnreportedCopy();
   loseWriter(cluster);
   wipeAndSwitchBack(cluster);
-  cluster.defects.set("agent1", "old");
+  cluster.defects.set("agent1", "silent");
   returnCopyHost(cluster);
   const { machine, now } = cluster;
   const requests = () => machine.take(now + MINUTE).calls.flatMap((call) => (call.type === "message" ? [parseInventoryRequest(call.data)] : []));

@@ -63,7 +63,7 @@ test("with hostname UNIQUE, a copy avoids the hosts of other instances, and the 
   t.deepEqual([0, 1].map((index) => cluster.view(index).transfer!.stage).sort(), ["done", "failed"]);
 });
 
-for (const defect of ["old", "unsupported"] as const) {
+for (const defect of ["silent", "unsupported"] as const) {
   test(`a host whose agent is ${defect} is avoided and named`, (t) => {
     const cluster = CopyCluster.running({}, 2, ({ defects }) => defects.set("agent1", defect));
     cluster.run(MINUTE);

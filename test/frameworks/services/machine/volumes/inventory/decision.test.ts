@@ -6,7 +6,7 @@ import { CASES, decide } from "../../../../../../src/frameworks/services/machine
 
 const set = (token, role, generation, more = {}) => ({ token, state: { role, generation }, snapshots: [`${generation}-10`], ...more });
 const SILENT = { hasListed: false, isAway: true };
-const OLD = { hasListed: false, isTooOld: true };
+const HUNG = { hasListed: false };
 const GONE = { ...SILENT, isGone: true };
 const LATER = { lineage: "later", generation: 5 };
 
@@ -31,10 +31,15 @@ const EXAMPLES = [
     { h2: GONE, sets: [set("a", "writer", 1, { writer: { isRunning: true } })] },
   ],
   ["adopt", { sets: [set("a", "writer", 1), set("b", "writer", 2)] }, { sets: [set("b", "copy", 2, { isHandedOver: true })] }],
-  ["accept", { h2: GONE, record: { acceptedData: "1-10" } }, { h2: OLD, record: { acceptedData: "1-10" } }],
+  ["accept", { h2: GONE, record: { acceptedData: "1-10" } }],
   ["inProgress", { areAgentsKnown: false }, { h2: { hasListed: false, isAboutToAnswer: true } }],
-  ["oldAgents", { h2: OLD }, { h2: OLD, record: { acceptedData: "1-10" }, mayHaveRival: true }],
-  ["silentHosts", { h2: SILENT }, { h2: SILENT, record: { acceptedData: "1-10" } }, { h1: SILENT, sets: [set("b", "writer", 2)] }],
+  [
+    "silentHosts",
+    { h2: SILENT },
+    { h2: HUNG, record: { acceptedData: "1-10" } },
+    { h2: SILENT, record: { acceptedData: "1-10" } },
+    { h1: SILENT, sets: [set("b", "writer", 2)] },
+  ],
   ["goneHosts", { h2: GONE }, { h2: GONE, record: { acceptedData: "2-10" } }],
   ["noWriter", { sets: [set("a", "writer", 1), set("b", "copy", 2)] }, { sets: [set("a", "sealed", 1)] }],
 ];

@@ -19,12 +19,10 @@ enum Outcome {
   private static final Pattern NO_SUBSCRIPTION = Pattern.compile("Framework (cannot be found|is not subscribed)|The stream ");
   /** The subscription ended during an ACCEPT of several steps, some of which may have launched tasks. */
   private static final int PARTLY_APPLIED = 409;
-  /** Release aa42bfb4 reports the same with status 400 and this text. */
-  private static final String PARTLY_APPLIED_TEXT = "The subscription ended during this call";
 
   static Outcome of(int status, String text) {
     if (status / 100 == 2) return APPLIED;
-    if (status == PARTLY_APPLIED || (status == 400 && text.startsWith(PARTLY_APPLIED_TEXT))) return UNKNOWN;
+    if (status == PARTLY_APPLIED) return UNKNOWN;
     if (status == 307 || ((status == 400 || status == 403) && NO_SUBSCRIPTION.matcher(text).lookingAt())) return NOT_SUBSCRIBED;
     if (status == 401 || status == 404 || status == 408 || status == 429 || status == 503) return RETRY;
     if (status == 500) return FAILED;
