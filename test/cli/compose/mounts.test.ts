@@ -1,6 +1,7 @@
 /** Nested mounts, the owners and modes of local files, and edits to writable local paths. */
 import test from "ava";
-import { localEditLines, refuseUnsentEdits } from "../../../src/cli/services/local-edits.ts";
+import { localEditLines, noteLocalEdits, refuseUnsentEdits } from "../../../src/cli/services/local-edits.ts";
+import { ApiClient } from "../../../src/sdk/delegation/api-client.ts";
 import { parseFillUpdates } from "../../../src/core/model/containers/local-mounts.ts";
 import { parametersOf, translate } from "./project.ts";
 
@@ -127,6 +128,22 @@ test("apply ends with the edits that were left out and their command, or says wh
   t.regex(uncertain, /db\.sqlite3.*If no file that differs is data, replace them all with --overwrite \.\/src$/);
   t.deepEqual(others, []);
   t.regex(linesFor(undefined)[0], /earlier release.*Upgrade all hosts/);
+});
+
+test("apply fails after its rollout if a started instance lacks edits, unless it has --no-require-edits", async (t) => {
+  const keys = "volumes: [./src:/app]";
+  const edited = apply(keys, { deployed: [apply(keys).apps.web] });
+  const { call } = ApiClient.prototype;
+  t.teardown(() => (ApiClient.prototype.call = call));
+  const finish = (updated, leftOutEdits, flags = {}) => {
+    ApiClient.prototype.call = async () => ({ body: [{ id: "/shop/web", app: edited.apps.web, counts: { updated }, leftOutEdits }] });
+    return noteLocalEdits({ bearer: "token", config: {}, io: { env: {} }, note() {} }, { ...edited, paths: [], flags }, true);
+  };
+  const leftOut = [{ target: "/app", names: ["main.js"], count: 1 }];
+  await t.throwsAsync(finish(1, leftOut), { code: "conflict", message: /not all local edits/ });
+  await t.notThrowsAsync(finish(1, leftOut, { requireEdits: false }));
+  await t.notThrowsAsync(finish(1, []));
+  await t.notThrowsAsync(finish(0, undefined), "a suspended service gets its edits later");
 });
 
 test("a path of the project that is written as an absolute path, or as a volume's device, gets the relative path as its remedy", (t) => {

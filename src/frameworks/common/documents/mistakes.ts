@@ -10,7 +10,7 @@ export function refuseMistakes(warnings: readonly Problem[]): void {
 
 /**
  * Throws the likely cause of a reader's error. With `cmnd` in place of `cmd`, the reader finds nothing to run, and stops before it can
- * tell unknown fields from those that it would have read later.
+ * distinguish unknown fields from those that it would have read later.
  * If a mistake and the error concern the same field, the error describes it.
  * @param names the names of all fields of the format, at any depth.
  */

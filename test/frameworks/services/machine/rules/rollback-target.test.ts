@@ -22,7 +22,7 @@ function rollback(cluster: SimulatedCluster, version?: string) {
   return result;
 }
 
-test("a second rollback changes nothing and says why, unless it names the version that never worked", (t) => {
+test("a second rollback changes nothing and gives the reason, unless it names the version that never worked", (t) => {
   const cluster = deployed("v1", "sick");
   const { version: broken } = cluster.service();
   rollback(cluster);
