@@ -5,8 +5,6 @@ import { readJob } from "../../frameworks/cron/jobs/read-job.ts";
 import { shellQuoteIfNeeded as quote } from "../../util/base/shell-quote.ts";
 import { decodeTextLossily } from "../../util/text/decode-text-file.ts";
 
-export { quote };
-
 interface Entry {
   readonly line: number;
   readonly schedule: string;
