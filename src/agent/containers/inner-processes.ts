@@ -114,8 +114,7 @@ export class InnerProcesses {
   }
 
   #endSignal(runId: string): AbortSignal {
-    const end = this.#runs.get(runId) ?? new AbortController();
-    this.#runs.set(runId, end);
+    const end = this.#runs.getOrInsertComputed(runId, () => new AbortController());
     return end.signal;
   }
 }

@@ -24,8 +24,7 @@ export class PullSlots {
     // The innermost first, so that a pull that waits for its project takes no slot of its owner.
     for (const [level, holder] of [...holders.entries()].reverse()) {
       const [key, count] = [JSON.stringify([account.owner, holder]), SLOTS[level]!];
-      const pool = this.#pools.get(key) ?? { semaphore: new Semaphore(count), pulls: 0 };
-      this.#pools.set(key, pool);
+      const pool = this.#pools.getOrInsertComputed(key, () => ({ semaphore: new Semaphore(count), pulls: 0 }));
       pool.pulls += 1;
       if (pool.pulls > count) onWait(`waits, because this agent is already pulling ${count} images for ${printable(holder)}`);
       const acquired = pool.semaphore.acquire();

@@ -20,8 +20,7 @@ export class PodUsage {
 
   /** `used` is the usage of running tasks, by run id. Returns undefined if none of the executor's tasks is running. */
   of(executor: Run, used: ReadonlyMap<string, RunUsage>): RunUsage | undefined {
-    const counters = this.#lastCounters.get(executor) ?? new Map<string, RunUsage>();
-    this.#lastCounters.set(executor, counters);
+    const counters = this.#lastCounters.getOrInsertComputed(executor, () => new Map<string, RunUsage>());
     const members = new Set([...executor.members.values()].map(({ run }) => run.id));
     const running = [...members].filter((runId) => used.has(runId));
     for (const runId of running) counters.set(runId, highest(used.get(runId)!, counters.get(runId)));

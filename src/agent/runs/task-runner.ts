@@ -148,8 +148,7 @@ export class TaskRunner {
   resize(runId: string, limits: RunLimits): void {
     const { containers, limitDisk, onProblem } = this.#options;
     if (containers.resize === undefined && limitDisk === undefined) return;
-    const cancellation = this.#resizes.get(runId) ?? new AbortController();
-    this.#resizes.set(runId, cancellation);
+    const cancellation = this.#resizes.getOrInsertComputed(runId, () => new AbortController());
     const resized = async (): Promise<void> => {
       using either = anySignal([cancellation.signal, this.#options.signal]);
       await containers.resize?.(runId, limits, either.signal).catch((error: unknown) => {

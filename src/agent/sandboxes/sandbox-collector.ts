@@ -212,8 +212,7 @@ export class SandboxCollector implements Sandboxes, AsyncDisposable {
       this.#outcomes.succeeded += 1;
       this.#since.delete(runId);
     };
-    const removal = this.#removals.get(runId) ?? removed().finally(() => this.#removals.delete(runId));
-    this.#removals.set(runId, removal);
+    const removal = this.#removals.getOrInsertComputed(runId, () => removed().finally(() => this.#removals.delete(runId)));
     await removal.then(
       () => this.#stuck.delete(runId),
       (error: unknown) => this.#report(runId, error),

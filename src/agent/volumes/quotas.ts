@@ -43,8 +43,7 @@ export class VolumeQuotas {
   #quotasOf(state: string): Promise<ProjectQuotas | undefined> {
     // xfs_quota(8) splits its command at spaces, which the directory of a volume may have.
     const sandbox = (name: string): string => `${linkOf(state, name)}/.`;
-    const quotas = this.#disks.get(state) ?? ProjectQuotas.open({ ...this.#options, directory: join(state, "quotas"), sandbox });
-    this.#disks.set(state, quotas);
+    const quotas = this.#disks.getOrInsertComputed(state, () => ProjectQuotas.open({ ...this.#options, directory: join(state, "quotas"), sandbox }));
     quotas.catch(() => this.#disks.delete(state));
     return quotas;
   }

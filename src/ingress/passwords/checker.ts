@@ -45,8 +45,7 @@ export class PasswordChecker {
     const { owner, users } = usersByKey(table).get(key) ?? {};
     const stored = users?.hashes?.find(([name]) => name === user)?.[1];
     if (owner === undefined || stored === undefined) return "wrong";
-    const pending = this.#pending.get(owner) ?? new Map<string, Check>();
-    this.#pending.set(owner, pending);
+    const pending = this.#pending.getOrInsertComputed(owner, () => new Map<string, Check>());
     const id = stored + hash("sha256", password);
     if (!pending.has(id)) {
       if (pending.size >= MAX_CHECKS_PER_OWNER) return "busy";

@@ -218,8 +218,7 @@ export class LinkWatch {
   #verify(observation: LinkObservation): boolean {
     const { to } = observation;
     if (!this.#table.hasRoomFor(observation) || (!this.#checks.has(to) && this.#checks.size >= MAX_CHECKED_HOSTS)) return false;
-    const check = this.#checks.get(to) ?? this.#checkDaemons(to).finally(() => this.#checks.delete(to));
-    this.#checks.set(to, check);
+    const check = this.#checks.getOrInsertComputed(to, () => this.#checkDaemons(to).finally(() => this.#checks.delete(to)));
     void check.then((daemons) => this.#record({ ...observation, ...daemons }));
     return true;
   }

@@ -36,8 +36,7 @@ export class ShareQueue {
     if (!this.#waiting.tryAcquire(consumer)) {
       throw new MesarchError("exhausted", `too many ${this.#what} of this caller are waiting`, { remedy: "Send fewer at a time, and try again." });
     }
-    const queue = this.#queues.get(consumer.key) ?? new Fifo<Waiter>();
-    this.#queues.set(consumer.key, queue);
+    const queue = this.#queues.getOrInsertComputed(consumer.key, () => new Fifo<Waiter>());
     await new Promise<void>((resolve) => queue.push({ consumer, amount, resolve }));
   }
 

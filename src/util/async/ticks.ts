@@ -44,8 +44,7 @@ export function everyTick(clock: Clock, ms: number, callback: () => void): Dispo
 }
 
 function timerAt(clock: Clock, at: number): SharedTimer {
-  const pending = timers.get(clock) ?? new Map<number, SharedTimer>();
-  timers.set(clock, pending);
+  const pending = timers.getOrInsertComputed(clock, () => new Map<number, SharedTimer>());
   const existing = pending.get(at);
   if (existing !== undefined) return existing;
   const callbacks = new Set<() => void>();

@@ -49,8 +49,7 @@ export class Firewall {
    */
   async set(prefix: string, tables: Tables, family: Family = "iptables"): Promise<void> {
     const key = `${family} ${prefix}`;
-    const set = this.#sets.get(key) ?? { family, prefix, wanted: tables };
-    this.#sets.set(key, set);
+    const set = this.#sets.getOrInsertComputed(key, () => ({ family, prefix, wanted: tables }));
     if (!isDeepStrictEqual(set.wanted, tables)) set.wanted = { ...tables };
     if (set.applied === set.wanted) return;
     await this.#queue.run(family, async () => {

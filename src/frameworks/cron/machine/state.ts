@@ -129,8 +129,7 @@ export class State {
 
   /** Stores the job's state at the end of the step, together with these changes. */
   save(job: Job, ...changes: readonly PipelineChange[]): void {
-    const pending = this.#changed.get(job) ?? new Map<string, PipelineChange>();
-    this.#changed.set(job, pending);
+    const pending = this.#changed.getOrInsertComputed(job, () => new Map<string, PipelineChange>());
     for (const change of changes) pending.set(change.key, change);
   }
 

@@ -12,8 +12,7 @@ export class Throttle {
 
   /** Returns when the principal may write again. Without authentication, there is no limit. */
   charge(principal: string, bytes: number, now: number): number {
-    const budget = this.#budgets.get(principal) ?? new WriteBudget(principal !== "");
-    this.#budgets.set(principal, budget);
+    const budget = this.#budgets.getOrInsertComputed(principal, () => new WriteBudget(principal !== ""));
     budget.queued(bytes, now);
     // `Cron` bounds the pending bytes itself.
     budget.stored(bytes);

@@ -55,8 +55,7 @@ export class Calendar {
 
   #daysOf(length: number, firstWeekday: number): number[] {
     const kind = length * 7 + firstWeekday;
-    const days = this.#daysByKind.get(kind) ?? this.#findDays(length, firstWeekday);
-    this.#daysByKind.set(kind, days);
+    const days = this.#daysByKind.getOrInsertComputed(kind, () => this.#findDays(length, firstWeekday));
     return days;
   }
 

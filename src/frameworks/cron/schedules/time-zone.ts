@@ -65,7 +65,7 @@ export class TimeZone {
     return earlier > current ? Math.max(instant + current, this.nextTransition(instant - DAY_MS) - 1 + earlier) : instant + current;
   }
 
-  /** The first instant after `instant` that has another offset, or Infinity if there is none. */
+  /** Returns the first instant after `instant` that has another offset, or Infinity if the offset never changes again. */
   nextTransition(instant: number): number {
     const transition = typeof this.#zone === "number" ? null : zoned(instant, this.#zone).getTimeZoneTransition("next");
     return transition?.epochMilliseconds ?? Infinity;

@@ -177,8 +177,16 @@ export class Catalog {
 
   #entryOf({ owner, digest }: ImageId, now: number): Entry {
     const key = imageKey({ owner, digest });
-    const entry = this.entries.get(key) ?? { owner, digest, storedAt: 0, neededAt: now, pendingUntil: 0, lastClaim: 0, uses: [], isRemoved: false };
-    this.entries.set(key, entry);
+    const entry = this.entries.getOrInsertComputed(key, () => ({
+      owner,
+      digest,
+      storedAt: 0,
+      neededAt: now,
+      pendingUntil: 0,
+      lastClaim: 0,
+      uses: [],
+      isRemoved: false,
+    }));
     return entry;
   }
 }

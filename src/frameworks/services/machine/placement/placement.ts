@@ -86,8 +86,7 @@ export function uncountLocations(state: State, service: Service): void {
 }
 
 function spreadsOf(service: Service, runVersion: string, app: App): Map<string, Counter<string>> {
-  const spreads = service.spreads.get(runVersion) ?? countSpreads(service, runVersion, app);
-  service.spreads.set(runVersion, spreads);
+  const spreads = service.spreads.getOrInsertComputed(runVersion, () => countSpreads(service, runVersion, app));
   return spreads;
 }
 

@@ -66,8 +66,7 @@ function meetsConstraints(state: State, service: Service, home: HomeRecord, runV
   // An instance of this version has met them there, and still counts in them.
   if (agent === undefined || instancesAt(state, home).some(({ record }) => record.runVersion === runVersion)) return true;
   const { constraints } = withoutGrouping(app);
-  const results = matches.get(app) ?? new WeakMap<AgentReport, boolean>();
-  matches.set(app, results);
+  const results = matches.getOrInsertComputed(app, () => new WeakMap<AgentReport, boolean>());
   if (!results.has(agent)) results.set(agent, firstObstacle(agentRules(state.placement, app), agent) === undefined);
   if (results.get(agent) === false) return false;
   const withoutPatterns = constraints.filter(({ operator }) => !operator.endsWith("LIKE"));

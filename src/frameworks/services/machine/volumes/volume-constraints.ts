@@ -86,8 +86,7 @@ function isKnown({ versions }: Service, volume: VolumeRecord, field: string): bo
 
 function meets(constraint: Constraint, value: string | undefined, spread: Counter<string>, budget: Budget): boolean {
   if (value === undefined || (constraint.operator !== "LIKE" && constraint.operator !== "UNLIKE")) return isSatisfied(constraint, value, spread);
-  const results = matched.get(constraint) ?? new Map<string, boolean>();
-  matched.set(constraint, results);
+  const results = matched.getOrInsertComputed(constraint, () => new Map<string, boolean>());
   if (!results.has(value) && budget.matches-- > 0) results.set(value, isSatisfied(constraint, value, spread));
   return results.get(value) ?? true;
 }

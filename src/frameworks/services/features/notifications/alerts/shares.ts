@@ -55,8 +55,7 @@ export class Shares {
     }
     const label = pool === "host" ? `on ${name}` : isShareFull && name !== "" ? `of ${name}` : "";
     const key = `summary/${problem.source}/${label}`;
-    const excess = this.#excess.get(key) ?? { examples: [], host: pool === "host" ? host : undefined, label, count: 0 };
-    this.#excess.set(key, excess);
+    const excess = this.#excess.getOrInsertComputed(key, () => ({ examples: [], host: pool === "host" ? host : undefined, label, count: 0 }));
     excess.count += 1;
     if (excess.examples.length < MAX_EXAMPLES) excess.examples.push(problem);
   }

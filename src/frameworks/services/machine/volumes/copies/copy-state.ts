@@ -89,8 +89,7 @@ export class CopyState {
   }
 
   watch(token: string): Watch {
-    const watch = this.watches.get(token) ?? { retryAt: 0, operateAt: 0, failures: 0, renewedAt: 0, probeAt: 0 };
-    this.watches.set(token, watch);
+    const watch = this.watches.getOrInsertComputed(token, () => ({ retryAt: 0, operateAt: 0, failures: 0, renewedAt: 0, probeAt: 0 }));
     return watch;
   }
 }
