@@ -46,9 +46,12 @@ async function api(method, path, body?) {
 const deployed = () => eventually("the end of all deployments", async () => (await api("GET", "/v2/deployments")).body.length === 0);
 
 test.serial("apply waits for the rollout, and scale, dry run, update and rollback change what DNS lists", async (t) => {
-  const applied = await service("apply", file(webService("shop/web", { instances: 2, colour: "red" })));
+  const refused = await service("apply", file(webService("shop/web", { instances: 2, colour: "red" })));
+  t.not(refused.code, 0);
+  t.regex(refused.err, /line \d+, column 1: colour: is unknown/);
+  const applied = await service("apply", file(webService("shop/web", { instances: 2 })));
   t.like(applied, { code: 0, out: "/shop/web: create\n" });
-  t.regex(applied.err, /warning: line \d+, column 1: colour[^]*\/shop\/web: 2\/2 ready\n$/);
+  t.regex(applied.err, /\/shop\/web: 2\/2 ready\n$/);
   t.deepEqual(await texts("web.shop"), ["one", "one"]);
   t.deepEqual(await eventually("the standby's first answer", () => resolverOf(standby).resolve4("web.shop.marathon.mesos")), ["127.0.0.1"]);
 

@@ -155,8 +155,13 @@ inBrowser("an update that needs the port of its own old instance says so", async
 });
 
 inBrowser("fields of other formats are answered with the field that was meant", async (t) => {
-  const path = file({ id: "fields", cmd: "sleep 600", image: "nginx", replicas: 3, memory: 512 });
-  await prints(t, ["service", "apply", "--dry-run", path], "container.docker", "Did you mean instances?", "Did you mean mem?");
+  for (const [fields, remedy] of [
+    [{ image: "nginx" }, "container.docker"],
+    [{ replicas: 3 }, "Did you mean instances?"],
+    [{ memory: 512 }, "Did you mean mem?"],
+  ] as const) {
+    await prints(t, ["service", "apply", "--dry-run", file({ id: "fields", cmd: "sleep 600", ...fields })], remedy);
+  }
 });
 
 inBrowser("a maintenance window is named", async (t) => {
