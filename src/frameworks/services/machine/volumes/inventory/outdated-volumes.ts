@@ -24,7 +24,7 @@ export function holdOutdatedVolumes(state: State): void {
   for (const service of state.services.values()) {
     if (service.volumes.size === 0 || isRemoving(service) || currentVersion(service).app.refillsVolumes === true) continue;
     for (const volume of service.volumes.values()) {
-      if (volume.set !== undefined || !predatesRestore(state, volume.token) || isInUse(state, service, volume)) continue;
+      if (!isPlainInBackup(state, volume) || isInUse(state, service, volume)) continue;
       if (silent.every((agentId) => agentId === volume.agentId) && describeEarlierData(state, volume) === undefined) continue;
       holdIndex(state, service, volume);
       for (const instance of launchedAt(service, volume.index)) reviewInstance(state, instance);
@@ -45,6 +45,11 @@ export function describeOutdatedVolume(state: State, volume: VolumeRecord): stri
   if (hosts.length > 0) sentences.push(`Newer data may be on a host that has not reported: ${hosts.join(", ")}`);
   else if (found === undefined) sentences.push("No host in contact has reported another volume of the service");
   return sentences.join(". ");
+}
+
+/** A launch can give it snapshots before the restore has settled. That begins a new lineage. */
+function isPlainInBackup(state: State, { token, set }: VolumeRecord): boolean {
+  return predatesRestore(state, token) && (set === undefined || !predatesRestore(state, set.lineage));
 }
 
 /** A wipe or a switch stops the instance. So one that has outlasted the restore shows that its volume is current. */

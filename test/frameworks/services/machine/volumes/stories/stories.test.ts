@@ -509,3 +509,13 @@ test("I65: an outdated plain volume gets no traffic while the host of the newest
   const showReady = (name, world) => name.startsWith("restore etcd") && (world.instances = () => [{ index: 0, isReady: true }]);
   t.regex(play(story, undefined, showReady), /^I65: an outdated plain volume gets traffic/);
 });
+
+test("21.7 an outdated plain volume is also held if it gets snapshots before the restore has settled", (t) => {
+  const conversion = [
+    ["switch copies off", 0, 6],
+    ["switch copies on", 0, 0],
+  ];
+  const marks = new Map();
+  t.is(play({ steps: [...conversion, ["back up etcd", 0, 0], ["wipe", 0, 12], ["restore etcd", 0, 12]] }, marks), undefined);
+  t.true(marks.has("a held outdated plain volume"));
+});
