@@ -98,7 +98,8 @@ export class Mesarch implements Engine {
 
   up({ name, profile }: Project): Promise<string> {
     const options = `--publish --build --builder podman --yes --timeout 3m ${profile === undefined ? "" : `--profile ${profile}`}`;
-    return this.host.sh(`cd ${name}; mesarch service apply ${COMPOSE_FILES.join(" ")} ${options} 2>&1`);
+    // One project edits a file that its container has changed, and the comparison needs the result.
+    return this.host.sh(`cd ${name}; mesarch service apply ${COMPOSE_FILES.join(" ")} ${options} --no-require-edits 2>&1`);
   }
 
   async hasEnded({ name }: Project, service: string): Promise<boolean> {
