@@ -260,7 +260,7 @@ test("a copy is kept and restored with its removed service, and purged with it",
   cluster.act(commands.remove);
   cluster.act(purge, removal(cluster));
   cluster.run(2 * MINUTE);
-  t.deepEqual([cluster.volumeHosts, cluster.agents.map(reservedOn), [...cluster.store.keys()]], [[], [{}, {}, {}], ["format"]]);
+  t.deepEqual([cluster.volumeHosts, cluster.agents.map(reservedOn), [...cluster.store.keys()]], [[], [{}, {}, {}], []]);
 });
 
 test("a wiped volume has a new lineage, and its copy is destroyed or kept with the old data", (t) => {
