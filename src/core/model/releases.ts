@@ -9,6 +9,9 @@ export const CURRENT_SERVICES_FEATURE = "safeDefaults";
 const UPGRADE_REMEDY = `Upgrade every host to ${OLDEST_PEER_RELEASE} first, or stop all masters and agents and upgrade them together: see docs/upgrade/README.md`;
 const OLDEST = numbersOf(OLDEST_PEER_RELEASE)!;
 
+/** An ingress reports no version. One whose request lacks `knowsPassthrough` would ignore the passwords or the TLS mode of routes. */
+export const OLD_INGRESS_ERROR = `this ingress is older than ${OLDEST_PEER_RELEASE}, and would serve routes without their protection. Upgrade mesarch on its host, and restart mesarch-ingress`;
+
 /** Returns why a daemon with this version is refused, with the remedy. A build whose version is not a release number is accepted. */
 export function releaseError(daemon: string, version: string): string | undefined {
   const difference = numbersOf(version)

@@ -10,8 +10,8 @@ export const SENT_FOR_PREVIOUS_RELEASE = {
   greeting: { protocol: 5, supportsNetwork: true },
   /** In the network part of the cluster's status. Without it, the command refuses to isolate or encrypt the network. */
   networkStatus: { supportsProtection: true },
-  /** In an ingress's request for its table. Without them, the framework reports it as outdated, and repeats shared certificates. */
-  feedRequest: { knowsPassthrough: true, sharesCertificates: true },
+  /** In an ingress's request for its table. Without it, the framework repeats shared certificates. */
+  feedRequest: { sharesCertificates: true },
   /** In the header `mesarch-features` of the services framework. Without them, the command refuses canaries, and gives wrong warnings. */
   servicesFeatures: [
     ...["health", "events", "usage", "pastInstances", "notifications", "renewal", "images", "uploads", "backups", "copies", "durability"],

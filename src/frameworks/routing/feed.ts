@@ -29,6 +29,8 @@ export const UNKNOWN_POSITION: FeedPosition = { feed: "unknown", revision: 0, sn
 export interface FeedRequest extends IngressStatus {
   /** Identifies the process. */
   readonly id: string;
+  /** The reader enforces every protection of a route. The endpoint refuses a request without it (13.1). */
+  readonly knowsPassthrough?: true | undefined;
   readonly received?: FeedPosition | undefined;
   /** The position of the table that is in effect. */
   readonly applied?: FeedPosition | undefined;

@@ -45,7 +45,7 @@ export async function followRoutingTable(options: FollowerOptions): Promise<void
   while (!signal.aborted) {
     let pauseMs = BATCH_MS;
     try {
-      const page = await poll(options, { id, ...SENT_FOR_PREVIOUS_RELEASE.feedRequest, received, applied });
+      const page = await poll(options, { id, knowsPassthrough: true, ...SENT_FOR_PREVIOUS_RELEASE.feedRequest, received, applied });
       if (page === undefined) continue;
       copy.add(page);
       received = page.position;

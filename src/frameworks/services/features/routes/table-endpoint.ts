@@ -1,4 +1,5 @@
 /** The endpoint from which ingresses read the routing table. */
+import { OLD_INGRESS_ERROR } from "../../../../core/model/releases.ts";
 import { MAX_FAILURE_LENGTH } from "../../../../core/model/problems/telemetry.ts";
 import { isIp } from "../../../../core/model/network/host-port.ts";
 import { type ApiRequest, type ApiResponse, MesarchError } from "../../../../sdk/index.ts";
@@ -27,6 +28,7 @@ export async function routingTable({ services }: ApiContext, { user, headers, qu
   }
   const document = await inTurns(parseDocumentInSteps(new TextEncoder().encode(query.get("request") ?? "{}")));
   const request = new Field(document).object(readRequest);
+  if (!new Field(document).has("knowsPassthrough")) throw new MesarchError("refused", OLD_INGRESS_ERROR);
   const page = await pollWhileActive(services, signal, (machine, ended) => pollRoutingTable(machine, request, ended));
   return json(page, 200, { "cache-control": "no-store" });
 }

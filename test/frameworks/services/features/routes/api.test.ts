@@ -8,7 +8,8 @@ import { idle, startApi } from "../../api/in-process.ts";
 import { app } from "../../definitions.ts";
 
 const APPLY = "PUT /mesarch/v1/services";
-const FEED = `GET ${FEED_PATH}?request=${JSON.stringify({ id: "a", host: "192.0.2.1" })}`;
+const INGRESS = { id: "a", host: "192.0.2.1", knowsPassthrough: true };
+const FEED = `GET ${FEED_PATH}?request=${JSON.stringify(INGRESS)}`;
 const routed = (id: string, ...routes: object[]) => idle(id, { routes });
 const labels = { HAPROXY_GROUP: "external", HAPROXY_0_VHOST: "shop.example, www.shop.example" };
 const urlsOf = (routes = []) => routes.map(({ url }) => url);
@@ -170,7 +171,7 @@ test("labels that an earlier release stored publish nothing until the file is ap
 test("only admins accept a restore, and tenants do not see what it has left over", async (t) => {
   const { call, succeed } = await startApi(t);
   const kept = { routes: 1, certificates: 0, examples: ["shop.example"] };
-  const request = encodeURIComponent(JSON.stringify({ id: "a", host: "192.0.2.1", kept }));
+  const request = encodeURIComponent(JSON.stringify({ ...INGRESS, kept }));
   const poll = () => call(`GET /mesarch/v1/routing-table?request=${request}`, undefined, "mesarch-ingress", { "sec-mesarch-client": "ingress" });
   t.deepEqual((await poll()).entries, []);
   t.deepEqual((await succeed("GET /mesarch/v1/accept-restore", undefined, "viewer")).ingresses, [{ host: "192.0.2.1", ...kept }]);
@@ -184,7 +185,7 @@ test("only admins accept a restore, and tenants do not see what it has left over
 
 test("only admins forget an ingress, and not one that is in contact", async (t) => {
   const { call } = await startApi(t);
-  const request = encodeURIComponent(JSON.stringify({ id: "a", host: "192.0.2.1", saved: { feed: "unknown", revision: 0, snapshotRevision: 0 } }));
+  const request = encodeURIComponent(JSON.stringify({ ...INGRESS, saved: { feed: "unknown", revision: 0, snapshotRevision: 0 } }));
   await call(`GET /mesarch/v1/routing-table?request=${request}`, undefined, "mesarch-ingress", { "sec-mesarch-client": "ingress" });
   for (const principal of ["bob", "operator"])
     t.like(await call("DELETE /mesarch/v1/ingresses/192.0.2.1", undefined, principal), { code: "refused" });
@@ -204,10 +205,18 @@ test("only a name's owner and admins may ask for its renewal", async (t) => {
   t.like(await renew("ann", "plain.shop.example"), { code: "invalid" });
 });
 
+test("13.1 an ingress that would ignore the protection of routes gets no table", async (t) => {
+  const { call } = await startApi(t);
+  const request = JSON.stringify({ ...INGRESS, knowsPassthrough: undefined });
+  const error = await call(`GET ${FEED_PATH}?request=${request}`, undefined, INGRESS_PRINCIPAL, { [CLIENT_HEADER]: "ingress" });
+  t.like(error, { code: "refused" });
+  t.regex(error.message, /older than 0\.9\.0.*restart mesarch-ingress/);
+});
+
 test("the feed takes a report of many draining instances", async (t) => {
   const { call, context } = await startApi(t);
   const report = drainingReport(Array.from({ length: 5_000 }, (_, i) => String(i)));
-  const request = encodeURIComponent(JSON.stringify({ id: "a", host: "192.0.2.1", ...report }));
+  const request = encodeURIComponent(JSON.stringify({ ...INGRESS, ...report }));
   await call(`GET ${FEED_PATH}?request=${request}`, undefined, INGRESS_PRINCIPAL, { [CLIENT_HEADER]: "ingress" });
   const stored = context.services.machine.read((state) => state.of(RoutingState).ingresses.get("a"));
   t.like(stored, report);
