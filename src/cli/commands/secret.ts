@@ -34,7 +34,7 @@ export const define: Define = (command, io) => {
       const allowed = ["allowEmpty", "allowBareCertificate"].filter((option) => set.getOptionValue(option) === true);
       const query = ["details", ...allowed].map((parameter) => `${parameter}=true`).join("&");
       const reply = await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?${query}`, body });
-      await reportStored(client, name, (reply || {}) as Partial<StoredSecret>);
+      await reportStored(client, name, reply as StoredSecret);
       await noteInvalidCertificates(client, name, body);
     }),
   );

@@ -199,7 +199,7 @@ test.serial("the agent refuses other tenants, and operators if it runs with --no
     t.not((await as("eve", ...args)).code, 0);
   }
   const task = await secured.operator.task(await inside("echo $MESOS_TASK_ID"));
-  const { agent, containerId } = await taskLocation(task, async () => []);
+  const { agent, containerId } = taskLocation(task);
   using asEve = await secured.operatorOf("eve").containersAt(agent);
   await t.throwsAsync(asEve.channel(containerId, { kind: "copyOut", path: "stdout" }, new AbortController().signal), { code: "refused" });
   const audit = await eventually("the audit log", () => /eve/.exec(fs.readFileSync(secured.file("agent-audit"), "utf8"))?.input);
@@ -207,7 +207,7 @@ test.serial("the agent refuses other tenants, and operators if it runs with --no
 });
 
 test.serial("a caller's copies are bounded, and ended ones make room", async (t) => {
-  const { agent, containerId } = await taskLocation(await secured.operator.task(await inside("echo $MESOS_TASK_ID")), async () => []);
+  const { agent, containerId } = taskLocation(await secured.operator.task(await inside("echo $MESOS_TASK_ID")));
   using asBob = await secured.operatorOf("bob").containersAt(agent);
   const all = new AbortController();
   const open = () => asBob.channel(containerId, { kind: "copyIn", path: ".", name: "a" }, AbortSignal.any([all.signal]));
