@@ -1,10 +1,12 @@
 /** Follows docs/start/production.md on the guest, for its first host only: the Debian package, then `mesarch setup`. */
 import { execFile } from "node:child_process";
-import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { unitFile } from "../../src/cli/daemons/systemd-units.ts";
+import { OLDEST_PEER_RELEASE } from "../../src/core/model/releases.ts";
+import { Report } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { buildImage, makeLayer } from "../agent/images/image-world.ts";
 import type { Guest } from "./guest.ts";
 
@@ -60,6 +62,7 @@ export async function installEarlier(guest: Guest, checkout: string): Promise<vo
     const manifest = JSON.parse(await readFile(join(checkout, "package.json"), "utf8"));
     const cwd = join(scratch, "package");
     for (const path of manifest.files) await cp(join(checkout, path), join(cwd, path), { recursive: true });
+    await reportSupportedRelease(join(cwd, "dist/src/bundle"));
     // npm would build the checkout again.
     await writeFile(join(cwd, "package.json"), JSON.stringify({ ...manifest, scripts: {} }));
     const archive = (await run("npm", ["pack", "--silent"], { cwd })).stdout.trim();
@@ -67,6 +70,19 @@ export async function installEarlier(guest: Guest, checkout: string): Promise<vo
     // Types and source maps are half of the files, and each file takes time in the guest.
     await run("find", [staged, "-type", "f", "(", "-name", "*.map", "-o", "-name", "*.d.*ts", ")", "-delete"]);
   });
+}
+
+/** The masters refuse that release's agent, but its tasks can outlast any number of upgrades. To start some, it reports a later version. */
+async function reportSupportedRelease(bundle: string): Promise<void> {
+  const field = Report.encode(Report.fromPartial({ version: OLDEST_PEER_RELEASE })).finish();
+  const [tag, value] = [(field[0]! & 0x7f) | (field[1]! << 7), field.subarray(2)];
+  const inReport = /(?=registrationNonce: \w+\.registrationNonce,\s*storedEpoch:)/;
+  for (const name of await readdir(bundle)) {
+    const code = await readFile(join(bundle, name), "utf8");
+    if (!name.endsWith(".js") || !inReport.test(code)) continue;
+    return writeFile(join(bundle, name), code.replace(inReport, `_unknownFields: { ${tag}: [Uint8Array.of(${value.join()})] }, `));
+  }
+  throw new Error("GUEST_EARLIER must be a built checkout of release aa42bfb4");
 }
 
 export async function writeImage(scratch: string, target: string): Promise<void> {
