@@ -191,7 +191,9 @@ test("a replacement during a deployment stays in that trace, and links to the lo
 test("only an ingress that traces requests gets the key of the marks, which outlasts a takeover", async (t) => {
   const { call } = await startApi(t);
   const poll = (status) =>
-    call(`GET ${FEED_PATH}?request=${JSON.stringify({ ...status, knowsPassthrough: true })}`, undefined, "mesarch-ingress", { "sec-mesarch-client": "ingress" });
+    call(`GET ${FEED_PATH}?request=${JSON.stringify({ ...status, knowsPassthrough: true })}`, undefined, "mesarch-ingress", {
+      "sec-mesarch-client": "ingress",
+    });
   const { traceKey } = await poll({ id: "a", host: "192.0.2.1", tracesRequests: true });
   t.is(Buffer.from(traceKey, "base64").length, 32);
   t.like(await poll({ id: "b", host: "192.0.2.2", tracesRequests: true }), { traceKey });
