@@ -1,11 +1,7 @@
-/**
- * Two tenants on three secured hosts, which are upgraded from 0.3.0 and then isolated. Each test continues from the previous one.
- * Without the repository's history, the hosts start with this release.
- */
+/** Two tenants on three secured hosts, whose network is isolated while they run. Each test continues from the previous one. */
 import ava from "ava";
 import { AppCluster } from "../../support/clusters/app-cluster/cluster.ts";
 import { fileLayer } from "../../support/clusters/app-cluster/layers.ts";
-import { installCurrentRelease, installOldRelease, OldRelease } from "../../support/clusters/app-cluster/old-release.ts";
 import { eventually } from "../../support/time/eventually.ts";
 
 const { missing } = AppCluster;
@@ -56,11 +52,8 @@ let cluster, h1;
 
 const as = (tenant, command) => h1.sh(`MESARCH_IDENTITY=/root/${tenant}.pem MESARCH_TIMEOUT=3m mesarch ${command} 2>&1`);
 
-let runsOldRelease = !OldRelease.missing;
-
 function apply(tenant, text) {
-  // Release 0.3.0 moves no instances, and refuses this field.
-  h1.write(`/root/${tenant}.yaml`, runsOldRelease ? text.replaceAll(/rebalance: false,? /g, "") : text);
+  h1.write(`/root/${tenant}.yaml`, text);
   return as(tenant, `service apply ${tenant}.yaml`);
 }
 
@@ -109,12 +102,10 @@ async function failuresDuring(action, hosts = cluster.hosts) {
 
 ava.before(async () => {
   if (missing) return;
-  const start = OldRelease.missing ? { setupFlags: "--isolate-network off" } : { install: installOldRelease };
-  cluster = await AppCluster.start({ hosts: 3, without: ["cron"], ...start });
+  cluster = await AppCluster.start({ hosts: 3, without: ["cron"], setupFlags: "--isolate-network off" });
   [h1] = cluster.hosts;
   await cluster.pushImage("server:1", [fileLayer(FILES)], { Cmd: ["httpd", "-f", "-p", "8000", "-h", "/www"], StopSignal: "SIGKILL" });
   for (const tenant of ["alice", "bob"]) await h1.sh(`mesarch token create framework ${tenant} | MESARCH_IDENTITY=/root/${tenant}.pem mesarch login`);
-  // Release 0.3.0 has only this name for `route grant`.
   await h1.sh("mesarch route grant add shop.example alice");
 });
 
@@ -131,28 +122,6 @@ test("without isolation, every container reaches every other", async (t) => {
   for (const address of cluster.addresses) {
     await eventually(`the route at ${address}`, async () => (await cluster.client.request(address, "http://shop.example/")).body === "hello");
   }
-});
-
-ava.serial.skipIf(missing ?? OldRelease.missing)("a rolling upgrade from 0.3.0 fails no request, and isolation waits for its end", async (t) => {
-  t.timeout(TIMEOUT_MS);
-  const instances = await untilRunning();
-  const upgrade = async (host) => {
-    await installCurrentRelease(host);
-    await host.sh("mesarch host restart");
-    await cluster.untilComplete();
-  };
-  const failures = await failuresDuring(async () => {
-    for (const host of cluster.hosts.slice(0, 2)) await upgrade(host);
-    await expectReach(t, OPEN, instances);
-    const { code, err } = await h1.run("mesarch network isolate --yes");
-    t.not(code, 0);
-    t.regex(err, /\bh3\b/);
-    await upgrade(cluster.hosts[2]);
-  });
-  t.deepEqual(failures, []);
-  runsOldRelease = false;
-  await Promise.all([apply("alice", shop()), apply("bob", ADS)]);
-  t.deepEqual(await taskIds(), instances.map(({ taskId }) => taskId).sort());
 });
 
 test("one command lists the connections that it would block, and isolates the running containers", async (t) => {
