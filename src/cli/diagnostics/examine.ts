@@ -12,6 +12,7 @@ import { hostPaths } from "../host/layout.ts";
 import { readMtuProbing } from "../host/mtu-probing.ts";
 import { protectionIn, readWorkloads, type Workloads } from "../workload-health.ts";
 import { examineAccess } from "./access-checks.ts";
+import { examineCloudMetadata } from "./cloud-metadata-checks.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import { type ClusterReading, readCluster } from "./cluster-access.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
@@ -93,6 +94,11 @@ export async function examine(client: Client, options: Values<typeof examineOpti
         ...checkVolumes(protectionIn(workloads), now),
         ...(await examineExposure(client.operator, facts)),
         ...dataDefaults,
+        ...(await examineCloudMetadata(
+          facts,
+          workloads.services && frameworkApi(client, "services"),
+          workloads.jobs && frameworkApi(client, "cron"),
+        )),
       ],
     },
     daemons,
