@@ -21,6 +21,8 @@ interface VolumeSettings {
   readonly tmpfs?: TmpfsOptions | undefined;
   /** The key `external`, if it says that the volume exists already. */
   readonly external?: Field | undefined;
+  /** The key `name`, under which Docker stores the volume. */
+  readonly name?: Field | undefined;
 }
 
 export interface VolumeUse extends VolumeSettings {
@@ -88,9 +90,23 @@ export function findUses(drafts: readonly Draft[]): VolumeUse[] {
   // A copy of a read-only path would not show what another mount writes there.
   const isKept = ({ key, mount }: VolumeUse): boolean =>
     mount.path === undefined || (!mount.target.startsWith(INIT_DIRECTORY) && written.some((other) => overlaps(key, other)));
+  refuseSharedNames(candidates);
   const uses = mountTmpfsVolumes(candidates.filter(isKept));
   warnOfSeparateParts(uses.filter(({ mount }) => mount.path !== undefined));
   return uses;
+}
+
+/** In Docker, volumes with the same `name` are one volume. Here they would have separate data. */
+function refuseSharedNames(uses: readonly VolumeUse[]): void {
+  const firstByName = new Map<string, VolumeUse>();
+  for (const use of uses) {
+    const { draft, mount, name } = use;
+    if (name === undefined) continue;
+    const first = firstByName.getOrInsert(name.string(), use).mount.source;
+    if (first === mount.source) continue;
+    const remedy = `Mount ${first} in its place. To keep two volumes, remove name.`;
+    draft.project.report.refuse(name, `is also the name of ${first}, but the two volumes would not share their data`, remedy);
+  }
 }
 
 /** A writable file has a volume of its own, and the key of a directory above the project does not contain those of the project. */
@@ -150,6 +166,7 @@ function readSettings(keys: Keys, report: Report): VolumeSettings {
   if (tmpfs === undefined) keys.unsupported("driver_opts", remedy);
   else keys.ignore("driver_opts");
   const external = keys.read("external", (field) => (field.node.kind === "object" || field.boolean() ? field : undefined));
+  const name = keys.read("name", (field) => (field.string() === "" ? undefined : field));
   keys.withoutEffect("name", "A volume belongs to its project.");
   keys.ignore("labels");
   const settings = keys.object("x-mesarch", (own) => {
@@ -157,5 +174,5 @@ function readSettings(keys: Keys, report: Report): VolumeSettings {
     if (host !== undefined) for (const key of ["size", "perInstance"]) own.get(key)?.refuse("cannot be combined with host", "Remove one of them.");
     return { host, size: own.read("size", readMebibytes), perInstance: own.flag("perInstance") };
   });
-  return { ...settings, tmpfs, external };
+  return { ...settings, tmpfs, external, name };
 }

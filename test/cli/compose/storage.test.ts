@@ -225,3 +225,11 @@ test("a file without imageVolumes gives no consent to delete the data of a servi
     [[], [], ["/shop/db"]],
   );
 });
+
+test("two volumes with one name are refused, because Docker would share their data", (t) => {
+  const file = (second: string): string => `
+services: { a: { image: a, volumes: ["one:/data", "one:/again"] }, b: { image: b, volumes: ["two:/data"] } }
+volumes: { one: { name: uploads }, two: { name: ${second} } }`;
+  t.throws(() => translate(file("uploads")), { message: /volumes.two.name: is also the name of one/ });
+  t.notThrows(() => translate(file("cache")));
+});
