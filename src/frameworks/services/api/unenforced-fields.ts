@@ -6,7 +6,12 @@ import { hasOwnAddress } from "../definitions/isolation.ts";
 /** The fields of isolation that `after` adds. */
 export function addedIsolationFields(before: App | undefined, after: App): ("allowFrom" | "outbound")[] {
   if (!hasOwnAddress(after)) return [];
-  return (["allowFrom", "outbound"] as const).filter((name) => after[name] !== undefined && before?.[name] === undefined);
+  return (["allowFrom", "outbound"] as const).filter((name) => restricts(after, name) && !restricts(before, name));
+}
+
+/** `allowFrom: ["*"]` describes a network without isolation correctly. */
+function restricts(app: App | undefined, name: "allowFrom" | "outbound"): boolean {
+  return app?.[name] !== undefined && (name === "outbound" || !app.allowFrom!.includes("*"));
 }
 
 /** `lacksIsolation` is called only if a definition adds such a field. */
@@ -15,9 +20,7 @@ export async function refuseUnenforcedFields(
   storedOf: (id: string) => App | undefined,
   lacksIsolation: () => Promise<boolean>,
 ): Promise<void> {
-  // `allowFrom: ["*"]` describes a network without isolation correctly.
-  const restrictionsOf = (app: App): string[] =>
-    addedIsolationFields(storedOf(app.id), app).filter((name) => name === "outbound" || !app.allowFrom!.includes("*"));
+  const restrictionsOf = (app: App): string[] => addedIsolationFields(storedOf(app.id), app);
   const app = apps.find((each) => restrictionsOf(each).length > 0);
   if (app === undefined) return;
   const fields = restrictionsOf(app).map((name) => (name === "outbound" ? "outbound: false (in Compose, an internal network)" : name));

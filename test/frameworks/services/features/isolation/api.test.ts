@@ -83,6 +83,7 @@ test("a cluster that lacks isolation refuses a new allowFrom or outbound in ever
     t.is((await call(APPLY, { ...app, mem: 64 })).code, undefined);
   }
   t.is((await call(APPLY, contained("/open", { allowFrom: ["*"] }))).code, undefined);
+  t.regex((await call(APPLY, contained("/open", { allowFrom: ["/reports"] }))).message, /allowFrom would have no effect/);
 });
 
 test("apply warns if a service has more kinds of clients than its policy holds", async (t) => {
