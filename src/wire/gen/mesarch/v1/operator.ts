@@ -304,7 +304,7 @@ export interface HangLeader {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/** The cluster keeps the latest 50 reports. Masters up to release 0.6.0 know neither this call nor the next. */
+/** The cluster keeps up to 50 reports. Masters up to release 0.6.0 know neither this call nor the next. */
 export interface StoreDrillReport {
   /** As in docs/reference/drills.md. At most 16 KiB. */
   json: string;
