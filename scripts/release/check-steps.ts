@@ -8,7 +8,7 @@
  */
 import { ALLOWED_SKIPS, npm, type Step } from "./run-steps.ts";
 
-/** What the check has yet to see pass. */
+/** The steps and test files that have not passed yet. */
 export interface Remaining {
   readonly steps: readonly string[];
   readonly files: readonly string[];
