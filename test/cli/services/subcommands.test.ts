@@ -24,6 +24,7 @@ const RESPONSES = {
   "GET grants": [{ target: "a.test", principal: "bob" }],
   "GET acme": { directory: "https://ca.test" },
   "POST acme/renew/a.test": { nextOrderAt: 0 },
+  "PUT secrets/key": { name: "key", isChanged: true, changedAt: null, outdatedServices: ["/web"] },
   "GET secrets": [{ name: "key", changedAt: null, outdatedServices: [] }],
   "GET accept-restore": { ingresses: [], services: [], serviceCount: 0 },
 };

@@ -49,10 +49,10 @@ test("the older and shorter forms of a file are redacted too", (t) => {
   });
 });
 
-test("a viewer keeps commands and labels, also those that are named like secret fields", (t) => {
+test("a viewer keeps a command's program and the labels, also those that are named like secret fields", (t) => {
   const app = { cmd: "a b", labels: { uri: "http://a/?b" }, secrets: { env: { source: "a" } } };
-  t.deepEqual(definitionWithoutSecrets(app), app);
-  t.is(placeholderField(definitionWithoutSecrets({ ...app, healthChecks: [{ path: "/?a" }] })), "healthChecks[0].path");
+  t.deepEqual(definitionWithoutSecrets(app), { ...app, cmd: "a (hidden)" });
+  t.is(placeholderField(definitionWithoutSecrets({ ...app, cmd: "a", healthChecks: [{ path: "/?a" }] })), "healthChecks[0].path");
 });
 
 test("the messages of an earlier release lose the query of a check, and its definitions stay whole", (t) => {

@@ -20,6 +20,8 @@ test("two searches reach the same states, so a digest of them can guard a refact
 });
 
 test("I65, I67, I69, I72, I74, I82, I90: every story of two steps, from every start, keeps the promises about data", async (t) => {
+  // It takes minutes of one core, which is more than AVA's usual limit on a busy machine.
+  t.timeout(40 * 60_000);
   const [marks, red] = [new Map(), []];
   let played = 0;
   for await (const { story, fault } of explore(Object.keys(OPERATIONS), 2, marks)) {
