@@ -6,6 +6,7 @@ import type { Output } from "../../src/core/master/step/output.ts";
 import { defaultMasterSettings } from "../../src/core/master/step/settings.ts";
 import { plainCaller } from "../../src/core/model/access/caller.ts";
 import { Digest } from "../../src/core/model/digest.ts";
+import { OLDEST_PEER_RELEASE } from "../../src/core/model/releases.ts";
 import { Resources } from "../../src/core/model/resources/resources.ts";
 import { Tables } from "../../src/core/registry/tables.ts";
 import type { OperatorCall } from "../../src/core/views/queries.ts";
@@ -110,6 +111,7 @@ class Leader {
       registrationNonce: `n${index}`,
       tasks: { count, sum: sumText },
       listed: false,
+      version: OLDEST_PEER_RELEASE,
       held: [],
     };
     this.#step({ kind: "agentReport", session, report });

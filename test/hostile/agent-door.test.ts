@@ -256,10 +256,10 @@ test("a forged peer with an address that is none does not end the process, with 
       stream.end();
       await once(stream, "end");
     }
-    // Its link closed: the master tries to reach it, and cannot.
-    await until(() => rig.telemetry.lines.some(({ message }) => message.startsWith(`the link to queued-${index} closed`)), "an attempt");
     rig.server.apply([{ key: `cand/queued-${index}.i-queued-${index}.1` }]);
   }
+  // The end of a stream without a proof says nothing about a master (2.19).
+  t.false(rig.telemetry.lines.some(({ message }) => message.startsWith("the link to queued-")));
   t.is(await rig.trouble(), undefined);
 });
 
