@@ -76,6 +76,13 @@ export class Tab {
     await this.page.locator("main").getByText(text).filter({ visible: true }).first().waitFor();
   }
 
+  /** Opens the folded commands and labels. */
+  async unfold(): Promise<void> {
+    const folds = this.page.locator("main summary").getByText("Show", { exact: true });
+    await folds.first().waitFor();
+    for (const fold of await folds.all()) await fold.click();
+  }
+
   /** Waits until the page has a title and nothing on it is loading. */
   async loaded(): Promise<void> {
     await this.page.locator("h1").waitFor();

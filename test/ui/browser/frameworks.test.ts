@@ -74,6 +74,7 @@ inBrowser("a service is listed, shown with its instances and its fields as text,
   await page.getByRole("group", { name: "Ready" }).getByText("2 of 2").waitFor();
   t.is((await web()).counts.running, 2);
   await follow(tab, "Definition");
+  await tab.unfold();
   await tab.shows(`note=${HOSTILE}`);
   await follow(tab, "Instances");
   await follow(tab, "/shop/web #1");
@@ -204,6 +205,7 @@ inBrowser("a job shows its next and past runs, and is run, paused and resumed", 
   const tab = await site.open(t, "bob", "cron");
   await tab.shows("0 3 29 2 *");
   await follow(tab, "report");
+  await tab.unfold();
   await tab.shows(job.command);
   await tab.shows("No run has ended yet");
   const nextRuns = tab.page.locator("section", { hasText: "Next runs" });
@@ -263,6 +265,7 @@ inBrowser("a secret is set, and a service that uses it shows its logs and events
   for (const line of [`#0 | ${HOSTILE}`, `#1 | ${HOSTILE}`, "#1 | oops"]) await page.getByRole("log").getByText(line).waitFor();
   await follow(tab, "Instances");
   await follow(tab, "/talk #1");
+  await tab.unfold();
   t.is(await page.locator("dd pre").innerText(), cmd);
   await follow(tab, "‹ /talk");
   await follow(tab, "Usage");

@@ -43,6 +43,8 @@ inBrowser("a task's page shows its timeline, its fields as text, and charts that
   const { page } = tab;
   await page.getByRole("list", { name: "Timeline" }).getByText("Running").waitFor();
   t.is(await page.locator("h1").textContent(), HOSTILE);
+  t.false(await page.locator("dd pre").isVisible(), "a command may hold a password");
+  await tab.unfold();
   await tab.shows(`${HOSTILE}=${HOSTILE}`);
   await page.getByRole("link", { name: HOSTILE }).waitFor();
   await tab.shows(`${ECHO} # ${HOSTILE}`);
