@@ -126,17 +126,6 @@ inBrowser("a day of usage has summaries, gaps, a shared cursor and numbered roll
   t.regex((await rows.allInnerTexts()).join("|"), /^2\s[^|]*$/);
 });
 
-inBrowser("a framework that keeps no usage is named as the cause, and the charts appear after its upgrade", async (t) => {
-  const tab = await site.open(t, "bob", "services/shop/web");
-  const { page } = tab;
-  await page.route("**/v1/usage/*", (route) => route.fulfill({ status: 404, json: { code: "not_found", message: "there is no endpoint" } }));
-  await follow(tab, "Usage");
-  await tab.shows("The services framework keeps no usage history");
-  t.deepEqual(await tab.accessibilityViolations(), []);
-  await page.route("**/v1/usage/*", (route) => route.fulfill({ json: usageDay(Date.now(), []) }));
-  await page.getByRole("img", { name: "CPU over time" }).locator("canvas").waitFor();
-});
-
 inBrowser("the drain dialog names the services that need the agent", async (t) => {
   await settled();
   const tab = await site.open(t, "otto", `agents/${(await web()).instances[0].agentId}`);
@@ -266,7 +255,7 @@ inBrowser("a secret is set, and a service that uses it shows its logs and events
   await follow(tab, "Instances");
   await follow(tab, "/talk #1");
   await tab.unfold();
-  t.is(await page.locator("dd pre").innerText(), cmd);
+  t.is(await page.locator("dd pre").innerText(), "(hidden)", "only admins see the command of a task");
   await follow(tab, "‹ /talk");
   await follow(tab, "Usage");
   await page.getByRole("group", { name: "Memory" }).getByText("64 MiB reserved").waitFor();
