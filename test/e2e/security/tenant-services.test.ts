@@ -29,6 +29,7 @@ test.before(async () => {
 test.after.always(() => secured?.[Symbol.asyncDispose]());
 
 const service = (name, ...args) => secured.cluster.command("service", ...args, `--identity=${secured.file(name)}`);
+const data = (name, ...args) => secured.cluster.command("data", ...args, `--identity=${secured.file(name)}`);
 const secret = (name, ...args) => secured.cluster.command("secret", ...args, `--identity=${secured.file(name)}`);
 function apply(name, definition) {
   writeFileSync(secured.file("definition.json"), JSON.stringify(definition));
@@ -177,17 +178,17 @@ onHost("6.11: an operator may suspend a service with volumes, but only its owner
 });
 
 onHost("6.11: only the owner and admins restore, wipe or purge volumes, and another tenant does not see them", async (t) => {
-  t.notRegex((await service("bob", "removed")).out, /data/);
-  t.regex((await service("otto", "removed")).out, /\/data /);
-  const codes = (...args) => Promise.all(["bob", "otto"].map(async (name) => (await service(name, ...args)).code));
-  t.deepEqual(await codes("restore", "data"), [3, 4]);
-  t.deepEqual(await codes("purge", "data", "--yes"), [3, 4]);
+  t.notRegex((await data("bob", "kept")).out, /data/);
+  t.regex((await data("otto", "kept")).out, /\/data /);
+  const codes = (run, ...args) => Promise.all(["bob", "otto"].map(async (name) => (await run(name, ...args)).code));
+  t.deepEqual(await codes(service, "restore", "data"), [3, 4]);
+  t.deepEqual(await codes(data, "purge", "data", "--yes"), [3, 4]);
   t.like(await service("ann", "restore", "data"), { code: 0 });
-  t.deepEqual(await codes("wipe", "data", "0", "--yes"), [3, 4]);
+  t.deepEqual(await codes(data, "wipe", "data", "0", "--yes"), [3, 4]);
   const container = { type: "MESOS", volumes: [{ containerPath: "data", mode: "RW", persistent: { size: 32 } }] };
   t.like(await apply("eve", { ...SLEEPER, id: "data", role: "eve", container }), { code: 0 });
   t.like((await api("eve", "GET", "/mesarch/v1/volumes/data")).body, [{ size: 32 }]);
-  t.like(await service("eve", "purge", "mine", "--yes"), { code: 0 });
+  t.like(await data("eve", "purge", "mine", "--yes"), { code: 0 });
 });
 
 onHost("6.11: an owner whose new credential lists another user gets its services running as that user", async (t) => {
