@@ -56,7 +56,7 @@ await build(command);
 
 // This is npm's `bin`. Node needs `--` before the script, or it reads the file of an `--env-file` among the user's arguments. A first line
 // with `env -S` would fail with BusyBox, so the file starts as a shell script. To JavaScript, its second line is a string and a comment.
-const LAUNCHER = ["#!/bin/sh", '":" //; exec node -- "$0" "$@"'];
+const LAUNCHER = ["#!/usr/bin/env /bin/sh", '":" //; exec node -- "$0" "$@"'];
 const main = join(commands, "main.js");
 writeFileSync(main, [...LAUNCHER, readFileSync(main, "utf8")].join("\n"));
 const map = JSON.parse(readFileSync(`${main}.map`, "utf8"));
