@@ -258,7 +258,7 @@ test("a forged peer with an address that is none does not end the process, with 
     }
     rig.server.apply([{ key: `cand/queued-${index}.i-queued-${index}.1` }]);
   }
-  // The end of a stream without a proof says nothing about a master (2.19).
+  // The master ignores a closed stream whose peer has not proved its identity (2.19).
   t.false(rig.telemetry.lines.some(({ message }) => message.startsWith("the link to queued-")));
   t.is(await rig.trouble(), undefined);
 });
