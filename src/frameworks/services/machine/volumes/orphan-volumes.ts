@@ -70,7 +70,7 @@ export function orphanVolumeWarnings(state: State, changes: readonly ServiceChan
     .map(({ id }) => `${id} gets empty volumes, because the restored backup lacks those of its earlier instances; see mesarch service status ${id}`);
 }
 
-function endedOrphans({ orphans }: State, id: string, principal: string): DescribedOrphan[] {
+export function endedOrphans({ orphans }: State, id: string, principal: string): DescribedOrphan[] {
   return [...orphans.endedByService.get(id)].filter((orphan): orphan is DescribedOrphan => orphan.record.launch?.owner === principal);
 }
 

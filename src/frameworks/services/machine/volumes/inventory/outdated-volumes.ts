@@ -1,36 +1,62 @@
 /**
  * A plain volume shows neither its index nor its age, so the one that a restored backup of etcd has may have been replaced since (21.7).
+ * Only an instance that was launched on a volume shows its index.
  *
- *   when the restore settles                           the index
- *   an instance from before it runs on the volume      keeps serving
- *   a disk has a volume that no record has             is held
- *   another host has not reported                      is held
- *   otherwise                                          serves
+ *   when the restore settles                                       the index
+ *   an instance of the index has a volume that no record has       is held
+ *   an instance from before the restore runs on the volume         keeps serving
+ *   a disk has a volume that no record has, of an unknown index    is held
+ *   another host has not reported                                  is held
+ *   otherwise                                                      serves
  */
 import { TaskState } from "../../../../../sdk/index.ts";
 import { reviewInstance } from "../../instances/instances.ts";
+import { ownedOrphans } from "../../instances/orphan-traffic.ts";
+import { hasUnrecordedVolume } from "../../instances/orphans.ts";
 import { parseTaskId, predatesRestore } from "../../instances/task-ids.ts";
 import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../../state.ts";
 import { isAgentAway, launchedAt, orphansOn } from "../copies/sets.ts";
-import { persistenceId } from "../volume-resources.ts";
+import { endedOrphans } from "../orphan-volumes.ts";
+import { persistenceId, tokenOf } from "../volume-resources.ts";
 import { MAX_SILENT } from "./decision.ts";
-import { describeEarlierData, holdIndex } from "./empty-volumes.ts";
+import { describeEarlierData, holdIndex, keptFinds } from "./empty-volumes.ts";
 import { hostOf } from "./found-sets.ts";
+import { unrecordedVolumes } from "./unrecorded-volumes.ts";
 
 /** Call it before the restore is stored as settled. Nothing has got traffic by then, and no later term repeats an accepted hold. */
 export function holdOutdatedVolumes(state: State): void {
   const silent = silentAgents(state);
   for (const service of state.services.values()) {
     if (service.volumes.size === 0 || isRemoving(service) || currentVersion(service).app.refillsVolumes === true) continue;
+    const later = laterVolumes(state, service);
     for (const volume of service.volumes.values()) {
-      if (!isPlainInBackup(state, volume) || isInUse(state, service, volume)) continue;
-      if (silent.every((agentId) => agentId === volume.agentId) && describeEarlierData(state, volume) === undefined) continue;
+      if (!isPlainInBackup(state, volume) || !mayBeOutdated(state, service, volume, later, silent)) continue;
       holdIndex(state, service, volume);
       for (const instance of launchedAt(service, volume.index)) reviewInstance(state, instance);
       state.dirty.add(service);
     }
   }
+}
+
+/** The volumes that no record has, and on which an instance was launched. */
+interface LaterVolumes {
+  readonly tokens: ReadonlySet<string>;
+  readonly indexes: ReadonlySet<number>;
+}
+
+function laterVolumes(state: State, { record: { id, owner } }: Service): LaterVolumes {
+  const orphans = [...ownedOrphans(state, id, owner.principal), ...endedOrphans(state, id, owner.principal)];
+  const launches = orphans.map(({ record }) => record.launch).filter((launch) => hasUnrecordedVolume(state, launch));
+  return { tokens: new Set(launches.map(({ volumeToken }) => volumeToken!)), indexes: new Set(launches.map(({ index }) => index)) };
+}
+
+function mayBeOutdated(state: State, service: Service, volume: VolumeRecord, later: LaterVolumes, silent: readonly string[]): boolean {
+  if (later.indexes.has(volume.index)) return true;
+  if (isInUse(state, service, volume)) return false;
+  if (keptFinds(state, volume).length > 0) return true;
+  if (unrecordedVolumes(state, volume).some(({ volumeId }) => !later.tokens.has(tokenOf(volumeId)))) return true;
+  return silent.some((agentId) => agentId !== volume.agentId);
 }
 
 /** Explains the hold, and names the places that may have newer data. */
@@ -52,7 +78,7 @@ function isPlainInBackup(state: State, { token, set }: VolumeRecord): boolean {
   return predatesRestore(state, token) && (set === undefined || !predatesRestore(state, set.lineage));
 }
 
-/** A wipe or a switch stops the instance. So one that has outlasted the restore shows that its volume is current. */
+/** A wipe or a switch stops the instance, unless its host is cut off. So one that has outlasted the restore indicates that its volume is current. */
 function isInUse(state: State, service: Service, volume: VolumeRecord): boolean {
   // The masters report the tasks of the backup until their agent has connected.
   if (isSilent(state, volume.agentId)) return false;

@@ -85,3 +85,40 @@ test("21.7 a plain volume is not held if only its own host is silent", (t) => {
   cluster.run(MINUTE);
   t.deepEqual([cluster.service().counts.ready, holdOf(cluster)], [1, undefined]);
 });
+
+test("21.7 an instance that has outlived a wipe gets no traffic beside its successor", (t) => {
+  const cluster = running();
+  const [restore, host] = [cluster.backUp(), cluster.agentOn(volumeOf(cluster).host)];
+  cluster.setReachable(host, false);
+  cluster.run(12 * SECOND);
+  cluster.act(wipe, volumeOf(cluster).persistenceId, { keeps: true });
+  cluster.run(12 * SECOND);
+  const later = volumeOf(cluster);
+  restore();
+  cluster.setReachable(host, true);
+  cluster.run(2 * MINUTE);
+  t.is(cluster.liveTasks("/web").length, 2);
+  t.deepEqual(
+    cluster.instances().filter(({ isReady }) => isReady),
+    [],
+  );
+  t.regex(holdOf(cluster), new RegExp(`${later.persistenceId} on ${later.host}`));
+});
+
+test("21.7 the later volume of one index does not hold another, whose host is silent", (t) => {
+  const cluster = new CopyCluster(3, {}, { watchHosts: true });
+  cluster.define({ durability: undefined, instances: 2, constraints: [["hostname", "UNIQUE"]] });
+  cluster.run(20 * SECOND);
+  const restore = cluster.backUp();
+  const [first, second] = cluster.machine.queries.volumes("/web");
+  cluster.act(wipe, second.persistenceId, { keeps: true });
+  cluster.run(20 * SECOND);
+  cluster.setReachable(cluster.agentOn(first.host), false);
+  restore();
+  cluster.run(2 * MINUTE);
+  const held = cluster.service().notices.filter(({ code }) => code === "volume_lost");
+  t.deepEqual(
+    held.flatMap(({ indexes }) => indexes),
+    [second.index],
+  );
+});
