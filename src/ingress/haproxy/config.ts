@@ -5,6 +5,7 @@ import type { KeepAliveServers } from "../keep-alive.ts";
 import { MAPS, type Plan, TRACE_MAPS } from "../plan.ts";
 import type { IngressSettings } from "../settings.ts";
 import { pools } from "./backends.ts";
+import { HARDENING_SECTIONS, NO_CHROOT } from "./changed-defaults.ts";
 import { SHARES_TABLE } from "./connection-shares.ts";
 import { ownFrontends, secondStep, successor } from "./frontends.ts";
 import { GRPC_ERRORS_SECTION } from "./grpc-errors.ts";
@@ -77,6 +78,7 @@ global
   tune.maxrewrite ${HEADER_RESERVE}
   tune.http.maxhdr ${MAX_HEADERS}
 ${ONE_STREAM_PER_CONNECTION}
+${NO_CHROOT}
 .if version_atleast(3.0)
   tune.memory.hot-size ${THREAD_CACHE_BYTES}
 .endif
@@ -85,6 +87,8 @@ ${ONE_STREAM_PER_CONNECTION}
 .endif
   ssl-default-bind-options ssl-min-ver TLSv1.2
   ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
+
+${HARDENING_SECTIONS}
 
 defaults
   mode http

@@ -5,11 +5,11 @@ import { ALL_ADDRESSES, type IngressSettings, ownPorts } from "../settings.ts";
 import { forwardingRules } from "./forwarding-rules.ts";
 import { IS_GRPC_CALL, reroutingServers } from "./http2.ts";
 import { clientLimitRules } from "./max-connections.ts";
-import { CERTIFICATE_LIST, FLAGS_FILE, FRONTEND_PREFIX, mapFile, READY, SUCCESSOR } from "./names.ts";
+import { CERTIFICATE_LIST, FLAGS_FILE, FRONTEND_PREFIX, mapFile, READINESS, READY, SUCCESSOR } from "./names.ts";
 import { MISDIRECTED_RULE, passthroughRules, TERMINATION_SOCKET } from "./passthrough-config.ts";
 import { respond } from "./responses.ts";
 import { routingRules } from "./routing-rules.ts";
-import { SECOND_STEP_SOCKET, secondStepBackend } from "./second-step.ts";
+import { READINESS_BACKEND, READINESS_RULES, SECOND_STEP_SOCKET, secondStepBackend } from "./second-step.ts";
 import { firstTraceRules, laterTraceRules, passOnTrace } from "./trace-rules.ts";
 
 /** HAProxy's usual formats, between the client's address and the service. */
@@ -81,9 +81,11 @@ function healthFrontend({ ports }: Plan, settings: IngressSettings, hasTable: bo
   option httpclose
   ${respond(200, "ok")} if { path /livez }
   http-request set-var(txn.reason) '${reason}'
-  ${respond(200, "ok")} if { path /readyz } { var(txn.reason) -m str ${READY} }
+  http-request allow if { path /readyz } { var(txn.reason) -m str ${READY} }
   ${respond(503, "not ready: %[var(txn.reason)]", "lf-string")} if { path /readyz }
-  ${respond(404, "this port has only /livez and /readyz")}`;
+  ${respond(404, "this port has only /livez and /readyz")}
+  default_backend ${READINESS}
+${READINESS_BACKEND}`;
 }
 
 /** Some load balancers send the PROXY header in their health checks too, and others do not. It begins with PROXY, or with CR LF CR LF NUL. */
@@ -135,6 +137,7 @@ export function secondStep(settings: IngressSettings): string {
 frontend second-step
   bind ${SECOND_STEP_SOCKET} mode 600 accept-proxy
 ${settings.accessLog === undefined ? "  no log" : LOG_RULES.http.join("\n").replace("%ft", `${FRONTEND_PREFIX}%fp`)}
+${READINESS_RULES}
   http-request set-var(txn.client) req.hdr_ip(x-real-ip)${laterTraceRules(settings, HTTP_SERVICE)}
 ${routingRules(settings, "second")}`;
 }

@@ -18,6 +18,8 @@ export const UPGRADES_TABLE = "upgrades";
 export const SECOND_STEP = "writes";
 /** With HAProxy 2, a write whose body is still arriving passes it between the two steps. */
 export const RELAY = "relay";
+/** The backend through which /readyz reaches the second step. */
+export const READINESS = "readiness";
 export const SUCCESSOR = "successor";
 /** The backend for the connections of the HTTPS port that are not passed through. */
 export const TERMINATION = "termination";

@@ -21,6 +21,7 @@ import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 import { runProgramSync, TOOL_TIMEOUT_MS } from "../../util/programs/run-program.ts";
+import { NO_MEMORY_IN_CORE_FILES } from "./changed-defaults.ts";
 import { CONFIG_DIRECTORY, CONFIG_FILE, FLAGS_FILE } from "./names.ts";
 import { Control, MASTER_SOCKET, type Processes } from "./control.ts";
 
@@ -121,7 +122,7 @@ export class Haproxy {
   async #start(program: string): Promise<void> {
     await using log = await open(this.#path(LOG_FILE), "a");
     const command = [program, "-W", "-S", `unix@${MASTER_SOCKET},mode,600`, "-f", this.#path(CONFIG_FILE)];
-    const child = spawn("/bin/sh", ["-c", 'read -r line && exec "$@" </dev/null', "sh", ...command], {
+    const child = spawn("/bin/sh", ["-c", `${NO_MEMORY_IN_CORE_FILES}; read -r line && exec "$@" </dev/null`, "sh", ...command], {
       cwd: this.#directory,
       env: { PATH: SYSTEM_PATH, ...MALLOC_SETTINGS },
       detached: true,

@@ -19,7 +19,8 @@ import { ONE_STEP_MARK } from "../route-maps.ts";
 import type { IngressSettings } from "../settings.ts";
 import { httpShareRules } from "./connection-shares.ts";
 import { STAYS_ON_HTTP2 } from "./http2.ts";
-import { RELAY, SECOND_STEP } from "./names.ts";
+import { READINESS, RELAY, SECOND_STEP } from "./names.ts";
+import { respond } from "./responses.ts";
 import { passOnTrace } from "./trace-rules.ts";
 
 export const SECOND_STEP_SOCKET = `unix@${SECOND_STEP}.sock`;
@@ -63,6 +64,22 @@ export const FIRST_STEP_RULES = `  http-request set-var(txn.target) var(txn.back
 
 /** For the backends of the second step, to which the first one reports a cancelled request only by closing its connection. */
 export const PASS_ON_CANCELLATION = "  option abortonclose";
+
+/** /readyz gets its 200 from the second step, so an ingress that can serve only reads is not ready. */
+export const READINESS_BACKEND = `
+backend ${READINESS}
+  retries 0
+  timeout server 5s
+  http-request del-header x-real-ip
+  http-error status 503 content-type text/plain string "not ready: HAProxy cannot connect to its own sockets\\n" hdr cache-control no-store
+  server second-step ${SECOND_STEP_SOCKET} ${SERVER_OPTIONS}`;
+
+/** The first step gives this header to the request of every client. */
+const IS_READINESS_CHECK = "!{ req.fhdr(x-real-ip) -m found }";
+
+/** The first rules of the second step. */
+export const READINESS_RULES = `  http-request set-log-level silent if ${IS_READINESS_CHECK}
+  ${respond(200, "ok")} if ${IS_READINESS_CHECK}`;
 
 /** The PROXY header carries the client's port for the access log. */
 export function secondStepBackend(settings: IngressSettings): string {

@@ -1,15 +1,18 @@
 /** What the ingress accepts from clients and load balancers, and what it tells services about them. */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
+import { readFileSync, renameSync } from "node:fs";
 import http2 from "node:http2";
 import { Agent } from "node:http";
 import { connect, createServer } from "node:net";
+import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import tls from "node:tls";
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { parsePasswords } from "../../../src/frameworks/services/features/routes/machine/password-files.ts";
 import { servePasswords } from "../../../src/ingress/passwords/server.ts";
+import { Linux } from "../../support/prerequisites.ts";
 import { eventually } from "../../support/time/eventually.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
@@ -95,6 +98,36 @@ test("with the PROXY protocol, health checks work with and without its header", 
   const rig = await openRig(t, { proxyProtocol: [BALANCER] });
   await rig.apply({});
   for (const header of ["", PROXY_V1, PROXY_V2]) t.regex(await send(rig.options.healthPort, { header, target: "lb/readyz" }), /^HTTP\/1.. 200 /);
+});
+
+test("a client with a public address can write, and its headers keep their underscores", async (t) => {
+  const rig = await openRig(t, { proxyProtocol: [BALANCER] });
+  await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+  for (const method of ["GET", "POST"]) {
+    const socket = connect({ host: LOOPBACK, port: rig.options.httpPort, localAddress: BALANCER });
+    socket.write(`PROXY TCP4 11.0.0.9 11.0.0.1 40000 80\r\n${method} /headers HTTP/1.0\r\nhost: a.test\r\napi_key: 7\r\n\r\n`);
+    t.like(bodyOf(await text(socket)), { api_key: "7", "x-real-ip": "11.0.0.9" });
+  }
+});
+
+test("an ingress is not ready while writes cannot reach their second step", async (t) => {
+  const syslog = await openSyslog(t);
+  const rig = await openRig(t, { accessLog: syslog.target });
+  await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+  const readiness = () => rig.request("any/readyz", { port: rig.options.healthPort, headers: { "x-real-ip": "192.0.2.1" } });
+  const socket = join(rig.options.directory, "writes.sock");
+  renameSync(socket, `${socket}.away`);
+  t.like(await readiness(), { status: 503, body: "not ready: HAProxy cannot connect to its own sockets\n" });
+  renameSync(`${socket}.away`, socket);
+  t.like(await readiness(), { status: 200, body: "ok\n" });
+  t.is(await rig.get("a.test/readyz", { method: "POST", body: "x" }), "webx");
+  await syslog.lineWith("POST /readyz");
+  t.false(syslog.lines.some((line) => line.includes("GET /readyz")));
+});
+
+test.skipIf(Linux.missing)("a core file of HAProxy has none of its memory", async (t) => {
+  const rig = await openRig(t);
+  t.is(readFileSync(`/proc/${await rig.worker()}/coredump_filter`, "utf8"), "00000000\n");
 });
 
 test("the access log names the real client and the service of a request or TCP connection", async (t) => {
