@@ -8,6 +8,7 @@ import { MesarchError, toMesarchError } from "../util/base/errors.ts";
 import { delegateDenial } from "../core/authorization/delegation.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
 import { type Caller, type EdgeCaller, type Grant, type Kind, MASTER_TOKEN_LIFE_MS, readGrant, TOKEN_LIFE_MS } from "../core/model/access/caller.ts";
+import { authorOf, holderError } from "../core/model/access/holder.ts";
 import type { HolderStream, Identities } from "../core/interfaces/identities.ts";
 import type { TlsMaterial } from "../core/interfaces/server-security.ts";
 import {
@@ -63,7 +64,7 @@ export interface ClusterAuthorityOptions {
 }
 
 /** The kinds of caller that may request a certificate. Masters issue their own. */
-const ENROLLED: readonly (Kind | undefined)[] = ["framework", "viewer", "operator", "admin", "agent"];
+const ENROLLED: readonly (Kind | undefined)[] = ["framework", "reader", "viewer", "operator", "admin", "agent"];
 /** Limits on pending requests: in total, and for each principal. */
 const MAX_PENDING = 1_000;
 const MAX_PENDING_PER_PRINCIPAL = 20;
@@ -71,6 +72,7 @@ const MAX_PENDING_PER_PRINCIPAL = 20;
 const PAUSE_MS = 25;
 const CHECK_INTERVAL_MS = 60 * 60_000;
 const RETRY_MS = 5_000;
+const NO_HOLDER = "a token for an agent or a master has no holder, because the host must outlast the person who added it";
 const NO_JOINS = "Masters join with a token only in a cluster that mesarch setup created. See docs/cluster/manual-setup.md for other clusters.";
 
 export class ClusterAuthority implements Identities, Disposable {
@@ -206,13 +208,15 @@ export class ClusterAuthority implements Identities, Disposable {
     if (grant === undefined || !(isJoinToken || grant.project !== undefined || ENROLLED.includes(grant.kind)))
       throw new MesarchError(
         "invalid",
-        "tokens can only be created for frameworks, viewers, operators, admins, agents and the deployers of a project",
+        "tokens can only be created for frameworks, readers, viewers, operators, admins, agents and the deployers of a project",
         {
           remedy: grant?.kind === "master" ? NO_JOINS : undefined,
         },
       );
     if (grant.principal === "" && grant.kind !== "agent")
       throw new MesarchError("invalid", `a token for a ${grant.kind} needs the name of its principal`);
+    const invalid = grant.holder === undefined ? undefined : isJoinToken || grant.kind === "agent" ? NO_HOLDER : holderError(grant.holder);
+    if (invalid !== undefined) throw new MesarchError("invalid", invalid);
     if (!(lifeMs >= TOKEN_LIFE_MS.min && lifeMs <= TOKEN_LIFE_MS.max))
       throw new MesarchError("invalid", "a token's lifetime must be between 1 minute and 3650 days");
     if (caller.session !== undefined) throw new MesarchError("refused", "a browser session cannot create tokens, which would outlive it");
@@ -230,8 +234,10 @@ export class ClusterAuthority implements Identities, Disposable {
     const version = this.#records?.revocations?.()?.version;
     const lineage = tokenLineage(caller, grant, lifeMs, version?.stamp ?? 0);
     const marksDrills = caller.kind === "admin" && grant.kind === "framework" && grant.principal === caller.principal;
-    const token = await this.#requireAuthority().token({ ...grant, marksDrills }, lifeMs, now, lineage, version?.clusterId);
-    await this.#recorder.record(issuedToken(grant, tokenInfo(token)!, caller.principal, now));
+    // What an admin creates for the admin's own use ends with that person's access.
+    const held = { ...grant, holder: grant.holder ?? (marksDrills ? caller.holder : undefined) };
+    const token = await this.#requireAuthority().token({ ...held, marksDrills }, lifeMs, now, lineage, version?.clusterId);
+    await this.#recorder.record(issuedToken(held, tokenInfo(token)!, authorOf(caller) ?? "", now));
     return token;
   }
 

@@ -7,7 +7,7 @@ import { readConfigTree, type ConfigNode } from "../core/model/config-node.ts";
 import type { Credential } from "./authentication.ts";
 
 /** Agents and masters cannot be guests: they authenticate with certificates. */
-const KINDS: readonly Kind[] = ["framework", "viewer", "operator", "admin"];
+const KINDS: readonly Kind[] = ["framework", "viewer", "operator", "admin", "reader"];
 export const GUEST_MEMBERS = ["kind", "roles", "users"] as const;
 type GuestFields = { readonly [M in (typeof GUEST_MEMBERS)[number]]?: ConfigNode };
 

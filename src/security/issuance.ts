@@ -53,8 +53,8 @@ export function issuedIdentity(
 type Details = Pick<IssuedCredential, "isToken" | "expiresMs" | "createdBy" | "tokenGeneration" | "authority">;
 
 function listed(grant: Grant, { id, parents, stamp }: Lineage, nowMs: number, details: Details): IssuedCredential[] {
-  const { kind, principal } = grant;
-  const texts = [grantText(grant), grantText({ kind, principal }), grantText({ kind, principal: principal.slice(0, 100).toWellFormed() })];
+  const { kind, principal, holder } = grant;
+  const texts = [grantText(grant), grantText({ kind, principal, holder }), grantText({ kind, principal: principal.slice(0, 100).toWellFormed() })];
   const text = texts.find(({ length }) => length <= MAX_LISTED_GRANT)!;
   const { expiresMs, createdBy } = details;
   return [

@@ -34,7 +34,7 @@ export interface TestAgent {
 
 export interface TestIdentityOptions {
   /** Default `framework`. */
-  readonly kind?: "framework" | "viewer" | "operator" | "admin";
+  readonly kind?: "framework" | "reader" | "viewer" | "operator" | "admin";
   /** Default for a framework: `*` and the principal's name. */
   readonly roles?: readonly string[];
   /** The users that it may run tasks as. Default for a framework: the account of this process. */

@@ -37,9 +37,9 @@ export class AgentAccess {
     const { facts, policy, runOf } = this.#options;
     const found = facts();
     const target = await found?.sandboxOwnerOf(runOf(launchId));
-    const denied = denial(policy, caller, "accessSandbox", target);
+    const denied = denial(policy, caller, "readLogs", target);
     if (denied !== undefined && found === undefined) throw new MesarchError("unavailable", "this agent is still recovering its tasks; try again");
-    requirePermission(policy, caller, "accessSandbox", target);
+    requirePermission(policy, caller, "readLogs", target);
   }
 
   /** Throws if the caller may not signal the task of this launch. An unknown launch has no owner. */

@@ -47,8 +47,8 @@ export class TerminalSessions {
   }
 }
 
-function keyOf(name: string, { kind, principal }: Caller): string {
-  return JSON.stringify([name, kind, principal]);
+function keyOf(name: string, { kind, principal, holder }: Caller): string {
+  return JSON.stringify([name, kind, principal, holder]);
 }
 
 export class TerminalSession {

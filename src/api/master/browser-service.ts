@@ -78,8 +78,8 @@ export class BrowserService {
   describe(caller: Caller, scheme: Scheme): Omit<SessionInfo, "login" | "hasPasswords"> {
     const { policy, views, allowsDrills } = this.#options;
     const { master, clusterId, leader } = views.view;
-    const { principal, kind } = caller;
-    const known = { master, caller: principal === "" || kind === undefined ? undefined : { principal, kind } };
+    const { principal, kind, holder } = caller;
+    const known = { master, caller: principal === "" || kind === undefined ? undefined : { principal, kind, ...(holder && { holder }) } };
     if (denial(policy, caller, "viewCluster") !== undefined)
       return { ...known, may: {}, clusterId: "", leader: "", masters: [], allowsDrills: false };
     return { ...known, may: permissionsOf(policy, caller), clusterId, leader, masters: this.#currentMasters(scheme), allowsDrills };

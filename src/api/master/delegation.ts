@@ -57,17 +57,20 @@ export class Delegation {
     if (typeof user === "string") return AuthorizeResponse.create({ unauthenticated: user });
     if (user.kind === "anybody") return AuthorizeResponse.create({ unauthenticated: AUTHENTICATION_REQUIRED.message });
     const { principal, project } = user;
+    const held = { holder: user.holder, credentialId: user.credential?.id };
     if (project !== undefined && request.acceptsDeployers === true) {
       const denials = request.checks.map(() => `${nameOf(user)} may only deploy ${project.id}`);
       const launch = request.launch && this.#judgeForOwner(project.owner, request.launch);
       // The prefix keeps the token's name apart from the principals that own things.
-      return AuthorizeResponse.create({ principal: `deployer:${principal}`, projectId: project.id, projectOwner: project.owner, denials, ...launch });
+      const deployer = { principal: `deployer:${principal}`, projectId: project.id, projectOwner: project.owner };
+      return AuthorizeResponse.create({ ...deployer, ...held, denials, ...launch });
     }
     const excluded = denial(policy, user, "viewCluster");
     const agent = user.kind === "agent" || user.kind === undefined ? principal : undefined;
     if (excluded !== undefined) return AuthorizeResponse.create({ unauthenticated: excluded, agent });
     return AuthorizeResponse.create({
       principal,
+      ...held,
       agent,
       isOpen: user.kind === undefined && policy.acls === undefined,
       denials: request.checks.map((check) => this.#checkDenial(user, check) ?? ""),

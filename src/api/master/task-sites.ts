@@ -10,7 +10,7 @@ import { requirePermission } from "../permission.ts";
 export type { AgentEndpoint };
 
 const actions: Readonly<Record<TaskOperation, Action>> = {
-  log: "accessSandbox",
+  log: "readLogs",
   files: "accessSandbox",
   file: "accessSandbox",
   download: "accessSandbox",

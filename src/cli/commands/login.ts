@@ -25,8 +25,9 @@ export const define: Define = (command, io) => {
       const identity = await enrolByToken(values.masters, token);
       const path = newUserIdentity(values.identity, io.env, values.context);
       await saveIdentity(path, identity);
-      const { kind, principal } = identity.grant!;
-      io.stderr.write(`logged in as ${kind} ${principal}; the certificate is in ${path} and is renewed automatically as you use it\n`);
+      const { kind, principal, holder } = identity.grant!;
+      const name = `${kind} ${principal}${holder === undefined ? "" : `, held by ${holder}`}`;
+      io.stderr.write(`logged in as ${name}; the certificate is in ${path} and is renewed automatically as you use it\n`);
       if (values.identity === undefined) await rememberMasters(path, values.masters, io);
     },
   );

@@ -4,6 +4,7 @@ import { duration, list, path, text } from "../config/declare.ts";
 import type { EtcdConfig } from "../config/etcd-options.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { type Grant, type Kind, KINDS, MASTER_TOKEN_LIFE_MS, TOKEN_LIFE_MS } from "../../core/model/access/caller.ts";
+import { holderError } from "../../core/model/access/holder.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { etcdConfigOf, hostEtcdOptions, hostEtcdSources } from "../host/etcd-options.ts";
@@ -25,6 +26,7 @@ const tokenOptions = {
     default: [],
     placeholder: "users",
   }),
+  holder: text({ doc: "The person who gets the token; NAME is then that person's team", placeholder: "person" }),
   project: text({ doc: "For a deployer: the existing project or group of services that it may deploy", placeholder: "name" }),
   for: duration({ doc: "How long the token is valid; default: a day, an hour for a master, or a year for a deployer", ...TOKEN_LIFE_MS }),
   authorityKey: path({ doc: "Create the token without a master, directly from etcd with this authority key file; use it for the first admin" }),
@@ -46,7 +48,10 @@ export const define: Define = (command, io) => {
   clientCommand(create, connectionOptions, tokenOptions).action(async (kind: string, name = "") => {
     const compiled = await compileOptions(create, { ...connectionOptions, ...tokenOptions }, io, () => [], sources);
     const { values } = compiled;
-    const grant = grantOf(kind, name, values.role, values.user);
+    const { holder } = values;
+    const invalid = holder === undefined ? undefined : holderError(holder);
+    if (invalid !== undefined) throw new UsageError(invalid);
+    const grant = { ...grantOf(kind, name, values.role, values.user), ...(holder !== undefined && { holder }) };
     if ((grant.kind === "deployer") !== (values.project !== undefined))
       throw new UsageError("a deployer needs --project, and no other kind has one: mesarch token create deployer ci --project shop");
     if (values.project !== undefined) {

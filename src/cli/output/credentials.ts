@@ -10,6 +10,8 @@ const MAX_NAMED = 20;
 
 const time = (ms: number | undefined): string | undefined => (ms === undefined ? undefined : `${new Date(ms).toISOString().slice(0, 16)}Z`);
 
+const HOLDER: Column<CredentialView> = { header: "HOLDER", value: (row) => row.holder };
+
 const common: readonly Column<CredentialView>[] = [
   { header: "ID", value: (row) => row.id },
   { header: "KIND", value: ({ kind, project }) => (project === undefined ? kind : `${kind} of ${project}`) },
@@ -44,7 +46,8 @@ export async function printCredentials(
   { credentials, incomplete, renewals }: CredentialList,
 ): Promise<void> {
   const hasOtherCa = renewals !== undefined || credentials.some(({ ca = "current" }) => ca !== "current");
-  await output.list(hasOtherCa ? { ...kind, columns: [...kind.columns, { header: "CA", value: (row) => row.ca }] } : kind, credentials);
+  const columns = credentials.some(({ holder }) => holder !== undefined) ? kind.columns.toSpliced(3, 0, HOLDER) : kind.columns;
+  await output.list({ ...kind, columns: hasOtherCa ? [...columns, { header: "CA", value: (row) => row.ca }] : columns }, credentials);
   if (renewals !== undefined) output.note(describeRenewals(renewals));
   if (incomplete) output.note("the list is full, so some valid credentials are missing; revoke those with mesarch identity revoke --principal NAME");
 }

@@ -81,10 +81,11 @@ export function denial(policy: Policy, caller: Caller, action: Action, about: Ac
 
 /**
  * Whether the rule table overrides the ACLs. An agent or a master may perform only its own actions, even if an ACL allows more to
- * everyone. As in Mesos, an executor's permissions follow from its token alone. So do those of a deployer.
+ * everyone. As in Mesos, an executor's permissions follow from its token alone. So do those of a deployer. A reader has its
+ * team's principal, and must not gain what the ACLs allow to the team's other members.
  */
 function ignoresAcls({ kind }: Caller, may: Rule["may"]): boolean {
-  return kind === "executor" || kind === "deployer" || ((kind === "agent" || kind === "master") && may[kind] === undefined);
+  return kind === "executor" || kind === "deployer" || ((kind === "agent" || kind === "master" || kind === "reader") && may[kind] === undefined);
 }
 
 /** Returns the reason if no caller may run anything as this user, and otherwise undefined. */
@@ -108,7 +109,7 @@ const isInScope: { readonly [S in Scope]: (caller: Caller, about: ActionTarget, 
 };
 
 function rolesOf({ kind, principal, roles }: Caller): readonly string[] {
-  if (roles !== undefined || kind !== "framework") return roles ?? [];
+  if (roles !== undefined || (kind !== "framework" && kind !== "reader")) return roles ?? [];
   // Principals may come from an external source, so a name that contains `%` must not act as a pattern.
   return principal.includes("%") ? [COMMON.role] : [COMMON.role, principal, `${principal}/%`];
 }
@@ -129,9 +130,9 @@ function covers(listed: string, role: string): boolean {
   return listed === role || listed === "%" || (listed.endsWith("/%") && isWithin(role, listed.slice(0, -2)));
 }
 
-export function nameOf({ principal, kind }: Caller): string {
+export function nameOf({ principal, kind, holder = principal }: Caller): string {
   if (principal === "") return "an unauthenticated caller";
-  return `${kind ?? "principal"} '${printable(principal)}'`;
+  return `${kind ?? "principal"} '${printable(principal)}'${holder === principal ? "" : ` (held by ${printable(holder)})`}`;
 }
 
 /** Formats the roles, user or name that the rule's description refers to. It reveals nothing else about another principal's objects. */

@@ -30,7 +30,9 @@ export interface Rule {
   readonly isExec?: true;
 }
 
-const readers = { framework: "own", viewer: "any", operator: "any", admin: "any" } as const;
+const readers = { framework: "own", reader: "own", viewer: "any", operator: "any", admin: "any" } as const;
+const readersByRole = { ...readers, framework: "roles", reader: "roles" } as const;
+const allUsers = { ...readers, framework: "any", reader: "any" } as const;
 const operators = { operator: "any", admin: "any" } as const;
 const byRole = { framework: "roles", operator: "roles", admin: "any" } as const;
 /** Frameworks that share a role must not be able to take each other's reservations and volumes away. */
@@ -74,11 +76,11 @@ export const rules = {
   viewFramework: { what: "see this framework", acl: "view_frameworks", may: readers },
   viewTask: { what: "see this task", acl: "view_tasks", may: readers },
   viewExecutor: { what: "see this executor", acl: "view_executors", may: readers },
-  viewRole: { what: "see this role", acl: "view_roles", may: { framework: "roles", viewer: "any", operator: "any", admin: "any" } },
-  viewQuota: { what: "see the quota of this role", acl: "get_quotas", may: { ...readers, framework: "roles" } },
-  viewCluster: { what: "see the state of the cluster", may: { framework: "any", viewer: "any", operator: "any", admin: "any" } },
-  viewMaintenanceSchedule: { what: "see the maintenance schedule", acl: "get_maintenance_schedules", may: { ...readers, framework: "any" } },
-  viewMaintenanceStatus: { what: "see the status of maintenance", acl: "get_maintenance_statuses", may: { ...readers, framework: "any" } },
+  viewRole: { what: "see this role", acl: "view_roles", may: readersByRole },
+  viewQuota: { what: "see the quota of this role", acl: "get_quotas", may: readersByRole },
+  viewCluster: { what: "see the state of the cluster", may: allUsers },
+  viewMaintenanceSchedule: { what: "see the maintenance schedule", acl: "get_maintenance_schedules", may: allUsers },
+  viewMaintenanceStatus: { what: "see the status of maintenance", acl: "get_maintenance_statuses", may: allUsers },
   viewFlags: { what: "see the flags", acl: "view_flags", may: { viewer: "any", ...operators } },
   viewMetrics: { what: "read this endpoint", acl: "get_endpoints", may: { viewer: "any", ...operators } },
   viewLog: { what: "read the log of this process", acl: "access_mesos_logs", may: operators },
@@ -100,11 +102,12 @@ export const rules = {
   viewDrillReports: { what: "read the reports of drills", may: { viewer: "any", ...operators } },
   viewCredentials: { what: "list tokens and identities", may: operators },
   revokeCredentials: { what: "revoke a token or an identity", may: { admin: "any" } },
-  endSession: { what: "end this browser session", may: { framework: "own", viewer: "own", operator: "own", admin: "own" } },
+  endSession: { what: "end this browser session", may: { framework: "own", reader: "own", viewer: "own", operator: "own", admin: "own" } },
   manageIdentities: { what: "create tokens, or replace the authority", may: { admin: "any" } },
 
   registerAgent: { what: "register as this agent", acl: "register_agents", may: { agent: "own" } },
   accessSandbox: { what: "read this sandbox", acl: "access_sandboxes", may: inSandboxes },
+  readLogs: { what: "read the logs in this sandbox", acl: "access_sandboxes", may: { ...inSandboxes, reader: "own" } },
   signalTask: { what: "send signals to this task", may: { framework: "own", ...operators } },
   viewContainer: { what: "see this container", acl: "view_containers", may: readers },
   startSession: {
@@ -135,7 +138,7 @@ export const rules = {
   joinMasters: { what: "speak as a master", may: { master: "any" } },
   watchLeader: {
     what: "ask who leads",
-    may: { framework: "any", viewer: "any", operator: "any", admin: "any", agent: "any", master: "any", deployer: "any" },
+    may: { ...allUsers, agent: "any", master: "any", deployer: "any" },
     orBy: "isLeaderPublic",
   },
   serveExecutor: { what: "speak as this executor", may: { executor: "own" } },

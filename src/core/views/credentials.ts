@@ -31,7 +31,7 @@ function viewOf({ authorities, revocations = NO_REVOCATIONS }: MetaRecord, entry
   if (grant === undefined) return undefined;
   const info = { type: isToken ? "token" : "certificate", id, parents, stamp, expiresMs, generation: isToken ? tokenGeneration : undefined } as const;
   const revoked = revokedReason(authorities?.tokenGeneration ?? 0, revocations.entries, grant, info) !== undefined;
-  const { kind, principal, roles = [], users = [] } = grant;
+  const { kind, principal, holder, roles = [], users = [] } = grant;
   const origin = isToken ? { createdBy: createdBy || undefined } : { tokenId: parents[0] };
   return {
     id,
@@ -43,6 +43,7 @@ function viewOf({ authorities, revocations = NO_REVOCATIONS }: MetaRecord, entry
     expiresMs,
     revoked,
     ...origin,
+    ...(holder !== undefined && { holder }),
     ...(grant.project && { project: grant.project.id }),
   };
 }

@@ -83,7 +83,7 @@ export function viewFilterKey(policy: Policy, caller: Caller): string {
 }
 
 function seesAll({ acls }: Policy, caller: Caller): boolean {
-  return acls === undefined && caller.kind !== "framework" && caller.kind !== "deployer" && !isIngress(caller);
+  return acls === undefined && caller.kind !== "framework" && caller.kind !== "reader" && caller.kind !== "deployer" && !isIngress(caller);
 }
 
 /** Returns the target to attach to an event about the framework. */

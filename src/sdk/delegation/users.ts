@@ -44,6 +44,10 @@ export interface LaunchRequest {
 export interface User {
   /** Empty on a cluster without authentication. */
   readonly principal: string;
+  /** The person who holds the credential, if it names one. The principal is then that person's team. */
+  readonly holder?: string | undefined;
+  /** The id of the user's token or identity, as `mesarch token list` and `mesarch identity list` show it. */
+  readonly credentialId?: string | undefined;
   /** Set for a deploy token; see `acceptsDeployers`. */
   readonly project?: Project | undefined;
   /** Returns one decision for each target. Targets with the same owner and user cost one check. */
@@ -155,6 +159,8 @@ class AuthorizedUser implements User {
   readonly principal: string;
   readonly project: Project | undefined;
   readonly isOpen: boolean;
+  readonly holder: string | undefined;
+  readonly credentialId: string | undefined;
   readonly #ask: Ask;
   readonly #frameworkUser: string;
   /** The reason for each check that was made, or "" if it is allowed. */
@@ -162,8 +168,10 @@ class AuthorizedUser implements User {
   /** The latest launch, because the definitions of one request are often alike. */
   #launch: { readonly key: string; readonly owner: Owner } | undefined;
 
-  constructor({ principal, isOpen, projectId, projectOwner = "" }: AuthorizeResponse, ask: Ask, frameworkUser: string) {
+  constructor({ principal, holder, credentialId, isOpen, projectId, projectOwner = "" }: AuthorizeResponse, ask: Ask, frameworkUser: string) {
     this.principal = principal;
+    this.holder = holder;
+    this.credentialId = credentialId;
     this.project = projectId === undefined ? undefined : { id: projectId, owner: projectOwner };
     this.isOpen = isOpen;
     this.#ask = ask;

@@ -167,11 +167,12 @@ export class OperatorClient extends OperatorQueries implements Disposable {
   async createToken(grant: Grant, lifeMs: number, options: CallOptions = {}): Promise<string> {
     checkOptions<Pick<Grant, keyof typeof keys.GRANT>, typeof keys.GRANT>("OperatorClient.createToken", grant, keys.GRANT);
     checkOptions("OperatorClient.createToken", options, keys.CALL);
-    const { kind, principal, roles = [], users = [], project } = objectOf("grant", grant);
+    const { kind, principal, holder, roles = [], users = [], project } = objectOf("grant", grant);
     stringOf("grant.kind", kind);
     const checked = {
       kind,
       principal: stringOf("grant.principal", principal),
+      holder: holder === undefined ? undefined : stringOf("grant.holder", holder),
       roles: stringsOf("grant.roles", roles),
       users: stringsOf("grant.users", users),
       project: project && { id: stringOf("grant.project.id", project.id), owner: stringOf("grant.project.owner", project.owner) },
@@ -237,6 +238,15 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     checkOptions("OperatorClient.revokePrincipal", options, keys.CALL);
     return this.connection.command(
       { $case: "revoke", value: { target: { $case: "principal", value: stringOf("principal", principal) }, keepCertificates: false, force: false } },
+      options,
+    );
+  }
+
+  /** Revokes all tokens and certificates that were issued to this person so far. The services and jobs of the person's teams continue. */
+  async revokeHolder(holder: string, options: CallOptions = {}): Promise<string> {
+    checkOptions("OperatorClient.revokeHolder", options, keys.CALL);
+    return this.connection.command(
+      { $case: "revoke", value: { target: { $case: "holder", value: stringOf("holder", holder) }, keepCertificates: false, force: false } },
       options,
     );
   }

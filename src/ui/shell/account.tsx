@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { authorOf } from "../../core/model/access/holder.ts";
 import { info, logout, showLogin } from "../login/session.ts";
 
 /** Shows the logged-in user. An open cluster has no users. */
@@ -15,7 +16,7 @@ export function Account(): JSX.Element | null {
   return (
     <div class="row account" role="group" aria-label="Account">
       <span>
-        <strong>{caller.principal}</strong> <small>{caller.kind}</small>
+        <strong>{authorOf(caller)}</strong> <small>{caller.kind}</small>
       </span>
       <button type="button" class="button small" onClick={() => void logout()}>
         Log out

@@ -341,7 +341,17 @@ const revealsSecrets = (response: ApiResult): boolean => isAllowed(response) && 
 const listTasks = { $case: "listTasks", value: { frameworkId: "", agentId: "", finished: false, limit: 0 } };
 const AGENTS = "is decided by agents: see test/api/agent/agent-access.test.ts";
 const ofAgents = [
-  ...["pruneImages", "accessSandbox", "signalTask", "viewContainer", "startSession", "startSessionAs", "launchContainer", "launchContainerAs"],
+  ...[
+    "pruneImages",
+    "accessSandbox",
+    "readLogs",
+    "signalTask",
+    "viewContainer",
+    "startSession",
+    "startSessionAs",
+    "launchContainer",
+    "launchContainerAs",
+  ],
   ...["attachInput", "attachOutput", "waitContainer", "killContainer", "removeContainer", "serveExecutor"],
   ...["viewStandalone", "launchStandalone", "waitStandalone", "killStandalone", "removeStandalone"],
 ];

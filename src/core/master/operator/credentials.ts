@@ -1,10 +1,12 @@
 /** Commands that change the revocations and the list of issued credentials in the row `meta` (1.8). */
 import { printable } from "../../../util/base/printable.ts";
 import { readGrant } from "../../model/access/caller.ts";
+import { holderError } from "../../model/access/holder.ts";
 import { NONE_ISSUED, withIssued } from "../../model/access/issued-credentials.ts";
 import {
   afterAllTokensRevoked,
   CERTIFICATE_RETENTION_MS,
+  HOLDER_PREFIX,
   LONGEST_RETENTION_MS,
   NO_REVOCATIONS,
   unexpired,
@@ -59,6 +61,12 @@ export function putMeta({ tables }: MasterState, tx: Tx, changes: Partial<MetaRe
 
 function plan({ target, keepCertificates, force }: Revoke, meta: MetaRecord, nowMs: number): Planned | Refusal {
   if (target === undefined || target.value === "") return { refused: "invalid", message: "the request names no token, identity or principal" };
+  if (target.$case === "holder") {
+    const message = holderError(target.value);
+    if (message !== undefined) return { refused: "invalid", message };
+    const entry = { id: HOLDER_PREFIX + target.value, principal: "", keepsCertificates: false, expiresMs: nowMs + LONGEST_RETENTION_MS };
+    return { entry, message: `all tokens, certificates and browser sessions that '${target.value}' holds are revoked` };
+  }
   if (target.$case === "principal") {
     if (target.value.length > MAX_PRINCIPAL_LENGTH)
       return { refused: "invalid", message: `the principal is longer than ${MAX_PRINCIPAL_LENGTH} characters` };

@@ -8,7 +8,7 @@ export const TOKEN_LIFE_MS = { min: 60_000, max: 3_650 * 86_400_000 };
 export const MASTER_TOKEN_LIFE_MS = { default: 3_600_000, max: 86_400_000 };
 
 /** What a principal is, which says what it may do (see `core/authorization`). */
-export const KINDS = ["framework", "viewer", "operator", "admin", "agent", "executor", "master", "deployer"] as const;
+export const KINDS = ["framework", "viewer", "operator", "admin", "agent", "executor", "master", "deployer", "reader"] as const;
 export type Kind = (typeof KINDS)[number];
 
 /** Keeps what came of a change, or a refusal. `on`: what it is about; `code`: as an HTTP status. */
@@ -18,6 +18,8 @@ export type Audit = (what: string, on: unknown, code: number, answer?: string) =
 export interface Caller {
   /** Empty: it has not said who it is. */
   readonly principal: string;
+  /** The person who holds the credential. The principal is then that person's team. It grants nothing. */
+  readonly holder?: string | undefined;
   /** "anybody": it was asked, and did not say. "itself": this process. Undefined: nobody is asked, so that all may do everything. */
   readonly kind?: Kind | "anybody" | "itself" | undefined;
   /** In which it may act; undefined: none are listed for it. */
@@ -97,10 +99,11 @@ export const SCHEME = "mesarch:";
  *
  *     grantText({ kind: "framework", principal: "ads", roles: ["ads"], users: ["web"] })   // "mesarch:framework/ads?role=ads&user=web"
  */
-export function grantText({ kind, principal, roles = [], users = [], project, marksDrills }: Grant): string {
+export function grantText({ kind, principal, roles = [], users = [], project, marksDrills, holder }: Grant): string {
   const listed = [...roles.map((role) => `role=${encodeURIComponent(role)}`), ...users.map((user) => `user=${encodeURIComponent(user)}`)];
   if (project !== undefined) listed.push(`project=${encodeURIComponent(project.id)}`, `owner=${encodeURIComponent(project.owner)}`);
   if (marksDrills === true) listed.push("drills=1");
+  if (holder) listed.push(`holder=${encodeURIComponent(holder)}`);
   return `${SCHEME}${kind}/${encodeURIComponent(principal)}${listed.length === 0 ? "" : `?${listed.join("&")}`}`;
 }
 
@@ -114,9 +117,11 @@ export function readGrant(text: string): Grant | undefined {
   const [id, owner] = [listed.get("project"), listed.get("owner")];
   const project = known === "deployer" && id && id !== "/" && owner ? { project: { id, owner } } : undefined;
   const drills = listed.has("drills", "1") ? { marksDrills: true } : undefined;
+  const holder = listed.get("holder");
   return {
     kind: known,
     principal: decodeURIComponent(name),
+    ...(holder ? { holder } : undefined),
     ...(roles.length > 0 && { roles }),
     ...(users.length > 0 && { users }),
     ...project,

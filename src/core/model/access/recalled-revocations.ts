@@ -7,7 +7,7 @@
  */
 import type { RecalledRevocations, Revocation, RevocationList } from "../../../wire/gen/mesarch/v1/credentials.ts";
 import type { MetaRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import { afterUpdate, nextStamp, NO_REVOCATIONS, type Revocations, unexpired } from "./revocations.ts";
+import { afterUpdate, dependsOnStamp, nextStamp, NO_REVOCATIONS, type Revocations, unexpired } from "./revocations.ts";
 
 type Credentials = Pick<MetaRecord, "authorities" | "revocations">;
 type Recalled = Pick<RecalledRevocations, "entries" | "tokenGeneration">;
@@ -25,7 +25,7 @@ export function missingFrom(known: readonly Revocation[], entries: readonly Revo
   return entries.filter((entry) => {
     const other = byKey.get(keyOf(entry));
     if (other === undefined) return true;
-    return entry.id === "" ? entry.stamp > other.stamp : other.keepsCertificates && !entry.keepsCertificates;
+    return dependsOnStamp(entry) ? entry.stamp > other.stamp : other.keepsCertificates && !entry.keepsCertificates;
   });
 }
 

@@ -4,6 +4,7 @@ import { printable } from "../../../util/base/printable.ts";
 import type { Revocation, RevocationList, RevocationUpdate, RevocationVersion } from "../../../wire/gen/mesarch/v1/credentials.ts";
 import type { CredentialInfo } from "./access.ts";
 import { type Grant, TOKEN_LIFE_MS } from "./caller.ts";
+import { personOf } from "./holder.ts";
 
 const DAY_MS = 86_400_000;
 /** A certificate that was issued just before a revocation is valid for 30 days; two more allow for wrong clocks. */
@@ -19,6 +20,14 @@ export const NO_REVOCATIONS: RevocationList = Object.freeze({ stamp: 0, entries:
 /** The complete list of revocations on a master or agent: an update with `since` 0. */
 export type Revocations = RevocationUpdate;
 
+/** The revocation of a person is stored as that of an id with this prefix, which no token or identity has. */
+export const HOLDER_PREFIX = "holder:";
+
+/** Whether the entry applies only to credentials that were issued before it. */
+export function dependsOnStamp({ id }: Pick<Revocation, "id">): boolean {
+  return id === "" || id.startsWith(HOLDER_PREFIX);
+}
+
 const indexOf = memoized((entries: readonly Revocation[]) => ({
   byId: new Map(entries.filter(({ id }) => id !== "").map((entry) => [entry.id, entry])),
   byPrincipal: new Map(entries.filter(({ id }) => id === "").map((entry) => [entry.principal, entry])),
@@ -28,7 +37,7 @@ const indexOf = memoized((entries: readonly Revocation[]) => ({
 export function revokedReason(
   tokenGeneration: number,
   entries: readonly Revocation[],
-  { kind, principal }: Pick<Grant, "kind" | "principal">,
+  { kind, principal, holder }: Pick<Grant, "kind" | "principal" | "holder">,
   { type, id, parents, stamp, generation = tokenGeneration }: CredentialInfo,
 ): string | undefined {
   if (generation < tokenGeneration) return "the token was revoked by mesarch token revoke";
@@ -37,6 +46,8 @@ export function revokedReason(
   if (byId.has(id)) return `${type === "token" ? "token" : "identity"} ${id} was revoked`;
   const parent = parents.find((each) => byId.get(each)?.keepsCertificates === false);
   if (parent !== undefined) return `the ${type} was obtained with ${parent}, which was revoked`;
+  const person = personOf({ principal, holder });
+  if (stamp < (byId.get(HOLDER_PREFIX + person)?.stamp ?? 0)) return `the ${type} was revoked with all others of '${printable(person)}'`;
   return stamp < (byPrincipal.get(principal)?.stamp ?? 0)
     ? `the ${type} was revoked with all others of principal '${printable(principal)}'`
     : undefined;
@@ -51,7 +62,7 @@ export function withRevocation(list: RevocationList, entry: Omit<Revocation, "st
   const keepsCertificates = entry.keepsCertificates && (earlier?.keepsCertificates ?? true);
   const expiresMs = Math.max(entry.expiresMs, earlier?.expiresMs ?? 0);
   const entries = [...valid.filter((each) => !isSame(each)), { ...entry, stamp, keepsCertificates, expiresMs }];
-  const bytes = entries.reduce((sum, { id, principal }) => sum + ENTRY_OVERHEAD_BYTES + id.length + utf8Bound(principal), 0);
+  const bytes = entries.reduce((sum, { id, principal }) => sum + ENTRY_OVERHEAD_BYTES + utf8Bound(id) + utf8Bound(principal), 0);
   return bytes > MAX_LIST_BYTES ? undefined : { ...list, stamp, entries };
 }
 

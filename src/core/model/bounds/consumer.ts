@@ -9,6 +9,7 @@ const TIERS: { readonly [K in NonNullable<Caller["kind"]>]: Tier } = {
   agent: "node",
   executor: "node",
   framework: "user",
+  reader: "user",
   viewer: "user",
   operator: "user",
   deployer: "user",

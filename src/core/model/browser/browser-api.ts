@@ -31,7 +31,7 @@ export interface SessionInfo {
   readonly login: "none" | "optional" | "required";
   readonly hasPasswords: boolean;
   /** Absent if the caller is not authenticated. */
-  readonly caller?: { readonly principal: string; readonly kind: string } | undefined;
+  readonly caller?: { readonly principal: string; readonly kind: string; readonly holder?: string } | undefined;
   /** By the name of the action. With "some", it depends on the object. This is a hint for the page: every call is authorized again. */
   readonly may: Readonly<Record<string, "all" | "some">>;
   /** The remaining fields are empty for a caller that may not see the cluster. */

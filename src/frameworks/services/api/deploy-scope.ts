@@ -21,6 +21,8 @@ export function scopedUser(user: User, project: Project): User {
   const covers = ({ id, owner }: NamedTarget): boolean => id !== undefined && isWithin(id, project.id) && owner.principal === project.owner;
   return {
     principal: user.principal,
+    holder: user.holder,
+    credentialId: user.credentialId,
     project,
     may: async (_action, targets) => targets.map(covers),
     mayViewRoles: async (roles) => roles.map(() => false),

@@ -17,7 +17,7 @@ export const protobufFileName = "mesarch/v1/credentials.proto";
 
 /** Revokes one token or identity by its id, or everything that was issued to a principal before. */
 export interface Revocation {
-  /** Exactly one of these two is not empty. */
+  /** Exactly one of these two is not empty. The id "holder:NAME" stands for everything that was issued to that person before. */
   id: string;
   principal: string;
   /** The stamp of the list when this entry was added. */
@@ -145,7 +145,11 @@ export interface CredentialView {
     | string
     | undefined;
   /** Which CA it depends on: "current", "old", "forgotten" or "unknown" (1.10). Absent if the leader cannot tell and there is only one CA. */
-  ca?: string | undefined;
+  ca?:
+    | string
+    | undefined;
+  /** The person who holds it, if it names one. */
+  holder?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -201,6 +205,9 @@ export interface Revoke {
     | //
     /** All tokens and certificates that were issued to this principal so far. */
     { $case: "principal"; value: string }
+    | //
+    /** All that were issued to this person so far, for any principal. A credential without a holder is held by its principal. */
+    { $case: "holder"; value: string }
     | undefined;
   /** With token_id: the certificates that were obtained with the token stay valid. */
   keepCertificates: boolean;
@@ -898,6 +905,7 @@ function createBaseCredentialView(): CredentialView {
     hostname: undefined,
     project: undefined,
     ca: undefined,
+    holder: undefined,
   };
 }
 
@@ -944,6 +952,9 @@ export const CredentialView: MessageFns<CredentialView> = {
     }
     if (message.ca !== undefined) {
       writer.uint32(114).string(message.ca);
+    }
+    if (message.holder !== undefined) {
+      writer.uint32(122).string(message.holder);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1027,6 +1038,11 @@ export const CredentialView: MessageFns<CredentialView> = {
             message.ca = reader.string();
             continue;
           }
+          case 15: {
+            if (tag !== 122) break;
+            message.holder = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1056,6 +1072,7 @@ export const CredentialView: MessageFns<CredentialView> = {
     message.hostname = object.hostname ?? undefined;
     message.project = object.project ?? undefined;
     message.ca = object.ca ?? undefined;
+    message.holder = object.holder ?? undefined;
     return message;
   },
 };
@@ -1361,6 +1378,9 @@ export const Revoke: MessageFns<Revoke> = {
       case "principal":
         writer.uint32(26).string(message.target.value);
         break;
+      case "holder":
+        writer.uint32(50).string(message.target.value);
+        break;
     }
     if (message.keepCertificates !== false) {
       writer.uint32(32).bool(message.keepCertificates);
@@ -1393,6 +1413,11 @@ export const Revoke: MessageFns<Revoke> = {
           case 3: {
             if (tag !== 26) break;
             message.target = { $case: "principal", value: reader.string() };
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) break;
+            message.target = { $case: "holder", value: reader.string() };
             continue;
           }
           case 4: {
@@ -1436,6 +1461,12 @@ export const Revoke: MessageFns<Revoke> = {
       case "principal": {
         if (object.target?.value !== undefined && object.target?.value !== null) {
           message.target = { $case: "principal", value: object.target.value };
+        }
+        break;
+      }
+      case "holder": {
+        if (object.target?.value !== undefined && object.target?.value !== null) {
+          message.target = { $case: "holder", value: object.target.value };
         }
         break;
       }

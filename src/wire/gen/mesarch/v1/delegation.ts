@@ -123,7 +123,15 @@ export interface AuthorizeResponse {
    * The caller's principal if it is an agent, and empty if the cluster authenticates no caller. An agent is no user, so
    * `unauthenticated` is set too.
    */
-  agent?: string | undefined;
+  agent?:
+    | string
+    | undefined;
+  /** The person who holds the user's credential, if it names one. */
+  holder?:
+    | string
+    | undefined;
+  /** The id of the user's token or identity. Absent for a password or an external token. */
+  credentialId?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -400,6 +408,8 @@ function createBaseAuthorizeResponse(): AuthorizeResponse {
     projectId: undefined,
     projectOwner: undefined,
     agent: undefined,
+    holder: undefined,
+    credentialId: undefined,
   };
 }
 
@@ -431,6 +441,12 @@ export const AuthorizeResponse: MessageFns<AuthorizeResponse> = {
     }
     if (message.agent !== undefined) {
       writer.uint32(162).string(message.agent);
+    }
+    if (message.holder !== undefined) {
+      writer.uint32(322).string(message.holder);
+    }
+    if (message.credentialId !== undefined) {
+      writer.uint32(330).string(message.credentialId);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -489,6 +505,16 @@ export const AuthorizeResponse: MessageFns<AuthorizeResponse> = {
             message.agent = reader.string();
             continue;
           }
+          case 40: {
+            if (tag !== 322) break;
+            message.holder = reader.string();
+            continue;
+          }
+          case 41: {
+            if (tag !== 330) break;
+            message.credentialId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -513,6 +539,8 @@ export const AuthorizeResponse: MessageFns<AuthorizeResponse> = {
     message.projectId = object.projectId ?? undefined;
     message.projectOwner = object.projectOwner ?? undefined;
     message.agent = object.agent ?? undefined;
+    message.holder = object.holder ?? undefined;
+    message.credentialId = object.credentialId ?? undefined;
     return message;
   },
 };
