@@ -1,6 +1,6 @@
 /** Reads the health of the caller's services and jobs from their frameworks, and shows it. */
 import type { HealthReadings } from "../core/model/problems/list.ts";
-import { type Problem, VOLUME_KINDS, type Workload } from "../core/model/problems/problem.ts";
+import { fails, isAboutVolumes, type Problem, type Workload } from "../core/model/problems/problem.ts";
 import { type HealthReading, workloadProblems } from "../core/model/problems/workloads.ts";
 import type { ProtectionReport } from "../core/model/volumes/volume-protection.ts";
 import { byUrgency, HEALTH_STATES, type HealthReport, isUnhealthy, unhealthyCount, type WorkloadHealth } from "../core/model/workload-health.ts";
@@ -63,10 +63,10 @@ export function protectionIn({ services }: Workloads): ProtectionReport | undefi
   return services === undefined || "error" in services ? undefined : services.volumes;
 }
 
-/** The exit code of `status --workloads` covers the health of workloads, their volumes, and what a restore has left. */
+/** The exit code of `status --workloads` also covers the workloads and volumes that the bounded list of problems omits. */
 export function needsAttention({ services, jobs }: Workloads): boolean {
   const { problems } = workloadProblems("service", services);
-  if (problems.some(({ kind }) => kind === "restore" || VOLUME_KINDS.has(kind)) || (protectionIn({ services })?.withWarnings ?? 0) > 0) return true;
+  if (problems.some((problem) => fails(problem, "workloads")) || (protectionIn({ services })?.withWarnings ?? 0) > 0) return true;
   return [services, jobs].some((reading) => reading !== undefined && ("error" in reading || unhealthyCount(reading) > 0));
 }
 
@@ -76,8 +76,8 @@ export function workloadLines({ services, jobs, output }: Workloads, colors: Col
     if (reading === undefined) return [];
     const { problems, omitted } = workloadProblems(type, reading);
     if ("error" in reading) return [[label, colors.yellow(`health unknown: ${printable(reading.error)}`)], ...linesOf(problems).slice(1)];
-    const placeOf = ({ workload, kind }: Problem): "shared" | "volumes" | "own" =>
-      workload === undefined ? "shared" : VOLUME_KINDS.has(kind) ? "volumes" : "own";
+    const placeOf = (problem: Problem): "shared" | "volumes" | "own" =>
+      problem.workload === undefined ? "shared" : isAboutVolumes(problem) ? "volumes" : "own";
     const { shared = [], volumes = [], own = [] } = Object.groupBy(problems, placeOf);
     const summary = HEALTH_STATES.filter((state) => (reading.counts[state] ?? 0) > 0).map((state) => `${reading.counts[state]} ${state}`);
     const more: Line[] = omitted > 0 ? [["", `and ${counted(omitted, "more problem")}`]] : [];

@@ -5,7 +5,7 @@ export const machineBugs: readonly TestBug[] = [
   {
     name: "two machines with one name are not listed",
     file: "src/core/model/problems/cluster.ts",
-    find: "status.faults?.nameClashes?.clashes ?? []",
+    find: "faults.nameClashes?.clashes ?? []",
     replace: "[]",
     testFile: "test/core/views/name-clashes.test.ts",
     title: "both machines",

@@ -94,8 +94,8 @@ export class OperatorPoller {
     const response = await ask(client, { $case: "getStatus", value: {} });
     if (response?.answer?.$case !== "status" || response.stale) return;
     const { members, recorder } = this.#options;
-    const parts = clusterProblems(response.answer.value).flatMap(({ kind, subject, cause }) => {
-      if (kind === "host" && cause.includes("the disk of")) return `agent/${subject}`;
+    const parts = clusterProblems(response.answer.value).flatMap(({ code, kind, subject }) => {
+      if (code === "host_disk_failed") return `agent/${subject}`;
       return (kind === "etcd" && members.get(subject)) || [];
     });
     if (parts.join() === this.#failedParts) return;

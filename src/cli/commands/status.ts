@@ -5,6 +5,7 @@ import { epochText, NO_EPOCH } from "../../util/base/epoch.ts";
 import { printable } from "../../util/base/printable.ts";
 import { clusterProblems } from "../../core/model/problems/cluster.ts";
 import { listProblems } from "../../core/model/problems/list.ts";
+import { fails } from "../../core/model/problems/problem.ts";
 import { clientOptions } from "../config/client-options.ts";
 import type { Status } from "../../sdk/index.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
@@ -36,7 +37,7 @@ export const define: Define = (command, io) => {
         const workloads = status.leader === "" ? {} : await readWorkloads(client);
         await show(status, client, io, workloads);
         if (options.workloads === true && needsAttention(workloads)) throw new Exit(5);
-        if (status.leader === "" || warningsOf(status, workloads).length > 0) throw new Exit(5);
+        if (status.leader === "" || listProblems(status, workloads).problems.some((problem) => fails(problem, "status"))) throw new Exit(5);
       }),
     );
 };

@@ -1,11 +1,12 @@
 /** Judges the facts about the cluster. */
 import { clusterProblems, isAboutSecurity } from "../../core/model/problems/cluster.ts";
+import type { ConditionCode } from "../../core/model/problems/conditions.ts";
 import type { AgentView } from "../../sdk/index.ts";
 import { counted } from "../output/render.ts";
 import { checkBackupStates } from "./backup-checks.ts";
 import type { ClusterFacts, Probe } from "./cluster-facts.ts";
 import { checkCertificates, failure, type Finding, ok, orElse, skipped, someOf, warning } from "./finding.ts";
-import { clusterFinding } from "./problem-findings.ts";
+import { problemFinding } from "./problem-findings.ts";
 import { explainsAbsence } from "../../core/model/problems/links.ts";
 
 /** Elections use no wall clock, but tokens, cron schedules and the order of log lines do. */
@@ -14,6 +15,7 @@ const MISSING_MASTER =
   "Start each missing master. If its host is lost for good, run mesarch host remove NAME on another master's host: see docs/cluster/hosts.md.";
 /** It does not suggest `agent gone`, which gives up the host's volumes. */
 const ABSENT_AGENTS = "Start them. Read docs/recover/losing-a-host.md before you give up a host.";
+const ABSENCES: readonly ConditionCode[] = ["agent_disconnected", "host_in_maintenance"];
 
 export function checkCluster(facts: ClusterFacts, now: number): Finding[] {
   const { probes } = facts;
@@ -33,7 +35,7 @@ export function checkCluster(facts: ClusterFacts, now: number): Finding[] {
 
 function checkStatus({ status, isStale }: ClusterFacts): readonly Finding[] {
   const security = status.overview?.warnings.filter(isAboutSecurity) ?? [];
-  const problems = [...clusterProblems(status).map(clusterFinding), ...security.map(({ message, remedy }) => warning("cluster", message, remedy))];
+  const problems = [...clusterProblems(status).map(problemFinding), ...security.map(({ message, remedy }) => warning("cluster", message, remedy))];
   if (isStale) problems.unshift(failure("cluster", "no leader answers", "Check that a majority of etcd's members runs, and read the masters' logs."));
   // Stalls are no warning of the cluster, so its check keeps its result.
   const isSound = problems.every(({ check }) => check === "stalls");
@@ -63,7 +65,8 @@ function checkAgents({ status, agents, probes, isStale }: ClusterFacts): readonl
   const present = agents.filter(({ record }) => record?.standing?.$case !== "goneAt");
   const names = (some: readonly AgentView[]): string => someOf(some.map(({ id, record }) => record?.info?.hostname ?? id));
   // These are in the list of problems.
-  const lost = new Set(status.faults?.lostHosts.map(({ name }) => name));
+  const lost = new Set(clusterProblems(status).flatMap(({ code, subject }) => (ABSENCES.includes(code) ? [subject] : [])));
+  for (const { name } of status.faults?.lostHosts ?? []) lost.add(name);
   for (const { connected, record } of present) {
     const name = record?.info?.hostname ?? "";
     if (!connected && explainsAbsence(status.faults?.links, "agent", name)) lost.add(name);

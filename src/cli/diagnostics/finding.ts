@@ -1,15 +1,15 @@
 /** The result of one check of `mesarch doctor`. */
-import type { Problem } from "../../core/model/problems/problem.ts";
+import type { ConditionCheck } from "../../core/model/problems/conditions.ts";
+import { fails, type Problem } from "../../core/model/problems/problem.ts";
 import { expiryOf } from "../../master/etcd/expiry.ts";
 
 /** The names are stable, for programs that read the findings. */
 export type Check =
+  | ConditionCheck
   | "config"
   | "disk-sync"
-  | "disk-space"
   | "limits"
   | "control-groups"
-  | "firewall"
   | "connections"
   | "mtu-probing"
   | "service-names"
@@ -17,27 +17,16 @@ export type Check =
   | "certificates"
   | "etcd-members"
   | "etcd-space"
-  | "etcd-history"
   | "etcd-sync"
   | "etcd-batches"
   | "etcd-security"
   | "etcd-upgrade"
   | "backups"
-  | "restore"
-  | "volumes"
-  | "services"
-  | "jobs"
-  | "cluster"
-  | "clients"
   | "masters"
   | "master-settings"
   | "distance"
-  | "stalls"
   | "telemetry-namespace"
-  | "agents"
-  | "containers"
   | "network"
-  | "links"
   | "isolation"
   | "private-ports"
   | "tenant-users"
@@ -59,7 +48,7 @@ export interface Finding {
   readonly commands?: readonly string[];
   readonly runOn?: Problem["runOn"];
   /** Set if it is an entry of the list of problems. */
-  readonly problem?: Pick<Problem, "kind" | "subject">;
+  readonly problem?: Pick<Problem, "code" | "kind" | "subject">;
 }
 
 export const ok = (check: Check, message: string): Finding => ({ check, status: "ok", message });
@@ -81,16 +70,15 @@ const OPTIONAL_CHECKS: readonly Check[] = [
   "tenant-users",
   "jwt-names",
   "backups",
-  "etcd-history",
   "etcd-upgrade",
   "master-settings",
   "distance",
-  "stalls",
 ];
-/** Scripts use the exit code to judge a host, so neither one tenant's failing workload nor an unauthenticated client may change it. */
-const WORKLOAD_CHECKS: readonly Check[] = ["services", "jobs", "clients", "upgrade"];
+/** Scripts use the exit code to judge a host, so one tenant's workloads must not change it. */
+const WORKLOAD_CHECKS: readonly Check[] = ["services", "jobs", "upgrade"];
 
-export function affectsExitCode({ check, status }: Finding): boolean {
+export function affectsExitCode({ check, status, problem }: Finding): boolean {
+  if (problem !== undefined) return fails(problem, "doctor");
   if (WORKLOAD_CHECKS.includes(check)) return false;
   return status === "failure" || (status === "warning" && !OPTIONAL_CHECKS.includes(check));
 }

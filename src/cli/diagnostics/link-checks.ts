@@ -3,14 +3,15 @@ import { hostname } from "node:os";
 import { AGENT_HTTP_PORT } from "../../core/model/agent-info.ts";
 import { hostOf, hostPort } from "../../core/model/network/host-port.ts";
 import { failsOn, LINKS_ENDPOINT, parseLinkResults } from "../../core/model/network/links.ts";
-import { linkProblems } from "../../core/model/problems/links.ts";
+import { linkConditions } from "../../core/model/problems/links.ts";
+import { problemOf } from "../../core/model/problems/problem.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { FailedLink, LinkResult } from "../../wire/gen/mesarch/v1/links.ts";
 import type { AgentConfig } from "../config/agent-options.ts";
 import { counted } from "../output/render.ts";
 import { type ClusterFacts, type Daemon, daemonsOf, presentAgents } from "./cluster-facts.ts";
 import { type Finding, ok } from "./finding.ts";
-import { clusterFinding } from "./problem-findings.ts";
+import { problemFinding } from "./problem-findings.ts";
 
 export interface AgentResults {
   readonly host: string;
@@ -48,6 +49,6 @@ export function checkLinks(agents: readonly AgentResults[], listed: readonly Fai
     .map((link) => ({ ...link, failures: link.failures.filter(({ symptom }) => symptom !== "refused") }))
     .filter((link) => link.failures.length > 0 && running.has(link.to) && !isListed(link));
   if (links.length + listed.length === 0 && tested.length > 0) return [ok("links", `${counted(tested.length, "link")} between hosts tested`)];
-  const problems = linkProblems({ links, recent: [], unlisted: 0, hosts: running.size, cutOff: [] });
-  return problems.map((problem) => clusterFinding({ ...problem, commands: [] }));
+  const conditions = linkConditions({ links, recent: [], unlisted: 0, hosts: running.size, cutOff: [] });
+  return conditions.map((condition) => problemFinding(problemOf({ ...condition, commands: [] })));
 }

@@ -28,7 +28,7 @@ import { explainIfSuperseded } from "./superseded-host.ts";
 import { waitForMasters } from "./wait-for-masters.ts";
 import { loadIdentity } from "../../security/identity-file.ts";
 import { fetchNamesakes } from "../../security/enrolment.ts";
-import { nameClashProblem } from "../../core/model/problems/hosts.ts";
+import { nameClashCondition } from "../../core/model/problems/hosts.ts";
 
 const AGENT_TOKEN_LIFE_MS = 86_400_000;
 
@@ -68,7 +68,7 @@ async function noteNameClash(host: Host, masters: readonly string[]): Promise<vo
   const identity = host.record.daemons.includes("agent") ? loadIdentity(await agentIdentityPath(host)) : undefined;
   const addresses = identity === undefined ? [] : await fetchNamesakes(masters, identity).catch(() => []);
   if (addresses.length === 0) return;
-  const { cause, remedy } = nameClashProblem({ name: host.record.name, addresses });
+  const { cause, remedy } = nameClashCondition({ name: host.record.name, addresses });
   host.note(`\nwarning: ${cause}. ${remedy}`);
 }
 

@@ -87,10 +87,8 @@ export function formatGap({ durationMs, uncertainMs }: Length, format: (ms: numb
 /** Whether a status comes from a leader that can write. One whose etcd is only nearly full can, although its warning has the same kind. */
 export function isServing(status: {
   readonly leaderAddress: string;
-  readonly faults?: { readonly warnings: readonly { readonly kind?: string | undefined; readonly message: string }[] } | undefined;
+  readonly faults?: { readonly warnings: readonly { readonly kind?: string | undefined; readonly isReadOnly?: boolean | undefined }[] } | undefined;
 }): boolean {
-  const isBlocked = status.faults?.warnings.some(
-    ({ kind, message }) => kind === "stalled" || (kind === "storeFull" && message.startsWith("read-only")),
-  );
+  const isBlocked = status.faults?.warnings.some(({ kind, isReadOnly }) => kind === "stalled" || isReadOnly === true);
   return status.leaderAddress !== "" && isBlocked !== true;
 }

@@ -35,6 +35,10 @@ export function warning(kind: WarningKind, message: string): Warning {
   return { message, remedy: remedies[kind], kind };
 }
 
+export function readOnlyWarning(cause: string): Warning {
+  return { ...warning("storeFull", `read-only: ${cause}`), isReadOnly: true };
+}
+
 /** The master process adds its own warnings and the members of etcd. */
 export function overviewOf({ agents, used }: Tables, warnings: Warning[]): Overview {
   const names = [...new Set(["cpus", "mem", "disk", ...agents.capacity.keys().take(MAX_RESOURCE_NAMES)])];

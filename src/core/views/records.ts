@@ -19,7 +19,7 @@ import { concluded, shownState, shownStates } from "../registry/task-view.ts";
 import { agentDetails, frameworkDetails, taskDetails } from "./details.ts";
 import { faultsOf } from "./faults.ts";
 import type { LiveFacts } from "./live-facts.ts";
-import { overviewOf, warning } from "./overview.ts";
+import { overviewOf, readOnlyWarning, warning } from "./overview.ts";
 import type { AgentNetwork, SubnetRecord } from "../../wire/gen/mesarch/v1/network.ts";
 import { addressText, subnetText } from "../model/network/cluster-network.ts";
 import { type Protection, protectionProblem } from "../model/network/network-protection.ts";
@@ -112,7 +112,7 @@ export function statusView(tables: Tables, live?: LiveFacts, withOverview = fals
   for (const [state, count] of shownStates(tables)) tasks[stateName(state)] = count;
   const warnings: Warning[] = [];
   if (live?.stalled === true) warnings.push(warning("stalled", "stalled: etcd does not answer"));
-  if (live !== undefined && live.readOnly !== "") warnings.push(warning("storeFull", `read-only: ${live.readOnly}`));
+  if (live !== undefined && live.readOnly !== "") warnings.push(readOnlyWarning(live.readOnly));
   if (live !== undefined && live.nearlyFull !== "") warnings.push(warning("storeFull", `no launches: ${live.nearlyFull}`));
   if (live?.agents.confirmed.size === 0 && tables.agentsIn > 0) warnings.push(warning("noAgents", `no agent is connected, of ${tables.agentsIn} registered: no task can start`));
   for (const [id, problem] of live?.agents.certificateWarnings.entries().take(1) ?? []) {

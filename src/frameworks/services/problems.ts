@@ -1,18 +1,20 @@
 /** Finds the problems of one service in its view. health.ts and protection.ts decide its health and the warnings about its volumes. */
-import { byImportance, command, type Problem } from "../../core/model/problems/problem.ts";
-import { healthProblem, type ProblemList, protectionProblems } from "../../core/model/problems/workloads.ts";
+import { byImportance, command, type Condition, type Problem, problemOf } from "../../core/model/problems/problem.ts";
+import { healthCondition, type ProblemList, protectionConditions } from "../../core/model/problems/workloads.ts";
 import { isUnhealthy } from "../../core/model/workload-health.ts";
 import { systemClock } from "../../sdk/index.ts";
 import { formatDuration } from "../../util/base/units.ts";
 import { pacer } from "../common/machine-runner.ts";
 import type { IndexCopiesView } from "./copy-views.ts";
-import { commandWaitOf, describeFailingRequests, hasEndedBehindRoutes, needsBackends } from "./health.ts";
+import { commandWaitOf, describeFailingRequests, hasEndedBehindRoutes, needsBackends, type Verdict, verdictOf } from "./health.ts";
 import { protectionOf } from "./protection.ts";
 import type { RouteProblem, ServiceView } from "./views.ts";
 import { fillingVolume } from "./volume-views.ts";
 
-type Details = Pick<Problem, "kind" | "title" | "cause" | "remedy"> & Partial<Problem>;
-type NextStep = Pick<Problem, "remedy" | "commands">;
+type Details = Omit<Condition, "subject"> & Partial<Condition>;
+type NextStep = Pick<Condition, "remedy" | "commands">;
+/** What the reason of an unhealthy service describes. */
+type Reason = Pick<Verdict, "basis" | "source">;
 
 /** A service may have thousands of instances or routes with the same problem. */
 const MAX_OF_A_KIND = 10;
@@ -34,34 +36,35 @@ const RECOVERY_LISTED_MS = 3_600_000;
  */
 export function serviceProblems(view: ServiceView, now: number): Problem[] {
   if (view.status === "removing") return [];
+  const { state } = view.health;
+  const reason: Reason = isUnhealthy(state) ? verdictOf(view) : {};
   const found = [
-    ...rolloutProblem(view),
-    ...canaryProblem(view),
-    ...routeProblems(view),
-    ...failingRequestsProblem(view),
-    ...certificateProblems(view, now),
-    ...volumeProblems(view, now),
-    ...leftBehindProblems(view, now),
-    ...capacityProblem(view),
-  ];
+    ...rolloutConditions(view, reason),
+    ...canaryConditions(view),
+    ...routeConditions(view, reason),
+    ...failingRequestsConditions(view, reason),
+    ...certificateConditions(view, reason, now),
+    ...volumeConditions(view, reason, now),
+    ...leftBehindConditions(view, now),
+    ...capacityConditions(view),
+  ].map(problemOf);
   const specific = [...Map.groupBy(found, ({ kind }) => kind).values()].flatMap((ofKind) => ofKind.slice(0, MAX_OF_A_KIND));
-  const { state, reason } = view.health;
-  if (!isUnhealthy(state)) return specific.sort(byImportance);
-  const general = healthProblem("service", {
-    name: view.id,
-    health: { state, reason: withoutRecoveryAdvice(view) },
-    failedTaskId: failedTaskOf(view),
-  });
+  const isExplained = specific.some((each) => each.state !== undefined);
+  const general = isUnhealthy(state) ? healthConditions(view, reason, isExplained) : [];
+  return [...general.map(problemOf), ...specific].sort(byImportance);
+}
+
+/** @param isExplained a specific condition is the reason for the state. */
+function healthConditions(view: ServiceView, { source }: Reason, isExplained: boolean): Condition[] {
+  const { id, health, copies = [] } = view;
+  // The next step has the advice that the summary lacks. After a rollback, only the choice that loses more writes would be left.
+  const reason = (copies.some(({ isRolledBack }) => isRolledBack) ? undefined : source?.summary) ?? health.reason;
+  const general = healthCondition("service", { name: id, health: { ...health, reason }, failedTaskId: failedTaskOf(view) });
   const outage = outageOf(view, general);
-  // A specific problem may be the reason for the state.
-  const same = specific.find(({ cause }) => reason.endsWith(cause));
-  const others = specific.map((each) => (each === same ? { ...each, state, failedTaskId: general.failedTaskId } : each));
-  if (outage !== undefined) return [outage, ...others].sort(byImportance);
-  if (same !== undefined) return others.sort(byImportance);
+  if (outage !== undefined) return [outage];
   // A rollout that does not end by itself fails, which is a problem of its own.
   const isExpected = view.status === "deploying" && (view.canary?.state ?? "starting") === "starting";
-  const degraded: Problem = { ...general, kind: "degraded", severity: "warning", ...(isExpected && { isExpected }) };
-  return [{ ...degraded, ...nextStepOf(view) }, ...others].sort(byImportance);
+  return isExplained ? [] : [{ ...general, code: "service_degraded", ...(isExpected && { isExpected }), ...nextStepOf(view) }];
 }
 
 /** Returns the most important problems of these services and of `shared`. `views` are read in slices. */
@@ -85,30 +88,25 @@ export function domainOf(url: string): string {
   return url.split("/")[2]!.split(":")[0]!;
 }
 
-function problemOf({ id }: ServiceView, details: Details): Problem {
-  return { subject: id, severity: "warning", commands: [command("service status", id)], workload: { type: "service", name: id }, ...details };
-}
-
-/** The next step of the problem has that advice. */
-function withoutRecoveryAdvice({ id, health, copies = [] }: ServiceView): string {
-  // Only the choice that loses more writes would be left.
-  if (copies.some(({ isRolledBack }) => isRolledBack)) return health.reason;
-  const [first, ...others] = health.reason.split(". ");
-  return [first, ...others.filter((sentence) => !sentence.includes(command("data restore copy", id)))].join(". ");
+/** @param isReason it is the reason for the service's health. */
+function conditionOf(view: ServiceView, details: Details, isReason: boolean = false): Condition {
+  const { id, health } = view;
+  const ofHealth = isReason && { state: health.state, failedTaskId: failedTaskOf(view) };
+  return { subject: id, commands: [command("service status", id)], workload: { type: "service", name: id }, ...details, ...ofHealth };
 }
 
 function hasFailedRollout({ rollout }: ServiceView): boolean {
   return rollout?.failure !== undefined && rollout.state !== "rolled_back";
 }
 
-function outageOf(view: ServiceView, general: Problem): Problem | undefined {
+function outageOf(view: ServiceView, general: Condition): Condition | undefined {
   const { id, health, counts, desired, lastFailure, volumeUsage = [] } = view;
-  const outage: Problem = { ...general, ...nextStepOf(view), ...(isStoppedOnPurpose(view) && { isExpected: true }) };
+  const outage: Condition = { ...general, ...nextStepOf(view), ...(isStoppedOnPurpose(view) && { isExpected: true }) };
   // The health of a service with a failed rollout describes only that.
   if (hasFailedRollout(view)) {
     const isDown = desired > 0 && counts.ready === 0;
     const cause = commandWaitOf(view)?.message ?? "no instance is ready";
-    const down = { title: `Service ${id} is down`, cause, state: "down", failedTaskId: undefined } as const;
+    const down = { code: "service_down", title: `Service ${id} is down`, cause, state: "down", failedTaskId: undefined } as const;
     return isDown ? { ...outage, ...down } : undefined;
   }
   // While the earlier version serves, the crashes of a new one end as the failure of its rollout.
@@ -196,146 +194,161 @@ function recoveryStep({ id }: ServiceView, volumes: IndexCopiesView): NextStep {
   return { remedy: `${first} from ${source} without the later writes, for this instance or for all that ${host} held.`, commands };
 }
 
-function rolloutProblem(view: ServiceView): Problem[] {
+function rolloutConditions(view: ServiceView, { basis }: Reason): Condition[] {
   const { id, rollout, health } = view;
   if (rollout?.failure === undefined) return [];
   const cause = hasFailedRollout(view) ? health.reason : `the last change was rolled back: ${rollout.failure.message}`;
+  const title = `The rollout of ${id} has failed`;
   const remedy = view.lastFailure?.remedy ?? view.waiting[0]?.remedy ?? "Correct the definition, and apply it again.";
-  return [problemOf(view, { kind: "rollout", title: `The rollout of ${id} has failed`, cause, remedy, occurrence: rollout.failure.runVersion })];
+  return [conditionOf(view, { code: "rollout_failed", title, cause, remedy, occurrence: rollout.failure.runVersion }, basis === "rollout")];
 }
 
-function canaryProblem(view: ServiceView): Problem[] {
+function canaryConditions(view: ServiceView): Condition[] {
   const { id, canary, runVersion } = view;
   if (canary?.isOverdue !== true) return [];
   const [title, remedy] = [`The canary of ${id} is undecided`, "Remove the cause, or decide yourself."];
   const commands = [command("service promote", id, runVersion), command("service rollback", id)];
-  return [problemOf(view, { kind: "rollout", title, cause: canary.message, remedy, commands, occurrence: `canary ${runVersion}` })];
+  return [conditionOf(view, { code: "canary_undecided", title, cause: canary.message, remedy, commands, occurrence: `canary ${runVersion}` })];
 }
 
-function routeProblems(view: ServiceView): Problem[] {
-  const { id, routes = [], notices = [], health } = view;
-  const closed = (cause: string, remedy = "Look at its routes."): Problem =>
-    problemOf(view, { kind: "route", severity: "failure", title: `A route of ${id} does not work`, cause, remedy });
-  const problems = routes.flatMap(({ url, problem }) =>
-    problem && CLOSED_ROUTE_CODES.has(problem.code) ? [closed(`${url}: ${problem.message}`, problem.remedy)] : [],
-  );
-  if (!needsBackends(view)) return problems;
-  const unreachable = notices.find(({ code, message }) => (code === "wrong_port" || code === "loopback") && message === health.reason);
-  if (unreachable !== undefined && health.state === "degraded") problems.push(closed(unreachable.message));
-  if (health.state !== "suspended") return problems;
+function routeConditions(view: ServiceView, { basis }: Reason): Condition[] {
+  const { id, routes = [], health } = view;
+  const closed = { code: "route_closed", title: `A route of ${id} does not work`, remedy: "Look at its routes." } as const;
+  const conditions = routes.flatMap((route) => {
+    const { url, problem } = route;
+    if (problem === undefined || !CLOSED_ROUTE_CODES.has(problem.code)) return [];
+    return conditionOf(view, { ...closed, cause: `${url}: ${problem.message}`, remedy: problem.remedy ?? closed.remedy }, basis === route);
+  });
+  if (!needsBackends(view)) return conditions;
+  if (basis === "port" && health.state === "degraded") conditions.push(conditionOf(view, { ...closed, cause: health.reason }, true));
+  if (health.state !== "suspended") return conditions;
+  const cause = `${routes[0]!.url} has no backend, because ${health.reason}`;
   const step = { remedy: "Start an instance, or remove its routes.", commands: [command("service scale", id, 1)] };
-  return [...problems, { ...closed(`${routes[0]!.url} has no backend, because ${health.reason}`), ...step, severity: "warning", isExpected: true }];
+  return [...conditions, conditionOf(view, { ...closed, code: "route_suspended", cause, ...step })];
 }
 
-function failingRequestsProblem(view: ServiceView): Problem[] {
+function failingRequestsConditions(view: ServiceView, { basis }: Reason): Condition[] {
   const { id, failingRequests } = view;
   if (failingRequests === undefined) return [];
   const [title, cause] = [`Most requests to ${id} fail`, describeFailingRequests(failingRequests)];
   const remedy = "Look at its output, and at the services that it needs. If a new version is the cause, roll it back.";
   const commands = [command("service logs", id), command("service rollback", id)];
-  return [problemOf(view, { kind: "route", severity: "failure", title, cause, remedy, commands })];
+  return [conditionOf(view, { code: "requests_failing", title, cause, remedy, commands }, basis === "requests")];
 }
 
-function certificateProblems(view: ServiceView, now: number): Problem[] {
-  return (view.routes ?? []).flatMap(({ url, problem, certificateExpiresAt = Infinity }) => {
+function certificateConditions(view: ServiceView, { basis }: Reason, now: number): Condition[] {
+  return (view.routes ?? []).flatMap((route) => {
+    const { url, problem, certificateExpiresAt = Infinity } = route;
     if (problem === undefined || !url.startsWith("https://")) return [];
     const isNotRenewed = problem.code === "acme_disabled" && certificateExpiresAt < now + EXPIRY_WARNING_MS;
     if (!CERTIFICATE_CODES.has(problem.code) && !isNotRenewed) return [];
     const [subject, remedy] = [domainOf(url), "Clients refuse the site while it has no valid certificate."];
-    return problemOf(view, { kind: "certificate", subject, title: `The certificate of ${subject} needs attention`, cause: problem.message, remedy });
+    const title = `The certificate of ${subject} needs attention`;
+    return conditionOf(view, { code: "route_certificate", subject, title, cause: problem.message, remedy }, basis === route);
   });
 }
 
-function volumeProblems(view: ServiceView, now: number): Problem[] {
+function volumeConditions(view: ServiceView, reason: Reason, now: number): Condition[] {
   const { id, copies = [], volumeUsage = [] } = view;
   const filling = volumeUsage.flatMap((usage) => {
     const advice = fillingVolume(id, usage);
     const title = `A volume of ${id} is almost full`;
-    return advice === undefined ? [] : problemOf(view, { kind: "volume", title, ...advice, commands: [], index: usage.index });
+    return advice === undefined ? [] : conditionOf(view, { code: "volume_filling", title, ...advice, commands: [], index: usage.index });
   });
   // The volumes of an instance share one image.
   const unreserved = new Map(volumeUsage.flatMap(({ index, host, isUnreserved }) => (isUnreserved === true ? [[index, host] as const] : [])));
   const lacking = Array.from(unreserved, ([index, host]) => {
     const cause = `the disk of ${host} has no room to set aside the space of ${id} (instance ${index}), so its writes fail if other files fill that disk`;
     const remedy = "Free up space on that host, or enlarge its disk. The space is then set aside within a minute.";
-    return problemOf(view, { kind: "volume", title: `The space of a volume of ${id} is not reserved`, cause, remedy, commands: [], index });
+    return conditionOf(view, {
+      code: "volume_unreserved",
+      title: `The space of a volume of ${id} is not reserved`,
+      cause,
+      remedy,
+      commands: [],
+      index,
+    });
   });
   const protection = protectionOf(view).flatMap((volumes, position) => {
     const [best] = copies[position]!.copies;
     // A first copy may take hours.
     const isOnItsWay = (best === undefined || best.state === "missing") && best?.problem === undefined;
-    return protectionProblems(volumes).map((each): Problem => (each.kind === "copy" && isOnItsWay ? { ...each, isExpected: true } : each));
+    return protectionConditions(volumes).map((each): Condition =>
+      each.code === "copy_missing" && isOnItsWay ? { ...each, isExpected: true } : each,
+    );
   });
   return [
     ...filling,
     ...lacking,
     ...protection,
-    ...foundDataProblems(view),
-    ...unrecordedVolumeProblems(view),
-    ...copies.flatMap((volumes) => inventoryProblem(view, volumes)),
-    ...copies.flatMap((volumes) => [...imageProblem(view, volumes), ...failedRecoveryProblem(view, volumes), ...recoveryNotice(view, volumes, now)]),
+    ...foundDataConditions(view),
+    ...unrecordedVolumeConditions(view),
+    ...copies.flatMap((volumes) => inventoryConditions(view, volumes, reason)),
+    ...copies.flatMap((volumes) => [
+      ...imageConditions(view, volumes),
+      ...failedRecoveryConditions(view, volumes),
+      ...recoveryNotice(view, volumes, now),
+    ]),
   ];
 }
 
-function foundDataProblems(view: ServiceView): Problem[] {
+function foundDataConditions(view: ServiceView): Condition[] {
   const [title, remedy] = [`Service ${view.id} runs without its earlier data`, "Choose one of the volumes. Clients may have written to both."];
   const notices = (view.notices ?? []).filter(({ code }) => code === "volume_found");
-  return notices.map(({ message, indexes }) =>
-    problemOf(view, { kind: "volume", severity: "failure", title, cause: message, remedy, index: indexes[0]! }),
-  );
+  return notices.map(({ message, indexes }) => conditionOf(view, { code: "volume_found", title, cause: message, remedy, index: indexes[0]! }));
 }
 
-function unrecordedVolumeProblems(view: ServiceView): Problem[] {
+function unrecordedVolumeConditions(view: ServiceView): Condition[] {
   const [title, remedy] = [
     `Service ${view.id} may run on outdated data`,
     "Check which volume has the data that you need. Clients may have written to both.",
   ];
   const notices = (view.notices ?? []).filter(({ code }) => code === "volume_unrecorded");
-  return notices.map(({ message }) => problemOf(view, { kind: "volume", title, cause: message, remedy }));
+  return notices.map(({ message }) => conditionOf(view, { code: "volume_unrecorded", title, cause: message, remedy }));
 }
 
 /** An instance that has stopped shows the same cause in the health of its service. */
-function inventoryProblem(view: ServiceView, { index, doubt }: IndexCopiesView): Problem[] {
-  if (doubt === undefined || view.health.reason.includes(doubt)) return [];
+function inventoryConditions(view: ServiceView, { index, doubt }: IndexCopiesView, { source }: Reason): Condition[] {
+  if (doubt === undefined || (source?.hasDoubt === true && source.indexes.includes(index))) return [];
   const [title, cause] = [`The data of ${view.id} may not be the newest`, `instance ${index}: ${doubt}`];
   const remedy = "Until that is decided, the instance is not updated, moved, backed up, recovered or started again, and its copy may fall behind.";
-  return [problemOf(view, { kind: "volume", title, cause, remedy, index })];
+  return [conditionOf(view, { code: "volume_undecided", title, cause, remedy, index })];
 }
 
-function imageProblem(view: ServiceView, { index, copies: [best] }: IndexCopiesView): Problem[] {
+function imageConditions(view: ServiceView, { index, copies: [best] }: IndexCopiesView): Condition[] {
   if (best?.image?.state !== "failed") return [];
   const [title, cause] = [`The copy of ${view.id} lacks its image`, `instance ${index}: ${best.image.message}`];
   const remedy = "A recovery would probably not start. Check that the copy's host can pull the image, and has room for it.";
-  return [problemOf(view, { kind: "image", title, cause, remedy, commands: [command("data copies", view.id)], index })];
+  return [conditionOf(view, { code: "copy_lacks_image", title, cause, remedy, commands: [command("data copies", view.id)], index })];
 }
 
-function failedRecoveryProblem(view: ServiceView, volumes: IndexCopiesView): Problem[] {
+function failedRecoveryConditions(view: ServiceView, volumes: IndexCopiesView): Condition[] {
   const { index, host, failedRecovery } = volumes;
   if (failedRecovery === undefined) return [];
   const [title, cause] = [`The recovery of ${view.id} has failed`, `instance ${index} was not recovered from ${host}: ${failedRecovery.message}`];
-  return [problemOf(view, { kind: "unrecovered", severity: "failure", title, cause, ...recoveryStep(view, volumes), index })];
+  return [conditionOf(view, { code: "recovery_failed", title, cause, ...recoveryStep(view, volumes), index })];
 }
 
-function capacityProblem(view: ServiceView): Problem[] {
+function capacityConditions(view: ServiceView): Condition[] {
   const { id, shortages = [] } = view;
   if (shortages.length === 0) return [];
   const title = `The loss of ${shortages.map(({ host }) => host).join(" or ")} would leave ${id} without room`;
   const cause = shortages.map(({ host, message }) => `if ${host} is lost, ${message}`).join("; ");
   const remedy =
     "Add a host, or lower the resources of this service or of others. If a copy's host is full, move another instance with volumes off it.";
-  return [problemOf(view, { kind: "capacity", title, cause, remedy, commands: [command("agent list")] })];
+  return [conditionOf(view, { code: "no_spare_room", title, cause, remedy, commands: [command("agent list")] })];
 }
 
-function leftBehindProblems(view: ServiceView, now: number): Problem[] {
+function leftBehindConditions(view: ServiceView, now: number): Condition[] {
   return (view.hostPaths ?? []).flatMap(({ index, leftBehind }) => {
     if (leftBehind === undefined || leftBehind.isIntended || now - leftBehind.at >= RECOVERY_LISTED_MS) return [];
     const [title, cause] = [`Service ${view.id} has left files behind on ${leftBehind.host}`, `instance ${index}: ${leftBehind.message}`];
     const remedy = "If it needs those files, see docs/data/host-paths.md. If it does not, set hostPathPolicy: replace.";
-    return problemOf(view, { kind: "recovery", title, cause, remedy, index, occurrence: String(leftBehind.at) });
+    return conditionOf(view, { code: "host_path_left", title, cause, remedy, index, occurrence: String(leftBehind.at) });
   });
 }
 
-function recoveryNotice(view: ServiceView, { index, host, transfer }: IndexCopiesView, now: number): Problem[] {
+function recoveryNotice(view: ServiceView, { index, host, transfer }: IndexCopiesView, now: number): Condition[] {
   if (transfer?.kind !== "recovery" || transfer.cause === "seed") return [];
   const { id: occurrence, stage, startedAt, fromHost, cause: reason } = transfer;
   const lost = reason === "automatic" && transfer.lost?.from === transfer.lost?.until ? undefined : transfer.lost;
@@ -346,8 +359,8 @@ function recoveryNotice(view: ServiceView, { index, host, transfer }: IndexCopie
   const span = lost && formatDuration(Math.max(0, Math.ceil((lost.until - lost.from) / 1_000)) * 1_000);
   const loss = lost === undefined ? " with all of its data" : `. It lost any writes from ${time(lost.from)} to ${time(lost.until)} (${span})`;
   return [
-    problemOf(view, {
-      kind: "recovery",
+    conditionOf(view, {
+      code: "recovered",
       title: `Service ${view.id} was recovered on ${host}${span === undefined ? "" : `, and lost up to ${span} of writes`}`,
       cause: `${event}, and continues on ${host}${loss}`,
       remedy:

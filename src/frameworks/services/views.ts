@@ -272,8 +272,17 @@ export interface AcmeView {
   readonly email?: string | undefined;
 }
 
+/** A message that may end with advice about the volumes of an instance. */
+export interface VolumeMessage {
+  readonly message: string;
+  /** Set if `message` has the command that recovers the instance: the same without it, for a view that shows its own next step. */
+  readonly summary?: string;
+  /** `message` has the `doubt` of the instance's volumes. */
+  readonly hasDoubt?: true;
+}
+
 /** A condition of running instances that their counts do not show. All but `min_ready`, `host_path` and `image_volume_kept` are warnings. */
-export interface Notice {
+export interface Notice extends VolumeMessage {
   readonly code:
     | "min_ready"
     | "not_listening"
@@ -313,7 +322,6 @@ export interface Notice {
     | "autoscale_no_data"
     | "one_host"
     | "surplus";
-  readonly message: string;
   readonly indexes: readonly number[];
   /** Set if a `volume_kept` concerns a copy that is kept beside the needed one. */
   readonly copyHost?: string | undefined;
@@ -324,9 +332,8 @@ export type InstanceCounts = Readonly<
   Record<"staged" | "running" | "healthy" | "unhealthy" | "ready" | "updated" | "unreachable" | "stopping", number>
 >;
 
-export interface Waiting {
+export interface Waiting extends VolumeMessage {
   readonly code: "dependency" | "backoff" | "offers" | "volume" | "holder";
-  readonly message: string;
   readonly indexes: readonly number[];
   /** For `holder`, if the volumes are lent: the task of that one-off command. */
   readonly commandTaskId?: string | undefined;

@@ -8,20 +8,20 @@ import { RevisionTimes } from "../../core/election/revision-times.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Caller } from "../../core/model/access/caller.ts";
 import { fillingDisks } from "../../core/model/volumes/disk-space.ts";
-import { affectsExitCode, linkProblems } from "../../core/model/problems/links.ts";
 import {
   absentMasters,
   clusterProblems,
   describeFailingBackups,
+  faultConditions,
   hostOfEndpoint,
-  isUnauthenticated,
-  measuredProblems,
+  warningCondition,
 } from "../../core/model/problems/cluster.ts";
-import { nextStep, type Problem } from "../../core/model/problems/problem.ts";
+import { type Condition, fails, nextStep, type Problem, problemOf } from "../../core/model/problems/problem.ts";
 import { describeExportFailure } from "../../core/model/problems/telemetry.ts";
+import { agentConditions } from "../../core/views/agent-conditions.ts";
 import { withDisks, withExpiredCertificates } from "../../core/views/faults.ts";
 import { isSearch, search } from "../../core/views/lists/search.ts";
-import { warning, type WarningKind } from "../../core/views/overview.ts";
+import { readOnlyWarning, warning, type WarningKind } from "../../core/views/overview.ts";
 import { answerFromTables, type Asker, type OperatorAnswer, searchTask, status as statusOf } from "../../core/views/queries.ts";
 import { hostOf, httpText } from "../../core/model/network/host-port.ts";
 import type { StoreSize } from "../../core/interfaces/registry.ts";
@@ -276,7 +276,9 @@ export class MasterReport {
   /** The problems of the cluster. Empty unless this master leads. */
   problems(): Problem[] {
     const state = this.#options.leadership()?.machine.state;
-    return state === undefined ? [] : clusterProblems(this.#completeStatus(statusOf(state.tables, state, false)));
+    if (state === undefined) return [];
+    const ledForMs = this.#options.clock.now() - state.startedAt;
+    return clusterProblems(this.#completeStatus({ ...statusOf(state.tables, state, false), ledForMs }));
   }
 
   /** Undefined until it has been measured. */
@@ -331,7 +333,11 @@ export class MasterReport {
     const isConfirming = given.ledForMs < CONFIRMING_MS && this.reach().agents > 0;
     const ofMachine = given.faults!.warnings.filter(({ kind }) => kind !== "noAgents" || !isConfirming);
     status.faults = this.#completeFaults({ ...given.faults!, warnings: ofMachine, ...(links && { links }) }, status.missingMasters);
-    const problems = [...(affectsExitCode(links) ? linkProblems(links) : []), ...measuredProblems(status)];
+    const conditions = this.#conditions(status).map((each) => ({ ...each, commands: [...(each.commands ?? [])] }));
+    if (conditions.length > 0) status.faults.reported = { conditions };
+    const problems = faultConditions(status)
+      .map(problemOf)
+      .filter((problem) => fails(problem, "status"));
     const measured = problems.map((problem) => ({ message: problem.cause, remedy: nextStep(problem), kind: problem.kind }));
     const warnings = [...status.faults.warnings, ...measured];
     status.warnings = messagesOf(warnings);
@@ -340,6 +346,12 @@ export class MasterReport {
       status.overview = { ...status.overview, warnings, etcd: this.#options.etcdMembers?.() ?? [] };
     }
     return status;
+  }
+
+  /** Add a new condition of the masters here. It needs no field of its own in the status. */
+  #conditions({ ledForMs, faults }: Status): Condition[] {
+    const state = this.#options.leadership()?.machine.state;
+    return state === undefined ? [] : agentConditions(state.tables, state, faults!, ledForMs < CONFIRMING_MS);
   }
 
   #completeFaults(faults: Faults, missing: MissingMasters): Faults {
@@ -409,7 +421,7 @@ export class MasterReport {
       ...this.#livePeers().flatMap((beat) => beat.clientWarnings?.warnings ?? []),
     ];
     const loop = leadership();
-    if (loop?.readOnly === true) warnings.push(warning("storeFull", `read-only: etcd is out of space: ${MAKE_ROOM}`));
+    if (loop?.readOnly === true) warnings.push(readOnlyWarning(`etcd is out of space: ${MAKE_ROOM}`));
     const stuck = loop?.committer.stuckMs(now) ?? 0;
     const isStalled = stuck > 1_000 && stuck >= loop!.stallAfterMs;
     if (isStalled) warnings.push(warning("stalled", `stalled: etcd has not answered for ${Math.round(stuck)} ms`));
@@ -498,5 +510,5 @@ function textOf(http: Address | undefined): string | undefined {
 
 /** For `Status.warnings`, which decides the exit code of `mesarch status` in every release. */
 function messagesOf(warnings: readonly Warning[]): string[] {
-  return warnings.filter((each) => !isUnauthenticated(each)).map(({ message }) => message);
+  return warnings.filter((each) => fails(problemOf(warningCondition(each, "")), "status")).map(({ message }) => message);
 }

@@ -1,8 +1,9 @@
 import test from "ava";
 import { checkDistance } from "../../../src/cli/diagnostics/distance-checks.ts";
 import { affectsExitCode } from "../../../src/cli/diagnostics/finding.ts";
-import { clusterFinding } from "../../../src/cli/diagnostics/problem-findings.ts";
-import { stallProblem } from "../../../src/core/model/problems/stalls.ts";
+import { problemFinding } from "../../../src/cli/diagnostics/problem-findings.ts";
+import { problemOf } from "../../../src/core/model/problems/problem.ts";
+import { stallCondition } from "../../../src/core/model/problems/stalls.ts";
 
 function check(roundTripMs: number | undefined, peer_silence = "400ms", lease_ttl = "5s", electionMs = 500) {
   const masters = ["h1", "h2"].map((name) => ({ name, roundTripMs, kind: "master", flags: { peer_silence, lease_ttl } }));
@@ -22,7 +23,7 @@ test("doctor names the timeouts that are too short for the distance, and accepts
 });
 
 test("neither distance nor recurring stalls change the exit code of doctor", (t) => {
-  const findings = [...check(150), clusterFinding(stallProblem({ count: 5, cause: "processor", roundTripMs: 1 }, "h1"))];
+  const findings = [...check(150), problemFinding(problemOf(stallCondition({ count: 5, cause: "processor", roundTripMs: 1 }, "h1")))];
   t.deepEqual(
     findings.map((finding) => [finding.status, affectsExitCode(finding)]),
     Array(2).fill(["warning", false]),

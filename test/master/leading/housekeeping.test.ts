@@ -8,7 +8,7 @@ import { Tables } from "../../../src/core/registry/tables.ts";
 import { Housekeeping } from "../../../src/master/leading/housekeeping.ts";
 import { StoreRefused, StoreUnavailable } from "../../../src/core/interfaces/store-errors.ts";
 import { clusterProblems } from "../../../src/core/model/problems/cluster.ts";
-import { clusterFinding } from "../../../src/cli/diagnostics/problem-findings.ts";
+import { problemFinding } from "../../../src/cli/diagnostics/problem-findings.ts";
 import { affectsExitCode } from "../../../src/cli/diagnostics/finding.ts";
 import { ChoreFailures } from "../../../src/master/reporting/chore-failures.ts";
 import { defaultMasterOptions } from "../../../src/master/options.ts";
@@ -227,7 +227,7 @@ test("13.3 a refused compaction is listed without an exit code until etcd compac
   const { problems, subjects, warnings } = await etcdProblems(masters);
   t.deepEqual([subjects, warnings], [["history"], []]);
   t.regex(problems[0].remedy, /--auto-compaction-retention/);
-  t.false(affectsExitCode(clusterFinding(problems[0])));
+  t.false(affectsExitCode(problemFinding(problems[0])));
   masters.server.compact(3);
   await masters.run(10_000);
   t.deepEqual((await etcdProblems(masters)).subjects, []);

@@ -1,7 +1,7 @@
 /** The real link tests of agents and masters, on a simulated network and clock. The hosts are h1, h2 and so on, and the first ones have masters. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { LinkTests } from "../../../src/agent/assembly/link-tests.ts";
-import { linkProblems } from "../../../src/core/model/problems/links.ts";
+import { linkConditions } from "../../../src/core/model/problems/links.ts";
 import { Tables } from "../../../src/core/registry/tables.ts";
 import { LinkWatch } from "../../../src/master/links/link-watch.ts";
 import { delay } from "../../../src/util/async/abort.ts";
@@ -74,7 +74,7 @@ export class LinkLab {
         const links = overWire(LinkObservations, sender.takeUnsent());
         for (const [to, watch] of this.watches) if (to !== from && (this.#passes(from, to) || this.#passes(to, from))) watch.onHeartbeat(links);
       }
-      for (const { subject } of linkProblems(this.links)) this.everListed.add(subject);
+      for (const { subject } of linkConditions(this.links)) this.everListed.add(subject);
     }
   }
 
@@ -83,7 +83,7 @@ export class LinkLab {
   }
 
   get causes() {
-    return linkProblems(this.links).map(({ cause }) => cause);
+    return linkConditions(this.links).map(({ cause }) => cause);
   }
 
   /** Whether small messages reach that master. */

@@ -1,6 +1,7 @@
 import test from "ava";
 import { clusterProblems } from "../../../src/core/model/problems/cluster.ts";
-import { affectsExitCode } from "../../../src/core/model/problems/links.ts";
+import { linkConditions } from "../../../src/core/model/problems/links.ts";
+import { fails } from "../../../src/core/model/problems/problem.ts";
 import { Faults } from "../../../src/wire/gen/mesarch/v1/overview.ts";
 import { LinkLab } from "./link-lab.ts";
 
@@ -51,6 +52,8 @@ for (const [name, fault, cause, options] of FAULTS) {
     t.deepEqual([lab.causes, lab.cutOff], [[], []]);
   });
 }
+
+const affectsExitCode = (links) => linkConditions(links).some((condition) => fails(condition, "status"));
 
 test("29.2 a new leader has the same problem immediately", async (t) => {
   const lab = await failing(between("h1", "h3"));

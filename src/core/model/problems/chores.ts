@@ -1,10 +1,10 @@
 /** The problems of a master's routine work on etcd (13.3). Backups report their own state. */
 import type { FailingChore } from "../../../wire/gen/mesarch/v1/overview.ts";
-import { command, type Known, type Problem } from "./problem.ts";
+import { command, type Condition, type Known } from "./problem.ts";
 
 export type Chore = "compaction" | "size" | "defragmentation" | "certificate";
 
-interface ChoreRule extends Pick<Problem, "remedy" | "commands"> {
+interface ChoreRule extends Pick<Condition, "remedy" | "commands"> {
   /** Completes "master NAME cannot …". */
   readonly work: string;
 }
@@ -13,12 +13,10 @@ const RULES: Readonly<Record<Chore, ChoreRule>> = {
   compaction: {
     work: "compact etcd's history",
     remedy: "etcd grows until it is compacted. Read etcd's log, and check its members with etcdctl endpoint status.",
-    commands: [],
   },
   size: {
     work: "read etcd's size",
     remedy: "Without it, launches do not stop before etcd is full. Run etcdctl endpoint status with the master's certificate.",
-    commands: [],
   },
   defragmentation: {
     work: "defragment its host's etcd member",
@@ -29,41 +27,28 @@ const RULES: Readonly<Record<Chore, ChoreRule>> = {
     work: "renew its certificate for etcd",
     remedy:
       "It loses etcd when the certificate expires. Repeat mesarch setup or mesarch join on its host, which restores the files' owners and modes.",
-    commands: [],
   },
 };
 
-const REFUSED_COMPACTION: Problem = {
-  kind: "etcd",
+/** etcd's operator has chosen the role, and may compact rarely. The problem of the quota raises the alert in time. */
+const REFUSED_COMPACTION: Condition = {
+  code: "etcd_not_compacted",
   subject: "history",
-  severity: "warning",
   title: "Nothing compacts etcd's history",
   cause: "etcd lets only its root compact its history, and has not been seen to compact by itself, so it may grow until it is full",
   remedy: "Have etcd's operator start it with --auto-compaction-retention=1h, and start the masters with --no-etcd-compaction.",
-  commands: [],
-  // etcd's operator has chosen the role, and may compact rarely. The problem of the quota raises the alert in time.
-  isExpected: true,
 };
 
-export function isRefusedCompaction({ chore, isRefused }: Known<FailingChore>): boolean {
-  return chore === "compaction" && isRefused;
-}
-
-export function isHistoryProblem({ kind, subject }: Problem): boolean {
-  return kind === REFUSED_COMPACTION.kind && subject === REFUSED_COMPACTION.subject;
-}
-
-export function choreProblem(failing: Known<FailingChore>): Problem {
-  if (isRefusedCompaction(failing)) return REFUSED_COMPACTION;
+export function choreCondition(failing: Known<FailingChore>): Condition {
+  if (failing.chore === "compaction" && failing.isRefused) return REFUSED_COMPACTION;
   const { chore, master, cause } = failing;
   // A later release may have further chores.
   const { work, ...step } = Object.hasOwn(RULES, chore)
     ? RULES[chore as Chore]
-    : { work: `do its chore ${chore}`, remedy: "Read that master's log.", commands: [] };
+    : { work: `do its chore ${chore}`, remedy: "Read that master's log." };
   return {
-    kind: "etcd",
+    code: "etcd_chore_failing",
     subject: `${chore} on ${master}`,
-    severity: "warning",
     title: `Master ${master} cannot ${work}`,
     cause: `master ${master} cannot ${work}: ${cause}`,
     ...step,

@@ -4,28 +4,26 @@ import type { MissingMaster, Status } from "../../../wire/gen/mesarch/v1/operato
 import type { DiskUse, EtcdMember, FailedDisk, Shrinkage, Warning } from "../../../wire/gen/mesarch/v1/overview.ts";
 import { describeDisk, isFull } from "../volumes/disk-space.ts";
 import { hostOf } from "../network/host-port.ts";
-import { choreProblem, isRefusedCompaction } from "./chores.ts";
-import { duplicateProblem } from "./duplicates.ts";
+import { choreCondition } from "./chores.ts";
+import { duplicateCondition } from "./duplicates.ts";
 import {
-  failedDiskProblem,
-  failingRuntimeProblem,
-  hostProblem,
-  impairedHostProblem,
-  otherHostsProblem,
-  volumeDiskProblem,
-  expiredAgentProblem,
-  nameClashProblem,
+  failingRuntimeCondition,
+  impairedHostCondition,
+  lostHostCondition,
+  nameClashCondition,
+  otherHostsCondition,
+  volumeDiskCondition,
 } from "./hosts.ts";
-import { leftoverProblem } from "./leftovers.ts";
-import { explainsAbsence, linkProblems } from "./links.ts";
-import { byImportance, command, type Known, type Problem } from "./problem.ts";
-import { stallProblem } from "./stalls.ts";
-import { telemetryProblem } from "./telemetry.ts";
+import { leftoverCondition } from "./leftovers.ts";
+import { explainsAbsence, linkConditions } from "./links.ts";
+import { byImportance, command, type Condition, type Known, type Problem, problemOf } from "./problem.ts";
+import { stallCondition } from "./stalls.ts";
+import { telemetryCondition } from "./telemetry.ts";
 
 type Field = "leader" | "warnings" | "faults" | "overview" | "missingMasters" | "backups";
 export type StatusFacts = Known<Pick<Status, Field | "agentsSilent" | "agentsUnreachable" | "storeUsedBytes" | "storeQuotaBytes">>;
 
-type WarningRule = Pick<Problem, "kind" | "subject" | "severity" | "title">;
+type WarningRule = Pick<Condition, "code" | "subject" | "title">;
 
 /** Launches are refused at 80 %. */
 export const ETCD_WARNING_SHARE = 0.6;
@@ -38,67 +36,61 @@ const SECURITY_WARNINGS: ReadonlySet<string | undefined> = new Set(["open", "any
 
 /** By the kind of warning; see core/views/overview.ts. */
 const WARNING_RULES: Readonly<Record<string, WarningRule>> = {
-  stalled: { kind: "etcd", subject: "quorum", severity: "warning", title: "etcd does not answer" },
-  storeFull: { kind: "etcd", subject: "space", severity: "failure", title: "etcd is full" },
-  etcdMember: { kind: "etcd", subject: "members", severity: "warning", title: "A member of etcd needs attention" },
-  noAgents: { kind: "cluster", subject: "agents", severity: "failure", title: "No agent is connected" },
-  noLeader: { kind: "cluster", subject: "leader", severity: "failure", title: "No master leads" },
-  heldMaintenance: { kind: "cluster", subject: "restore", severity: "warning", title: "Restored drains or maintenance wait for a decision" },
-  zooKeeperPath: { kind: "cluster", subject: "ZooKeeper", severity: "warning", title: "Another cluster uses the path in ZooKeeper" },
-  libprocess: { kind: "cluster", subject: "libmesos", severity: "warning", title: "A program uses the old protocol of Mesos" },
-  agentCertificates: { kind: "certificate", subject: "agents", severity: "warning", title: "Certificates of agents expire" },
-  masterTelemetry: telemetryProblem("masters", ""),
-  agentTelemetry: telemetryProblem("agents", ""),
+  stalled: { code: "etcd_stalled", subject: "quorum", title: "etcd does not answer" },
+  storeFull: { code: "etcd_full", subject: "space", title: "etcd is full" },
+  etcdMember: { code: "etcd_member_unusable", subject: "members", title: "A member of etcd needs attention" },
+  noAgents: { code: "no_agent_connected", subject: "agents", title: "No agent is connected" },
+  noLeader: { code: "no_leader", subject: "leader", title: "No master leads" },
+  heldMaintenance: { code: "maintenance_held", subject: "restore", title: "Restored drains or maintenance wait for a decision" },
+  zooKeeperPath: { code: "zookeeper_path_taken", subject: "ZooKeeper", title: "Another cluster uses the path in ZooKeeper" },
+  libprocess: { code: "libmesos_client", subject: "libmesos", title: "A program uses the old protocol of Mesos" },
+  agentCertificates: { code: "daemon_certificate", subject: "agents", title: "Certificates of agents expire" },
+  masterTelemetry: telemetryCondition("masters", ""),
+  agentTelemetry: telemetryCondition("agents", ""),
 };
+/** The status also has the facts behind these kinds of warnings, which name their subjects. */
+const WARNINGS_WITH_FACTS: ReadonlySet<string | undefined> = new Set(["missingMaster", "backup"]);
 
 export function clusterProblems(status: StatusFacts): Problem[] {
   const typed = status.faults?.warnings ?? status.overview?.warnings;
   const warnings = typed ?? status.warnings.map((message): Warning => ({ message, remedy: UNTYPED_REMEDY }));
-  const structured = [...missingMasters(status), ...(status.backups?.masters ?? []).flatMap(backupProblem)];
-  // The master also has a warning for each of those, which names no subject.
-  const others = warnings.filter((each) => !isAboutSecurity(each) && !structured.some(({ cause }) => cause.startsWith(each.message)));
+  const others = warnings.filter((each) => !isAboutSecurity(each) && !WARNINGS_WITH_FACTS.has(each.kind));
   const all = [
     ...lostHosts(status),
-    ...linkProblems(status.faults?.links),
-    ...structured,
-    ...measuredProblems(status),
-    ...others.map((each) => warningProblem(each, status.leader)),
+    ...(typed === undefined ? [] : [...missingMasters(status), ...(status.backups?.masters ?? []).flatMap(backupCondition)]),
+    ...others.map((each) => warningCondition(each, status.leader)),
+    ...faultConditions(status),
   ];
-  // It is not in `Status.warnings`, so that a script still gets the exit code 0 from `mesarch status` after it has removed a host.
-  if (status.faults?.shrinkage !== undefined) all.push(spareProblem(status.faults.shrinkage));
-  // Nor are these, so that an upgrade does not change that code.
-  all.push(...(status.faults?.nameClashes?.clashes ?? []).map(nameClashProblem));
-  all.push(...(status.faults?.chores?.chores ?? []).filter(isRefusedCompaction).map(choreProblem));
-  all.push(...(status.faults?.failingRuntimes?.hosts ?? []).map(failingRuntimeProblem));
-  if (status.faults?.stalls !== undefined) all.push(stallProblem(status.faults.stalls, status.leader));
-  return all.sort(byImportance);
+  return all.map(problemOf).sort(byImportance);
 }
 
 export function isAboutSecurity({ kind }: Pick<Warning, "kind">): boolean {
   return SECURITY_WARNINGS.has(kind);
 }
 
-/** Any peer can cause such a warning without authenticating. So it is listed, but causes no notification, alert or exit code. */
-export function isUnauthenticated({ kind }: Pick<Warning, "kind">): boolean {
-  return kind === "libprocess";
-}
-
-/** The problems that follow from measurements. The master adds them to `Status.warnings`, which earlier clients show. */
-export function measuredProblems(status: StatusFacts): Problem[] {
+/** The conditions for which `faults.warnings` has no entry, apart from lost hosts. */
+export function faultConditions(status: StatusFacts): Condition[] {
   const { faults, missingMasters: missing } = status;
   if (faults === undefined) return [];
   const hasMissingMaster = (member: EtcdMember): boolean => absentMasters(status).some((master) => isOnHostOf(master, member));
   const members = absentMembers(status).filter((member) => !hasMissingMaster(member));
   return [
-    ...members.map((member) => memberProblem(member, missing?.isComplete === true)),
-    ...(faults.warnings.some(({ kind }) => kind === "storeFull") ? [] : quotaProblem(status)),
-    ...(faults.chores?.chores ?? []).filter((chore) => !isRefusedCompaction(chore)).map(choreProblem),
-    ...(faults.masterDisks?.disks ?? []).map(masterDiskProblem),
-    ...(faults.duplicates?.hosts ?? []).map(duplicateProblem),
-    ...(faults.volumeDisks?.disks ?? []).map(volumeDiskProblem),
-    ...(faults.leftovers ?? []).map(leftoverProblem),
-    ...faults.disks.map(diskProblem),
-    ...(faults.unlistedDisks > 0 ? [otherDisksProblem(faults.unlistedDisks)] : []),
+    ...(faults.impairedHosts ?? []).map(impairedHostCondition),
+    ...(faults.failingRuntimes?.hosts ?? []).map(failingRuntimeCondition),
+    ...linkConditions(faults.links),
+    ...members.map((member) => memberCondition(member, missing?.isComplete === true)),
+    ...(faults.warnings.some(({ kind }) => kind === "storeFull") ? [] : quotaCondition(status)),
+    ...(faults.chores?.chores ?? []).map(choreCondition),
+    ...(faults.masterDisks?.disks ?? []).map(masterDiskCondition),
+    ...(faults.duplicates?.hosts ?? []).map(duplicateCondition),
+    ...(faults.volumeDisks?.disks ?? []).map(volumeDiskCondition),
+    ...(faults.leftovers ?? []).map(leftoverCondition),
+    ...faults.disks.map(diskCondition),
+    ...(faults.unlistedDisks > 0 ? [otherDisksCondition(faults.unlistedDisks)] : []),
+    ...(faults.shrinkage === undefined ? [] : [spareCondition(faults.shrinkage)]),
+    ...(faults.nameClashes?.clashes ?? []).map(nameClashCondition),
+    ...(faults.stalls === undefined ? [] : [stallCondition(faults.stalls, status.leader)]),
+    ...((faults.reported?.conditions ?? []) as Condition[]),
   ];
 }
 
@@ -106,18 +98,13 @@ export function hostOfEndpoint(endpoint: string): string {
   return hostOf(endpoint.split("://").at(-1)!);
 }
 
-function lostHosts({ faults, agentsSilent = 0, agentsUnreachable }: StatusFacts): Problem[] {
+function lostHosts({ faults, agentsSilent = 0, agentsUnreachable }: StatusFacts): Condition[] {
   const unlisted = faults?.unlistedHosts ?? agentsSilent + agentsUnreachable;
   const absent = faults?.lostHosts.filter(
     (host) =>
       host.isSilent || host.hasExpiredCertificate === true || host.diskFailure !== undefined || !explainsAbsence(faults.links, "agent", host.name),
   );
-  const lost = (absent ?? []).map(({ name, isSilent, diskFailure, hasExpiredCertificate }) => {
-    if (hasExpiredCertificate === true) return expiredAgentProblem(name);
-    return diskFailure === undefined ? hostProblem(name, isSilent) : failedDiskProblem(name, diskFailure);
-  });
-  const named = [...lost, ...(faults?.impairedHosts ?? []).map(({ name, cause }) => impairedHostProblem(name, cause))];
-  return unlisted > 0 ? [...named, otherHostsProblem(unlisted)] : named;
+  return [...(absent ?? []).map(lostHostCondition), ...(unlisted > 0 ? [otherHostsCondition(unlisted)] : [])];
 }
 
 /** Returns the missing masters that no failed link explains. */
@@ -129,10 +116,10 @@ function absentMembers({ faults }: StatusFacts): EtcdMember[] {
   return faults?.stoppedMembers.filter(({ endpoint }) => !explainsAbsence(faults.links, "etcd", hostOfEndpoint(endpoint))) ?? [];
 }
 
-function missingMasters(status: StatusFacts): Problem[] {
+function missingMasters(status: StatusFacts): Condition[] {
   const [missing, stopped] = [status.missingMasters, absentMembers(status)];
   return absentMasters(status).map((master) =>
-    masterProblem(
+    masterCondition(
       master,
       missing!.isComplete,
       stopped.some((member) => isOnHostOf(master, member)),
@@ -155,13 +142,12 @@ export function describeMissingMaster({ name, address }: MissingMaster, isComple
 const IF_STILL_DOWN = " If it stays down, run on that host: mesarch setup.";
 
 /** @param isManaged `mesarch setup` has created the cluster, so the commands of `mesarch host` apply. */
-export function masterProblem(master: MissingMaster, isManaged: boolean, isMemberStopped: boolean): Problem {
+function masterCondition(master: MissingMaster, isManaged: boolean, isMemberStopped: boolean): Condition {
   const { name } = master;
   const member = isMemberStopped ? ". The etcd member on its host is down too" : "";
   return {
-    kind: "master",
+    code: "master_missing",
     subject: name,
-    severity: "warning",
     title: `Master ${name} is missing`,
     cause: `${describeMissingMaster(master, isManaged)}${member}`,
     remedy: `If its host is lost for good, see docs/cluster/hosts.md. Otherwise start it on ${name}.${isManaged && isMemberStopped ? IF_STILL_DOWN : ""}`,
@@ -170,20 +156,18 @@ export function masterProblem(master: MissingMaster, isManaged: boolean, isMembe
   };
 }
 
-function spareProblem({ ofEtcd, before, left }: Known<Shrinkage>): Problem {
+function spareCondition({ ofEtcd, before, left }: Known<Shrinkage>): Condition {
   const [one, several] = ofEtcd ? ["member of etcd", "members"] : ["master", "masters"];
   return {
-    kind: "cluster",
+    code: "no_spare_master",
     subject: "spare masters",
-    severity: "warning",
     title: `No ${one} is spare`,
     cause: `no ${one} is spare: a removal has left ${left} of ${before} ${several}, so nothing can start or change if one more fails`,
     remedy: `Add ${ofEtcd ? "masters with members of etcd" : "masters"} until there are three: see docs/cluster/hosts.md. If this size is intended, set expect-spare-master: false on each master.`,
-    commands: [],
   };
 }
 
-function memberProblem({ endpoint, error, host, isStalled = false }: EtcdMember, isManaged: boolean): Problem {
+function memberCondition({ endpoint, error, host, isStalled = false }: EtcdMember, isManaged: boolean): Condition {
   const member = host === undefined ? endpoint : `${endpoint} on ${host}`;
   const state = isStalled ? "hangs" : "is down";
   const disk = `the disk of ${isManaged ? ETCD_DIRECTORY : "its data directory"} on ${host ?? hostOfEndpoint(endpoint)}`;
@@ -191,9 +175,8 @@ function memberProblem({ endpoint, error, host, isStalled = false }: EtcdMember,
   const ifRestored =
     isManaged && !isStalled ? " If it stays down, as after a return to a snapshot or a lost disk, repeat mesarch join --master there." : "";
   return {
-    kind: "etcd",
+    code: "etcd_member_down",
     subject: endpoint,
-    severity: "warning",
     title: `The etcd member ${member} ${state}`,
     cause: `the etcd member ${member} ${state}: ${error || "it is not part of a quorum"}`,
     remedy: `Nothing can start or change without a majority of the members. Check ${disk}${step}.${ifRestored}`,
@@ -202,66 +185,60 @@ function memberProblem({ endpoint, error, host, isStalled = false }: EtcdMember,
   };
 }
 
-function quotaProblem({ storeUsedBytes, storeQuotaBytes, missingMasters }: StatusFacts): Problem[] {
+function quotaCondition({ storeUsedBytes, storeQuotaBytes, missingMasters }: StatusFacts): Condition[] {
   if (storeQuotaBytes === 0 || storeUsedBytes <= storeQuotaBytes * ETCD_WARNING_SHARE) return [];
   const cause = `etcd uses ${Math.floor((100 * storeUsedBytes) / storeQuotaBytes)} % of its quota, and launches are refused at 80 %`;
   const remedy = "Raise etcd's --quota-backend-bytes, or free its unused space on a master's host.";
   const commands = missingMasters?.isComplete === true ? [command("host compact-etcd")] : [];
-  return [
-    { kind: "etcd", subject: "quota", severity: "warning", title: "etcd is near its quota", cause, remedy, commands, runOn: "a master's host" },
-  ];
+  return [{ code: "etcd_near_quota", subject: "quota", title: "etcd is near its quota", cause, remedy, commands, runOn: "a master's host" }];
 }
 
-function diskProblem(disk: DiskUse): Problem {
+function diskCondition(disk: DiskUse): Condition {
   const { host = "", path } = disk;
   return {
-    kind: "disk",
+    code: isFull(disk) ? "disk_full" : "disk_filling",
     subject: `${host}:${path}`,
-    severity: isFull(disk) ? "failure" : "warning",
     title: `The disk ${path} on ${host} is ${isFull(disk) ? "full" : "almost full"}`,
     cause: describeDisk(disk, host),
     remedy: DISK_REMEDY,
-    commands: [],
     ...(isFull(disk) && { occurrence: "full" }),
   };
 }
 
-function masterDiskProblem({ master = "", directory, failure }: FailedDisk): Problem {
+function masterDiskCondition({ master = "", directory, failure }: FailedDisk): Condition {
   return {
-    kind: "disk",
+    code: "disk_failed",
     subject: `${master}:${directory}`,
-    severity: "warning",
     title: `A disk of master ${master} has failed`,
     cause: `the disk of ${directory} on master ${master} ${failure}`,
     remedy:
       `Read the kernel's log on the host of ${master}. That master leads only if no other can, and may be unable to restart. ` +
       "It returns by itself when the disk works again.",
-    commands: [],
     occurrence: "failed",
   };
 }
 
-function otherDisksProblem(count: number): Problem {
+function otherDisksCondition(count: number): Condition {
   const [title, cause] = ["Further disks are almost full", `further hosts or disks that are almost full: ${count}`];
-  return { kind: "disk", subject: "other disks", severity: "warning", title, cause, remedy: "Make room on the listed ones first.", commands: [] };
+  return { code: "disk_filling", subject: "other disks", title, cause, remedy: "Make room on the listed ones first." };
 }
 
 export function describeFailingBackups({ master, problem }: BackupStatus): string {
   return `the backups of master ${master} are failing: ${problem}`;
 }
 
-function backupProblem(backup: BackupStatus): Problem[] {
+function backupCondition(backup: BackupStatus): Condition[] {
   if (backup.problem === undefined) return [];
   const subject = `etcd on ${backup.master}`;
   const remedy = "Correct the cause on that master's host. It retries within ten minutes. See docs/recover/cluster-state.md.";
   const title = `The backups of ${subject} are failing`;
-  return [{ kind: "backup", subject, severity: "warning", title, cause: describeFailingBackups(backup), remedy, commands: [] }];
+  return [{ code: "etcd_backup_failing", subject, title, cause: describeFailingBackups(backup), remedy }];
 }
 
-function warningProblem({ kind = "other", message, remedy }: Warning, leader: string): Problem {
+export function warningCondition({ kind = "other", message, remedy }: Known<Warning>, leader: string): Condition {
   const rule: WarningRule =
     kind === "masterCertificate"
-      ? { kind: "certificate", subject: `master ${leader}`, severity: "warning", title: `A certificate of master ${leader} expires` }
-      : (WARNING_RULES[kind] ?? { kind: "cluster", subject: kind, severity: "warning", title: "The masters report a warning" });
-  return { ...rule, cause: message, remedy, commands: [], ...(isUnauthenticated({ kind }) && { isExpected: true }) };
+      ? { code: "daemon_certificate", subject: `master ${leader}`, title: `A certificate of master ${leader} expires` }
+      : (WARNING_RULES[kind] ?? { code: "master_warning", subject: kind, title: "The masters report a warning" });
+  return { ...rule, cause: message, remedy };
 }

@@ -1,15 +1,14 @@
 /** The problem of a machine that has a copy of another host's identity (8.22). */
 import type { DuplicateHost } from "../../../wire/gen/mesarch/v1/overview.ts";
-import { command, type Problem } from "./problem.ts";
+import { command, type Condition } from "./problem.ts";
 
 export const NEW_HOST_COMMAND = "mesarch join MASTER --token TOKEN --new-host";
 
-export function duplicateProblem({ host, agentId, refused, recorded, hasTasks }: Omit<DuplicateHost, "_unknownFields">): Problem {
+export function duplicateCondition({ host, agentId, refused, recorded, hasTasks }: Omit<DuplicateHost, "_unknownFields">): Condition {
   const tasks = hasTasks ? ". It had running tasks, which may now run twice" : "";
   return {
-    kind: "cluster",
+    code: hasTasks ? "duplicate_with_tasks" : "duplicate_host",
     subject: `${host}: ${refused}`,
-    severity: hasTasks ? "failure" : "warning",
     title: `Host ${host} has a duplicate`,
     cause: `the machine at ${refused} is refused as a duplicate of ${host}, which has registered from ${recorded}${tasks}`,
     remedy:

@@ -1,8 +1,8 @@
 /** The problem of tasks that still run on a host whose agent has lost its work directory (8.20). */
 import type { LeftoverHost } from "../../../wire/gen/mesarch/v1/overview.ts";
-import { command, type Problem } from "./problem.ts";
+import { command, type Condition } from "./problem.ts";
 
-export function leftoverProblem({ host, agentId, agentState, count, taskIds, monitorPids }: Omit<LeftoverHost, "_unknownFields">): Problem {
+export function leftoverCondition({ host, agentId, agentState, count, taskIds, monitorPids }: Omit<LeftoverHost, "_unknownFields">): Condition {
   const more = count > taskIds.length ? ", …" : "";
   const byHand = `their processes on ${host}, which descend from the process ids ${monitorPids.join(", ")}${more}`;
   const remedies: Readonly<Record<string, string>> = {
@@ -10,9 +10,8 @@ export function leftoverProblem({ host, agentId, agentState, count, taskIds, mon
     gone: `Their agent is marked as gone, so they are being ended. If this lasts, look at ${byHand}.`,
   };
   return {
-    kind: "cluster",
+    code: "unsupervised_tasks",
     subject: `${host}: ${agentId || "an earlier agent"}`,
-    severity: "warning",
     title: `Tasks of an earlier agent still run on ${host}`,
     cause: `an agent on ${host} has lost its work directory, and its tasks run unsupervised: ${count} (${taskIds.join(", ")}${more})`,
     remedy: remedies[agentState] ?? `This cluster does not know their agent on that host. End ${byHand}, or restart that host.`,

@@ -8,7 +8,7 @@
  */
 import type * as Wire from "../../../wire/gen/mesarch/v1/links.ts";
 import { areMostPeers, failsOn, isMinor, losesLargeSegments, PORT_KINDS, type PortKind, type Symptom, SYMPTOMS } from "../network/links.ts";
-import { command, type Known, type Problem } from "./problem.ts";
+import { command, type Condition, type Known } from "./problem.ts";
 
 type FailedLinks = Known<Wire.FailedLinks>;
 type FailedLink = Known<Wire.FailedLink>;
@@ -16,7 +16,7 @@ type FailedLink = Known<Wire.FailedLink>;
 const MAX_NAMED = 9;
 const MAX_PROBLEMS = 20;
 
-export function linkProblems(failed: FailedLinks | undefined): Problem[] {
+export function linkConditions(failed: FailedLinks | undefined): Condition[] {
   if (failed === undefined || failed.links.length === 0) return [];
   const { links, hosts, unlisted, cutOff } = failed;
   const linksOf = (host: string): FailedLink[] => links.filter(({ from, to }) => from === host || to === host);
@@ -27,28 +27,23 @@ export function linkProblems(failed: FailedLinks | undefined): Problem[] {
   if (2 * faulty.length > hosts || unlisted > 0 || faulty.length + pairs.length > MAX_PROBLEMS) {
     // A port that is closed everywhere must not hide another fault. Minor links come last, so the unlisted ones are minor too.
     const minor = links.filter(isMinor);
-    const serious = minor.length === 0 ? [] : linkProblems({ ...failed, links: links.filter((link) => !isMinor(link)), unlisted: 0 });
+    const serious = minor.length === 0 ? [] : linkConditions({ ...failed, links: links.filter((link) => !isMinor(link)), unlisted: 0 });
     const areSeparate = serious.length > 0 && serious[0]!.subject !== "network";
-    return areSeparate ? [...serious, networkProblem(minor)] : [networkProblem(links)];
+    return areSeparate ? [...serious, networkCondition(minor)] : [networkCondition(links)];
   }
-  const ofHost = (host: string): Problem => {
+  const ofHost = (host: string): Condition => {
     const [name, peers] = [ends.get(host)!, endsOf(linksOf(host))];
     peers.delete(host);
-    const problem = problemOf(linksOf(host), name, `The links of host ${name} fail`, `the links of ${name} with ${listOf(peers.values())} fail`);
+    const problem = conditionOf(linksOf(host), name, `The links of host ${name} fail`, `the links of ${name} with ${listOf(peers.values())} fail`);
     return cutOff.some((each) => each.host === host)
       ? { ...problem, cause: `${problem.cause}. ${name} gets no new containers in the cluster network` }
       : problem;
   };
-  const ofPair = (both: FailedLink[]): Problem => {
+  const ofPair = (both: FailedLink[]): Condition => {
     const names = listOf(endsOf(both).values());
-    return problemOf(both, names, `The link between ${names} fails`, `the link between ${names} fails`);
+    return conditionOf(both, names, `The link between ${names} fails`, `the link between ${names} fails`);
   };
   return [...faulty.map(ofHost), ...pairs.map(ofPair)];
-}
-
-/** Scripts rely on the exit code of `mesarch status`, so an upgrade behind an unchanged firewall must not change it. */
-export function affectsExitCode(failed: FailedLinks | undefined): boolean {
-  return failed !== undefined && !failed.links.every(isMinor);
 }
 
 /** The ports on which a failure makes a running daemon look absent: when others connect to its host, and when its host connects to others. */
@@ -86,25 +81,29 @@ export function describeFailures(links: readonly FailedLink[]): string {
   return parts.sort().join("; ");
 }
 
-function networkProblem(links: readonly FailedLink[]): Problem {
-  return problemOf(links, "network", "Many links between hosts fail", `the links between ${listOf(endsOf(links).values())} fail`);
+function networkCondition(links: readonly FailedLink[]): Condition {
+  return conditionOf(links, "network", "Many links between hosts fail", `the links between ${listOf(endsOf(links).values())} fail`);
 }
 
-function problemOf(links: readonly FailedLink[], subject: string, title: string, summary: string): Problem {
+function conditionOf(links: readonly FailedLink[], subject: string, title: string, summary: string): Condition {
   const isLarge = links.some(({ failures }) => failures.some(({ symptom }) => symptom === "large"));
   const step = isLarge
     ? "Compare the MTU of their interfaces with that of the network between them."
     : "Check the network between them, and allow these ports in their firewalls and in your provider's.";
   return {
-    kind: "link",
+    code: codeOf(links),
     subject,
-    severity: links.some((link) => failsOn(link, "tunnel")) ? "failure" : "warning",
     title,
     cause: `${summary}: ${describeFailures(links)}`,
     remedy: `The hosts are running. ${step} docs/recover/failed-links.md has the steps.`,
     commands: [command("doctor")],
-    ...(links.every(isMinor) && { isMinor: true }),
   };
+}
+
+/** Scripts rely on the exit code of `mesarch status`, so an upgrade behind an unchanged firewall must not change it. */
+function codeOf(links: readonly FailedLink[]): Condition["code"] {
+  if (links.every(isMinor)) return "link_port_closed";
+  return links.some((link) => failsOn(link, "tunnel")) ? "tunnel_failed" : "link_failed";
 }
 
 /** Returns the names of the hosts, by address. */

@@ -3,11 +3,14 @@
  * cannot be served, or if one more fault would cause that or lose data.
  *
  *     the leader's status   --- cluster.ts ------------+
- *     a service's view      --- services/problems.ts --+--> Problem[]
+ *     a service's view      --- services/problems.ts --+--> Condition --- problemOf, with conditions.ts ---> Problem
  *     a job's health        --- workloads.ts ----------+
  */
 import { shellQuoteIfNeeded } from "../../../util/base/shell-quote.ts";
 import type { HealthState } from "../workload-health.ts";
+import { type ConditionCode, type ExitRule, PROBLEM_KINDS, type ProblemKind, type Traits, traitsOf } from "./conditions.ts";
+
+export { PROBLEM_KINDS, type ProblemKind };
 
 /** The web UI has the status as JSON, in which the unknown fields of a message have another type. */
 export type Known<T> = T extends readonly (infer Item)[]
@@ -16,46 +19,11 @@ export type Known<T> = T extends readonly (infer Item)[]
     ? { [K in keyof T as Exclude<K, "_unknownFields">]: Known<T[K]> }
     : T;
 
-/** The names are stable. Causes come before their usual consequences, which is the order in which problems are shown. */
-export const PROBLEM_KINDS = [
-  "host",
-  "link",
-  "master",
-  "etcd",
-  "disk",
-  "cluster",
-  "framework",
-  "channel",
-  "restore",
-  "service",
-  "unrecovered",
-  "route",
-  "ingress",
-  "rollout",
-  "degraded",
-  "job",
-  "volume",
-  "backup",
-  "copy",
-  "image",
-  "diverged",
-  "recovery",
-  "capacity",
-  "certificate",
-  "telemetry",
-] as const;
-
-export type ProblemKind = (typeof PROBLEM_KINDS)[number];
-
-export const VOLUME_KINDS: ReadonlySet<ProblemKind> = new Set(["volume", "backup", "copy", "image", "diverged"]);
-
-export interface Problem {
-  /** A later release may send further kinds. */
-  readonly kind: ProblemKind;
+/** One occurrence of something that is wrong, as the code that knows the fact reports it. */
+export interface Condition {
+  readonly code: ConditionCode;
   /** The name of what is affected, such as a host or a service. */
   readonly subject: string;
-  /** `failure`: something does not work now. `warning`: it is a risk. */
-  readonly severity: "failure" | "warning";
   /** Such as "Service /web is down". */
   readonly title: string;
   /** One line without a final period. */
@@ -63,14 +31,10 @@ export interface Problem {
   /** The next step, in whole sentences. */
   readonly remedy: string;
   /** Alternative commands for that step, without placeholders. */
-  readonly commands: readonly string[];
+  readonly commands?: readonly string[];
   /** The host on which to run those of the commands that begin with `mesarch host`. The others work wherever the cluster can be reached. */
   readonly runOn?: string | undefined;
   readonly workload?: Workload | undefined;
-  /** For a host: it is not lost, but gets no new tasks. */
-  readonly isImpaired?: true | undefined;
-  /** For a link: only ports are closed that earlier manuals omitted, so it changes no exit code. */
-  readonly isMinor?: true | undefined;
   /** For the volumes of a service: their instance. */
   readonly index?: number | undefined;
   /** Set if the problem is the health of its workload. */
@@ -86,9 +50,28 @@ export interface Problem {
   readonly isExpected?: true | undefined;
 }
 
+/** A condition in the form of the documented JSON. A framework of release 0.9.0 sends no `code`, so read its traits with `traitsOf`. */
+export interface Problem extends Condition, Pick<Traits, "kind" | "severity" | "isImpaired"> {
+  readonly commands: readonly string[];
+}
+
 export interface Workload {
   readonly type: "service" | "job";
   readonly name: string;
+}
+
+export function problemOf(condition: Condition): Problem {
+  const { kind, severity, isImpaired, isExpected } = traitsOf(condition);
+  return { kind, severity, commands: [], ...condition, ...(isImpaired && { isImpaired }), ...(isExpected && { isExpected }) };
+}
+
+/** Whether it makes this command exit with 5. */
+export function fails(problem: Pick<Problem, "code" | "kind">, rule: ExitRule): boolean {
+  return traitsOf(problem).fails.includes(rule);
+}
+
+export function isAboutVolumes(problem: Problem): boolean {
+  return traitsOf(problem).check === "volumes";
 }
 
 /** Failures come first. */
@@ -112,13 +95,13 @@ export function command(words: string, ...args: readonly (string | number)[]): s
 }
 
 /** The remedy with its commands, as one line. */
-export function nextStep({ remedy, commands, runOn }: Pick<Problem, "remedy" | "commands" | "runOn">): string {
+export function nextStep({ remedy, commands = [], runOn }: Pick<Condition, "remedy" | "commands" | "runOn">): string {
   const steps = commands.map((each) => `\`${each}\`${runOn !== undefined && isLocal(each) ? ` on ${runOn}` : ""}`);
   return steps.length === 0 ? remedy : `${remedy} Run ${steps.join(" or ")}`;
 }
 
 /** One line for each command. Its host is a comment, so the line can be pasted into a shell. */
-export function commandLines({ commands = [], runOn }: Partial<Pick<Problem, "commands" | "runOn">>): string[] {
+export function commandLines({ commands = [], runOn }: Pick<Condition, "commands" | "runOn">): string[] {
   return commands.map((each) => (runOn !== undefined && isLocal(each) ? `${each}  # on ${runOn}` : each));
 }
 

@@ -1,7 +1,13 @@
 /** The problem of daemons whose exports to OpenTelemetry fail. An outage of the collector affects them all, so each role is one problem. */
-import type { Problem } from "./problem.ts";
+import type { Condition } from "./problem.ts";
 
-export type TelemetrySubject = "masters" | "agents" | "ingresses" | "services" | "cron";
+const CODES = {
+  masters: "daemon_telemetry",
+  agents: "daemon_telemetry",
+  ingresses: "ingress_telemetry",
+  services: "framework_telemetry",
+  cron: "framework_telemetry",
+} as const;
 
 export const TELEMETRY_REMEDY =
   "Tasks are not affected. Check the collector, and the OTEL_ variables of that daemon. See docs/monitor/traces.md#when-nothing-arrives.";
@@ -18,7 +24,6 @@ export function describeFrameworkExportFailure(framework: "services" | "cron", f
   return `telemetry is not exported by the framework ${framework}: ${failure}`;
 }
 
-export function telemetryProblem(subject: TelemetrySubject, cause: string): Problem {
-  const title = `The telemetry of ${subject} is not exported`;
-  return { kind: "telemetry", subject, severity: "warning", title, cause, remedy: TELEMETRY_REMEDY, commands: [] };
+export function telemetryCondition(subject: keyof typeof CODES, cause: string): Condition {
+  return { code: CODES[subject], subject, title: `The telemetry of ${subject} is not exported`, cause, remedy: TELEMETRY_REMEDY };
 }

@@ -1,8 +1,8 @@
 /** The problems that follow from the health report of the services framework or cron. */
 import type { ProtectionWarning, VolumeProtection } from "../volumes/volume-protection.ts";
 import { type HealthReport, isUnhealthy, unhealthyCount, type WorkloadHealth } from "../workload-health.ts";
-import { byImportance, command, type Problem, type ProblemKind, type Workload } from "./problem.ts";
-import { telemetryProblem } from "./telemetry.ts";
+import { byImportance, command, type Condition, type Problem, problemOf, type Workload } from "./problem.ts";
+import { telemetryCondition } from "./telemetry.ts";
 
 export type HealthReading = HealthReport | { readonly error: string };
 
@@ -12,45 +12,44 @@ export interface ProblemList {
   readonly omitted: number;
 }
 
-const VOLUME_RULES: Readonly<Record<ProtectionWarning["code"], readonly [kind: ProblemKind, title: (id: string) => string]>> = {
-  copy_missing: ["copy", (id) => `The copy of ${id} is overdue`],
-  copy_old: ["copy", (id) => `The copy of ${id} is overdue`],
-  copy_unreachable: ["copy", (id) => `The copy of ${id} is out of reach`],
-  backup_failed: ["backup", (id) => `The backup of ${id} has failed`],
-  backup_old: ["backup", (id) => `The backup of ${id} is overdue`],
-  diverged: ["diverged", (id) => `Replaced data of ${id} is still kept`],
-};
-const VOLUME_REMEDIES: Readonly<Partial<Record<ProblemKind, string>>> = {
-  copy: "Until that is corrected, losing the instance's host loses the writes since its last copy.",
-  backup: "Until that is corrected, a restore lacks the writes since the last good backup.",
-  diverged: "Decide whether you need these writes.",
+const COPY = { remedy: "Until that is corrected, losing the instance's host loses the writes since its last copy.", look: "data copies" };
+const BACKUP = { remedy: "Until that is corrected, a restore lacks the writes since the last good backup.", look: "service status" };
+const VOLUME_RULES: Readonly<Record<ProtectionWarning["code"], typeof COPY & { readonly title: (id: string) => string }>> = {
+  copy_missing: { ...COPY, title: (id) => `The copy of ${id} is overdue` },
+  copy_old: { ...COPY, title: (id) => `The copy of ${id} is overdue` },
+  copy_unreachable: { ...COPY, title: (id) => `The copy of ${id} is out of reach` },
+  backup_failed: { ...BACKUP, title: (id) => `The backup of ${id} has failed` },
+  backup_old: { ...BACKUP, title: (id) => `The backup of ${id} is overdue` },
+  diverged: { ...COPY, remedy: "Decide whether you need these writes.", title: (id) => `Replaced data of ${id} is still kept` },
 };
 
 /** `reading` is undefined if the cluster does not have that framework. */
 export function workloadProblems(type: Workload["type"], reading: HealthReading | undefined): ProblemList {
   if (reading === undefined) return { problems: [], omitted: 0 };
-  if ("error" in reading) return { problems: [frameworkProblem(type, reading.error)], omitted: 0 };
-  const { problems, omittedProblems = 0, leftByRestore, warnings = [] } = reading;
+  if ("error" in reading) return { problems: [problemOf(frameworkCondition(type, reading.error))], omitted: 0 };
+  const { problems, omittedProblems = 0, leftByRestore, warnings = [], telemetryFailure } = reading;
   const own = problems === undefined ? derivedProblems(type, reading) : { problems, omitted: omittedProblems };
-  const all = [...own.problems, ...warnings.map(channelProblem), ...(leftByRestore === undefined ? [] : [restoreProblem(leftByRestore)])];
-  if (reading.telemetryFailure !== undefined) all.push(telemetryProblem(type === "service" ? "services" : "cron", reading.telemetryFailure));
-  return { problems: all.sort(byImportance), omitted: own.omitted };
+  const shared = [
+    ...warnings.map(channelCondition),
+    ...(leftByRestore === undefined ? [] : [restoreCondition(leftByRestore)]),
+    ...(telemetryFailure === undefined ? [] : [telemetryCondition(type === "service" ? "services" : "cron", telemetryFailure)]),
+  ];
+  return { problems: [...own.problems, ...shared.map(problemOf)].sort(byImportance), omitted: own.omitted };
 }
 
 /** For cron, and for the services framework of releases up to 0.4.0. */
 function derivedProblems(type: Workload["type"], report: HealthReport): ProblemList {
   const unhealthy = report.workloads.filter(({ health }) => isUnhealthy(health.state));
-  const problems = [...unhealthy.map((each) => healthProblem(type, each)), ...(report.volumes?.listed ?? []).flatMap(protectionProblems)];
-  return { problems, omitted: unhealthyCount(report) - unhealthy.length };
+  const conditions = [...unhealthy.map((each) => healthCondition(type, each)), ...(report.volumes?.listed ?? []).flatMap(protectionConditions)];
+  return { problems: conditions.map(problemOf), omitted: unhealthyCount(report) - unhealthy.length };
 }
 
 /** The workload must be unhealthy. */
-export function healthProblem(type: Workload["type"], { name, health: { state, reason }, failedTaskId }: WorkloadHealth): Problem {
+export function healthCondition(type: Workload["type"], { name, health: { state, reason }, failedTaskId }: WorkloadHealth): Condition {
   const isBroken = state === "down" || state === "failing";
   return {
-    kind: isBroken ? type : "degraded",
+    code: !isBroken ? `${type}_degraded` : type === "job" ? "job_failing" : `service_${state}`,
     subject: name,
-    severity: isBroken && type === "service" ? "failure" : "warning",
     title: `${type === "service" ? "Service" : "Job"} ${name} is ${state}`,
     cause: reason,
     remedy: type === "service" ? "Look at its instances and its last failure." : "Look at its last runs.",
@@ -61,44 +60,41 @@ export function healthProblem(type: Workload["type"], { name, health: { state, r
   };
 }
 
-export function protectionProblems({ service, index, warnings }: VolumeProtection): Problem[] {
+export function protectionConditions({ service, index, warnings }: VolumeProtection): Condition[] {
   return warnings.map(({ code, message }) => {
-    const [kind, title] = VOLUME_RULES[code];
+    const { title, remedy, look } = VOLUME_RULES[code];
     return {
-      kind,
+      code,
       subject: service,
-      severity: "warning",
       title: title(service),
       cause: `instance ${index}: ${message}`,
-      remedy: VOLUME_REMEDIES[kind]!,
-      commands: [command(kind === "backup" ? "service status" : "data copies", service)],
+      remedy,
+      commands: [command(look, service)],
       workload: { type: "service", name: service },
       index,
     };
   });
 }
 
-export function restoreProblem(cause: string): Problem {
+export function restoreCondition(cause: string): Condition {
   const remedy = "Apply the definitions again, and then give up the rest.";
   const title = "Routes or instances have lost their definitions";
-  return { kind: "restore", subject: "services", severity: "warning", title, cause, remedy, commands: [command("snapshot accept")] };
+  return { code: "definitions_lost", subject: "services", title, cause, remedy, commands: [command("snapshot accept")] };
 }
 
-export function channelProblem(cause: string): Problem {
+export function channelCondition(cause: string): Condition {
   const [title, remedy] = ["A notification channel fails", "Until that is corrected, problems may go unnoticed."];
-  return { kind: "channel", subject: "notifications", severity: "warning", title, cause, remedy, commands: [command("notify list")] };
+  return { code: "channel_failing", subject: "notifications", title, cause, remedy, commands: [command("notify list")] };
 }
 
-function frameworkProblem(type: Workload["type"], error: string): Problem {
+function frameworkCondition(type: Workload["type"], error: string): Condition {
   const name = type === "service" ? "services" : "cron";
   const effect = type === "service" ? "no instance is replaced, and no notification is sent" : "no run starts";
   return {
-    kind: "framework",
+    code: "framework_unavailable",
     subject: name,
-    severity: "warning",
     title: `The current health of ${type}s is unknown`,
     cause: error,
     remedy: `Check that an instance of ${name} runs, and read its log. While none does, ${effect}.`,
-    commands: [],
   };
 }

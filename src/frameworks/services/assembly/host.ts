@@ -3,7 +3,8 @@ import { GROUP_TABLES_PATH } from "../../../core/model/network/group-table.ts";
 import { hostPort, isLoopback, parseHostPort } from "../../../core/model/network/host-port.ts";
 import type { OutputStream } from "../../../core/model/last-output.ts";
 import { NETWORK_POLICIES_PATH } from "../../../core/model/network/network-policy.ts";
-import { channelProblem } from "../../../core/model/problems/workloads.ts";
+import { problemOf } from "../../../core/model/problems/problem.ts";
+import { channelCondition } from "../../../core/model/problems/workloads.ts";
 import { DNS_SERVER_LABEL } from "../../../core/model/network/service-dns.ts";
 import { ApiClient, MesarchError, OperatorClient, type ReadOptions, type Status, systemClock, type TaskView } from "../../../sdk/index.ts";
 import { withDeadline } from "../../../util/async/abort.ts";
@@ -205,7 +206,8 @@ export function servicesFramework(
       return {
         done: services.done,
         counts: () => services.queries.counts(),
-        measure: () => measureServices(services.queries, [...services.machine.read(routingProblems), ...channels.warnings().map(channelProblem)]),
+        measure: () =>
+          measureServices(services.queries, [...services.machine.read(routingProblems), ...channels.warnings().map(channelCondition).map(problemOf)]),
         handle: (request, trace) => handleRequest({ ...context, trace }, request),
       };
     },

@@ -1,5 +1,6 @@
 import test from "ava";
-import { duplicateProblem } from "../../../../src/core/model/problems/duplicates.ts";
+import { duplicateCondition } from "../../../../src/core/model/problems/duplicates.ts";
+import { problemOf } from "../../../../src/core/model/problems/problem.ts";
 import { faultsOf } from "../../../../src/core/views/faults.ts";
 import { Refusal_Kind as Kind } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
 import { TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
@@ -27,7 +28,7 @@ function world(reported = { machine: HOME }) {
     process.connectAndReport();
     return process;
   };
-  const problems = () => (faultsOf(s.tables, undefined, []).duplicates?.hosts ?? []).map(duplicateProblem);
+  const problems = () => (faultsOf(s.tables, undefined, []).duplicates?.hosts ?? []).map(duplicateCondition).map(problemOf);
   return { s, original, start, problems };
 }
 

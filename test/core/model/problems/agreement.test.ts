@@ -14,7 +14,7 @@ import { defineProgram } from "../../../../src/cli/program.ts";
 import { readWords } from "../../../../src/cli/words.ts";
 import { listProblems } from "../../../../src/core/model/problems/list.ts";
 import { isLocal, nextStep, PROBLEM_KINDS, problemSeries } from "../../../../src/core/model/problems/problem.ts";
-import { channelProblem, restoreProblem, workloadProblems } from "../../../../src/core/model/problems/workloads.ts";
+import { channelCondition, restoreCondition, workloadProblems } from "../../../../src/core/model/problems/workloads.ts";
 import { agentView } from "../../../../src/core/views/records.ts";
 import { surveyHealth } from "../../../../src/frameworks/common/health-survey.ts";
 import { ClusterCheck } from "../../../../src/frameworks/services/features/notifications/alerts/cluster-check.ts";
@@ -141,7 +141,7 @@ async function observe({ cluster: create, leader, alarm, change = () => ({}), jo
 }
 
 const observed = Object.fromEntries(await Promise.all(Object.entries(SCENES).map(async ([name, scene]) => [name, await observe(scene)])));
-const nameOf = ({ kind, subject }) => `${kind} ${subject}`;
+const nameOf = ({ code, kind, subject }) => `${code} ${kind} ${subject}`;
 
 for (const [name, { kinds }] of Object.entries(SCENES)) {
   test(`status, doctor and notifications agree with the list about ${name}`, async (t) => {
@@ -178,16 +178,16 @@ for (const [name, { kinds }] of Object.entries(SCENES)) {
   });
 }
 
-test("the scenes and the manual cover every kind", (t) => {
+test("the scenes cover every kind", (t) => {
   const covered = new Set([...Object.values(SCENES).flatMap(({ kinds }) => kinds), "framework", "channel", "restore"]);
   t.deepEqual([...covered].sort(), [...PROBLEM_KINDS].sort());
-  t.deepEqual([...alertsByKind().keys()], PROBLEM_KINDS);
 });
 
 /** From the table in the manual. */
 function alertsByKind(): Map<string, string[]> {
-  const rows = readFileSync(join(root, "docs/monitor/problems.md"), "utf8").matchAll(/^\| `(\w+)` \|.*\| (`Mesarch.*) \|$/gm);
-  return new Map(Array.from(rows, ([, kind, alerts]) => [kind!, alerts!.match(/Mesarch\w+/g)!]));
+  const rows = readFileSync(join(root, "docs/monitor/problems.md"), "utf8").matchAll(/^\| `?([\w ]+)`? \| (`Mesarch.*) \|$/gm);
+  const named = new Map(Array.from(rows, ([, kind, alerts]) => [kind!, alerts!.match(/Mesarch\w+/g)!]));
+  return new Map(PROBLEM_KINDS.map((kind) => [kind, named.get(kind) ?? named.get("any other")!]));
 }
 
 const Promtool = { missing: missingUnless(promtool !== undefined, "Prometheus") };
@@ -249,7 +249,7 @@ test("the source check finds advice that names no host for such a command", (t) 
 test("every command of a problem is accepted as printed, and has no placeholder", async (t) => {
   const suspended = await observe({ cluster: () => routedCluster({ instances: 0 }) });
   const problems = [...Object.values(observed), suspended].flatMap(({ listed }) => listed);
-  problems.push(channelProblem("it fails"), restoreProblem("routes are left"));
+  problems.push(channelCondition("it fails"), restoreCondition("routes are left"));
   const inProse = problems.flatMap(({ cause, remedy }) => `${cause}. ${remedy}`.match(/mesarch [^.,;]+/g) ?? []);
   const lines = new Set([...problems.flatMap(({ commands }) => commands), ...inProse]);
   t.true(lines.size > 12);

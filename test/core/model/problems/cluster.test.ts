@@ -1,6 +1,6 @@
 import test from "ava";
 import { affectsExitCode } from "../../../../src/cli/diagnostics/finding.ts";
-import { clusterFinding } from "../../../../src/cli/diagnostics/problem-findings.ts";
+import { problemFinding } from "../../../../src/cli/diagnostics/problem-findings.ts";
 import { libprocessWarning, sharedPathWarning } from "../../../../src/core/model/client-warnings.ts";
 import { clusterProblems } from "../../../../src/core/model/problems/cluster.ts";
 import { command, problemSeries } from "../../../../src/core/model/problems/problem.ts";
@@ -63,7 +63,7 @@ test("a program that uses libmesos is listed, but causes no notification, alert 
       series: problemSeries(problems).length,
       status: status().warnings.length,
       statusWithToken: status(false, { principal: "", project: "shop" }).warnings.length,
-      doctor: problems.map(clusterFinding).filter(affectsExitCode).length,
+      doctor: problems.map(problemFinding).filter(affectsExitCode).length,
     };
   };
   const each = (count) => ({ notifications: count, series: count, status: count, statusWithToken: count, doctor: count });
@@ -102,7 +102,7 @@ test("a port that the manual of 0.6.0 left closed is listed, but changes the exi
   const effectsOf = (kind, symptom = "silent") => {
     const links = FailedLinks.fromPartial({ hosts: 3, links: [{ from: "h1", to: "h2", failures: [{ kind, symptom }] }] });
     const status = leaderReport(new Scenario(), { links }).status();
-    const findings = clusterProblems(status).map(clusterFinding);
+    const findings = clusterProblems(status).map(problemFinding);
     return [findings.length, status.warnings.length, findings.filter(affectsExitCode).length];
   };
   for (const effects of [effectsOf("agent"), effectsOf("http")]) t.deepEqual(effects, [1, 0, 0]);

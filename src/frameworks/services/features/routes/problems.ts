@@ -1,7 +1,7 @@
 /** The problems of routing that belong to no single service. Only callers that may see all routes get them. */
-import { command, type Problem } from "../../../../core/model/problems/problem.ts";
-import { describeExportFailure, telemetryProblem } from "../../../../core/model/problems/telemetry.ts";
-import { restoreProblem } from "../../../../core/model/problems/workloads.ts";
+import { command, type Condition, type Problem, problemOf } from "../../../../core/model/problems/problem.ts";
+import { describeExportFailure, telemetryCondition } from "../../../../core/model/problems/telemetry.ts";
+import { restoreCondition } from "../../../../core/model/problems/workloads.ts";
 import type { IngressStatus } from "../../../routing/table.ts";
 import { liveIngresses } from "./machine/ingresses.ts";
 import { DEPARTED_MS } from "./machine/known-ingresses.ts";
@@ -16,21 +16,21 @@ const HOLDING = "is out of contact, and may still send to instances that have en
 
 export function routingProblems(state: State): Problem[] {
   const left = describeLeftovers(restoreView(state));
-  return [...ingressProblems(state), ...(left === undefined ? [] : [restoreProblem(left)])];
+  return [...ingressProblems(state), ...(left === undefined ? [] : [problemOf(restoreCondition(left))])];
 }
 
 export function ingressProblems(state: State): Problem[] {
-  return [...outageProblems(state), ...exportProblems(state)];
+  return [...outageConditions(state), ...exportConditions(state)].map(problemOf);
 }
 
-function exportProblems(state: State): Problem[] {
+function exportConditions(state: State): Condition[] {
   const failing = liveIngresses(state).filter(({ telemetryFailure }) => telemetryFailure !== undefined);
   const [first] = failing.sort((a, b) => (a.host < b.host ? -1 : 1));
   if (first === undefined) return [];
-  return [telemetryProblem("ingresses", describeExportFailure("ingress", first.host, first.telemetryFailure!, failing.length))];
+  return [telemetryCondition("ingresses", describeExportFailure("ingress", first.host, first.telemetryFailure!, failing.length))];
 }
 
-function outageProblems(state: State): Problem[] {
+function outageConditions(state: State): Condition[] {
   const holding = holdingHosts(state);
   if (state.of(RoutingState).claimsByService.size + holding.size === 0) return [];
   const live = liveIngresses(state);
@@ -44,9 +44,8 @@ function outageProblems(state: State): Problem[] {
   ]);
   const absent = new Set([...stopped.map(({ host }) => host), ...holding]);
   return [...causes].slice(0, MAX_LISTED).map(([host, cause]) => ({
-    kind: "ingress",
+    code: "ingress_down",
     subject: host,
-    severity: "warning",
     title: `The ingress on ${host} is down`,
     cause: `the ingress on ${host} ${cause}`,
     remedy: `Its clients get no answer, or outdated routes. Read its log, and start it on ${host}. On a host that setup or join prepared, one command does that.${absent.has(host) ? " If you have removed it and its HAProxy has stopped, forget it instead." : ""}`,
@@ -57,7 +56,7 @@ function outageProblems(state: State): Problem[] {
 }
 
 /** It stays listed, because its clients are affected. */
-function behindFailedLink(host: string): Pick<Problem, "title" | "cause" | "remedy" | "commands"> {
+function behindFailedLink(host: string): Pick<Condition, "title" | "cause" | "remedy" | "commands"> {
   return {
     title: `The ingress on ${host} gets no updates`,
     cause: `the ingress on ${host} is out of contact behind a failed link, so it may send to instances that have ended`,

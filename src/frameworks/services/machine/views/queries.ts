@@ -437,7 +437,7 @@ function waitingOf(state: State, service: Service): Waiting[] {
     if (isArriving(instance) || forHomes.some((wait) => wait.indexes[0] === instance.record.index)) continue;
     const { phase, record } = instance;
     const problem = volumeProblem(state, instance);
-    if (problem !== undefined) waiting.push({ code: "volume", message: problem, indexes: [record.index] });
+    if (problem !== undefined) waiting.push({ code: "volume", ...problem, indexes: [record.index] });
     const reason = phase === "waiting" && problem === undefined ? briefReason(state.tracker, record.taskId) : undefined;
     if (reason === undefined) continue;
     const host = service.volumes.get(record.index)?.host ?? state.instances.byTaskId.get(record.holderTaskId ?? "")?.record.launch?.host;

@@ -1,6 +1,6 @@
 /** Explains what happens to a service's instances on silent hosts, and why. */
-import type { Notice } from "../../views.ts";
-import { recoveryAdvice } from "../volumes/index-views.ts";
+import type { Notice, VolumeMessage } from "../../views.ts";
+import { recoveryAdvice, withAdvice } from "../volumes/index-views.ts";
 import { outlookOfHolder } from "../volumes/guests/guest-views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { lifecycleOf } from "../instances/lifecycle.ts";
@@ -23,14 +23,13 @@ export function silenceNotices(state: State, service: Service): Notice[] {
   const silent = silentInstances(service);
   const excluded = beyondLimit(silent);
   const notices: Notice[] = [];
-  const add = (code: Notice["code"], instances: readonly Instance[], message: string): void => {
+  const add = (code: Notice["code"], instances: readonly Instance[], message: string, details?: VolumeMessage): void => {
     const indexes = [...new Set(instances.map(({ record }) => record.index))].sort((a, b) => a - b);
-    if (indexes.length > 0) notices.push({ code, message, indexes });
+    if (indexes.length > 0) notices.push({ code, ...details, message, indexes });
   };
-  const byMessage = Map.groupBy(silent, (instance) => {
-    return `${causeOf(instance)}; ${outlookOf(state, instance, excluded.has(instance))}`;
-  });
-  for (const [message, instances] of byMessage) add("host_silent", instances, message);
+  const described = new Map(silent.map((instance) => [instance, describeSilence(state, instance, excluded.has(instance))]));
+  for (const [message, instances] of Map.groupBy(silent, (instance) => described.get(instance)!.message))
+    add("host_silent", instances, message, described.get(instances[0]!));
   const all = [...service.instances.values()];
   const unreachable = all.filter(({ phase, failedDisk }) => phase === "unreachable" && failedDisk !== undefined);
   for (const [cause, instances] of Map.groupBy(unreachable, causeOf)) add("host_silent", instances, `${cause}, so its agent counts as unreachable`);
@@ -46,12 +45,20 @@ export function silenceNotices(state: State, service: Service): Notice[] {
   return notices;
 }
 
+function describeSilence(state: State, instance: Instance, isBeyondLimit: boolean): VolumeMessage {
+  const outlook = outlookOf(state, instance, isBeyondLimit);
+  if (typeof outlook === "string") return { message: `${causeOf(instance)}; ${outlook}` };
+  const lost = instance.failedDisk === undefined ? "host" : "disk";
+  return withAdvice(`${causeOf(instance)}; the instance continues with all its data if the ${lost} returns`, outlook);
+}
+
 function causeOf({ silence, failedDisk }: Instance): string {
   if (failedDisk !== undefined) return `the host ${failedDisk.condition}`;
   return silence?.state === "silent" ? "the host is silent" : "the agent has exceeded its ping timeout";
 }
 
-function outlookOf(state: State, { service, record, silence, failedDisk }: Instance, isBeyondLimit: boolean): string {
+/** Returns what happens next, or the advice about its volumes. */
+function outlookOf(state: State, { service, record, silence, failedDisk }: Instance, isBeyondLimit: boolean): string | VolumeMessage {
   const { settings, isStoreFull, now, instances } = state;
   if (record.stopReason !== undefined)
     return failedDisk === undefined ? "the instance stops when the agent returns" : "the instance is being stopped";
@@ -61,7 +68,7 @@ function outlookOf(state: State, { service, record, silence, failedDisk }: Insta
   const exclusivity = exclusivityOf(service);
   const volume = service.volumes.get(record.index);
   const advice = volume && recoveryAdvice(state, service, volume);
-  if (advice !== undefined) return `the instance continues with all its data if the ${failedDisk === undefined ? "host" : "disk"} returns. ${advice}`;
+  if (advice !== undefined) return advice;
   if (exclusivity !== undefined) return NOT_REPLACED[exclusivity];
   if (isBeyondLimit) {
     return `no further replacement starts, because the hosts of ${MAX_REPLACED_PER_INDEX} replacements went silent too. Check whether the program takes its host down`;

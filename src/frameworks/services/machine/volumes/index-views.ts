@@ -3,7 +3,7 @@ import { compareSnapshots } from "../../../../core/model/volumes/copy-tasks.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import type { CopyView, IndexCopiesView, SnapshotView, TransferView } from "../../copy-views.ts";
 import { leaseSecondsOf, wantsCopy } from "../../definitions/durability.ts";
-import type { Waiting } from "../../views.ts";
+import type { VolumeMessage, Waiting } from "../../views.ts";
 import { absenceOf, diskConditionOf } from "../instances/failed-disks.ts";
 import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
@@ -122,28 +122,41 @@ export function copyWaits(state: State, service: Service): Waiting[] {
       ? []
       : service.record.indexes.filter((index) => isLaunchHeld(state, service, index));
   const empty = held.filter((index) => launchedAt(service, index).length === 0);
-  return empty.map((index) => ({ code: "volume", message: holdMessage(state, service, service.volumes.get(index)!), indexes: [index] }));
+  return empty.map((index) => ({ code: "volume", ...holdMessage(state, service, service.volumes.get(index)!), indexes: [index] }));
 }
 
 /** Returns advice for the owner while the writer's host is away. Undefined if no copy has a snapshot. */
-export function recoveryAdvice(state: State, service: Service, volume: VolumeRecord): string | undefined {
-  if (isWriter(volume) && !isVerified(state, volume)) return `But ${inventoryAdvice(state, volume)}`;
+export function recoveryAdvice(state: State, service: Service, volume: VolumeRecord): VolumeMessage | undefined {
+  if (isWriter(volume) && !isVerified(state, volume)) return { message: `But ${inventoryAdvice(state, volume)}`, hasDoubt: true };
   const copy = shownCopies(state, volume).find(({ snapshots }) => snapshots.length > 0);
   if (!isWriter(volume) || copy === undefined) return undefined;
   if (!isCopyAvailable(state, copy)) {
-    return `Its copy on ${copy.host} is out of reach. To keep both, but start empty elsewhere now, run mesarch data wipe ${volume.serviceId} ${volume.index} --keep`;
+    const wipe = `mesarch data wipe ${volume.serviceId} ${volume.index} --keep`;
+    return { message: `Its copy on ${copy.host} is out of reach. To keep both, but start empty elsewhere now, run ${wipe}` };
   }
   const source = `its copy of ${new Date(timeOf(newestOf(copy)!, volume.set, copy)).toISOString()} on ${copy.host}`;
   const obstacle = whyNotAutomatic(service, volume);
   const { failedRecovery } = volume.set;
   if (failedRecovery !== undefined) {
-    const retry = obstacle === undefined ? "It is tried again every minute" : `When that is corrected, ${recoveryStep(volume)}`;
-    return `Its recovery from ${source} has failed: ${failedRecovery}. ${retry}`;
+    const summary = `Its recovery from ${source} has failed: ${failedRecovery}`;
+    if (obstacle === undefined) return { message: `${summary}. It is tried again every minute` };
+    return { message: `${summary}. When that is corrected, ${recoveryStep(volume)}`, summary };
   }
-  if (obstacle === undefined)
-    return `Otherwise it is recovered automatically from ${source} when its lease has ended, which discards the later writes unless the copy can still fetch them`;
-  const note = leaseSecondsOf(currentVersion(service).app) === undefined ? "" : `It is not recovered automatically, because ${obstacle}. `;
-  return `${note}To continue from ${source} without the later writes, ${recoveryStep(volume)}`;
+  if (obstacle === undefined) {
+    const loss = "which discards the later writes unless the copy can still fetch them";
+    return { message: `Otherwise it is recovered automatically from ${source} when its lease has ended, ${loss}` };
+  }
+  const summary = leaseSecondsOf(currentVersion(service).app) === undefined ? "" : `It is not recovered automatically, because ${obstacle}`;
+  return { message: joined(summary, `To continue from ${source} without the later writes, ${recoveryStep(volume)}`), summary };
+}
+
+/** Puts the advice between two sentences. */
+export function withAdvice(before: string, { message, summary, ...rest }: VolumeMessage, after: string = ""): VolumeMessage {
+  return { ...rest, message: joined(before, message, after), ...(summary !== undefined && { summary: joined(before, summary, after) }) };
+}
+
+function joined(...sentences: readonly string[]): string {
+  return sentences.filter((each) => each !== "").join(". ");
 }
 
 /** Names both choices for a writer that has returned to an earlier state. */
@@ -173,21 +186,22 @@ export function recoveryStep({ serviceId, index, host, set }: Writer): string {
   return set.isGone === true ? command : `switch ${host} off, and ${command} --host-is-off`;
 }
 
-function holdMessage(state: State, service: Service, writer: VolumeRecord): string {
-  if (!isWriter(writer) || awaitsInventory(state, writer)) return inventoryAdvice(state, writer);
+function holdMessage(state: State, service: Service, writer: VolumeRecord): VolumeMessage {
+  if (!isWriter(writer) || awaitsInventory(state, writer)) return { message: inventoryAdvice(state, writer), hasDoubt: true };
   const { serviceId: id, index, host, set } = writer;
   const [rival] = rivalsOf(state, writer);
   if (rival !== undefined) {
     const other = hostOf(state, rival.record.launch.agentId);
     const step = `If that host is lost, switch it off, and run mesarch data accept ${id} ${index} --host-is-off`;
-    return `its earlier instance on ${other} must end first. ${step}`;
+    return { message: `its earlier instance on ${other} must end first. ${step}` };
   }
-  if (isTransferring(writer)) return `it is being ${isMove(set.transfer!) ? "moved" : "recovered"}: ${transferView(set.transfer!).message}`;
-  if (set.isGone !== true) return rollbackAdvice(state, service, writer);
+  if (isTransferring(writer))
+    return { message: `it is being ${isMove(set.transfer!) ? "moved" : "recovered"}: ${transferView(set.transfer!).message}` };
+  if (set.isGone !== true) return { message: rollbackAdvice(state, service, writer) };
   const [best] = shownCopies(state, writer);
-  const advice = recoveryAdvice(state, service, writer) ?? unreportedAdvice(state, writer);
+  const advice = recoveryAdvice(state, service, writer) ?? { message: unreportedAdvice(state, writer) };
   const namesWipe = best !== undefined && best.snapshots.length > 0 && !isCopyAvailable(state, best);
-  return `${host} was declared gone. ${advice}${namesWipe ? "" : `. To start empty instead, run mesarch data wipe ${id} ${index}`}`;
+  return withAdvice(`${host} was declared gone`, advice, namesWipe ? "" : `To start empty instead, run mesarch data wipe ${id} ${index}`);
 }
 
 /** For a gone writer whose copies have reported no snapshot. */

@@ -1,7 +1,8 @@
 /** Compares offers with the volumes that instances wait for. The offers decide, because operators can resize and destroy volumes too. */
 import type { Offer } from "../../../../sdk/index.ts";
 import { sameContent } from "../../../../util/base/same-content.ts";
-import { recoveryAdvice } from "./index-views.ts";
+import type { VolumeMessage } from "../../views.ts";
+import { recoveryAdvice, withAdvice } from "./index-views.ts";
 import { isReplacedWriter, orphansOn } from "./copies/sets.ts";
 import { diskConditionOf } from "../instances/failed-disks.ts";
 import type { Instance } from "../instances/instance-state.ts";
@@ -44,24 +45,30 @@ export function prepareVolumes(state: State, offer: Offer): boolean {
 }
 
 /** Returns why the instance cannot use its volumes, if only a person may be able to change that. */
-export function volumeProblem(state: State, instance: Instance): string | undefined {
+export function volumeProblem(state: State, instance: Instance): VolumeMessage | undefined {
   const { service, record, phase, volumeWait } = instance;
-  if (phase === "unreachable" && isReplacedWriter(state, instance)) return earlierInstanceProblem(record.launch!);
+  if (phase === "unreachable" && isReplacedWriter(state, instance)) return { message: earlierInstanceProblem(record.launch!) };
   const host = service.volumes.get(record.index)?.host;
   if (host === undefined || (phase !== "waiting" && phase !== "unreachable")) return undefined;
   const wipe = `mesarch data wipe ${record.serviceId} ${record.index}`;
-  const advice =
-    recoveryAdvice(state, service, service.volumes.get(record.index)!) ?? `To keep that volume, but start empty elsewhere now, run ${wipe} --keep`;
+  const advice = recoveryAdvice(state, service, service.volumes.get(record.index)!) ?? {
+    message: `To keep that volume, but start empty elsewhere now, run ${wipe} --keep`,
+  };
   const condition = diskConditionOf(state, service.volumes.get(record.index)!);
-  if (condition !== undefined) return `waiting for its volume on ${host}, which ${condition}. It continues when that disk works again. ${advice}`;
-  const remedy = `It continues with its data when that host returns. ${advice}`;
-  if (phase === "unreachable" || volumeWait?.agent === "unreachable") return `waiting for its volume on ${host}, which is unreachable. ${remedy}`;
-  if (volumeWait?.agent === "unknown") return `its volume is on ${host}, whose agent the masters no longer know. ${remedy}`;
+  if (condition !== undefined)
+    return withAdvice(`waiting for its volume on ${host}, which ${condition}. It continues when that disk works again`, advice);
+  const remedy = withAdvice("It continues with its data when that host returns", advice);
+  if (phase === "unreachable" || volumeWait?.agent === "unreachable")
+    return withAdvice(`waiting for its volume on ${host}, which is unreachable`, remedy);
+  if (volumeWait?.agent === "unknown") return withAdvice(`its volume is on ${host}, whose agent the masters no longer know`, remedy);
   if (state.now - (volumeWait?.absentSince ?? Infinity) < ABSENCE_MS) return undefined;
   if (orphansOn(state, service.volumes.get(record.index)!).length > 0) {
-    return `an instance from before the restore of etcd still runs on its volume on ${host}. That instance is replaced, and its data is kept`;
+    return {
+      message: `an instance from before the restore of etcd still runs on its volume on ${host}. That instance is replaced, and its data is kept`,
+    };
   }
-  return `its volume on ${host} was destroyed, or another task is using it; see mesarch volume list. Wait for that task, or start empty with ${wipe} --keep`;
+  const step = `Wait for that task, or start empty with ${wipe} --keep`;
+  return { message: `its volume on ${host} was destroyed, or another task is using it; see mesarch volume list. ${step}` };
 }
 
 /** The index has other volumes by now, so neither their host nor a wipe can end this wait. */

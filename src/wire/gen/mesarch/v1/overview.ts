@@ -46,7 +46,11 @@ export interface Warning {
   message: string;
   remedy: string;
   /** A code for programs, such as missingMaster. Absent in the responses of releases up to 0.3.0. */
-  kind?: string | undefined;
+  kind?:
+    | string
+    | undefined;
+  /** For storeFull: etcd takes no writes. Otherwise only launches are refused. Absent in the responses of release 0.9.0. */
+  isReadOnly?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -125,7 +129,27 @@ export interface Faults {
     | FailingRuntimes
     | undefined;
   /** Absent unless the leader keeps stalling (5.10). */
-  stalls?: RecurringStalls | undefined;
+  stalls?:
+    | RecurringStalls
+    | undefined;
+  /** The conditions that the leader words itself. Absent while there are none. */
+  reported?: ReportedConditions | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ReportedConditions {
+  conditions: ReportedCondition[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** docs/monitor/problems.md lists the codes. */
+export interface ReportedCondition {
+  code: string;
+  subject: string;
+  title: string;
+  cause: string;
+  remedy: string;
+  commands: string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -505,7 +529,7 @@ export const Overview_UsedEntry: MessageFns<Overview_UsedEntry> = {
 };
 
 function createBaseWarning(): Warning {
-  return { message: "", remedy: "", kind: undefined };
+  return { message: "", remedy: "", kind: undefined, isReadOnly: undefined };
 }
 
 export const Warning: MessageFns<Warning> = {
@@ -518,6 +542,9 @@ export const Warning: MessageFns<Warning> = {
     }
     if (message.kind !== undefined) {
       writer.uint32(26).string(message.kind);
+    }
+    if (message.isReadOnly !== undefined) {
+      writer.uint32(32).bool(message.isReadOnly);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -546,6 +573,11 @@ export const Warning: MessageFns<Warning> = {
             message.kind = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) break;
+            message.isReadOnly = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -564,6 +596,7 @@ export const Warning: MessageFns<Warning> = {
     message.message = object.message ?? "";
     message.remedy = object.remedy ?? "";
     message.kind = object.kind ?? undefined;
+    message.isReadOnly = object.isReadOnly ?? undefined;
     return message;
   },
 };
@@ -715,6 +748,7 @@ function createBaseFaults(): Faults {
     chores: undefined,
     failingRuntimes: undefined,
     stalls: undefined,
+    reported: undefined,
   };
 }
 
@@ -770,6 +804,9 @@ export const Faults: MessageFns<Faults> = {
     }
     if (message.stalls !== undefined) {
       RecurringStalls.encode(message.stalls, writer.uint32(762).fork()).join();
+    }
+    if (message.reported !== undefined) {
+      ReportedConditions.encode(message.reported, writer.uint32(802).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -868,6 +905,11 @@ export const Faults: MessageFns<Faults> = {
             message.stalls = RecurringStalls.decode(reader, reader.uint32());
             continue;
           }
+          case 100: {
+            if (tag !== 802) break;
+            message.reported = ReportedConditions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -918,6 +960,146 @@ export const Faults: MessageFns<Faults> = {
     message.stalls = (object.stalls !== undefined && object.stalls !== null)
       ? RecurringStalls.fromPartial(object.stalls)
       : undefined;
+    message.reported = (object.reported !== undefined && object.reported !== null)
+      ? ReportedConditions.fromPartial(object.reported)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseReportedConditions(): ReportedConditions {
+  return { conditions: [] };
+}
+
+export const ReportedConditions: MessageFns<ReportedConditions> = {
+  encode(message: ReportedConditions, writer: Writer = new Writer()): Writer {
+    for (const v of message.conditions) {
+      ReportedCondition.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ReportedConditions {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseReportedConditions();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.conditions = appended(message.conditions, ReportedCondition.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ReportedConditions>): ReportedConditions {
+    return ReportedConditions.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ReportedConditions>): ReportedConditions {
+    const message = createBaseReportedConditions();
+    message.conditions = object.conditions?.map((e) => ReportedCondition.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseReportedCondition(): ReportedCondition {
+  return { code: "", subject: "", title: "", cause: "", remedy: "", commands: [] };
+}
+
+export const ReportedCondition: MessageFns<ReportedCondition> = {
+  encode(message: ReportedCondition, writer: Writer = new Writer()): Writer {
+    if (message.code !== "") {
+      writer.uint32(10).string(message.code);
+    }
+    if (message.subject !== "") {
+      writer.uint32(18).string(message.subject);
+    }
+    if (message.title !== "") {
+      writer.uint32(26).string(message.title);
+    }
+    if (message.cause !== "") {
+      writer.uint32(34).string(message.cause);
+    }
+    if (message.remedy !== "") {
+      writer.uint32(42).string(message.remedy);
+    }
+    for (const v of message.commands) {
+      writer.uint32(50).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ReportedCondition {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseReportedCondition();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.code = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.subject = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.title = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) break;
+            message.cause = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) break;
+            message.remedy = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) break;
+            message.commands = appended(message.commands, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ReportedCondition>): ReportedCondition {
+    return ReportedCondition.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ReportedCondition>): ReportedCondition {
+    const message = createBaseReportedCondition();
+    message.code = object.code ?? "";
+    message.subject = object.subject ?? "";
+    message.title = object.title ?? "";
+    message.cause = object.cause ?? "";
+    message.remedy = object.remedy ?? "";
+    message.commands = object.commands?.map((e) => e) || [];
     return message;
   },
 };

@@ -137,7 +137,12 @@ function withOthers(title: string, { length }: readonly Incident[]): string {
 function itemsOf(incidents: readonly Incident[], describe: (incident: Incident) => string): NotificationItem[] {
   const sorted = byImportance(incidents);
   const listed = sorted.length <= MAX_ITEMS ? sorted : sorted.slice(0, MAX_ITEMS - 1);
-  const items = listed.map((each) => ({ kind: each.kind, subject: clip(each.subject, MAX_SUBJECT_BYTES), message: describe(each) }));
+  const items = listed.map((each) => ({
+    ...(each.code && { code: each.code }),
+    kind: each.kind,
+    subject: clip(each.subject, MAX_SUBJECT_BYTES),
+    message: describe(each),
+  }));
   const others = sorted.slice(listed.length);
   if (others.length === 0) return items;
   const message = clip(others.map(({ subject }) => subject).join(", "), 1_000);

@@ -1,6 +1,7 @@
 /** Reads the masters, the services and cron's latest report for one check. */
 import { hostName } from "../../../../../core/model/problems/hosts.ts";
-import { healthProblem } from "../../../../../core/model/problems/workloads.ts";
+import { problemOf } from "../../../../../core/model/problems/problem.ts";
+import { healthCondition } from "../../../../../core/model/problems/workloads.ts";
 import { type AgentView, type Clock, MesarchError, type OperatorClient, type Status } from "../../../../../sdk/index.ts";
 import { scaled } from "../../../../../util/async/timeout.ts";
 import type { FailingJob } from "../../../../common/failing-jobs.ts";
@@ -166,7 +167,7 @@ function findJobs(findings: Findings, jobs: readonly FailingJob[] | undefined): 
   if (jobs === undefined) return;
   for (const { name, owner, reason, host } of jobs) {
     const hosts = host === undefined ? [] : [hostName(host)];
-    findings.addListed(healthProblem("job", { name, health: { state: "failing", reason } }), { owner, hosts });
+    findings.addListed(problemOf(healthCondition("job", { name, health: { state: "failing", reason } })), { owner, hosts });
   }
   findings.sources.add("jobs");
 }

@@ -1,17 +1,8 @@
 /** Adds the listed problems of hosts, masters and etcd to a check, and marks what the leader's answers cannot decide. */
 import { hostOf, isLoopback } from "../../../../../core/model/network/host-port.ts";
 import { clusterProblems, hostOfEndpoint } from "../../../../../core/model/problems/cluster.ts";
-import {
-  expiredAgentProblem,
-  failedDiskProblem,
-  failingRuntimeProblem,
-  hostName,
-  hostProblem,
-  hostStateOf,
-  impairedHostProblem,
-  workDiskFailureOf,
-} from "../../../../../core/model/problems/hosts.ts";
-import type { Problem as Listed } from "../../../../../core/model/problems/problem.ts";
+import { hostName, hostStateOf, lostHostCondition, workDiskFailureOf } from "../../../../../core/model/problems/hosts.ts";
+import { type Problem as Listed, problemOf } from "../../../../../core/model/problems/problem.ts";
 import type { AgentView, MasterView, Status } from "../../../../../sdk/index.ts";
 import type { Incident, Incidents } from "./incident.ts";
 import { type Findings, impairmentKeyOf, keyOf, type Tracking } from "./problem.ts";
@@ -34,9 +25,14 @@ export function findClusterProblems(findings: Findings, view: ClusterView, incid
   const { status } = view;
   findHosts(findings, view, incidents);
   for (const problem of clusterProblems(status)) {
-    // The status names only a few hosts. The warnings of an earlier leader may include advice about security.
-    const isSkipped = problem.kind === "host" || (problem.kind === "cluster" && status.faults === undefined);
-    if (!isSkipped) findings.addListed(problem, { source: "masters", ...trackingOf(problem, status, findings) });
+    if (problem.kind === "host") {
+      // The status names only a few lost hosts, so `findHosts` has them all. Channels know a host only by its name, so its return is announced first.
+      if (problem.isImpaired === true && !incidents.has(keyOf("host", problem.subject)))
+        findings.addListed(problem, { key: impairmentKeyOf(problem.subject) });
+    } else if (problem.kind !== "cluster" || status.faults !== undefined) {
+      // Without `faults`, the warnings may include advice about security.
+      findings.addListed(problem, { source: "masters", ...trackingOf(problem, status, findings) });
+    }
   }
   const running = new Set(view.masters.flatMap(({ address }) => [keyOf("master", address), keyOf("master", hostOf(address))]));
   for (const incident of incidents.values()) {
@@ -67,16 +63,10 @@ function findHosts(findings: Findings, { status, agents, isPartial, agentsOn }: 
     if (!isLoopback(address)) findings.addresses.set(address, name);
     if (!confirmed || silence !== undefined) findings.unknown.add(keyOf("host", name)).add(impairmentKeyOf(name));
     if (state !== "lost") continue;
-    const diskFailure = workDiskFailureOf(agent);
-    const isExpired = status.faults?.lostHosts.some((host) => host.name === name && host.hasExpiredCertificate === true) === true;
-    if (isExpired) findings.addListed(expiredAgentProblem(name));
-    else findings.addListed(diskFailure === undefined ? hostProblem(name, silence === "silent") : failedDiskProblem(name, diskFailure));
-  }
-  const impaired = (status.faults?.impairedHosts ?? []).map(({ name, cause }) => impairedHostProblem(name, cause));
-  for (const problem of [...impaired, ...(status.faults?.failingRuntimes?.hosts ?? []).map(failingRuntimeProblem)]) {
-    // Channels know a host only by its name, so its return is announced first.
-    if (incidents.has(keyOf("host", problem.subject))) continue;
-    findings.addListed(problem, { key: impairmentKeyOf(problem.subject) });
+    const hasExpiredCertificate = status.faults?.lostHosts.some((host) => host.name === name && host.hasExpiredCertificate === true);
+    findings.addListed(
+      problemOf(lostHostCondition({ name, isSilent: silence === "silent", diskFailure: workDiskFailureOf(agent), hasExpiredCertificate })),
+    );
   }
   for (const { key, kind, subject } of incidents.values()) if (kind === "host" && agentsOn(subject).length === 0) findings.removed.add(key);
   if (!isPartial) findings.sources.add("hosts");

@@ -1,4 +1,5 @@
 /** The findings of one check of the cluster: the list of problems, with what is needed to follow each one over time. */
+import { traitsOf } from "../../../../../core/model/problems/conditions.ts";
 import type { HostState } from "../../../../../core/model/problems/hosts.ts";
 import { type Problem as Listed, nextStep, type ProblemKind } from "../../../../../core/model/problems/problem.ts";
 import { printable } from "../../../../../util/base/printable.ts";
@@ -34,38 +35,22 @@ export interface Problem extends NotificationItem {
 
 export type Tracking = Partial<Pick<Problem, "key" | "source" | "graceMs" | "owner" | "hosts" | "isCrashLoop" | "failsByItself">>;
 
-/** A framework cannot report its own absence, and the failure of a channel is not sent through channels. */
-const DEFAULTS: Readonly<Record<ProblemKind, readonly [Source, graceMs: number] | undefined>> = {
-  host: ["hosts", 15_000],
-  // The masters list a link when it has failed for 15 s.
-  link: ["masters", 15_000],
-  // The leader lists a master or a member of etcd after 10 s.
-  master: ["masters", 20_000],
-  etcd: ["masters", 30_000],
-  disk: ["masters", 15_000],
-  cluster: ["masters", 60_000],
-  framework: undefined,
-  channel: undefined,
-  restore: ["routes", 300_000],
-  service: ["services", 30_000],
-  unrecovered: ["volumes", 0],
-  route: ["routes", 60_000],
-  ingress: ["routes", 30_000],
-  rollout: ["services", 0],
-  degraded: ["instances", 300_000],
-  job: ["jobs", 0],
-  volume: ["volumes", 15_000],
-  backup: ["services", 60_000],
-  copy: ["services", 120_000],
-  image: ["volumes", 300_000],
-  diverged: ["volumes", 0],
-  recovery: ["volumes", 0],
-  capacity: ["volumes", 300_000],
-  certificate: ["services", 300_000],
-  telemetry: ["masters", 300_000],
+/** The problems in the leader's status have the source `masters`, whatever their kind. */
+const SOURCES: Readonly<Partial<Record<ProblemKind, Source>>> = {
+  host: "hosts",
+  restore: "routes",
+  unrecovered: "volumes",
+  route: "routes",
+  ingress: "routes",
+  degraded: "instances",
+  job: "jobs",
+  volume: "volumes",
+  image: "volumes",
+  diverged: "volumes",
+  recovery: "volumes",
+  capacity: "volumes",
+  telemetry: "masters",
 };
-/** For the certificates of masters and agents. */
-const UPKEEP_GRACE_MS = 60_000;
 
 /** A problem that a check neither lists nor marks as unknown is absent. */
 export class Findings {
@@ -84,13 +69,13 @@ export class Findings {
 
   /** The first problem with a key stands for all of them. */
   addListed(listed: Listed, tracking: Tracking = {}): void {
-    const { kind, subject, title, cause: message, occurrence, index, isExpected } = listed;
+    const { code, kind, subject, title, cause: message, occurrence, index, isExpected } = listed;
     const key = tracking.key ?? keyOf(kind, subject, kind === "volume" || kind === "recovery" ? index : undefined);
-    if (DEFAULTS[kind] === undefined || this.problems.has(key)) return;
+    if (this.problems.has(key)) return;
     if (isExpected === true) return void this.unknown.add(key);
-    const [source, usualMs] = DEFAULTS[kind];
-    const graceMs = kind === "certificate" && tracking.source === "masters" ? UPKEEP_GRACE_MS : usualMs;
-    this.problems.set(key, { key, kind, source, subject, title, message, nextStep: nextStep(listed), graceMs, occurrence, ...tracking });
+    const [source, graceMs] = [SOURCES[kind] ?? "services", traitsOf(listed).notifyAfterMs];
+    if (graceMs === undefined) return;
+    this.problems.set(key, { key, code, kind, source, subject, title, message, nextStep: nextStep(listed), graceMs, occurrence, ...tracking });
   }
 
   /** Returns the host that has this name or address, unless it is in normal operation. */

@@ -1,4 +1,4 @@
-import type { ProblemKind } from "../../../../../core/model/problems/problem.ts";
+import type { ConditionCode, ProblemKind } from "../../../../../core/model/problems/conditions.ts";
 
 /** A message for the operators, in the form that a plain webhook receives. */
 export interface Notification {
@@ -14,6 +14,8 @@ export interface Notification {
 }
 
 export interface NotificationItem {
+  /** Absent for an item that stands for several problems, for a promotion, and for a problem that release 0.9.0 has stored. */
+  readonly code?: ConditionCode;
   readonly kind: ProblemKind;
   /** The name of the host, service, job or certificate. */
   readonly subject: string;

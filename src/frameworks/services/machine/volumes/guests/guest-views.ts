@@ -39,7 +39,7 @@ export function awaitsHolderData(state: State, service: Service): boolean {
 /** Describes what happens to the volumes of a holder, and so to its guests, while their host is out of contact. */
 export function outlookOfHolder(state: State, holder: Service): string {
   const volume = sharedVolumeOf(holder);
-  const advice = volume && recoveryAdvice(state, holder, volume);
+  const advice = volume && recoveryAdvice(state, holder, volume)?.message;
   const subject = `the volumes of ${holder.record.id} are there`;
   return advice === undefined
     ? `${subject}, and have no copy`
@@ -56,7 +56,7 @@ function whyNotRunning(state: State, holder: Service): string {
   const [held] = copyWaits(state, holder);
   if (held !== undefined) return held.message;
   if (volume === undefined) return `it has no host yet. ${details}`;
-  if (isWriterAway(state, volume)) return `${absenceOf(state, volume)}. ${recoveryAdvice(state, holder, volume) ?? details}`;
+  if (isWriterAway(state, volume)) return `${absenceOf(state, volume)}. ${recoveryAdvice(state, holder, volume)?.message ?? details}`;
   const isStarting = holder.instances.values().some(({ phase, record }) => phase === "staging" && record.stopReason === undefined);
   return isStarting ? `it is starting on ${volume.host}` : `it is not running. ${details}`;
 }

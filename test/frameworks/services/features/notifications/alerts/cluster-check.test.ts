@@ -17,7 +17,11 @@ function checkOf(clock, leader) {
       if (leader.error !== undefined) throw leader.error;
       const { length } = leader.agents;
       const missingMasters = { masters: leader.missing, isComplete: true };
-      return { answer: { value: { warnings: [], agentsIn: length, agentsConfirmed: 0, agentsUnreachable: 0, missingMasters } } };
+      return {
+        answer: {
+          value: { warnings: [], agentsIn: length, agentsConfirmed: 0, agentsUnreachable: 0, missingMasters, overview: { warnings: [], etcd: [] } },
+        },
+      };
     },
     masters: async () => [],
     searchAgents: () => [leader.agents],

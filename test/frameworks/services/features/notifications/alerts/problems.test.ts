@@ -161,7 +161,9 @@ test("a host with a failed disk, and one that takes no new tasks, are notified w
 
 test("a missing master names its host, and has not returned just because a leader does not know it", (t) => {
   const missingMasters = { masters: [{ name: "m2", address: "b.example" }], isComplete: true };
-  const found = checkCluster({ status: { missingMasters }, agents: [agent("b")] }).problems.get("master/b.example");
+  const found = checkCluster({ status: { missingMasters, overview: { warnings: [], etcd: [] } }, agents: [agent("b")] }).problems.get(
+    "master/b.example",
+  );
   t.like(found, { title: "Master m2 is missing", hosts: ["b"] });
   const later = (status, masters = []) => checkCluster({ status, masters, incidents: [found] });
   t.false(later({}).isAbsent(found));
