@@ -120,7 +120,8 @@ const ORDERS: Table<Order["name"]> = {
   teardown: [{ target: 0 }],
   takeOut: [{ target: 1 }],
   setWeight: [{ target: 3 }],
-  convert: [{ target: 0, needs: () => ({ oldFormat: true }) }],
+  // The first leader has converted the registry, so this command stores nothing.
+  convert: [],
   reserve: [{ target: 1 }],
   setQuota: [{ target: 0 }],
   drain: [{ target: 4 }, { detail: "and declare gone", target: 19 }],

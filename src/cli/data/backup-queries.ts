@@ -99,8 +99,8 @@ export function restoreError(id: string, { index, problem, probe }: Pick<IndexBa
 
 async function query(client: Client, id: string, parameters: Readonly<Record<string, string>>, signal: AbortSignal): Promise<string> {
   const path = `${pathOf("find-backups", id)}?${new URLSearchParams(parameters)}`;
-  const { taskId } = (await call(client, { method: "POST", path, isIdempotent: true, signal })) as OneOffView;
-  await awaitStart(client, taskId, OFFER_WAIT_MS, signal);
+  const submit = async (): Promise<string> => ((await call(client, { method: "POST", path, isIdempotent: true, signal })) as OneOffView).taskId;
+  const { taskId } = await awaitStart(client, await submit(), OFFER_WAIT_MS, signal, submit);
   await awaitSuccess(client, taskId, signal);
   const parts: Uint8Array[] = [];
   let bytes = 0;

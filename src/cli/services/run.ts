@@ -110,13 +110,13 @@ export async function submit(client: Client, id: string, query: URLSearchParams,
   }
 }
 
-/** @param resubmit starts the command again after a launch that was dropped for a held port (28.3), and returns its new task id. */
+/** @param resubmit starts the command again after a launch that was dropped for an invalid offer or a held port (28.3), and returns its new task id. */
 export async function awaitStart(
   client: Client,
   firstTaskId: string,
   waitMs: number,
   signal: AbortSignal,
-  resubmit?: () => Promise<string>,
+  resubmit: () => Promise<string>,
 ): Promise<OneOffView> {
   const since = performance.now();
   let [taskId, shownNotice, isWaitShown] = [firstTaskId, "", false];
@@ -126,7 +126,7 @@ export async function awaitStart(
     if (view.notice !== undefined && view.notice !== shownNotice) client.note(printable((shownNotice = view.notice)));
     if (view.state === "running" || view.hasRun === true) return view;
     if (view.state === "starting") continue;
-    const isRepeated = view.isPortHeld === true && resubmit !== undefined;
+    const isRepeated = view.isPortHeld === true || view.isDropped === true;
     if (view.state === "ended" && !isRepeated) {
       client.note(`task ${taskId} ended before its command was seen running: ${message}`);
       throw new Exit(1);

@@ -596,6 +596,8 @@ export interface OneOffView {
   readonly hasRun?: boolean | undefined;
   /** Once it has ended: its agent dropped the launch for a held port (28.3). Nothing has run, so the client may start the command again. */
   readonly isPortHeld?: true | undefined;
+  /** Once it has ended: the masters dropped the launch, because its offer was no longer valid. Nothing has run in this case either. */
+  readonly isDropped?: true | undefined;
   /** In the response to the start: the version that it runs with, if the service has a later one whose rollout has stopped. */
   readonly earlierVersion?: string | undefined;
   /** Set if it runs without the volumes that it has asked for, or in the place of their instance. */

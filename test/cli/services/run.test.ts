@@ -24,10 +24,11 @@ async function start(t, viewsByTaskId, waitMs = 60_000) {
   return { result, notes, unused: ids };
 }
 
-test("28.3: a command is started again only if it was dropped for a held port, and only within its wait", async (t) => {
+test("28.3: a command is started again only if it was dropped for a held port or an invalid offer, and only within its wait", async (t) => {
   const running = () => [{ state: "running" }];
   t.like(await start(t, { first: [DROPPED], second: running() }), { result: { taskId: "second", state: "running" } });
   t.like(await start(t, { first: [DROPPED], second: running() }, 0), { result: { code: "timed_out" }, unused: ["second"] });
+  t.like(await start(t, { first: [{ state: "ended", hasRun: false, isDropped: true }], second: running() }), { result: { taskId: "second" } });
   const failed = await start(t, { first: [{ state: "ended", hasRun: false, message: "no image" }], second: running() });
   t.like(failed, { notes: ["task first ended before its command was seen running: no image"], unused: ["second"] });
 });

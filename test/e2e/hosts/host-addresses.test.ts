@@ -63,7 +63,8 @@ step("setup takes a private address, preferably that of the default route, or th
 });
 
 step("19.6 after setup, DNS answers another host only while it is allowed", async (t) => {
-  token = (await h1.sh("mesarch setup --without cron,ingress")).split(" ").at(-1)!;
+  // Without AS_TYPED, a host that lacks a firewall would also get --restrict-access off.
+  token = (await h1.sh("AS_TYPED=1 mesarch setup --without cron,ingress --no-require-protection --isolate-network off")).split(" ").at(-1)!;
   const script = `const resolver = new dns.Resolver({ timeout: 1000, tries: 1 }); resolver.setServers(["${h1.address}:8053"]);
     resolver.resolve4("none.marathon.mesos", (error) => console.log(error.code))`;
   const ask = (host: IsolatedHost): Promise<string> => host.sh(`node -e '${script}'`);

@@ -60,7 +60,8 @@ export class Prometheus implements AsyncDisposable {
     const since = Date.now();
     const groups = await eventually("an evaluation of the rules", async () => {
       const { groups: all } = await this.api("rules");
-      return all.every(({ lastEvaluation }) => Date.parse(lastEvaluation) > since) && all;
+      // An evaluation that starts late still reads the samples of its scheduled time, which may be one interval earlier.
+      return all.every(({ lastEvaluation, interval }) => Date.parse(lastEvaluation) > since + interval * 1_000) && all;
     });
     const failed = groups.flatMap(({ rules }) => rules).find(({ health }) => health !== "ok");
     if (failed !== undefined) throw new Error(`${failed.name}: ${failed.lastError}`);

@@ -7,7 +7,7 @@
  */
 import { labelOf } from "../../../../core/model/labels.ts";
 import { PORT_HELD_LABEL } from "../../../../core/model/network/address-holds.ts";
-import { exitStatus, MesarchError, type TaskChange, type TaskInfo } from "../../../../sdk/index.ts";
+import { exitStatus, MesarchError, type TaskChange, type TaskInfo, TaskState, TaskStatus_Reason } from "../../../../sdk/index.ts";
 import { reserveFor } from "../../../../util/base/reserve.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { type App, roleOf } from "../../definitions/app.ts";
@@ -142,7 +142,9 @@ export function applyOneOffChange(state: State, change: TaskChange): boolean {
   const message = error instanceof Error ? error.message : status && endMessageOf(status);
   const hasRun = change.task.hasStarted || (status && exitStatus(status)) !== undefined;
   const isPortHeld = !hasRun && labelOf(status, PORT_HELD_LABEL) !== undefined;
-  endOneOff(state, oneOff, { taskId, host, hasRun, message, notice: noticeOf(oneOff), ...(isPortHeld && { isPortHeld }) });
+  const isDropped = !hasRun && status?.state === TaskState.TASK_DROPPED && status.reason === TaskStatus_Reason.REASON_INVALID_OFFERS;
+  const marks = { ...(isPortHeld && { isPortHeld }), ...(isDropped && { isDropped }) };
+  endOneOff(state, oneOff, { taskId, host, hasRun, message, notice: noticeOf(oneOff), ...marks });
   return isHandled;
 }
 

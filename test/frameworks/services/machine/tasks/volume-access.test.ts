@@ -12,7 +12,7 @@ import { volumeVariantsOf } from "../../../../../src/frameworks/services/launch/
 import { remove, scale } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { killOneOff, renewOneOff, startOneOff } from "../../../../../src/frameworks/services/machine/tasks/one-offs.ts";
 import { serviceProblems } from "../../../../../src/frameworks/services/problems.ts";
-import { TaskState, Volume_Mode } from "../../../../../src/sdk/index.ts";
+import { TaskState, TaskStatus_Reason, Volume_Mode } from "../../../../../src/sdk/index.ts";
 import { Root } from "../../../../support/prerequisites.ts";
 import { SimulatedCluster } from "../../driver.ts";
 import { CopyCluster, instructionIn, MINUTE, SECOND } from "../volumes/copies/copy-cluster.ts";
@@ -188,6 +188,20 @@ test("28.3: a launch that is dropped for a held port may be repeated, and the re
     const { info } = started(cluster);
     t.true(volumeOf({ info }) !== undefined || info.labels.labels.some(({ key }) => key === GUEST_LABEL));
   }
+});
+
+test("a launch may be repeated if its offer was no longer valid, but not if its agent could not start it", (t) => {
+  const cluster = withService();
+  const isDroppedFor = (reason) => {
+    const taskId = submit(cluster);
+    cluster.run(0);
+    for (let ticks = 0; ticks < 100 && !cluster.tasks.has(taskId); ticks++) cluster.run(1);
+    cluster.report(cluster.tasks.get(taskId), { state: TaskState.TASK_DROPPED, reason });
+    cluster.run(0);
+    return viewOf(cluster, taskId).isDropped;
+  };
+  t.true(isDroppedFor(TaskStatus_Reason.REASON_INVALID_OFFERS));
+  t.is(isDroppedFor(TaskStatus_Reason.REASON_CONTAINER_LAUNCH_FAILED), undefined);
 });
 
 test("commands take turns with lent volumes, and their failures are not the service's", (t) => {
