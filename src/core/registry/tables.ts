@@ -49,7 +49,7 @@ export class Tables {
 
   /** Tasks by their newest state and where their agent stands: a count of each kind that is shown (4.1). */
   readonly states: Readonly<Record<AgentStanding, Map<number, number>>> = { in: new Map(), unreachableAt: new Map(), goneAt: new Map(), none: new Map() };
-  /** Thousandths of scalars in use, by name, of rows whose newest state is not terminal. */
+  /** Thousandths of scalars in use, by name, of rows whose newest state is not terminal. Like the capacity, it covers only registered agents. */
   readonly used = new Map<string, number>();
   readonly #agentIndexes = new Map<string, AgentIndex>();
   readonly #agentsWithVerdicts = new Set<string>();
@@ -209,13 +209,17 @@ export class Tables {
     }
     if (before !== "in" && after !== "in") return;
     for (const { role, used, clashing } of this.agentIndex(agentId).holdings) {
-      for (const resources of [used, ...clashing]) this.consumption.countHeld(role, resources, after === "in" ? 1 : -1);
+      for (const resources of [used, ...clashing]) this.#countHeld(role, resources, after === "in" ? 1 : -1);
     }
   }
 
   #countUse({ agentId, role }: TaskRecord, resources: Resources, difference: 1 | -1): void {
+    if (standingOf(this.agents.get(agentId)) === "in") this.#countHeld(role, resources, difference);
+  }
+
+  #countHeld(role: string, resources: Resources, difference: 1 | -1): void {
     countScalarsApart(this.used, resources, difference);
-    if (role !== "*" && standingOf(this.agents.get(agentId)) === "in") this.consumption.countHeld(role, resources, difference);
+    if (role !== "*") this.consumption.countHeld(role, resources, difference);
   }
 
   #countTask(task: TaskRecord, resources: Resources, difference: 1 | -1): void {

@@ -90,3 +90,18 @@ test("3.12 after any changes and rollbacks, the indexes equal those of tables th
   });
   await t.notThrowsAsync(fc.assert(property, runs(50)));
 });
+
+test("the resources in use cover the same agents as the capacity", (t) => {
+  const tables = new Tables();
+  const amountsWith = (standing: string) => {
+    tables.apply(changeFor(tables, { kind: "agent", id: "a", standing }));
+    return [tables.used.get("cpus"), tables.agents.capacity.get("cpus")];
+  };
+  const task = { launch: { agentId: "a", frameworkId: "f", role: "*", cpus: 2 }, progress: { latestState: TaskState.TASK_RUNNING } };
+  tables.apply(changeFor(tables, { kind: "put", number: 1, ...task }));
+  t.deepEqual(["in", "unreachableAt", "in"].map(amountsWith), [
+    [2_000, 8_000],
+    [undefined, undefined],
+    [2_000, 8_000],
+  ]);
+});

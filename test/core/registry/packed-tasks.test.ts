@@ -101,9 +101,9 @@ test("4.7: the change of a packed task keeps its position in the indexes, and ca
   const tables = tablesWith([row(1), row(2)]);
   const undo = tables.apply(changeOf({ ...row(1), latestState: TaskState.TASK_FINISHED }));
   tables.tasks.packOldest(packTask);
-  t.is(tables.used.get("cpus"), 500);
+  t.is(tables.frameworkIndex("F").used.get("cpus"), 500);
   tables.apply(undo);
-  t.is(tables.used.get("cpus"), 1_000);
+  t.is(tables.frameworkIndex("F").used.get("cpus"), 1_000);
   t.deepEqual(bytesOf(tables.tasks.get(idOf(1))), bytesOf(row(1)));
   t.deepEqual([...tables.agentIndex("A").launches], [idOf(1), idOf(2)]);
 });
@@ -141,7 +141,7 @@ test("4.7, 3.10: a load packs its tasks, and still rejects one whose command doe
   t.deepEqual(packedIds(tables), [idOf(1)]);
   t.deepEqual(foreign, [damaged.key]);
   t.is(tables.taskById("F", "web.1").launchId, idOf(1));
-  t.is(tables.used.get("cpus"), 500);
+  t.is(tables.frameworkIndex("F").used.get("cpus"), 500);
 });
 
 test("4.7, 13.16: a confidential task is packed with its decrypted definition, and remembers that the previous key decrypted it", async (t) => {

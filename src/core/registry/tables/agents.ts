@@ -39,6 +39,8 @@ export class AgentTable extends OrderedRows<AgentRecord> {
   readonly held = new Set<string>();
   /** The ids of the agents that have duplicates, and are not gone (8.22). */
   readonly duplicated = new Set<string>();
+  /** The ids of the registered agents that are deactivated, and have no drain. */
+  readonly deactivated = new Set<string>();
   /** The ids of the unreachable agents. */
   readonly unreachable = new Set<string>();
   readonly hostnames = new HostNames();
@@ -62,6 +64,8 @@ export class AgentTable extends OrderedRows<AgentRecord> {
     this.hostnames.rename(id, registeredName(before), registeredName(record));
     if (record?.standing?.$case === "unreachableAt") this.unreachable.add(id);
     else this.unreachable.delete(id);
+    if (record?.standing?.$case === "in" && record.deactivated && record.drain === undefined) this.deactivated.add(id);
+    else this.deactivated.delete(id);
     this.#countTotal(before, record);
     if (record?.hold === undefined) this.held.delete(id);
     else this.held.add(id);
