@@ -1,5 +1,5 @@
 /** How jobs and their runs are shown to people. */
-import { wordsText } from "../output/show-secrets.ts";
+import { jobCommandText } from "../../core/model/command-text.ts";
 import type { JobDetails } from "../../frameworks/cron/api/native.ts";
 import type { HistoryEntry } from "../../frameworks/cron/machine/records.ts";
 import type { JobView, RunView } from "../../frameworks/cron/machine/views.ts";
@@ -18,7 +18,7 @@ export const jobs: Kind<JobView> = {
     { header: "LAST", value: ({ last }) => last && `${last.outcome} ${age(Date.now() - last.endedAt)} ago` },
     { header: "HEALTH", value: ({ health }) => health?.state },
     { header: "OWNER", value: ({ owner }) => owner.principal, wide: true },
-    { header: "COMMAND", value: ({ spec }) => commandText(spec)?.slice(0, 60) },
+    { header: "COMMAND", value: ({ spec }) => (jobCommandText(spec) || spec.container?.image)?.slice(0, 60) },
   ],
 };
 
@@ -45,12 +45,6 @@ export function rowsOf({ runs: active, history }: JobDetails): RunRow[] {
 
 export function timeText(time: number): string {
   return `${new Date(time).toISOString().slice(0, 19)}Z`;
-}
-
-/** Without a shell, the first argument is the program's own name. */
-function commandText({ command, shell, arguments: words = [], container }: JobView["spec"]): string | undefined {
-  if (shell || words.length === 0) return command || container?.image;
-  return wordsText(command === "" ? words : [command, ...words.slice(1)]);
 }
 
 function scheduleText({ spec: { schedule, scheduleTimeZone, parents } }: JobView): string {

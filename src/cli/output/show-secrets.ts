@@ -1,6 +1,5 @@
 /** The option with which a command prints the values that it otherwise hides. */
 import { Option } from "commander";
-import { HIDDEN } from "../../util/base/redaction.ts";
 
 export type SecretsFlags = Readonly<Partial<Record<"showSecrets", boolean | undefined>>>;
 
@@ -10,9 +9,4 @@ export function showSecretsOption(): Option {
 
 export function unlessShown<T>({ showSecrets }: SecretsFlags, value: T, redact: (value: T) => T): T {
   return showSecrets === true ? value : redact(value);
-}
-
-/** Joins the words of a command. One placeholder stands for all hidden words. */
-export function wordsText(words: readonly string[]): string {
-  return words.filter((word, index) => word !== HIDDEN || words[index - 1] !== HIDDEN).join(" ");
 }

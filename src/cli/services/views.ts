@@ -1,5 +1,5 @@
 /** How services, their instances and their changes are shown to people. */
-import { wordsText } from "../output/show-secrets.ts";
+import { wordsText } from "../../core/model/command-text.ts";
 import { changeForOutput } from "../../core/model/redaction/output.ts";
 import { HIDDEN } from "../../util/base/redaction.ts";
 import { shortDigest } from "../../core/model/images/image-pins.ts";

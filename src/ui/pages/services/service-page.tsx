@@ -1,5 +1,6 @@
 /** One service: its problems, URLs and rollout, and its instances, logs, events, versions and definition. */
 import type { JSX } from "preact";
+import { wordsText } from "../../../core/model/command-text.ts";
 import type { ServiceReport } from "../../../frameworks/services/api/pages.ts";
 import { Tags } from "../../components/badge.tsx";
 import { Folded } from "../../components/folded.tsx";
@@ -180,8 +181,8 @@ function Rollout({ service }: Props): JSX.Element {
 function Definition({ service: { app } }: Props): JSX.Element {
   const tags = (values: readonly string[]): JSX.Element | false =>
     values.length > 0 && <Tags values={values} />;
-  const step = app.releaseStep?.cmd ?? app.releaseStep?.args?.join(" ");
-  const command = app.cmd ?? app.args?.join(" ");
+  const step = app.releaseStep?.cmd ?? wordsText(app.releaseStep?.args ?? []);
+  const command = app.cmd ?? wordsText(app.args ?? []);
   const labels = tags(Object.entries(app.labels).map(([name, value]) => `${name}=${value}`));
   return (
     <Card>

@@ -1,3 +1,5 @@
+import { wordsText } from "../../../core/model/command-text.ts";
+
 interface Command {
   readonly shell?: boolean | undefined;
   readonly value?: string | undefined;
@@ -14,7 +16,7 @@ const WRAPPER_ARGUMENTS = 4;
 export function userCommand({ shell, value = "", arguments: args }: Command): string {
   if (shell !== false || args.length === 0) return withoutScript(value);
   const script = args[2] ?? "";
-  return args.slice(withoutScript(script) === script ? 0 : WRAPPER_ARGUMENTS).join(" ");
+  return wordsText(args.slice(withoutScript(script) === script ? 0 : WRAPPER_ARGUMENTS));
 }
 
 function withoutScript(line: string): string {
