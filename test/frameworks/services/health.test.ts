@@ -4,6 +4,7 @@ import { HEALTH_FAILURE_LABEL } from "../../../src/core/model/labels.ts";
 import { displayName } from "../../../src/core/model/task-name.ts";
 import { MAX_MEASURED, measureWorkloads } from "../../../src/frameworks/common/workload-metrics.ts";
 import { MAX_EVENTS } from "../../../src/frameworks/services/machine/history/history.ts";
+import { parseRecord } from "../../../src/frameworks/services/machine/records.ts";
 import { measureServices } from "../../../src/frameworks/services/metrics.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import { userCommand } from "../../../src/ui/pages/task/user-command.ts";
@@ -141,6 +142,30 @@ test("the history is bounded, keeps its rollouts, and survives a takeover", (t) 
   t.deepEqual([eventsOf(cluster), cluster.service().restarts, cluster.instances()[0].restarts], [events, 60, 60]);
 });
 
+test("the restarts of a broken version do not count for an instance that ran throughout", (t) => {
+  const cluster = started();
+  const [{ taskId }] = cluster.instances();
+  cluster.apply({ cmd: "crash" });
+  cluster.run(20_000);
+  const stored = () => parseRecord(cluster.store.get("history/web"));
+  t.like(stored(), { restartsByVersion: [[cluster.service().runVersion]] });
+  t.like(cluster.instances(), [{ taskId, restarts: 0 }]);
+  cluster.apply({}, { force: true });
+  cluster.run(20_000);
+  t.like(cluster.instances(), [{ taskId, restarts: 0 }]);
+  t.true(cluster.service().restarts > 0);
+  t.deepEqual(stored().restartsByVersion, []);
+});
+
+test("the restarts that release 0.9.0 has stored count for the current version", (t) => {
+  const cluster = started();
+  const { restartsByVersion, ...record } = parseRecord(cluster.store.get("history/web"));
+  cluster.store.set("history/web", Buffer.from(JSON.stringify({ ...record, restarts: 3, restartsByIndex: [[0, 3]] })));
+  cluster.takeOver();
+  cluster.run(5_000);
+  t.is(cluster.instances()[0].restarts, 3);
+});
+
 test("a service does not inherit a history that an earlier release has left behind", (t) => {
   const cluster = new SilentCluster(3);
   cluster.apply({ instances: 0 }, { owner: { principal: "eve" } });
@@ -175,8 +200,11 @@ test("the number of series is bounded, and unhealthy workloads have theirs", asy
 
 test("a task is shown with its instance's name and its user's command", (t) => {
   const templates = ["a/b.conf", "c.conf"].map((path) => ({ path, text: "x" }));
-  for (const command of [{ cmd: "a; b" }, { cmd: undefined, args: ["a;", "b"] }]) {
+  for (const [command, shown] of [
+    [{ cmd: "a; b" }, "a; b"],
+    [{ cmd: undefined, args: ["a;", "b"] }, "'a;' b"],
+  ] as const) {
     const [{ info }] = started({ id: "shop/web", templates, ...command }, 0).liveTasks();
-    t.deepEqual([info.name, displayName(info), userCommand(info.command)], ["web.shop", "/shop/web #0", "a; b"]);
+    t.deepEqual([info.name, displayName(info), userCommand(info.command)], ["web.shop", "/shop/web #0", shown]);
   }
 });

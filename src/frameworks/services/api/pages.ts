@@ -46,6 +46,7 @@ export interface SecretsReport {
 
 export interface VersionSummary {
   readonly version: string;
+  readonly instances: number;
   /** The first changes since the previous version. Undefined for the oldest stored one. */
   readonly changes: readonly FieldChange[] | undefined;
   readonly omittedChanges: number;
@@ -54,7 +55,7 @@ export interface VersionSummary {
 const MAX_CHANGES = 20;
 
 const RULES: ListRules<ServiceView> = {
-  searchIn: ({ id, owner }) => [id, owner.principal],
+  searchIn: ({ id, owner, routes = [] }) => [id, owner.principal, ...routes.map(({ url }) => url)],
   orders: {
     health: ({ health }) => rankOf(health.state),
     id: ({ id }) => id,
@@ -93,15 +94,16 @@ export const pageRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/pages/versions/*": async (context, { user }, name) => {
     const { id, redact } = await visibleService(context, user, name);
     const { queries } = context.services;
-    const stored = queries.definitionVersions(id).map((version) => queries.definition(id, version)!);
+    const stored = queries
+      .definitionVersions(id)
+      .map((version) => ({ ...queries.definition(id, version)!, previous: queries.predecessor(id, version) }));
     const [summaries, pace] = [[] as VersionSummary[], pacer(systemClock)];
-    for (const [index, { version, app }] of stored.entries()) {
-      const previous = stored[index + 1];
-      // Autoscaling changes the count of a version in place, so a difference in it is not one that a user made.
-      const count = app.autoscale !== undefined && { instances: app.instances };
+    for (const { version, app, previous } of stored) {
+      // A difference in the count is not this version's doing if an autoscaler or a deleted scaling may have caused it.
+      const count = (app.autoscale !== undefined || previous?.isAdjacent === false) && { instances: app.instances };
       const changes = previous && differences({ ...redact(previous.app), ...count }, redact(app));
       const listed = changes?.slice(0, MAX_CHANGES).map(changeForOutput);
-      summaries.push({ version, changes: listed, omittedChanges: Math.max(0, (changes?.length ?? 0) - MAX_CHANGES) });
+      summaries.push({ version, instances: app.instances, changes: listed, omittedChanges: Math.max(0, (changes?.length ?? 0) - MAX_CHANGES) });
       await pace();
     }
     return jsonList(summaries);

@@ -63,12 +63,14 @@ export function withOriginalRoutes(app: App): App {
 }
 
 /** Returns undefined for the history of an earlier service with the same id, which older stores may still have. */
-export function readHistory({ record: service }: Service, record: HistoryRecord): Service["history"] | undefined {
-  const { owner, createdAt, events, restarts, restartsByIndex, health } = record;
+export function readHistory({ record: service, versions }: Service, record: HistoryRecord): Service["history"] | undefined {
+  const { owner, createdAt, events, restarts, restartsByIndex = [], health } = record;
   if (owner !== service.owner.principal || createdAt !== service.createdAt) return undefined;
   // Older records list no instances. The replaced ones ended at about the time of the last event, or before.
   const past = record.past ?? { instances: [], incompleteUntil: events.at(-1)?.at };
-  return { events: [...events], restarts, restartsByIndex: new Map(restartsByIndex), health, past, pages: [], isChanged: false };
+  const counted = record.restartsByVersion ?? [[versions.get(service.version)?.runVersion ?? "", restartsByIndex]];
+  const restartsByVersion = new Map(counted.map(([runVersion, counts]) => [runVersion, new Map(counts)]));
+  return { events: [...events], restarts, restartsByVersion, health, past, pages: [], isChanged: false };
 }
 
 /** Older records of instances lack the origin of their launch. */

@@ -318,12 +318,16 @@ export interface RestoreRecord {
   readonly isAccepted: boolean;
 }
 
+type RestartCounts = readonly (readonly [index: number, restarts: number])[];
+
 export interface HistoryRecord extends Pick<ServiceRecord, "createdAt"> {
   readonly owner: string;
   /** Oldest first. */
   readonly events: readonly HistoryEvent[];
   readonly restarts: number;
-  readonly restartsByIndex: readonly (readonly [index: number, restarts: number])[];
+  readonly restartsByVersion?: readonly (readonly [runVersion: string, counts: RestartCounts])[];
+  /** Releases up to 0.9.0 store this instead, for all versions together. */
+  readonly restartsByIndex?: RestartCounts;
   readonly health: HealthState;
   /** Release 0.3.0 ignores it, and drops it when it stores the record. */
   readonly past?: PastInstances | undefined;

@@ -96,7 +96,8 @@ export interface History {
   /** Oldest first. */
   readonly events: HistoryEvent[];
   restarts: number;
-  readonly restartsByIndex: Map<number, number>;
+  /** By run version, and then by index. */
+  readonly restartsByVersion: Map<string, Map<number, number>>;
   /** The state in the last event about health. */
   health: HealthState;
   /** The newest of the instances that have ended. The others are in `pages`, oldest first. */

@@ -26,7 +26,7 @@ export function addService(state: State, record: ServiceRecord): Service {
     readyCount: 0,
     lastFailure: undefined,
     failureSeries: new Map(),
-    history: { events: [], restarts: 0, restartsByIndex: new Map(), health: "healthy", past: { instances: [] }, pages: [], isChanged: false },
+    history: { events: [], restarts: 0, restartsByVersion: new Map(), health: "healthy", past: { instances: [] }, pages: [], isChanged: false },
   };
   state.services.set(record.id, service);
   inheritHomes(state, service);

@@ -5,7 +5,7 @@
 import type { CheckResult, Failure, HistoryEvent } from "../../views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { type HistoryRecord, keys } from "../records.ts";
-import type { Service, State } from "../state.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
 import { checkResultsOf } from "./check-results.ts";
 import { addPastInstance, storePages, trimPastInstances } from "./past-instances.ts";
 
@@ -50,10 +50,16 @@ export function recordFailure(state: State, service: Service, failure: Failure):
 
 export function recordRestart(state: State, instance: Instance, cause: string): void {
   const { history } = instance.service;
-  const { index } = instance.record;
+  const { index, runVersion } = instance.record;
   history.restarts += 1;
-  history.restartsByIndex.set(index, (history.restartsByIndex.get(index) ?? 0) + 1);
+  const counts = history.restartsByVersion.getOrInsertComputed(runVersion, () => new Map());
+  counts.set(index, (counts.get(index) ?? 0) + 1);
   recordInstanceEvent(state, instance, "restart", cause);
+}
+
+/** The failures of one version do not count for the instances of another, which may have run throughout. */
+export function restartsOf({ history }: Service, runVersion: string, index: number): number {
+  return history.restartsByVersion.get(runVersion)?.get(index) ?? 0;
 }
 
 /** Checks also fail while a program starts or stops. Before it is ready, only results that point to a mistake are recorded. */
@@ -67,18 +73,30 @@ export function recordFailedChecks(state: State, instance: Instance, before: rea
 
 export function storeHistory(state: State, service: Service): void {
   const { record, history } = service;
-  const { id, owner, createdAt, indexes } = record;
-  const { events, restarts, restartsByIndex, health, past } = history;
+  const { id, owner, createdAt } = record;
+  const { events, restarts, health, past } = history;
   if (!history.isChanged || state.isStoreFull) return;
   history.isChanged = false;
-  const wanted = new Set(indexes);
-  for (const index of restartsByIndex.keys()) if (!wanted.has(index)) restartsByIndex.delete(index);
+  pruneRestarts(service);
+  const restartsByVersion = Array.from(history.restartsByVersion, ([runVersion, counts]) => [runVersion, [...counts]] as const);
   let excess = bytesOf(events) - Math.min(MAX_BYTES, SHARED_BYTES / state.services.size);
   while (excess > 0 && events.length > MIN_EVENTS) excess -= bytesOf(dropOldest(events));
   trimPastInstances(state, service);
   storePages(state, service);
-  const stored: HistoryRecord = { owner: owner.principal, createdAt, events, restarts, restartsByIndex: [...restartsByIndex], health, past };
+  const stored: HistoryRecord = { owner: owner.principal, createdAt, events, restarts, restartsByVersion, health, past };
   state.put(owner.principal, keys.history(id), stored, { secret: true });
+}
+
+/** Keeps the counts of the wanted indexes, for the versions that still have instances or can get some. */
+function pruneRestarts(service: Service): void {
+  const { restartsByVersion } = service.history;
+  const { indexes, proven } = service.record;
+  const wanted = new Set(indexes);
+  const inUse = new Set([currentVersion(service).runVersion, proven[0], ...service.instances.values().map(({ record }) => record.runVersion)]);
+  for (const [runVersion, counts] of restartsByVersion) {
+    for (const index of counts.keys()) if (!wanted.has(index)) counts.delete(index);
+    if (counts.size === 0 || !inUse.has(runVersion)) restartsByVersion.delete(runVersion);
+  }
 }
 
 function isRollout({ kind }: HistoryEvent): boolean {

@@ -9,7 +9,7 @@ import { guestsOf, holderOf } from "../volumes/guests/holders.ts";
 import { type EndedRecord, keys } from "../records.ts";
 import { noteWorkingVersion } from "../rules/canary.ts";
 import { backoffKey, currentVersion, isDeploying, runsOnEveryHost, type Service, type State } from "../state.ts";
-import { recordInstanceEvent } from "../history/history.ts";
+import { recordInstanceEvent, restartsOf } from "../history/history.ts";
 import type { Instance } from "./instance-state.ts";
 import { holdsIndex, isStaying } from "./lifecycle.ts";
 
@@ -120,7 +120,7 @@ export function endedViews(state: State, service: Service): InstanceView[] {
       phase: "ended",
       state: "TASK_FINISHED",
       message: "exited with status 0",
-      restarts: service.history.restartsByIndex.get(index) ?? 0,
+      restarts: restartsOf(service, runVersion, index),
       isReady: false,
       ...{ addresses: [], ports: [], volumes: [], hostAddress: undefined, stagedAt: undefined, healthy: undefined, stopReason: undefined },
     };

@@ -6,6 +6,7 @@ import { appearsUnreachable, isListed } from "../instances/listing.ts";
 import { isPrimary } from "../instances/primary.ts";
 import { persistenceId } from "../volumes/volume-resources.ts";
 import { checkResultsOf } from "../history/check-results.ts";
+import { restartsOf } from "../history/history.ts";
 
 export function instanceView(instance: Instance): InstanceView {
   const { record, phase, status, addresses, silence, hold } = instance;
@@ -26,7 +27,7 @@ export function instanceView(instance: Instance): InstanceView {
     ...(instance.failedDisk && { isDiskFailed: true }),
     hostAddress: location?.hostAddress,
     ports: portsOf(instance),
-    restarts: instance.service.history.restartsByIndex.get(index) ?? 0,
+    restarts: restartsOf(instance.service, runVersion, index),
     stagedAt: launch?.stagedAt,
     ...(hold && { hold }),
     ...(isPrimary(instance) !== undefined && { isPrimary: isPrimary(instance) }),

@@ -191,6 +191,14 @@ export class Queries {
     return stored.filter(({ isScaling }, position) => position === 0 || isScaling !== true).map(({ version }) => version);
   }
 
+  /** The stored definition before a version. Unless `isAdjacent`, scalings between the two may have been deleted. */
+  predecessor(id: string, version: string): { readonly app: App; readonly isAdjacent: boolean } | undefined {
+    const newestFirst = this.versions(id);
+    const position = newestFirst.indexOf(version) + 1;
+    const found = this.#state.services.get(id)?.versions.get(newestFirst[position] ?? "");
+    return found && { app: found.app, isAdjacent: position < this.#state.settings.keptVersions };
+  }
+
   /** Ordered by index, and then oldest first. The new instance of a move appears only when it is launched. */
   instances(id: string): InstanceView[] {
     const all = [...(this.#state.services.get(id)?.instances.values() ?? [])];
