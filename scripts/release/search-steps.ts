@@ -8,6 +8,7 @@ const INTEROP_SUITES = {
   systems: "cassandra django django-image grpc hadoop patroni rails storm wildfly",
   disks: "copies disks failed-disks",
   telemetry: "collector requests task-logs traces",
+  sso: "sso",
   ec2: "ec2",
   arm64: "arm64",
 };

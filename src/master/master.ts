@@ -234,6 +234,10 @@ export class Master implements AsyncDisposable {
     return this.#meta;
   }
 
+  mastersWithoutLogins(): string[] {
+    return this.#watchtower.candidates.flatMap(({ record }) => (record.endsLogins === true ? [] : record.master));
+  }
+
   namesakesOf(agentPrincipal: string): string[] | undefined {
     return ownNameClash(this.#follower.tables, agentPrincipal)?.addresses;
   }

@@ -102,7 +102,7 @@ export class Authority {
       .setIssuer(ISSUER)
       .setSubject(grant.principal)
       .setIssuedAt(new Date(now))
-      .setExpirationTime(new Date(now + lifeMs))
+      .setExpirationTime(new Date(Math.min(now + lifeMs, grant.endsMs ?? Infinity)))
       .sign(this.#key);
   }
 }
@@ -139,7 +139,11 @@ export class TokenReader {
       throw new MesarchError("unauthenticated", `the token ${why}`, { remedy });
     }
     if (claims!.gen < this.#generation) throw new MesarchError("unauthenticated", "the token was revoked by mesarch token revoke");
-    return readGrant(claims!.grant);
+    const grant = readGrant(claims!.grant);
+    // The tolerance for clocks must not let a token outlast its login.
+    if (now >= (grant?.endsMs ?? Infinity))
+      throw new MesarchError("unauthenticated", "the token has expired", { remedy: "Log in again, or exchange a new JWT of the CI job." });
+    return grant;
   }
 }
 

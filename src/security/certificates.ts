@@ -88,7 +88,7 @@ export async function issue(issuer: Issuer, request: Uint8Array, { grant, hosts,
   // A DNS name in a certificate must be ASCII, but the kernel accepts any host name.
   const names = hostNames(hosts.filter((host) => /^\p{ASCII}*$/u.test(host)));
   const fields: Fields = {
-    ...validity(now, days),
+    ...validity(now, days, grant.endsMs),
     // The subject is only informative. A principal may be any string, so it is truncated to the maximum length of a CN.
     // The library would decode a plain string as an escaped name, and reject `CORP\dave`.
     subject: new Name([{ CN: [{ utf8String: grant.principal.slice(0, 64).toWellFormed() || grant.kind }] }, { OU: [grant.kind] }]),
@@ -182,6 +182,6 @@ async function sign(fields: Fields, { keyId, ...signer }: Signer): Promise<X509C
   return X509CertificateGenerator.create({ ...fields, ...signer, extensions, signingAlgorithm: ALGORITHM });
 }
 
-function validity(now: number, days: number): { readonly notBefore: Date; readonly notAfter: Date } {
-  return { notBefore: new Date(now - BACKDATE_MS), notAfter: new Date(now + days * DAY_MS) };
+function validity(now: number, days: number, latestMs = Infinity): { readonly notBefore: Date; readonly notAfter: Date } {
+  return { notBefore: new Date(now - BACKDATE_MS), notAfter: new Date(Math.min(now + days * DAY_MS, latestMs)) };
 }

@@ -9,20 +9,25 @@ import { delegateDenial } from "../core/authorization/delegation.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
 import { type Caller, type EdgeCaller, type Grant, type Kind, MASTER_TOKEN_LIFE_MS, readGrant, TOKEN_LIFE_MS } from "../core/model/access/caller.ts";
 import { authorOf, holderError } from "../core/model/access/holder.ts";
-import type { HolderStream, Identities } from "../core/interfaces/identities.ts";
+import type { Exchanged, HolderStream, Identities } from "../core/interfaces/identities.ts";
 import type { TlsMaterial } from "../core/interfaces/server-security.ts";
 import {
   ChangeAuthorityRequest_Change as Change,
   type EnrollResponse,
+  type ExchangeTokenRequest,
+  type ExchangeTokenResponse,
   type HostProtection,
   type JoinMasterResponse,
+  type LogInRequest,
+  type LogInResponse,
+  type LoginSettings,
 } from "../wire/gen/mesarch/v1/identity.ts";
 import type { Authorities, MetaRecord } from "../wire/gen/mesarch/v1/registry.ts";
 import { Authority, certificatesOf, keyName, tokenInfo, TokenReader } from "./authority.ts";
 import { identityText, isDue, readIdentity } from "./own-identity.ts";
 import { type Revocations, revokedReason } from "../core/model/access/revocations.ts";
 import type { CredentialPage, IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
-import { certificateLineage, issuedIdentity, issuedToken, tokenLineage } from "./issuance.ts";
+import { certificateLineage, issuedIdentity, issuedToken, tokenLineage, withEndOfLogin } from "./issuance.ts";
 import { IssuedRecorder } from "./issued-recorder.ts";
 import { Shares } from "../util/base/shares.ts";
 import { consumerOf } from "../core/model/bounds/consumer.ts";
@@ -32,6 +37,8 @@ import { forgetRefusal } from "../core/model/access/renewals.ts";
 import { CertificateHolders } from "./replacement/certificate-holders.ts";
 import { withCaStates } from "./replacement/credential-states.ts";
 import { type KnownAuthority, knownAuthorities } from "./replacement/known-authorities.ts";
+import { exchangedCaller } from "./sso/exchanged-caller.ts";
+import type { SingleSignOn } from "./sso/single-sign-on.ts";
 
 /** Access to the CA's state in the registry. */
 export interface AuthorityRecords {
@@ -42,6 +49,8 @@ export interface AuthorityRecords {
   write(authorities: Authorities, before: Authorities | undefined): Promise<void>;
   /** The addresses of the machines with the host name of this agent, if there are several. */
   namesakesOf?(principal: string): string[] | undefined;
+  /** The names of the running masters that would renew a login beyond its end. */
+  mastersWithoutLogins?(): string[];
   meta?(): MetaRecord | undefined;
   revocations?(): Revocations | undefined;
   /** Asks the leader to list these credentials, and to remove what has expired. */
@@ -57,6 +66,7 @@ export interface ClusterAuthorityOptions {
   /** Names and addresses by which others may reach this master. */
   readonly hosts: readonly string[];
   readonly policy: Policy;
+  readonly sso?: SingleSignOn | undefined;
   /** Reads what a new master needs to access etcd. Without it, this master admits no new masters. */
   readonly etcdAccess?: (() => Promise<Omit<JoinMasterResponse, "authorityKey">>) | undefined;
   readonly clock: Clock;
@@ -200,6 +210,36 @@ export class ClusterAuthority implements Identities, Disposable {
     return { response, entries: issuedIdentity({ ...grant, principal: caller.principal }, lineage, credential, now, authority.fingerprint) };
   }
 
+  loginSettings(): LoginSettings {
+    return this.#requireSso().loginSettings();
+  }
+
+  async logIn(caller: EdgeCaller, { idToken, request, team }: LogInRequest): Promise<Exchanged<LogInResponse>> {
+    const verified = await this.#requireSso().verifyPerson(caller, idToken, team);
+    const [older] = this.#records?.mastersWithoutLogins?.() ?? [];
+    if (older !== undefined)
+      throw new MesarchError("refused", `master ${older} is too old for single sign-on`, { remedy: "Upgrade all masters first." });
+    const { principal } = verified.grant;
+    if (this.#options.policy.trustedFrameworks?.values().some((each) => each === principal) === true)
+      throw new MesarchError("refused", `the team '${principal}' has the name of a trusted framework`, { remedy: "Rename it in the file of --sso." });
+    const person = exchangedCaller(verified, this.#records?.revocations?.(), this.#options.clock.wall());
+    const response = { issued: await this.enroll(person, request, ""), otherTeams: [...verified.alternatives] };
+    return { response, grant: verified.grant, credentialId: person.credential.id };
+  }
+
+  async exchangeToken(caller: EdgeCaller, { jwt, project }: ExchangeTokenRequest): Promise<Exchanged<ExchangeTokenResponse>> {
+    const verified = await this.#requireSso().verifyJob(caller, jwt, project);
+    const { credential: _, ...grant } = exchangedCaller(verified, this.#records?.revocations?.(), this.#options.clock.wall());
+    const token = await this.#issueToken(grant, grant, verified.lifeMs);
+    return { response: { token, otherProjects: [...verified.alternatives] }, grant: verified.grant, credentialId: tokenInfo(token)!.id };
+  }
+
+  #requireSso(): SingleSignOn {
+    const { sso } = this.#options;
+    if (sso !== undefined) return sso;
+    throw new MesarchError("refused", "this master has no single sign-on", { remedy: "An admin can set it up: see docs/cluster/teams.md." });
+  }
+
   async createToken(caller: EdgeCaller, text: string, lifeMs: number): Promise<string> {
     this.#requireManagePermission(caller);
     const grant = readGrant(text);
@@ -235,7 +275,7 @@ export class ClusterAuthority implements Identities, Disposable {
     const lineage = tokenLineage(caller, grant, lifeMs, version?.stamp ?? 0);
     const marksDrills = caller.kind === "admin" && grant.kind === "framework" && grant.principal === caller.principal;
     // What an admin creates for the admin's own use ends with that person's access.
-    const held = { ...grant, holder: grant.holder ?? (marksDrills ? caller.holder : undefined) };
+    const held = withEndOfLogin(caller, { ...grant, holder: grant.holder ?? (marksDrills ? caller.holder : undefined) });
     const token = await this.#requireAuthority().token({ ...held, marksDrills }, lifeMs, now, lineage, version?.clusterId);
     await this.#recorder.record(issuedToken(held, tokenInfo(token)!, authorOf(caller) ?? "", now));
     return token;

@@ -113,7 +113,7 @@ export async function replaceIfRevoked(masters: readonly string[], present: Iden
 }
 
 /** Tries each master in turn, even after a rejection: a master may be lagging, or configured differently from the others. */
-async function tryEachMaster<T>(masters: readonly string[], act: (address: string) => Promise<T>, what = "issue a certificate"): Promise<T> {
+export async function tryEachMaster<T>(masters: readonly string[], act: (address: string) => Promise<T>, what = "issue a certificate"): Promise<T> {
   const errors: MesarchError[] = [];
   for (const address of masters) {
     try {
@@ -142,16 +142,19 @@ async function requestCertificate(client: Client, metadata: Metadata, existingKe
     (error, response) => (error === null ? resolve(response!) : reject(enrolmentError(error))),
   );
   try {
-    const { certificates: chain, authorities } = await promise;
-    const identity = readIdentity(identityText({ key, chain, authorities }));
-    if (!identity.ok) throw new MesarchError("internal", `the certificate cannot be used: ${identity.error}`);
-    return identity.value;
+    return identityFrom(key, await promise);
   } finally {
     client.close();
   }
 }
 
-function enrolmentError({ code, details, metadata }: ServiceError): MesarchError {
+export function identityFrom(key: string, { certificates: chain, authorities }: EnrollResponse): Identity {
+  const identity = readIdentity(identityText({ key, chain, authorities }));
+  if (!identity.ok) throw new MesarchError("internal", `the certificate cannot be used: ${identity.error}`);
+  return identity.value;
+}
+
+export function enrolmentError({ code, details, metadata }: ServiceError): MesarchError {
   const cause = code === 14 ? certificateError(details) : undefined;
   if (cause !== undefined) return new MesarchError("unavailable", `it ${cause}`);
   const [remedy] = metadata.get(REMEDY_KEY);

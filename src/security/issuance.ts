@@ -1,6 +1,7 @@
 /** Decides the lineage of a new token or certificate, and how it appears in the list of issued credentials (1.8). */
 import type { CredentialInfo } from "../core/model/access/access.ts";
 import { type EdgeCaller, type Grant, grantText, TOKEN_LIFE_MS } from "../core/model/access/caller.ts";
+import { personOf } from "../core/model/access/holder.ts";
 import type { IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
 import { CERTIFICATE_DAYS } from "./authority.ts";
 import { type Lineage, newCredentialId } from "./credential-info.ts";
@@ -21,6 +22,14 @@ export function tokenLineage(caller: EdgeCaller, grant: Grant, lifeMs: number, s
 
 function isOwnFramework({ principal }: EdgeCaller, grant: Grant, lifeMs: number): boolean {
   return grant.kind === "framework" && grant.principal === principal && lifeMs === TOKEN_LIFE_MS.min;
+}
+
+/** Returns the grant of a new token. If the caller's login ends, and the token is for the same person, it ends then too (1.14). */
+export function withEndOfLogin(caller: EdgeCaller, grant: Grant): Grant {
+  const { holder, principal, endsMs } = caller;
+  if (endsMs === undefined || grant.kind === "agent" || grant.kind === "master") return grant;
+  const isOwn = personOf(grant) === holder || (grant.holder === undefined && grant.principal === principal && grant.kind !== "deployer");
+  return isOwn ? { ...grant, holder, endsMs } : grant;
 }
 
 /** A renewal keeps the lineage, whatever key it is for. A token starts a new identity. */
@@ -46,7 +55,7 @@ export function issuedIdentity(
 ): IssuedCredential[] {
   const token = presented?.type === "token" ? issuedToken(grant, presented, "", nowMs) : [];
   if (grant.kind === "agent" || lineage.parents.length > 1) return token;
-  const expiresMs = nowMs + CERTIFICATE_DAYS * 86_400_000;
+  const expiresMs = Math.min(nowMs + CERTIFICATE_DAYS * 86_400_000, grant.endsMs ?? Infinity);
   return [...token, ...listed(grant, lineage, nowMs, { isToken: false, expiresMs, createdBy: "", tokenGeneration: 0, authority })];
 }
 

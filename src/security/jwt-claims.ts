@@ -38,7 +38,7 @@ export function grantFromClaims(claims: Claims, mapping: ClaimMapping): Checked<
   const { sub } = claims;
   if (subjects !== undefined && !(typeof sub === "string" && subjects.some((pattern) => matchesWildcard(pattern, sub))))
     return refuse(`its subject '${printable(String(sub).slice(0, 200))}' is not listed in --jwt-subjects`);
-  const name = principalName(claims, principalClaim);
+  const name = nameInClaim(claims, principalClaim);
   if (!name.ok) return name;
   const principal = principalPrefix + name.value;
   const grant = rules === undefined ? grantFromOwnClaim(principal, claims) : grantFromRules(principal, claims, rules);
@@ -49,7 +49,7 @@ export function grantFromClaims(claims: Claims, mapping: ClaimMapping): Checked<
   return grant.ok && isMapped ? accept({ users, ...grant.value }) : grant;
 }
 
-function principalName(claims: Claims, claim: string): Checked<string> {
+export function nameInClaim(claims: Claims, claim: string): Checked<string> {
   const name = claimAt(claims, claim);
   if (name === undefined) return refuse(`its claim ${claim} is missing`);
   if (typeof name !== "string") return refuse(`its claim ${claim} is not a string`);
@@ -77,7 +77,7 @@ function grantFromRules(principal: string, claims: Claims, rules: readonly Claim
   return accept({ principal, kind, isGuest: true, ...(roles && { roles }), ...(users && { users }) });
 }
 
-function claimValues(claims: Claims, claim: string): string[] {
+export function claimValues(claims: Claims, claim: string): string[] {
   const value = claimAt(claims, claim);
   if (typeof value === "string" && SPACE_SEPARATED.has(claim)) return value.split(" ");
   return [value].flat().flatMap((each) => (typeof each === "string" || typeof each === "number" || typeof each === "boolean" ? String(each) : []));

@@ -13,17 +13,19 @@ const ACCEPT = "application/jwk-set+json, application/json";
 export interface KeyRequest {
   /** Sent as `Authorization: Bearer …`. */
   readonly bearerToken?: string | undefined;
+  /** No option gives this server a bearer token, so errors do not suggest one. */
+  readonly isPublic?: boolean;
   readonly timeoutMs?: number;
 }
 
-export async function fetchKeys(url: string, { bearerToken, timeoutMs = scaled(TIMEOUT_MS) }: KeyRequest = {}): Promise<string> {
+export async function fetchKeys(url: string, { bearerToken, isPublic = false, timeoutMs = scaled(TIMEOUT_MS) }: KeyRequest = {}): Promise<string> {
   const headers = { accept: ACCEPT, ...(bearerToken !== undefined && { authorization: `Bearer ${bearerToken}` }) };
   const failed = (why: string, cause?: unknown): MesarchError => new MesarchError("unavailable", `${url}: ${why}`, { cause });
   const timeout = timeoutSignal(timeoutMs);
   const finished = new AbortController();
   try {
     const response = await sendRequest({ url: new URL(url), headers }, AbortSignal.any([timeout, finished.signal]));
-    if (response.statusCode === 401 || response.statusCode === 403)
+    if (!isPublic && (response.statusCode === 401 || response.statusCode === 403))
       throw failed(`the server responded with status ${response.statusCode}: it needs a valid bearer token in --jwt-keys-token-file`);
     if (response.statusCode !== 200) throw failed(`the server responded with status ${response.statusCode}`);
     const { bytes, isTruncated } = await readBody(response, MAX_BYTES);

@@ -53,7 +53,10 @@ export class StoredIdentity implements RenewableIdentity {
   #requester: string | undefined;
   #requested: Promise<void> | undefined;
 
-  /** Throws `invalid` if the file is invalid, or is missing and there is no token. Renewal continues until this object is garbage-collected. */
+  /**
+   * Throws `invalid` if the file is invalid, or is missing and there is no token, and `unauthenticated` if its login has ended. Renewal
+   * continues until this object is garbage-collected.
+   */
   constructor(options: StoredIdentityOptions) {
     this.#options = options;
     this.#token = options.token;
@@ -62,6 +65,8 @@ export class StoredIdentity implements RenewableIdentity {
     if (this.#identity === undefined && options.token === undefined) {
       throw new MesarchError("invalid", `there is no identity at ${options.path}`, { remedy: "Log in with mesarch login." });
     }
+    const endsMs = this.#identity?.grant?.endsMs ?? Infinity;
+    if (this.#clock.wall() >= endsMs && options.token === undefined) throw loginEnded(endsMs);
     this.#check();
   }
 
@@ -180,7 +185,8 @@ export class StoredIdentity implements RenewableIdentity {
     const isCurrent =
       present !== undefined &&
       !this.#isRenewalRequested &&
-      !isDue(present, now) &&
+      // A renewal would not extend a login by single sign-on.
+      (present.grant?.endsMs !== undefined ? now < present.until : !isDue(present, now)) &&
       (this.#options.needsKeyIdentifiers !== true || hasKeyIdentifiers(present.chain));
     if (token === undefined && isCurrent) return undefined;
     // Loaded lazily, because most processes never need it.
@@ -202,10 +208,15 @@ export class StoredIdentity implements RenewableIdentity {
     if (isCurrent) return undefined;
     if (present !== undefined && now < present.until) return renew(masters(), present);
     if (token !== undefined) return enrolByToken(masters(), token, present?.key);
+    if (present?.grant?.endsMs !== undefined) throw loginEnded(present.grant.endsMs);
     throw new Error(
       "the certificate has expired, unless the clock of this host is ahead: restart the agent with a new --join-token, or log in again",
     );
   }
+}
+
+function loginEnded(endsMs: number): MesarchError {
+  return new MesarchError("unauthenticated", `your login ended at ${new Date(endsMs).toISOString()}`, { remedy: "Run mesarch login --sso." });
 }
 
 let enrolment: Promise<typeof import("./enrolment.ts")> | undefined;

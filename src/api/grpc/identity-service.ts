@@ -1,7 +1,8 @@
 /** The gRPC service that issues certificates and tokens. */
 import type { Server, UntypedServiceImplementation } from "@grpc/grpc-js";
 import { MesarchError } from "../../util/base/errors.ts";
-import type { Identities } from "../../core/interfaces/identities.ts";
+import type { Exchanged, Identities } from "../../core/interfaces/identities.ts";
+import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
 import {
   ChangeAuthorityRequest,
   ChangeAuthorityRequest_Change as Change,
@@ -9,18 +10,24 @@ import {
   CreateLoginLinkRequest,
   CreateTokenRequest,
   EnrollRequest,
+  ExchangeTokenRequest,
   GetHostProtectionRequest,
+  GetLoginSettingsRequest,
   IdentityServiceService,
   type IdentityServiceServer,
   JoinMasterRequest,
+  LogInRequest,
 } from "../../wire/gen/mesarch/v1/identity.ts";
-import { requireCaller } from "./authentication.ts";
+import { callerOrUnauthenticated, requireCaller } from "./authentication.ts";
 import { boundedDecode } from "./bounded-decode.ts";
+import { methodLimits } from "./limits.ts";
 import type { CreateLoginLink } from "./login-link.ts";
 import { toStatus } from "./status.ts";
 
 const request = { bytes: 16 * 1024 };
 const { enroll, createToken, changeAuthority, createLoginLink, joinMaster, checkHostName, getHostProtection } = IdentityServiceService;
+const { getLoginSettings, logIn, exchangeToken } = IdentityServiceService;
+const withJwt = { bytes: methodLimits(logIn.path).maxBytes };
 const bounded = {
   enroll: { ...enroll, requestDeserialize: boundedDecode(EnrollRequest, request) },
   createToken: { ...createToken, requestDeserialize: boundedDecode(CreateTokenRequest, request) },
@@ -29,15 +36,28 @@ const bounded = {
   joinMaster: { ...joinMaster, requestDeserialize: boundedDecode(JoinMasterRequest, request) },
   checkHostName: { ...checkHostName, requestDeserialize: boundedDecode(CheckHostNameRequest, request) },
   getHostProtection: { ...getHostProtection, requestDeserialize: boundedDecode(GetHostProtectionRequest, request) },
+  getLoginSettings: { ...getLoginSettings, requestDeserialize: boundedDecode(GetLoginSettingsRequest, request) },
+  logIn: { ...logIn, requestDeserialize: boundedDecode(LogInRequest, withJwt) },
+  exchangeToken: { ...exchangeToken, requestDeserialize: boundedDecode(ExchangeTokenRequest, withJwt) },
 };
 
 const changes = new Map<number, string>(Object.entries(Change).map(([name, change]) => [change, name]));
 
 /** `identities` is undefined if this master has no key file. */
-export function serveIdentities(server: Server, identities: Identities | undefined, loginLink: CreateLoginLink): void {
+export function serveIdentities(
+  server: Server,
+  identities: Identities | undefined,
+  loginLink: CreateLoginLink,
+  audit?: ServerSecurity["audit"],
+): void {
   const requireIdentities = (): Identities => {
     if (identities !== undefined) return identities;
     throw new MesarchError("refused", "this cluster issues no certificates or tokens", { remedy: "Start its masters with --authority-key." });
+  };
+  /** The caller is known only now, so the entry does not go through the audit function of the call. */
+  const audited = <T>(call: { getPeer(): string }, what: string, { response, grant, credentialId }: Exchanged<T>): T => {
+    audit?.(grant, call.getPeer())(what, { holder: grant.holder, credential: credentialId, project: grant.project?.id }, 200);
+    return response;
   };
   const service: IdentityServiceServer = {
     enroll: (call, callback) => {
@@ -58,6 +78,18 @@ export function serveIdentities(server: Server, identities: Identities | undefin
         const token = await requireIdentities().createToken(caller, call.request.grant, call.request.lifeMs);
         caller.audit?.("create token", call.request, 200);
         return { token };
+      }, callback);
+    },
+    getLoginSettings: (_call, callback) => {
+      respondWith(async () => requireIdentities().loginSettings(), callback);
+    },
+    logIn: (call, callback) => {
+      respondWith(async () => audited(call, "log in", await requireIdentities().logIn(callerOrUnauthenticated(call), call.request)), callback);
+    },
+    exchangeToken: (call, callback) => {
+      respondWith(async () => {
+        const exchanged = await requireIdentities().exchangeToken(callerOrUnauthenticated(call), call.request);
+        return audited(call, "exchange token", exchanged);
       }, callback);
     },
     createLoginLink: (call, callback) => {

@@ -17,6 +17,8 @@ export interface MethodLimits {
 const SMALL: MethodLimits = { maxBytes: pools.smallRequestBytes, maxWords: limits.messageWords };
 const BATCH: MethodLimits = { maxBytes: limits.messageBytes, maxWords: limits.messageWords };
 const PROBE: MethodLimits = { ...SMALL, maxBytes: 1024, isPublic: true };
+/** The request authenticates itself with an external JWT, which may list hundreds of groups (1.14). */
+const EXCHANGE: MethodLimits = { ...SMALL, maxBytes: 64 * 1024, isPublic: true };
 const METHODS: ReadonlyMap<string, MethodLimits> = new Map([
   ["/mesarch.v1.SchedulerService/Session", BATCH],
   ["/mesarch.v1.AgentService/Session", { ...BATCH, openTier: "node" }],
@@ -26,6 +28,9 @@ const METHODS: ReadonlyMap<string, MethodLimits> = new Map([
   ["/mesarch.v1.ImageService/ResolveImage", { ...SMALL, maxBytes: 128 * 1024 }],
   ["/mesarch.v1.MesosOperatorService/Call", { maxBytes: pools.operatorCallBytes, maxWords: limits.callWords }],
   ["/mesarch.v1.ClusterService/Watch", { ...SMALL, isPublic: true }],
+  ["/mesarch.v1.IdentityService/GetLoginSettings", PROBE],
+  ["/mesarch.v1.IdentityService/LogIn", EXCHANGE],
+  ["/mesarch.v1.IdentityService/ExchangeToken", EXCHANGE],
   ["/grpc.health.v1.Health/Check", PROBE],
   ["/grpc.health.v1.Health/Watch", PROBE],
 ]);

@@ -135,7 +135,7 @@ function addServices(server: Server, options: MasterDoorOptions): void {
       }),
   };
   server.addService({ watch: clusterWatch }, cluster as UntypedServiceImplementation);
-  serveIdentities(server, options.identities, loginLinks(() => need().browsers, options.sessions));
+  serveIdentities(server, options.identities, loginLinks(() => need().browsers, options.sessions), options.security?.audit);
   serveDelegation(server, need, options.identifyUser ?? (async () => ANONYMOUS));
   if (options.readiness !== undefined) serveHealth(server, options.readiness);
   options.peers.serve(server);

@@ -74,6 +74,7 @@ const daemons: Readonly<Record<string, Daemon>> = {
       ...securityReadings(config),
       [config.authorityKey, async () => (await import("../security/master-security.ts")).readAuthorityKey(config.authorityKey!)],
       [config.taskPrivileges, () => loadPolicy({ taskPrivileges: config.taskPrivileges }, reader)],
+      [config.sso, async () => (await import("../security/load-sso.ts")).readSsoFile(config.sso!)],
       [config.rateLimits, () => loadJsonOption("rate-limits", config.rateLimits!, readRateLimits)],
     ],
     here: async (config: MasterConfig) => {

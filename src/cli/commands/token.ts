@@ -3,7 +3,7 @@ import { connectionOptions } from "../config/client-options.ts";
 import { duration, list, path, text } from "../config/declare.ts";
 import type { EtcdConfig } from "../config/etcd-options.ts";
 import { UsageError } from "../config/usage-error.ts";
-import { type Grant, type Kind, KINDS, MASTER_TOKEN_LIFE_MS, TOKEN_LIFE_MS } from "../../core/model/access/caller.ts";
+import { type Grant, type Kind, KINDS, MASTER_TOKEN_LIFE_MS, readGrant, TOKEN_LIFE_MS } from "../../core/model/access/caller.ts";
 import { holderError } from "../../core/model/access/holder.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
@@ -11,6 +11,7 @@ import { etcdConfigOf, hostEtcdOptions, hostEtcdSources } from "../host/etcd-opt
 import { claimsOf } from "../../security/authority.ts";
 import { compileOptions } from "../options.ts";
 import { printCredentials, tokens } from "../output/credentials.ts";
+import { defineExchange } from "../security/token-exchange.ts";
 import { findProject } from "../services/find-project.ts";
 
 const grantableKinds: readonly Kind[] = KINDS.filter((kind) => kind !== "executor");
@@ -38,6 +39,8 @@ const DEPLOYER_LIFE_MS = 365 * 86_400_000;
 
 const SHARED_USER_WARNING =
   "warning: this framework may run tasks as nobody, and all tasks of one user can read each other's secrets; give it its own user with --user\n";
+
+const OWN_TOKEN_NOTE = "note: this token is your own, so it ends with your login; for another person or a program, name that with --holder\n";
 
 const sources = { env: [...Object.keys(connectionOptions), ...hostEtcdSources.env] };
 
@@ -68,12 +71,14 @@ export const define: Define = (command, io) => {
     const print = (token: string): void => {
       const sharesUser = grant.users?.includes("nobody") ?? claimsOf(token)?.ownUser !== true;
       if (grant.kind === "framework" && sharesUser) io.stderr.write(SHARED_USER_WARNING);
+      if (readGrant(claimsOf(token)?.grant ?? "")?.endsMs !== undefined) io.stderr.write(OWN_TOKEN_NOTE);
       io.stdout.write(`${token}\n`);
     };
     if (values.authorityKey !== undefined)
       return print(await createWithoutMaster(await etcdConfigOf(compiled, create, io), values.authorityKey, grant, lifeMs));
     return withClient(create, io, async ({ operator }) => print(await operator.createToken(grant, lifeMs)), tokenOptions);
   });
+  defineExchange(command, io);
   const listing = command.command("list").alias("ls").description("list the tokens that have not expired");
   clientCommand(listing).action(() => withClient(listing, io, async (client) => printCredentials(client, tokens, await client.operator.tokens())));
   const revoke = command

@@ -212,6 +212,7 @@ export function checkMaster(config: MasterConfig): string[] {
   if (config.etcdCaKey !== undefined && (config.etcdCert === undefined || config.authorityKey === undefined || config.requireSecurity === false)) {
     problems.push("etcd-ca-key requires etcd-cert, authority-key and require-security");
   }
+  if (config.sso !== undefined && config.authorityKey === undefined) problems.push("sso requires authority-key, because the masters issue the logins");
   if (config.peerSilence < 2 * config.peerHeartbeat) {
     problems.push(`peer-silence (${formatDuration(config.peerSilence)}) must be at least twice peer-heartbeat (${formatDuration(config.peerHeartbeat)})`);
   }

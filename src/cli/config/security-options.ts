@@ -82,6 +82,10 @@ export const masterSecurityOptions = {
     group,
   }),
   ...serverOptions,
+  sso: path({
+    doc: "YAML file with the issuers and rules for mesarch login --sso and mesarch token exchange (see docs/cluster/teams.md); requires authority-key",
+    group,
+  }),
   publicLeader: onOff({ doc: "Let unauthenticated callers ask for the leader's name and address", default: false, group }),
 };
 

@@ -63,6 +63,7 @@ export const WITHHELD_OPTIONS = [
   "jwtPrincipalClaim",
   "jwtPrincipalPrefix",
   "jwtClaimRules",
+  "sso",
 ] as const satisfies readonly (keyof MasterConfig)[];
 
 /** A master that lacks one of these would admit other callers, or allow or record other actions, than the rest. */
@@ -80,6 +81,7 @@ export const SECURITY_OPTIONS = [
   "jwtPrincipalClaim",
   "jwtPrincipalPrefix",
   "jwtClaimRules",
+  "sso",
   "rootSubmissions",
   "trustedFrameworks",
   "separateUsers",

@@ -17,6 +17,7 @@ import type { MasterSecurity } from "../../master/assembly/security.ts";
 import { etcdAccessForJoins } from "../daemons/etcd-upkeep.ts";
 import { loadExternalAuth } from "./external-auth.ts";
 import type { ReadJwtDefaults } from "./jwt-verifier.ts";
+import { startSingleSignOn } from "./load-sso.ts";
 import { tlsExpiryWarnings, loadTlsFiles } from "./tls-files.ts";
 import { advertisedHost, advertisedIp } from "../../util/net/own-address.ts";
 import type { ReloadContext } from "../daemons/watch-files.ts";
@@ -53,6 +54,7 @@ export async function masterSecurity(
   const hosts = [...new Set([advertisedHost(config), advertisedIp(config), hostname(), "localhost", "127.0.0.1"])];
   const keyFile = authorityKey && (await readAuthorityKey(authorityKey));
   const previousKeyFile = config.previousAuthorityKey && (await readAuthorityKey(config.previousAuthorityKey, "previous-authority-key"));
+  const sso = config.sso === undefined ? undefined : await startSingleSignOn(config.sso, reloadContext);
   const authority =
     keyFile === undefined || keyFile === ""
       ? undefined
@@ -62,6 +64,7 @@ export async function masterSecurity(
           master,
           hosts,
           policy,
+          sso,
           etcdAccess: etcdAccessForJoins(config),
           clock: systemClock,
           log: reloadContext.log,
@@ -73,6 +76,7 @@ export async function masterSecurity(
   const callerOf = authentication({ isRequired, ...external, tokens, material, revocations: () => revocations() });
   const dispose = (): void => {
     authority?.[Symbol.dispose]();
+    sso?.[Symbol.dispose]();
     external?.[Symbol.dispose]();
   };
   const seal = keyFile ? await KeyFileSeal.of(keyFile, previousKeyFile) : undefined;

@@ -1,10 +1,15 @@
 /** Issues the cluster's certificates and tokens. All methods reject with a `MesarchError`. */
-import type { Caller, EdgeCaller } from "../model/access/caller.ts";
+import type { Caller, EdgeCaller, Grant } from "../model/access/caller.ts";
 import type {
   ChangeAuthorityRequest_Change as Change,
   EnrollResponse,
+  ExchangeTokenRequest,
+  ExchangeTokenResponse,
   HostProtection,
   JoinMasterResponse,
+  LogInRequest,
+  LogInResponse,
+  LoginSettings,
 } from "../../wire/gen/mesarch/v1/identity.ts";
 import type { HeldAuthority } from "../../wire/gen/mesarch/v1/credentials.ts";
 
@@ -23,10 +28,21 @@ export interface RenewableIdentity {
   renewOnRequest(reported: HeldAuthority, master: string): Promise<void>;
 }
 
+/** The response to the holder of an external JWT, and the credential in it. */
+export interface Exchanged<Response> {
+  readonly response: Response;
+  readonly grant: Grant;
+  readonly credentialId: string;
+}
+
 export interface Identities {
   /** Issues a certificate for the caller. `request` is a PKCS #10 request in DER, and `address` is the caller's address. */
   enroll(caller: EdgeCaller, request: Uint8Array, address: string): Promise<EnrollResponse>;
   createToken(caller: EdgeCaller, grant: string, lifeMs: number): Promise<string>;
+  /** For single sign-on (1.14). The JWT in a request authenticates it, so the caller of these three need not be authenticated. */
+  loginSettings(): LoginSettings;
+  logIn(caller: EdgeCaller, request: LogInRequest): Promise<Exchanged<LogInResponse>>;
+  exchangeToken(caller: EdgeCaller, request: ExchangeTokenRequest): Promise<Exchanged<ExchangeTokenResponse>>;
   /** The token for a drill's framework, whose tasks run as `user`. It must never be sent to the caller, which may be a browser session. */
   createDrillToken(caller: EdgeCaller, user: string): Promise<string>;
   /** Without `force`, it refuses to forget a CA that a connected client depends on. */

@@ -31,6 +31,13 @@ export class ConfigNode {
     };
   }
 
+  /** The members of an object whose names are free. */
+  entries(): [name: string, node: ConfigNode][] {
+    const names = Object.keys(this.#value ?? {});
+    const members = this.members(names);
+    return names.map((name) => [name, members[name] ?? this.fail(`${printable(name)} has no value`)]);
+  }
+
   items(): ConfigNode[] {
     if (!Array.isArray(this.#value)) return this.fail("must be a list, as […]");
     return this.#value.map((each, i) => new ConfigNode(each, `${this.#path}[${i}]`));

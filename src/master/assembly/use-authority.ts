@@ -19,6 +19,7 @@ export function useAuthority(authority: ClusterAuthority, master: Master, creden
       return master.leading;
     },
     namesakesOf: (principal) => master.namesakesOf(principal),
+    mastersWithoutLogins: () => master.mastersWithoutLogins(),
     meta: () => master.meta,
     revocations: () => master.revocations.current,
     recordIssued: (entries) => send({ $case: "recordIssued", value: { entries } }),

@@ -55,7 +55,14 @@ export class OwnCandidate {
     const { self, store, clock, lease } = this.#options;
     this.#deposals = this.#deposals.filter((at) => clock.now() - at < DEPOSAL_MEMORY_MS);
     const candidateKey = this.key;
-    this.#row = { ...self, formats: FORMATS, ...SENT_FOR_PREVIOUS_RELEASE.candidate, deposals: this.#deposals.length, reach: undefined };
+    this.#row = {
+      ...self,
+      formats: FORMATS,
+      ...SENT_FOR_PREVIOUS_RELEASE.candidate,
+      endsLogins: true,
+      deposals: this.#deposals.length,
+      reach: undefined,
+    };
     const queued = await store.enqueue(candidateKey, CandidateRecord.encode(this.#row).finish(), signal).catch((error: unknown) => {
       if (error instanceof LeaseLost) lease.lost();
       throw error;

@@ -30,6 +30,8 @@ export interface Caller {
   readonly project?: Project | undefined;
   /** For a framework: an admin has created this identity for the admin's own use, so it may mark gaps as drills. */
   readonly marksDrills?: boolean;
+  /** From single sign-on: when the credential ends, with its renewals and its holder's own tokens. Milliseconds since 1970. */
+  readonly endsMs?: number | undefined;
   /** Known by a password or by a token of others: it gets no certificate of this cluster, which would outlive them. */
   readonly isGuest?: boolean;
   /** The network address of a caller without a principal. It selects the caller's share of a pool, and grants nothing. */
@@ -99,11 +101,12 @@ export const SCHEME = "mesarch:";
  *
  *     grantText({ kind: "framework", principal: "ads", roles: ["ads"], users: ["web"] })   // "mesarch:framework/ads?role=ads&user=web"
  */
-export function grantText({ kind, principal, roles = [], users = [], project, marksDrills, holder }: Grant): string {
+export function grantText({ kind, principal, roles = [], users = [], project, marksDrills, holder, endsMs }: Grant): string {
   const listed = [...roles.map((role) => `role=${encodeURIComponent(role)}`), ...users.map((user) => `user=${encodeURIComponent(user)}`)];
   if (project !== undefined) listed.push(`project=${encodeURIComponent(project.id)}`, `owner=${encodeURIComponent(project.owner)}`);
   if (marksDrills === true) listed.push("drills=1");
   if (holder) listed.push(`holder=${encodeURIComponent(holder)}`);
+  if (endsMs !== undefined) listed.push(`ends=${endsMs}`);
   return `${SCHEME}${kind}/${encodeURIComponent(principal)}${listed.length === 0 ? "" : `?${listed.join("&")}`}`;
 }
 
@@ -118,6 +121,7 @@ export function readGrant(text: string): Grant | undefined {
   const project = known === "deployer" && id && id !== "/" && owner ? { project: { id, owner } } : undefined;
   const drills = listed.has("drills", "1") ? { marksDrills: true } : undefined;
   const holder = listed.get("holder");
+  const ends = /^\d{1,15}$/.exec(listed.get("ends") ?? "");
   return {
     kind: known,
     principal: decodeURIComponent(name),
@@ -126,6 +130,7 @@ export function readGrant(text: string): Grant | undefined {
     ...(users.length > 0 && { users }),
     ...project,
     ...drills,
+    ...(ends && { endsMs: Number(ends[0]) }),
   };
 }
 

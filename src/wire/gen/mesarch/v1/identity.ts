@@ -27,6 +27,49 @@ export const protobufFileName = "mesarch/v1/identity.proto";
 
 /** Certificates and tokens, which the masters give out as the cluster's authority. */
 
+export interface GetLoginSettingsRequest {
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface LoginSettings {
+  issuer: string;
+  clientId: string;
+  scopes: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface LogInRequest {
+  idToken: string;
+  /** As in EnrollRequest. */
+  request: Uint8Array;
+  /** Default: the team of the first matching rule. */
+  team?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface LogInResponse {
+  issued?:
+    | EnrollResponse
+    | undefined;
+  /** The other teams that the person may choose. */
+  otherTeams: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ExchangeTokenRequest {
+  jwt: string;
+  /** Default: the project of the first matching rule. */
+  project?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ExchangeTokenResponse {
+  token: string;
+  /** The other projects that the job may choose. */
+  otherProjects: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface GetHostProtectionRequest {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -163,6 +206,338 @@ export interface SharedSettings_VariablesEntry {
   value: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
+
+function createBaseGetLoginSettingsRequest(): GetLoginSettingsRequest {
+  return {};
+}
+
+export const GetLoginSettingsRequest: MessageFns<GetLoginSettingsRequest> = {
+  encode(message: GetLoginSettingsRequest, writer: Writer = new Writer()): Writer {
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): GetLoginSettingsRequest {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseGetLoginSettingsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<GetLoginSettingsRequest>): GetLoginSettingsRequest {
+    return GetLoginSettingsRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<GetLoginSettingsRequest>): GetLoginSettingsRequest {
+    const message = createBaseGetLoginSettingsRequest();
+    return message;
+  },
+};
+
+function createBaseLoginSettings(): LoginSettings {
+  return { issuer: "", clientId: "", scopes: [] };
+}
+
+export const LoginSettings: MessageFns<LoginSettings> = {
+  encode(message: LoginSettings, writer: Writer = new Writer()): Writer {
+    if (message.issuer !== "") {
+      writer.uint32(10).string(message.issuer);
+    }
+    if (message.clientId !== "") {
+      writer.uint32(18).string(message.clientId);
+    }
+    for (const v of message.scopes) {
+      writer.uint32(26).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): LoginSettings {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseLoginSettings();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.issuer = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.clientId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.scopes = appended(message.scopes, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<LoginSettings>): LoginSettings {
+    return LoginSettings.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LoginSettings>): LoginSettings {
+    const message = createBaseLoginSettings();
+    message.issuer = object.issuer ?? "";
+    message.clientId = object.clientId ?? "";
+    message.scopes = object.scopes?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseLogInRequest(): LogInRequest {
+  return { idToken: "", request: NO_BYTES, team: undefined };
+}
+
+export const LogInRequest: MessageFns<LogInRequest> = {
+  encode(message: LogInRequest, writer: Writer = new Writer()): Writer {
+    if (message.idToken !== "") {
+      writer.uint32(10).string(message.idToken);
+    }
+    if (message.request.length !== 0) {
+      writer.uint32(18).bytes(message.request);
+    }
+    if (message.team !== undefined) {
+      writer.uint32(26).string(message.team);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): LogInRequest {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseLogInRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.idToken = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.request = reader.bytes();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.team = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<LogInRequest>): LogInRequest {
+    return LogInRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LogInRequest>): LogInRequest {
+    const message = createBaseLogInRequest();
+    message.idToken = object.idToken ?? "";
+    message.request = object.request ?? NO_BYTES;
+    message.team = object.team ?? undefined;
+    return message;
+  },
+};
+
+function createBaseLogInResponse(): LogInResponse {
+  return { issued: undefined, otherTeams: [] };
+}
+
+export const LogInResponse: MessageFns<LogInResponse> = {
+  encode(message: LogInResponse, writer: Writer = new Writer()): Writer {
+    if (message.issued !== undefined) {
+      EnrollResponse.encode(message.issued, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.otherTeams) {
+      writer.uint32(18).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): LogInResponse {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseLogInResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.issued = EnrollResponse.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.otherTeams = appended(message.otherTeams, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<LogInResponse>): LogInResponse {
+    return LogInResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LogInResponse>): LogInResponse {
+    const message = createBaseLogInResponse();
+    message.issued = (object.issued !== undefined && object.issued !== null)
+      ? EnrollResponse.fromPartial(object.issued)
+      : undefined;
+    message.otherTeams = object.otherTeams?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseExchangeTokenRequest(): ExchangeTokenRequest {
+  return { jwt: "", project: undefined };
+}
+
+export const ExchangeTokenRequest: MessageFns<ExchangeTokenRequest> = {
+  encode(message: ExchangeTokenRequest, writer: Writer = new Writer()): Writer {
+    if (message.jwt !== "") {
+      writer.uint32(10).string(message.jwt);
+    }
+    if (message.project !== undefined) {
+      writer.uint32(18).string(message.project);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ExchangeTokenRequest {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseExchangeTokenRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.jwt = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.project = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ExchangeTokenRequest>): ExchangeTokenRequest {
+    return ExchangeTokenRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ExchangeTokenRequest>): ExchangeTokenRequest {
+    const message = createBaseExchangeTokenRequest();
+    message.jwt = object.jwt ?? "";
+    message.project = object.project ?? undefined;
+    return message;
+  },
+};
+
+function createBaseExchangeTokenResponse(): ExchangeTokenResponse {
+  return { token: "", otherProjects: [] };
+}
+
+export const ExchangeTokenResponse: MessageFns<ExchangeTokenResponse> = {
+  encode(message: ExchangeTokenResponse, writer: Writer = new Writer()): Writer {
+    if (message.token !== "") {
+      writer.uint32(10).string(message.token);
+    }
+    for (const v of message.otherProjects) {
+      writer.uint32(18).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ExchangeTokenResponse {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseExchangeTokenResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.token = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.otherProjects = appended(message.otherProjects, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ExchangeTokenResponse>): ExchangeTokenResponse {
+    return ExchangeTokenResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ExchangeTokenResponse>): ExchangeTokenResponse {
+    const message = createBaseExchangeTokenResponse();
+    message.token = object.token ?? "";
+    message.otherProjects = object.otherProjects?.map((e) => e) || [];
+    return message;
+  },
+};
 
 function createBaseGetHostProtectionRequest(): GetHostProtectionRequest {
   return {};
@@ -1157,6 +1532,38 @@ export const IdentityServiceService = {
     responseSerialize: (value: HostProtection): Buffer => Buffer.from(HostProtection.encode(value).finish()),
     responseDeserialize: (value: Buffer): HostProtection => HostProtection.decode(value),
   },
+  /** For anybody: where to obtain an ID token for LogIn. Every master with --sso responds to this call and the next two. */
+  getLoginSettings: {
+    path: "/mesarch.v1.IdentityService/GetLoginSettings" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetLoginSettingsRequest): Buffer =>
+      Buffer.from(GetLoginSettingsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetLoginSettingsRequest => GetLoginSettingsRequest.decode(value),
+    responseSerialize: (value: LoginSettings): Buffer => Buffer.from(LoginSettings.encode(value).finish()),
+    responseDeserialize: (value: Buffer): LoginSettings => LoginSettings.decode(value),
+  },
+  /** For the holder of a person's ID token: a certificate that no renewal extends. */
+  logIn: {
+    path: "/mesarch.v1.IdentityService/LogIn" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: LogInRequest): Buffer => Buffer.from(LogInRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): LogInRequest => LogInRequest.decode(value),
+    responseSerialize: (value: LogInResponse): Buffer => Buffer.from(LogInResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): LogInResponse => LogInResponse.decode(value),
+  },
+  /** For the holder of a CI job's JWT: a deploy token. */
+  exchangeToken: {
+    path: "/mesarch.v1.IdentityService/ExchangeToken" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ExchangeTokenRequest): Buffer => Buffer.from(ExchangeTokenRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ExchangeTokenRequest => ExchangeTokenRequest.decode(value),
+    responseSerialize: (value: ExchangeTokenResponse): Buffer =>
+      Buffer.from(ExchangeTokenResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ExchangeTokenResponse => ExchangeTokenResponse.decode(value),
+  },
 } as const;
 
 export interface IdentityServiceServer extends UntypedServiceImplementation {
@@ -1174,6 +1581,12 @@ export interface IdentityServiceServer extends UntypedServiceImplementation {
   checkHostName: handleUnaryCall<CheckHostNameRequest, CheckHostNameResponse>;
   /** For the holder of a join token: what the cluster needs of an agent's host. Every master responds. */
   getHostProtection: handleUnaryCall<GetHostProtectionRequest, HostProtection>;
+  /** For anybody: where to obtain an ID token for LogIn. Every master with --sso responds to this call and the next two. */
+  getLoginSettings: handleUnaryCall<GetLoginSettingsRequest, LoginSettings>;
+  /** For the holder of a person's ID token: a certificate that no renewal extends. */
+  logIn: handleUnaryCall<LogInRequest, LogInResponse>;
+  /** For the holder of a CI job's JWT: a deploy token. */
+  exchangeToken: handleUnaryCall<ExchangeTokenRequest, ExchangeTokenResponse>;
 }
 
 export interface IdentityServiceClient extends Client {
@@ -1288,6 +1701,54 @@ export interface IdentityServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: HostProtection) => void,
+  ): ClientUnaryCall;
+  /** For anybody: where to obtain an ID token for LogIn. Every master with --sso responds to this call and the next two. */
+  getLoginSettings(
+    request: GetLoginSettingsRequest,
+    callback: (error: ServiceError | null, response: LoginSettings) => void,
+  ): ClientUnaryCall;
+  getLoginSettings(
+    request: GetLoginSettingsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: LoginSettings) => void,
+  ): ClientUnaryCall;
+  getLoginSettings(
+    request: GetLoginSettingsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: LoginSettings) => void,
+  ): ClientUnaryCall;
+  /** For the holder of a person's ID token: a certificate that no renewal extends. */
+  logIn(
+    request: LogInRequest,
+    callback: (error: ServiceError | null, response: LogInResponse) => void,
+  ): ClientUnaryCall;
+  logIn(
+    request: LogInRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: LogInResponse) => void,
+  ): ClientUnaryCall;
+  logIn(
+    request: LogInRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: LogInResponse) => void,
+  ): ClientUnaryCall;
+  /** For the holder of a CI job's JWT: a deploy token. */
+  exchangeToken(
+    request: ExchangeTokenRequest,
+    callback: (error: ServiceError | null, response: ExchangeTokenResponse) => void,
+  ): ClientUnaryCall;
+  exchangeToken(
+    request: ExchangeTokenRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ExchangeTokenResponse) => void,
+  ): ClientUnaryCall;
+  exchangeToken(
+    request: ExchangeTokenRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ExchangeTokenResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -814,7 +814,11 @@ export interface CandidateRecord {
     | boolean
     | undefined;
   /** The key of the candidate to which this leader is about to hand over (2.15). */
-  successorKey?: string | undefined;
+  successorKey?:
+    | string
+    | undefined;
+  /** It does not renew a login by single sign-on beyond its end (1.14). */
+  endsLogins?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -5089,6 +5093,7 @@ function createBaseCandidateRecord(): CandidateRecord {
     opensDefinitions: undefined,
     protectsNetwork: undefined,
     successorKey: undefined,
+    endsLogins: undefined,
   };
 }
 
@@ -5136,6 +5141,9 @@ export const CandidateRecord: MessageFns<CandidateRecord> = {
     }
     if (message.successorKey !== undefined) {
       writer.uint32(106).string(message.successorKey);
+    }
+    if (message.endsLogins !== undefined) {
+      writer.uint32(160).bool(message.endsLogins);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -5227,6 +5235,11 @@ export const CandidateRecord: MessageFns<CandidateRecord> = {
             message.successorKey = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 160) break;
+            message.endsLogins = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -5255,6 +5268,7 @@ export const CandidateRecord: MessageFns<CandidateRecord> = {
     message.opensDefinitions = object.opensDefinitions ?? undefined;
     message.protectsNetwork = object.protectsNetwork ?? undefined;
     message.successorKey = object.successorKey ?? undefined;
+    message.endsLogins = object.endsLogins ?? undefined;
     return message;
   },
 };
