@@ -1,5 +1,6 @@
-/** The rows of the manual's table of conditions. */
+/** The rows of the manual's tables of conditions and notices. */
 import { CONDITIONS, type ExitRule, traitsOf } from "../../src/core/model/problems/conditions.ts";
+import { NOTICES } from "../../src/core/model/problems/notices.ts";
 
 const COMMANDS: Readonly<Record<ExitRule, string>> = { status: "`status`", workloads: "`status --workloads`", doctor: "`doctor`" };
 
@@ -9,6 +10,10 @@ export function conditionRows(): string[][] {
     const commands = fails.map((rule) => COMMANDS[rule]).join(", ") || "-";
     return [`\`${code}\``, `\`${kind}\``, isExpected === true ? `${severity}, expected` : severity, meaning, delayText(notifyAfterMs), commands];
   });
+}
+
+export function noticeRows(): string[][] {
+  return Object.entries(NOTICES).map(([code, { severity, meaning }]) => [`\`${code}\``, severity, meaning]);
 }
 
 function delayText(ms: number | undefined): string {

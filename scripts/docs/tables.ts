@@ -19,7 +19,7 @@ import { prometheusName } from "../../src/telemetry/metrics/prometheus.ts";
 import { spanKinds } from "../../src/telemetry/traces/spans.ts";
 import { commandOverview, commandReference, optionGroupTable, sharedOptionTable } from "./command-reference.ts";
 import { COMPOSE_DIFFERENCES } from "./compose-differences.ts";
-import { conditionRows } from "./conditions.ts";
+import { conditionRows, noticeRows } from "./conditions.ts";
 import { attributeMeanings, spanMeanings } from "./meanings.ts";
 import { reasonRows, stateRows } from "./task-states.ts";
 
@@ -44,6 +44,7 @@ const tables: Readonly<Record<string, () => string>> = {
   "daemon metrics": () => metricTable(daemonMetrics),
   "compose differences": () => table(["key", "here"], COMPOSE_DIFFERENCES.map(({ keys, here }) => [keys, here])),
   conditions: () => table(["code", "kind", "severity", "meaning", "notified after", "exit code 5"], conditionRows()),
+  notices: () => table(["code", "severity", "meaning"], noticeRows()),
   "task states": () => table(["state", "meaning", "may still run"], stateRows()),
   "task reasons": () => table(["reason", "with the states", "meaning"], reasonRows()),
   "who may do what": ruleTable,

@@ -13,7 +13,8 @@ import type { ImageRequest, Images, RootFileSystem } from "../../core/interfaces
 import type { NameFiles, Networks, NetworkRequest } from "../../core/interfaces/networks.ts";
 import type { Fills, RunVolumes } from "../../core/interfaces/task-volumes.ts";
 import type { CommandInfo, ContainerInfo, NetworkInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
-import { type ImageFacts, NO_IMAGE_SUPPORT } from "../../core/model/images/image-facts.ts";
+import type { ImageFacts } from "../../core/model/images/image-facts.ts";
+import { ImagesUnsupported } from "./images-unsupported.ts";
 import { imageFactsOf, localPathsOf, type PathExaminer } from "./image-facts.ts";
 import type { LoopbackRelay } from "../../core/interfaces/run-container.ts";
 import { withLoopbackRelay } from "./loopback-ports.ts";
@@ -84,7 +85,7 @@ export class Provisioner {
     const image = containerRequest.container && imageOf(containerRequest.container);
     const volumes = containerRequest.container === undefined ? [] : imageVolumesOf(containerRequest.container);
     if (image === undefined && volumes.length === 0) return preparation;
-    if (images === undefined) throw imagesUnsupported();
+    if (images === undefined) throw new ImagesUnsupported();
     const access = { ...(await this.#rightsOf(spec)), ...(containerRequest.command.uris.length > 0 && { sandbox: spec.sandbox }) };
     const pin = containerRequest.instance && { pin: imagePinOf(containerRequest.instance) };
     const restic = labelOf(containerRequest.instance, HOST_RESTIC_LABEL) !== undefined && { prefersHostRestic: true };
@@ -101,7 +102,7 @@ export class Provisioner {
   /** Pulls an image with the rights of a run, and keeps it until `releaseImages`. `rootId` is `<id>/<name>`. Rejects like `pullImages`. */
   async keepImage(rootId: string, image: ImageRequest, spec: RunSpec, signal: AbortSignal): Promise<void> {
     const { images } = this.#options;
-    if (images === undefined) throw imagesUnsupported();
+    if (images === undefined) throw new ImagesUnsupported();
     await images.rootFor(rootId, { ...image, ...(await this.#rightsOf(spec)) }, signal);
   }
 
@@ -218,7 +219,7 @@ export class Provisioner {
 
   async #rightsOf({ grant, user = "", owner, project, tenant }: RunSpec): Promise<Pick<ImageRequest, "user" | "owner" | "project" | "tenant">> {
     const { findUser } = this.#options;
-    if (grant !== undefined && findUser === undefined) throw imagesUnsupported();
+    if (grant !== undefined && findUser === undefined) throw new ImagesUnsupported();
     return {
       ...(grant && { user: await findUser!(splitUser(user).name) }),
       ...(owner && { owner }),
@@ -278,10 +279,6 @@ function environmentIn(infos: readonly NetworkInfo[], { environment }: RunSpec, 
     // As in Mesos, programs that use libprocess listen on all interfaces.
     ...(environment["LIBPROCESS_IP"] !== undefined && !explicit.has("LIBPROCESS_IP") && { LIBPROCESS_IP: "0.0.0.0" }),
   };
-}
-
-function imagesUnsupported(): MesarchError {
-  return new MesarchError("refused", `${NO_IMAGE_SUPPORT}, for which it must run as root on Linux, with runc and containerd`);
 }
 
 function unsupported(feature: string): MesarchError {

@@ -41,6 +41,8 @@ export interface ComposeInput
   readonly deployed?: readonly App[] | undefined;
   /** The last definitions of its removed services whose volumes are kept. */
   readonly kept?: readonly App[] | undefined;
+  /** `--differences`: also name the differences from Docker that the deployed services have already. */
+  readonly repeatsDifferences?: boolean | undefined;
   /** Undefined if the cluster is not known. */
   readonly isIsolated?: boolean | undefined;
 }
@@ -140,7 +142,10 @@ export function translateCompose(input: ComposeInput): Translation {
     chosenImageVolumes: active.flatMap(({ id, keys: own }) => (fieldAt(own.self, "x-mesarch.imageVolumes") === undefined ? [] : [`/${name}/${id}`])),
     needsClusterNetwork: settings?.network === undefined && active.some((draft) => draft.network === "project"),
     notes: notesOf(all),
-    differences: describeDifferences(active),
+    differences: describeDifferences(
+      active,
+      input.repeatsDifferences === true ? [] : (input.deployed ?? []).filter(({ id }) => listed.has(basename(id))),
+    ),
     warnings: describeProblems(report.warnings),
   };
 }

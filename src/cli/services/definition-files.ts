@@ -61,6 +61,7 @@ export async function readDefinitionFiles(paths: readonly string[], flags: FileF
       overwrite: flags.overwrite,
       publishes: flags.publish === true,
       prunes: flags.prune,
+      repeatsDifferences: flags.differences,
       newVolumes: flags.startEmpty === true ? "empty" : flags.fromBackup === undefined ? undefined : "backup",
     } as const;
     return {

@@ -7,6 +7,7 @@ export interface FileFlags {
   readonly profile?: readonly string[];
   readonly projectName?: string;
   readonly publish?: boolean;
+  readonly differences?: boolean;
   /** Only for `apply`. */
   readonly overwrite?: readonly string[];
   /** Only for `apply`. */
@@ -23,6 +24,7 @@ export function withFileOptions(command: Command): Command {
     .option("--var <name=value>", "value for ${NAME} in a Compose file, or for ${var.NAME} in definitions; may be repeated", collect)
     .option("--env-file <file>", "file with such values, as lines of NAME=VALUE; may be repeated; default for Compose: .env", collect)
     .option("--publish", "Compose: publish the services' ports through the ingress")
+    .option("--differences", "Compose: name all differences from Docker, also those that an earlier apply has named")
     .option("--profile <name>", "Compose: include the services of this profile; may be repeated", collect)
     .option("-p, --project-name <name>", "Compose: the services' group; default: the file's name key, or its directory");
 }

@@ -18,6 +18,7 @@ export interface TaskLocation {
   /** host:port of the agent's HTTP API. */
   readonly agent: string;
   readonly containerId: ContainerID;
+  readonly hasTerminal?: boolean;
 }
 
 export interface ExecOptions {
@@ -53,7 +54,8 @@ export function taskLocation(task: TaskView): TaskLocation {
       remedy: `Restart the agent at ${agentAddress} with --http-port.`,
     });
   }
-  return { taskId, agent: hostPort(at.host, port), containerId: status.containerStatus.containerId ?? { value: runId } };
+  const hasTerminal = (info?.container ?? info?.executor?.container)?.ttyInfo !== undefined;
+  return { taskId, agent: hostPort(at.host, port), containerId: status.containerStatus.containerId ?? { value: runId }, hasTerminal };
 }
 
 /** Resolves with the exit code of the command. */
@@ -93,14 +95,19 @@ export async function execIn(
 }
 
 /** Resolves with the exit code of the task, or with 0 after detaching. */
-export async function attachTo({ taskId, agent, containerId }: TaskLocation, open: OpenAgent, interactive: boolean, io: Io): Promise<number> {
+export async function attachTo(
+  { taskId, agent, containerId, hasTerminal }: TaskLocation,
+  open: OpenAgent,
+  interactive: boolean,
+  io: Io,
+): Promise<number> {
   using containers = await open(agent);
   const controller = new AbortController();
   using stack = new DisposableStack();
   stack.defer(() => controller.abort());
   const output = await containers.output(containerId, controller.signal).catch((error: unknown) => {
-    const hasNoTerminal = error instanceof MesarchError && error.message.startsWith("I/O switchboard server was disabled");
-    if (!hasNoTerminal) throw error;
+    const isDenied = error instanceof MesarchError && (error.code === "refused" || error.code === "unauthenticated");
+    if (hasTerminal !== false || isDenied) throw error;
     throw new MesarchError("refused", `task ${taskId} has no terminal to attach to`, {
       remedy: `Read its output with "mesarch task logs -f ${taskId}", or run a shell in its environment with "mesarch task exec -it ${taskId} -- sh".`,
     });

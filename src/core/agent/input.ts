@@ -39,7 +39,14 @@ export type Input =
   /** What its command names in `uris` could not be brought into the sandbox, so nothing was started. */
   | { readonly kind: "fetchFailed"; readonly runId: string; readonly reason: string }
   /** Its image or its networks could not be made ready, so nothing was started. */
-  | { readonly kind: "provisionFailed"; readonly runId: string; readonly reason: string; readonly isHung?: boolean; readonly isHostFault?: true }
+  | {
+      readonly kind: "provisionFailed";
+      readonly runId: string;
+      readonly reason: string;
+      readonly isHung?: boolean;
+      readonly isHostFault?: true;
+      readonly lacksImages?: true;
+    }
   /** A task was not sent to its custom executor, because its volumes could not be put into the executor's sandbox. */
   | { readonly kind: "attachFailed"; readonly launchId: string; readonly reason: string }
   /** Answer to `cancel`: `won` if the run will never start. */

@@ -51,8 +51,8 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   spawned: (state, step, { runId }) => spawned(state, step, runId),
   startFailed: (state, step, { runId, reason, isInvalid }) => startFailed(state, step, runId, isInvalid ? invalid(reason) : notStarted(reason)),
   fetchFailed: (state, step, { runId, reason }) => startFailed(state, step, runId, notFetched(runId, reason)),
-  provisionFailed: (state, step, { runId, reason, isHung, isHostFault }) =>
-    startFailed(state, step, runId, { ...notProvided(reason), isHung, isHostFault }),
+  provisionFailed: (state, step, { runId, reason, isHung, isHostFault, lacksImages }) =>
+    startFailed(state, step, runId, { ...notProvided(reason), isHung, isHostFault, lacksImages }),
   attachFailed: (state, step, { launchId, reason }) => attachFailed(state, step, launchId, reason),
   cancelled: (state, step, { runId, won }) => cancelAnswered(state, step, runId, won),
   executorSubscribed: subscribed,

@@ -3,7 +3,16 @@ import type { Random } from "../../util/base/random.ts";
 import { containerIdError, containerName } from "../model/containers/container-ids.ts";
 import { exactMillisecondsOf } from "../model/duration.ts";
 import { PORT_HELD_LABEL } from "../model/network/address-holds.ts";
-import { EXIT_STATUS_LABEL, HELD_LABEL, HOST_FAULT_LABEL, IMAGE_LABEL, labelOf, LAUNCH_HUNG_LABEL, MEMORY_SHORTAGE_LABEL } from "../model/labels.ts";
+import {
+  EXIT_STATUS_LABEL,
+  HELD_LABEL,
+  HOST_FAULT_LABEL,
+  IMAGE_LABEL,
+  labelOf,
+  LAUNCH_HUNG_LABEL,
+  MEMORY_SHORTAGE_LABEL,
+  NO_IMAGES_LABEL,
+} from "../model/labels.ts";
 import { HOLDER_GONE_LABEL } from "../model/volumes/shared-volumes.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { RunState } from "../interfaces/containers.ts";
@@ -41,6 +50,7 @@ export interface Verdict {
   /** A host path or the container runtime did not respond. */
   readonly isHung?: boolean | undefined;
   readonly isHostFault?: boolean | undefined;
+  readonly lacksImages?: boolean | undefined;
 }
 
 /** The reason for the kill of a guest. Journals contain this text, and it decides about `HOLDER_GONE_LABEL`. */
@@ -71,6 +81,7 @@ export function statusOf(state: AgentState, task: AgentTask, verdict: Verdict, w
   if (verdict.isPortHeld === true) labels.push({ key: PORT_HELD_LABEL, value: "true" });
   if (verdict.isMemoryShort === true) labels.push({ key: MEMORY_SHORTAGE_LABEL, value: "true" });
   if (verdict.isHung === true) labels.push({ key: LAUNCH_HUNG_LABEL, value: "true" });
+  if (verdict.lacksImages === true) labels.push({ key: NO_IMAGES_LABEL, value: "true" });
   if (verdict.isHostFault === true) labels.push({ key: HOST_FAULT_LABEL, value: "true" });
   if (isUnannounced(task) && task.run.image !== undefined) {
     // Only a start shows that the task may access its host paths.

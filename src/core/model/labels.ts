@@ -21,6 +21,9 @@ export const LAUNCH_HUNG_LABEL = "mesarch.launch_hung";
 /** On a last status, with any value: the launch failed because of the host's container tools, and would have failed for any definition. */
 export const HOST_FAULT_LABEL = "mesarch.host_fault";
 
+/** On a last status, with any value: the launch failed because the agent cannot run container images. */
+export const NO_IMAGES_LABEL = "mesarch.no_images";
+
 /** A task label with any value, which a definition may have. The task only holds its volumes for guests, so their files keep their owners. */
 export const KEEP_OWNERS_LABEL = "compose.keep_owners";
 

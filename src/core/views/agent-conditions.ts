@@ -1,7 +1,7 @@
 /** The conditions of agents that take no tasks, although their hosts are not lost. faults.ts has the lost ones. */
 import type { Faults } from "../../wire/gen/mesarch/v1/overview.ts";
 import type { AgentRecord } from "../../wire/gen/mesarch/v1/registry.ts";
-import { hostName } from "../model/problems/hosts.ts";
+import { hostName, OTHER_HOSTS } from "../model/problems/hosts.ts";
 import { explainsAbsence } from "../model/problems/links.ts";
 import { command, type Condition } from "../model/problems/problem.ts";
 import { drainStateOf, isOfferable } from "../registry/agent-maintenance.ts";
@@ -10,21 +10,33 @@ import type { LiveFacts } from "./live-facts.ts";
 
 const MAX_EXAMINED = 200;
 const MAX_LISTED = 20;
+/** The connection of a hung agent lasts up to 30 s, so the agent is listed when it has not answered for this long. */
+const HUNG_MS = 10_000;
 
-/** @param isNewLeader an agent from which it has not heard yet may only be waiting for its session, so it is no condition. */
-export function agentConditions(tables: Tables, live: LiveFacts, faults: Faults, isNewLeader: boolean): Condition[] {
+export interface Moment {
+  /** Monotonic milliseconds. */
+  readonly now: number;
+  /** An agent from which the leader has not heard yet may only be waiting for its session, so it is no condition. */
+  readonly isNewLeader: boolean;
+}
+
+export function agentConditions(tables: Tables, live: LiveFacts, faults: Faults, { now, isNewLeader }: Moment): Condition[] {
   const { agents, hosts } = live;
   const isAway = (id: string): boolean => !agents.confirmed.has(id) && (!isNewLeader || agents.isLost(id));
-  const registered = (agents.confirmed.size < tables.agentsIn ? tables.agents.keys() : [].values())
+  const away = (agents.confirmed.size < tables.agentsIn ? tables.agents.keys() : [].values())
     .filter((id) => isAway(id) && tables.agents.get(id)!.standing?.$case === "in")
     .take(MAX_EXAMINED);
+  const hung = hosts.suspects
+    .entries()
+    .take(MAX_EXAMINED)
+    .flatMap(([id, since]) => (agents.confirmed.has(id) && tables.agents.has(id) && now - since >= HUNG_MS ? [id] : []));
   // A reinstalled host has a new agent, and the old one stays unreachable.
   const unreachable = tables.agents.unreachable
     .values()
     .take(MAX_EXAMINED)
     .filter((id) => !tables.agents.hostnames.has(tables.agents.get(id)!.info?.hostname ?? ""));
   const [planned, disconnected] = [new Map<string, Condition>(), new Map<string, Condition>()];
-  for (const id of [...registered, ...unreachable]) {
+  for (const id of [...away, ...hung, ...unreachable]) {
     const record = tables.agents.get(id)!;
     const name = hostName(record.info?.hostname || id);
     const isLost = hosts.silences.has(id) || tables.agents.unreachable.has(id);
@@ -41,7 +53,7 @@ export function agentConditions(tables: Tables, live: LiveFacts, faults: Faults,
 function bounded(byName: ReadonlyMap<string, Condition>): Condition[] {
   const all = [...byName.values()];
   if (all.length <= MAX_LISTED) return all;
-  const others = { subject: "other hosts", commands: [command("agent list")] };
+  const others = { subject: OTHER_HOSTS, commands: [command("agent list")] };
   const cause = `further agents that are not connected: at least ${all.length - MAX_LISTED}`;
   return [...all.slice(0, MAX_LISTED), { code: all[0]!.code, ...others, title: "Further agents are not connected", cause, remedy: "List them." }];
 }
@@ -50,8 +62,8 @@ function disconnectedCondition(name: string): Condition {
   return {
     code: "agent_disconnected",
     subject: name,
-    title: `The agent on ${name} is not connected`,
-    cause: `the agent on ${name} is not connected, so it gets no new tasks, and the states of its tasks are unknown`,
+    title: `The agent on ${name} does not respond`,
+    cause: `the agent on ${name} does not respond, so no task starts there, and the states of its tasks are unknown`,
     remedy: `Unless it is being restarted, check it and read its log on ${name}. If it stays away, its host counts as lost.`,
   };
 }

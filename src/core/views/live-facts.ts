@@ -40,6 +40,8 @@ export interface LiveFacts {
   };
   readonly leftovers: ReadonlyMap<string, { readonly groups: readonly LeftoverTasks[] }>;
   readonly hosts: {
+    /** Since when an agent has had a late pong, or no stream. */
+    readonly suspects: ReadonlyMap<string, number>;
     readonly silences: ReadonlyMap<string, Silence>;
     readonly faults: ReadonlyMap<string, HostFault>;
     readonly diskReports: ReadonlyMap<string, DiskReport>;

@@ -64,8 +64,8 @@ export class EtcdAdmin implements Disposable {
         });
       }
       const reasons = errors.map(
-        ({ message }: Error, index) =>
-          `${endpoints[index]} ${message === NO_QUORUM ? message : (describeConnectionError(message) ?? `fails (${withoutGrpcText(message)})`)}`,
+        (each: Error, index) =>
+          `${endpoints[index]} ${each instanceof NoQuorum ? each.message : (describeConnectionError(each.message) ?? `fails (${withoutGrpcText(each.message)})`)}`,
       );
       const contacts = await Promise.all(errors.map((each: Error, index) => contactOf(endpoints[index]!, each)));
       throw new MesarchError("unavailable", `etcd is not available: ${reasons.join("; ")}`, { remedy: outageAdvice(contacts) });
@@ -77,10 +77,10 @@ export class EtcdAdmin implements Disposable {
   async #check(isStale: boolean): Promise<void> {
     const { serves } = await this.status();
     if (isStale) return;
-    if (!serves) throw new Error(NO_QUORUM);
+    if (!serves) throw new NoQuorum();
     // After a linearizable read, this member has applied everything that was committed before.
     await this.#etcd.kv.range({ key: Buffer.from("health"), count_only: true }, deadline()).catch((error: Error) => {
-      if (!isDenied(error)) throw new Error(NO_QUORUM, { cause: error });
+      if (!isDenied(error)) throw new NoQuorum({ cause: error });
     });
   }
 
@@ -231,12 +231,17 @@ export function adminFailure(error: unknown): string {
   return describeConnectionError(message) ?? `fails (${message.replace(/^\d+ [A-Z_]+: /, "")})`;
 }
 
-async function contactOf(endpoint: string, { message }: Error): Promise<MemberContact> {
-  const isRunning = message === NO_QUORUM || (await isWaitingMember({ endpoint, error: message }));
+async function contactOf(endpoint: string, error: Error): Promise<MemberContact> {
+  const { message } = error;
+  const isRunning = error instanceof NoQuorum || (await isWaitingMember({ endpoint, error: message }));
   return { endpoint, error: isRunning ? undefined : message };
 }
 
-const NO_QUORUM = "has no quorum";
+class NoQuorum extends Error {
+  constructor(options?: ErrorOptions) {
+    super("has no quorum", options);
+  }
+}
 
 type SnapshotStream = AsyncIterable<{ readonly blob: Buffer; readonly remaining_bytes: string }> & { cancel(): void };
 

@@ -351,7 +351,9 @@ export class MasterReport {
   /** Add a new condition of the masters here. It needs no field of its own in the status. */
   #conditions({ ledForMs, faults }: Status): Condition[] {
     const state = this.#options.leadership()?.machine.state;
-    return state === undefined ? [] : agentConditions(state.tables, state, faults!, ledForMs < CONFIRMING_MS);
+    return state === undefined
+      ? []
+      : agentConditions(state.tables, state, faults!, { now: this.#options.clock.now(), isNewLeader: ledForMs < CONFIRMING_MS });
   }
 
   #completeFaults(faults: Faults, missing: MissingMasters): Faults {

@@ -2,7 +2,7 @@
 import test from "ava";
 import { translate } from "./project.ts";
 
-const { differences, apps } = translate(`
+const FILE = `
 services:
   web: { image: web, networks: [front, back], depends_on: { migrate: { condition: service_completed_successfully } } }
   db: { image: db, restart: always, volumes: ["data:/data"], read_only: true, healthcheck: { disable: true } }
@@ -10,7 +10,8 @@ services:
   fixed: { image: web, restart: always, mac_address: "02:42:ac:11:00:07" }
   migrate: { image: web, mem_limit: 1g }
 networks: { front: {}, back: {} }
-volumes: { data: {} }`);
+volumes: { data: {} }`;
+const { differences, apps } = translate(FILE);
 
 for (const [text, services] of [
   ["begins with the image's files again", "web, once, fixed"],
@@ -31,4 +32,32 @@ for (const [text, services] of [
 
 test("an instance with a MAC address stops before its replacement starts", (t) => {
   t.is(apps.fixed.upgradeStrategy.maximumOverCapacity, 0);
+});
+
+test("a difference is named when it first applies to a project, and again only on request", (t) => {
+  const deployed = Object.values(apps);
+  t.deepEqual(translate(FILE, { deployed }).differences, []);
+  t.deepEqual(translate(FILE, { deployed, repeatsDifferences: true }).differences, differences);
+
+  const before = Object.values(translate("services: { web: { image: web } }").apps);
+  const added = translate("services: { web: { image: web, mem_limit: 1g }, api: { image: api } }", { deployed: before }).differences;
+  t.deepEqual(added.slice(1), ["  web: the memory limit does not limit swap. To limit both, set memswap_limit"]);
+});
+
+test("the second apply of a single service repeats nothing, whatever its keys are", (t) => {
+  const variants = [
+    "restart: always",
+    "read_only: true",
+    "volumes: ['data:/data']",
+    "deploy: { mode: global }",
+    "deploy: { mode: replicated-job }",
+    "deploy: { replicas: 3, update_config: { parallelism: 2 } }",
+    "deploy: { resources: { limits: { memory: 1g } } }",
+    "healthcheck: { test: 'true' }",
+    "ports: ['8080:80']",
+  ];
+  for (const keys of variants) {
+    const file = `{ services: { web: { image: web, ${keys} } }, volumes: { data: {} } }`;
+    t.deepEqual(translate(file, { deployed: Object.values(translate(file).apps) }).differences, [], keys);
+  }
 });

@@ -5,6 +5,7 @@ import type { RunSpec } from "../../../core/interfaces/containers.ts";
 import type { GroupNames } from "../../../core/interfaces/networks.ts";
 import type { ImageRequest } from "../../../core/interfaces/images.ts";
 import type { NetworkInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
+import { ImagesUnsupported } from "../images-unsupported.ts";
 import type { ContainerRequest } from "../provisioner.ts";
 import type { ProvisionedResources } from "../run-container.ts";
 import type { LeftOutEdits } from "../../../core/model/containers/local-mounts.ts";
@@ -50,6 +51,8 @@ export async function runSteps(steps: readonly PreparationStep[], initial: Prepa
     } catch (error) {
       if (signal.aborted) break;
       const failure = step.failure(initial.spec.runId, describeError(error), toMesarchError(error).code);
+      if (failure.kind === "provisionFailed" && error instanceof ImagesUnsupported)
+        return { kind: "failed", failure: { ...failure, lacksImages: true } };
       return { kind: "failed", failure: failure.kind === "provisionFailed" && isHostToolError(error) ? { ...failure, isHostFault: true } : failure };
     }
   }

@@ -15,6 +15,7 @@ import { inSteps } from "../state/in-steps.ts";
 import * as mesosEvents from "../outbound/mesos-events.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as settled from "./ended-by-master.ts";
+import { LATEST_STATE, UNKNOWN_TO_AGENT } from "../../model/reconciliation.ts";
 import { TaskSummary } from "../../registry/task-summary.ts";
 import { toldState } from "../../registry/task-view.ts";
 import type { Subscription, MasterState } from "../state/state.ts";
@@ -155,7 +156,7 @@ function unknownTask(state: MasterState, agentId: string): Verdict {
     case "goneAt":
       return unknown(TaskState.TASK_GONE_BY_OPERATOR, "Task is gone");
     case "in":
-      return unknown(TaskState.TASK_GONE, "Task is unknown to the agent");
+      return { state: TaskState.TASK_GONE, reason: Reason.REASON_RECONCILIATION, message: UNKNOWN_TO_AGENT };
   }
 }
 
@@ -172,7 +173,7 @@ function latest(
 ): TaskStatus {
   return reconciledStatus(state, now, task, {
     state: shown,
-    message: "Reconciliation: Latest task state",
+    message: LATEST_STATE,
     unreachableTimeMs,
   });
 }

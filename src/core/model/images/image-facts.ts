@@ -7,9 +7,6 @@ import { isDigest } from "./image-reference.ts";
 import { IMAGE_LABEL, type Labelled, labelOf } from "../labels.ts";
 import type { LeftOutEdits } from "../containers/local-mounts.ts";
 
-/** The services framework recognizes this failure of a launch by its text, which agents of earlier releases send too. */
-export const NO_IMAGE_SUPPORT = "this agent does not support container images";
-
 export interface ImageFacts {
   /** The paths of `VOLUME` and of anonymous volumes at which nothing is mounted, so that their data ends with the task. */
   readonly volumes: readonly string[];

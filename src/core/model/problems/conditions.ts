@@ -96,7 +96,7 @@ export const CONDITIONS = {
   agent_expired: { kind: "host", severity: "warning",
     meaning: "The host counts as lost, because its agent's certificate has expired" },
   agent_disconnected: { kind: "host", severity: "warning", isImpaired: true, notifyAfterMs: undefined,
-    meaning: "The agent is [not connected](#hosts-that-take-no-tasks), but is not unreachable yet" },
+    meaning: "The agent is [not connected, or hangs](#hosts-that-take-no-tasks), but is not unreachable yet" },
   host_in_maintenance: { kind: "host", severity: "warning", isImpaired: true, ...ONLY_LISTED,
     meaning: "The agent is not connected, and was drained or [taken down for maintenance](../cluster/maintenance.md)" },
   host_impaired: { kind: "host", severity: "warning", isImpaired: true,

@@ -10,6 +10,8 @@ export interface HostFacts extends Pick<AgentView, "confirmed" | "silence" | "dr
   readonly isUnreachable: boolean;
 }
 
+/** The subject of a condition that only counts hosts. */
+export const OTHER_HOSTS = "other hosts";
 const MAX_NAME_LENGTH = 128;
 
 /** Agents choose their own names. */
@@ -108,5 +110,5 @@ export function failingRuntimeCondition({ name, cause }: Known<ImpairedHost>): C
 /** For the hosts that the leader only counts. */
 export function otherHostsCondition(count: number): Condition {
   const cause = `agents that are silent or unreachable, and are not named here: ${count}`;
-  return { ...lostHostCondition({ name: "other hosts", isSilent: false }), title: "Hosts are lost", cause, commands: [command("agent list")] };
+  return { ...lostHostCondition({ name: OTHER_HOSTS, isSilent: false }), title: "Hosts are lost", cause, commands: [command("agent list")] };
 }

@@ -1,6 +1,7 @@
 /** The top of the overview: the list of problems. */
 import type { JSX } from "preact";
 import type { StatusFacts } from "../../../core/model/problems/cluster.ts";
+import { OTHER_HOSTS } from "../../../core/model/problems/hosts.ts";
 import { listProblems } from "../../../core/model/problems/list.ts";
 import {
   commandLines,
@@ -9,7 +10,7 @@ import {
 } from "../../../core/model/problems/problem.ts";
 import type { HealthReading } from "../../../core/model/problems/workloads.ts";
 import { type HealthReport, unhealthyCount } from "../../../core/model/workload-health.ts";
-import { Badge, Notice } from "../../components/badge.tsx";
+import { Badge, Notice, type Tone } from "../../components/badge.tsx";
 import { Card } from "../../components/page.tsx";
 import {
   type FrameworkName,
@@ -86,13 +87,11 @@ function NoProblems({ sources }: { readonly sources: readonly Source[] }): JSX.E
 }
 
 function Entry({ problem }: { readonly problem: Problem }): JSX.Element {
-  const { kind, subject, state, severity, workload, cause, remedy } = problem;
+  const { code, kind, subject, state, workload, cause, remedy } = problem;
   const href = hrefOf(problem);
   return (
-    <li>
-      <Badge tone={severity === "failure" || state === "failing" ? "bad" : "warn"}>
-        {kind === "etcd" ? kind : formatEnum(state ?? kind)}
-      </Badge>
+    <li data-code={code}>
+      <Badge tone={toneOf(problem)}>{kind === "etcd" ? kind : formatEnum(state ?? kind)}</Badge>
       <span class="row">
         {href === undefined ? subject : <a href={href}>{subject}</a>}
         {workload?.type === "job" && <span class="tag">job</span>}
@@ -110,8 +109,14 @@ function Entry({ problem }: { readonly problem: Problem }): JSX.Element {
   );
 }
 
+function toneOf({ severity, state, isExpected }: Problem): Tone {
+  if (severity === "failure" || state === "failing") return "bad";
+  return isExpected === true && state === undefined ? "info" : "warn";
+}
+
 function hrefOf({ kind, subject, workload }: Problem): string | undefined {
   if (workload !== undefined) return links[workload.type](workload.name);
   if (kind === "framework") return pageUrl([subject]);
-  return kind === "host" ? links.agents() : undefined;
+  if (kind === "host" && subject !== OTHER_HOSTS) return links.agent(subject);
+  return kind === "host" || subject === "agents" ? links.agents() : undefined;
 }

@@ -1,5 +1,6 @@
 /** Shows the problems of a service: the failure of its rollout, step or instance, why it is waiting, and its notices. */
 import type { JSX } from "preact";
+import { isWarning } from "../../../core/model/problems/notices.ts";
 import { instanceName } from "../../../core/model/task-name.ts";
 import type { ServiceReport } from "../../../frameworks/services/api/pages.ts";
 import type { StepView, Waiting } from "../../../frameworks/services/views.ts";
@@ -16,7 +17,7 @@ const WAITS: Readonly<Record<Waiting["code"], string>> = {
   dependency: "A dependency is not ready",
   holder: "The service that has its volumes is not running",
   backoff: "Launches are delayed after failures",
-  offers: "No agent fits",
+  offers: "Waiting for an offer",
   volume: "A volume is not available",
 };
 
@@ -42,11 +43,7 @@ export function Problems({ service }: Props): JSX.Element {
       {notices.map(({ code, message, indexes }) => (
         <Notice
           key={message}
-          tone={
-            code === "min_ready" || code === "image_volume_kept" || code === "host_path"
-              ? "info"
-              : "warn"
-          }
+          tone={isWarning({ code }) ? "warn" : "info"}
           title={subjectOf(id, indexes)}
         >
           <p class="sentence">{message}</p>
@@ -119,18 +116,17 @@ function Step({
   );
 }
 
+/** Only `causes` show that no agent fits. Without them, the launch may just be pending. */
+function titleOf({ code, indexes, causes }: Pick<Waiting, "code" | "indexes" | "causes">): string {
+  const title = causes === undefined ? WAITS[code] : "No agent fits";
+  return indexes.length === 0 ? title : `${title} (${formatCount(indexes.length, "instance")})`;
+}
+
 function WhyWaiting({ waiting }: { readonly waiting: readonly Waiting[] }): JSX.Element {
   return (
     <Card title="Why is this waiting?">
-      {waiting.map(({ code, message, remedy, indexes, until }) => (
-        <Notice
-          tone="warn"
-          title={
-            indexes.length === 0
-              ? WAITS[code]
-              : `${WAITS[code]} (${formatCount(indexes.length, "instance")})`
-          }
-        >
+      {waiting.map(({ code, message, remedy, indexes, until, causes }) => (
+        <Notice tone="warn" title={titleOf({ code, indexes, causes })}>
           <p class="sentence">{message}</p>
           {remedy !== undefined && <p>{remedy}</p>}
           {until !== undefined && (

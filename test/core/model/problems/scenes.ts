@@ -26,7 +26,7 @@ export function leaderReport(
   const loop = { machine: { state: s.state }, epoch: s.state.epoch, committer: { revision: 1, stuckMs: () => 0 } };
   const report = new MasterReport({
     options: { name: "h1", address: "10.0.0.1:6050", version: "1", hasMasterPerEtcdMember: true, ...own },
-    clock: { now: () => 0 },
+    clock: { now: () => s.now },
     follower: { tables: s.tables, foreignKeys: new Set() },
     watchtower: { candidates, doubts: [], lastHeardMs: () => 0 },
     leadership: () => loop,

@@ -1,6 +1,5 @@
 /** Suggests what to change in a definition whose instance has failed. */
-import { NO_IMAGE_SUPPORT } from "../../../../core/model/images/image-facts.ts";
-import { HOST_FAULT_LABEL, labelOf, LAUNCH_HUNG_LABEL, MEMORY_SHORTAGE_LABEL } from "../../../../core/model/labels.ts";
+import { HOST_FAULT_LABEL, labelOf, LAUNCH_HUNG_LABEL, MEMORY_SHORTAGE_LABEL, NO_IMAGES_LABEL } from "../../../../core/model/labels.ts";
 import { exitStatus, MesarchError, TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
 import { RUNTIME_FAILURE_STATUS } from "../../../../core/model/containers/runtime-failures.ts";
@@ -47,7 +46,7 @@ function launchRemedy({ container, fetch, user }: App, status: TaskStatus, host:
   if (exitStatus(status) === RUNTIME_FAILURE_STATUS) {
     return `If mesarch status lists ${host ?? "its host"}, repair that. Otherwise correct the mount or option that the runtime's error names.`;
   }
-  if (status.message?.includes(NO_IMAGE_SUPPORT) === true) {
+  if (labelOf(status, NO_IMAGES_LABEL) !== undefined) {
     return "Start the agent, or mesarch dev, as root on a host that can run containers, or choose other hosts with constraints.";
   }
   const parts = [

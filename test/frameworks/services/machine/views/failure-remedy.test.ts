@@ -5,10 +5,10 @@ import { definitions } from "../../definitions.ts";
 
 test("the remedy for an agent that cannot run images does not blame the image", (t) => {
   const [app] = definitions({ id: "web", container: { docker: { image: "a" } } }).apps;
-  const remedy = (message: string) =>
-    failureRemedy(app, { state: TaskState.TASK_FAILED, reason: TaskStatus_Reason.REASON_CONTAINER_LAUNCH_FAILED, message }, undefined);
-  t.regex(remedy("Failed to launch container: this agent does not support container images"), /^Start the agent, or mesarch dev, as root/);
-  t.regex(remedy("Failed to launch container: not found"), /the image's name/);
+  const remedy = (...labels: object[]) =>
+    failureRemedy(app, { state: TaskState.TASK_FAILED, reason: TaskStatus_Reason.REASON_CONTAINER_LAUNCH_FAILED, labels: { labels } }, undefined);
+  t.regex(remedy({ key: "mesarch.no_images", value: "true" }), /^Start the agent, or mesarch dev, as root/);
+  t.regex(remedy(), /the image's name/);
 });
 
 test("the remedy for a launch that hung does not blame the image", (t) => {
