@@ -134,8 +134,8 @@ async function applyAll(client: Client, definitions: readonly JobDefinition[], i
         throw error instanceof MesarchError ? new MesarchError(error.code, `job ${spec.name}: ${error.message}`, { remedy: error.remedy }) : error;
       });
     const report = reply.body as ApplyReport;
-    // Warnings with a position are about fields, and were given when the file was read.
-    const warnings = report.warnings.filter((warning) => isCreateOnly || !/^line \d/.test(warning));
+    // The warnings about fields were given when the file was read.
+    const warnings = report.warnings.slice(isCreateOnly ? 0 : report.fieldWarnings);
     for (const warning of warnings) client.note(`warning: job ${spec.name}: ${warning}`);
     if (isForPeople) client.io.stdout.write(`job ${report.name} ${report.action}${nextText(report)}\n`);
     reports.push(report);

@@ -11,7 +11,7 @@ import { recoverAll, type ScopeFlags } from "./recover-all.ts";
 import { recover, type RecoverFlags } from "./recover.ts";
 import { call, pathOf } from "../services/requests.ts";
 import { chooseVolumes, copiesDetails, followTransfer, isActive, startTransfer, type TransferOptions } from "./transfers.ts";
-import { protectionLines } from "../services/views.ts";
+import { protectionWarnings } from "../services/views.ts";
 
 interface Row {
   readonly index: number;
@@ -86,7 +86,7 @@ async function listCopies(client: Client, name: string): Promise<void> {
   else if (service.app.durability === undefined)
     client.note("To get a copy, add durability: { copies: 1 } to its definition. See docs/data/copies.md.");
   if (service.volumeBackups !== undefined) client.note(`To list its backups, run mesarch data backups ${service.id}.`);
-  for (const line of protectionLines(service)) if (line.startsWith("warning")) client.note(printable(line));
+  for (const line of protectionWarnings(service)) client.note(printable(line));
   const reasons = indexes.flatMap(({ copies }) => copies.flatMap(({ image }) => image?.message ?? []));
   for (const reason of new Set(reasons)) client.note(printable(reason));
 }

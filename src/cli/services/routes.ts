@@ -64,8 +64,8 @@ export async function noteRoutes(client: Client, { routes: reported = [] }: Chan
 export async function noteInvalidCertificates(client: Client, name: string, value: Uint8Array): Promise<void> {
   if (certificatesIn(value).length === 0) return;
   const current = (await call(client, { path: `${API}/routes` }).catch(() => [])) as RouteView[];
-  const messages = current.flatMap(({ problem }) => (problem?.code === "certificate_not_valid" ? [problem.message] : []));
-  for (const message of new Set(messages)) if (message.endsWith(name)) client.note(printable(`warning: ${message}`));
+  const messages = current.flatMap(({ problem }) => (problem?.code === "certificate_not_valid" && problem.secret === name ? [problem.message] : []));
+  for (const message of new Set(messages)) client.note(printable(`warning: ${message}`));
 }
 
 export function defineGrants(command: Command, io: Io): void {

@@ -4,6 +4,8 @@ import { changeForOutput } from "../../core/model/redaction/output.ts";
 import { HIDDEN } from "../../util/base/redaction.ts";
 import { shortDigest } from "../../core/model/images/image-pins.ts";
 import { describeClient, hasOwnAddress, networkGroupsOf } from "../../frameworks/services/definitions/isolation.ts";
+import { isWarning } from "../../core/model/problems/notices.ts";
+import type { VolumeProtection } from "../../core/model/volumes/volume-protection.ts";
 import { isUnhealthy } from "../../core/model/workload-health.ts";
 import { printable } from "../../util/base/printable.ts";
 import { SECRETS_DIGEST } from "../compose/secrets-digest.ts";
@@ -84,11 +86,19 @@ export function protectionLines({ id, protection = [] }: ServiceDetails): string
   if (protection.length === 0) return [];
   if (protection.every(({ copy, backup, warnings }) => (copy ?? backup ?? warnings[0]) === undefined)) return ["volumes: no copy, no backup"];
   const shown = protection.toSorted((a, b) => b.warnings.length - a.warnings.length).slice(0, MAX_VOLUME_LINES);
-  const lines = shown.flatMap((volumes) => [
-    `volumes${which([volumes.index])}: ${describeSaves(volumes, Date.now())}`,
-    ...volumes.warnings.map(({ message }) => `warning${which([volumes.index])}: ${message}`),
-  ]);
+  const lines = shown.flatMap((volumes) => [`volumes${which([volumes.index])}: ${describeSaves(volumes, Date.now())}`, ...volumeWarnings(volumes)]);
   return shown.length < protection.length ? [...lines, `mesarch data copies ${id} lists the volumes of all instances`] : lines;
+}
+
+export function protectionWarnings({ protection = [] }: ServiceDetails): string[] {
+  return protection
+    .filter(({ warnings }) => warnings.length > 0)
+    .slice(0, MAX_VOLUME_LINES)
+    .flatMap(volumeWarnings);
+}
+
+function volumeWarnings({ index, warnings }: VolumeProtection): string[] {
+  return warnings.map(({ message }) => `warning${which([index])}: ${message}`);
 }
 
 function transferLines({ copies = [] }: ServiceView): string[] {
@@ -129,7 +139,7 @@ export function waitLine(wait: Waiting): string {
 }
 
 export function noticeLine({ code, indexes, message }: Notice): string {
-  return code === "min_ready" || code === "image_volume_kept" || code === "host_path" ? message : `warning${which(indexes)}: ${message}`;
+  return isWarning({ code }) ? `warning${which(indexes)}: ${message}` : message;
 }
 
 export function failureLine(failure: Failure): string {

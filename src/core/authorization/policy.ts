@@ -57,7 +57,7 @@ export function isIngress({ kind, principal }: Caller): boolean {
 /** Returns a human-readable reason if the caller may not perform the action, and otherwise undefined. */
 export function denial(policy: Policy, caller: Caller, action: Action, about: ActionTarget = NO_TARGET): string | undefined {
   if (caller.kind === "itself") return undefined;
-  const { what, acl, may, orBy, explicit, isExec }: Rule = rules[action];
+  const { what, names, acl, may, orBy, explicit, isExec }: Rule = rules[action];
   const { acls } = policy;
   if (isExec === true && policy.operatorExec === false && (caller.kind === "operator" || caller.kind === "viewer")) {
     return `${nameOf(caller)} may not ${what}: this agent runs with --no-operator-exec, so ask an admin or the task's owner`;
@@ -70,13 +70,13 @@ export function denial(policy: Policy, caller: Caller, action: Action, about: Ac
     const needsEntry = explicit === true && caller.kind !== undefined && (caller.kind === "anybody" || may[caller.kind] === undefined);
     return isAllowed(needsEntry ? { ...acls, permissive: false } : acls, acl, caller.principal, about)
       ? undefined
-      : `${nameOf(caller)} may not ${what}${subject(what, about)}: the ACLs forbid it (${acl})`;
+      : `${nameOf(caller)} may not ${what}${subject(names, about)}: the ACLs forbid it (${acl})`;
   }
   if (caller.kind === undefined) return undefined;
   const scope = caller.kind === "anybody" ? undefined : may[caller.kind];
   if (scope !== undefined && isInScope[scope](caller, about, policy)) return undefined;
   const hasOwnUser = scope === "users" && policy.separatesUsers === true && caller.users === undefined;
-  return `${nameOf(caller)} may not ${what}${subject(what, about)}${hasOwnUser ? `: its user is ${tenantUser(caller.principal)}` : ""}`;
+  return `${nameOf(caller)} may not ${what}${subject(names, about)}${hasOwnUser ? `: its user is ${tenantUser(caller.principal)}` : ""}`;
 }
 
 /**
@@ -108,7 +108,7 @@ const isInScope: { readonly [S in Scope]: (caller: Caller, about: ActionTarget, 
   users: (caller, { user }, policy) => usersOf(policy, caller).includes(user || "root"),
 };
 
-function rolesOf({ kind, principal, roles }: Caller): readonly string[] {
+export function rolesOf({ kind, principal, roles }: Caller): readonly string[] {
   if (roles !== undefined || (kind !== "framework" && kind !== "reader")) return roles ?? [];
   // Principals may come from an external source, so a name that contains `%` must not act as a pattern.
   return principal.includes("%") ? [COMMON.role] : [COMMON.role, principal, `${principal}/%`];
@@ -136,7 +136,7 @@ export function nameOf({ principal, kind, holder = principal }: Caller): string 
 }
 
 /** Formats the roles, user or name that the rule's description refers to. It reveals nothing else about another principal's objects. */
-function subject(what: string, { roles = [], user = "", named = "" }: ActionTarget): string {
-  const names = (/\broles?$/.test(what) ? roles : [/\buser$/.test(what) ? user : named]).filter((name) => name !== "");
+function subject(part: Rule["names"], { roles = [], user = "", named = "" }: ActionTarget): string {
+  const names = (part === "roles" ? roles : [part === "user" ? user : named]).filter((name) => name !== "");
   return names.length === 0 ? "" : ` (${names.map(printable).join(", ").slice(0, 200)})`;
 }

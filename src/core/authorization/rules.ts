@@ -20,6 +20,8 @@ export type Scope = "any" | "own" | "roles" | "ownInRoles" | "allRoles" | "users
 export interface Rule {
   /** Describes the action. It follows "may not" in error messages. */
   readonly what: string;
+  /** The part of the target that an error message adds to `what`. Default: its `named`. */
+  readonly names?: "roles" | "user";
   readonly acl?: AclName;
   readonly may: { readonly [K in Kind]?: Scope };
   /** A policy setting that allows the action for every caller. */
@@ -45,10 +47,10 @@ const inContainers = { ...inSandboxes, executor: "own" } as const;
 const asOthers = { framework: "users", viewer: "users", operator: "any", admin: "any" } as const;
 
 export const rules = {
-  registerFramework: { what: "subscribe in these roles", acl: "register_frameworks", may: { framework: "roles" } },
+  registerFramework: { what: "subscribe in these roles", names: "roles", acl: "register_frameworks", may: { framework: "roles" } },
   resubscribe: { what: "subscribe as this framework", may: { framework: "own" } },
-  runTask: { what: "run tasks as this user", acl: "run_tasks", may: { framework: "users" } },
-  raisePriority: { what: "use a priority above that of this role", may: { framework: "allRoles" } },
+  runTask: { what: "run tasks as this user", names: "user", acl: "run_tasks", may: { framework: "users" } },
+  raisePriority: { what: "use a priority above that of this role", names: "roles", may: { framework: "allRoles" } },
   useTasks: { what: "acknowledge, message or reconcile tasks of this framework", may: { framework: "own" } },
   killTask: { what: "kill this task", may: { framework: "own", ...operators } },
   teardownFramework: { what: "remove this framework", acl: "teardown_frameworks", may: { framework: "own", ...operators } },
@@ -59,14 +61,14 @@ export const rules = {
   changeDefinition: { what: "change this service or job, or start its tasks", may: { framework: "own", admin: "any" } },
   viewDefinitionSecrets: { what: "read the environment and secrets of this service or job", may: { framework: "own", admin: "any" } },
 
-  reserveResources: { what: "reserve resources in these roles", acl: "reserve_resources", may: byRole },
+  reserveResources: { what: "reserve resources in these roles", names: "roles", acl: "reserve_resources", may: byRole },
   unreserveResources: { what: "release this reservation", acl: "unreserve_resources", may: byCreator },
-  createVolume: { what: "create volumes in these roles", acl: "create_volumes", may: byRole },
+  createVolume: { what: "create volumes in these roles", names: "roles", acl: "create_volumes", may: byRole },
   destroyVolume: { what: "destroy this volume", acl: "destroy_volumes", may: byCreator },
-  resizeVolume: { what: "resize volumes in these roles", acl: "resize_volumes", may: byCreator },
-  updateQuota: { what: "change the quota of these roles", acl: "update_quotas", may: operatorsByRole, explicit: true },
-  updateWeight: { what: "change the weight of these roles", acl: "update_weights", may: operatorsByRole },
-  updatePriority: { what: "change the priority of these roles", acl: "update_weights", may: operatorsByRole, explicit: true },
+  resizeVolume: { what: "resize volumes in these roles", names: "roles", acl: "resize_volumes", may: byCreator },
+  updateQuota: { what: "change the quota of these roles", names: "roles", acl: "update_quotas", may: operatorsByRole, explicit: true },
+  updateWeight: { what: "change the weight of these roles", names: "roles", acl: "update_weights", may: operatorsByRole },
+  updatePriority: { what: "change the priority of these roles", names: "roles", acl: "update_weights", may: operatorsByRole, explicit: true },
   updateMaintenance: { what: "change the maintenance schedule", acl: "update_maintenance_schedules", may: operators, explicit: true },
   startMaintenance: { what: "take machines down", acl: "start_maintenances", may: operators, explicit: true },
   stopMaintenance: { what: "bring machines up", acl: "stop_maintenances", may: operators, explicit: true },
@@ -76,8 +78,8 @@ export const rules = {
   viewFramework: { what: "see this framework", acl: "view_frameworks", may: readers },
   viewTask: { what: "see this task", acl: "view_tasks", may: readers },
   viewExecutor: { what: "see this executor", acl: "view_executors", may: readers },
-  viewRole: { what: "see this role", acl: "view_roles", may: readersByRole },
-  viewQuota: { what: "see the quota of this role", acl: "get_quotas", may: readersByRole },
+  viewRole: { what: "see this role", names: "roles", acl: "view_roles", may: readersByRole },
+  viewQuota: { what: "see the quota of this role", names: "roles", acl: "get_quotas", may: readersByRole },
   viewCluster: { what: "see the state of the cluster", may: allUsers },
   viewMaintenanceSchedule: { what: "see the maintenance schedule", acl: "get_maintenance_schedules", may: allUsers },
   viewMaintenanceStatus: { what: "see the status of maintenance", acl: "get_maintenance_statuses", may: allUsers },
@@ -116,14 +118,14 @@ export const rules = {
     may: inContainers,
     isExec: true,
   },
-  startSessionAs: { what: "run commands as this user", acl: "launch_nested_container_sessions_as_user", may: asOthers },
+  startSessionAs: { what: "run commands as this user", names: "user", acl: "launch_nested_container_sessions_as_user", may: asOthers },
   launchContainer: {
     what: "launch containers beside this task",
     acl: "launch_nested_containers_under_parent_with_user",
     may: inContainers,
     isExec: true,
   },
-  launchContainerAs: { what: "launch containers as this user", acl: "launch_nested_containers_as_user", may: asOthers },
+  launchContainerAs: { what: "launch containers as this user", names: "user", acl: "launch_nested_containers_as_user", may: asOthers },
   attachInput: { what: "write to this container", acl: "attach_containers_input", may: inContainers, isExec: true },
   attachOutput: { what: "read what this container writes", acl: "attach_containers_output", may: inContainers, isExec: true },
   waitContainer: { what: "wait for this container", acl: "wait_nested_containers", may: inContainers },

@@ -1,6 +1,8 @@
 /** The conditions of agents that take no tasks, although their hosts are not lost. faults.ts has the lost ones. */
+import type { FailedLink } from "../../wire/gen/mesarch/v1/links.ts";
 import type { Faults } from "../../wire/gen/mesarch/v1/overview.ts";
 import type { AgentRecord } from "../../wire/gen/mesarch/v1/registry.ts";
+import { isMinor } from "../model/network/links.ts";
 import { hostName, OTHER_HOSTS } from "../model/problems/hosts.ts";
 import { explainsAbsence } from "../model/problems/links.ts";
 import { command, type Condition } from "../model/problems/problem.ts";
@@ -42,12 +44,19 @@ export function agentConditions(tables: Tables, live: LiveFacts, faults: Faults,
     const isLost = hosts.silences.has(id) || tables.agents.unreachable.has(id);
     const maintenance = maintenanceCondition(tables, id, record, name);
     if (maintenance !== undefined) planned.set(name, maintenance);
-    else if (!isLost && !explainsAbsence(faults.links, "agent", name)) disconnected.set(name, disconnectedCondition(name));
+    else if (!isLost && !hasFailedLink(faults, name)) disconnected.set(name, disconnectedCondition(name));
   }
   const isUndecided = isNewLeader && agents.confirmed.size < tables.agentsIn;
   // "No agent is connected" says more.
   const isExplained = faults.warnings.some(({ kind }) => kind === "noAgents");
   return [...bounded(disconnected), ...bounded(planned), ...(isUndecided || isExplained ? [] : inactiveCondition(tables, live, planned.size))];
+}
+
+/** The problem of that link names the host, and has the better remedy. An agent behind it may be unable to report its own direction. */
+function hasFailedLink({ links }: Faults, name: string): boolean {
+  const isCause = (link: FailedLink): boolean =>
+    (link.fromName === name || link.toName === name) && !isMinor(link) && !link.stopped.includes("agent");
+  return explainsAbsence(links, "agent", name) || links?.links.some(isCause) === true;
 }
 
 function bounded(byName: ReadonlyMap<string, Condition>): Condition[] {

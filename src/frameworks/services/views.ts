@@ -1,6 +1,7 @@
 /** The views and events of the services framework. Times are milliseconds since 1970; versions are ISO 8601 times, as in Marathon. */
 import type { RequestTrace } from "../common/framework.ts";
 import type { LeftOutEdits } from "../../core/model/containers/local-mounts.ts";
+import type { NoticeCode } from "../../core/model/problems/notices.ts";
 import type { Outcomes, RequestCounts } from "../../core/model/usage-reports.ts";
 import type { Health, HealthState } from "../../core/model/workload-health.ts";
 import type { Owner, Project, Silence, TaskStateName } from "../../sdk/index.ts";
@@ -229,6 +230,8 @@ export interface RouteProblem {
     | "certificate_failed"
     | "certificate_not_valid"
     | "certificate_expiring";
+  /** For `certificate_not_valid`: the name of the secret that has the certificate. */
+  readonly secret?: string;
   readonly message: string;
   readonly remedy?: string | undefined;
 }
@@ -281,47 +284,9 @@ export interface VolumeMessage {
   readonly hasDoubt?: true;
 }
 
-/** A condition of running instances that their counts do not show. All but `min_ready`, `host_path` and `image_volume_kept` are warnings. */
+/** A condition of running instances that their counts do not show. */
 export interface Notice extends VolumeMessage {
-  readonly code:
-    | "min_ready"
-    | "not_listening"
-    | "check_failing"
-    | "wrong_port"
-    | "port_closed"
-    | "ports_open"
-    | "dependency_unhealthy"
-    | "loopback"
-    | "loopback_holds_rollout"
-    | "restart_delayed"
-    | "cancelled"
-    | "volume_too_small"
-    | "volume_lost"
-    | "volume_found"
-    | "volume_importing"
-    | "volume_kept"
-    | "volume_unrecorded"
-    | "volume_unusable"
-    | "constraint_unmet"
-    | "every_host"
-    | "host_path"
-    | "host_path_left"
-    | "host_silent"
-    | "listed_while_silent"
-    | "listed_while_failing"
-    | "listed_despite_disk"
-    | "image_at_risk"
-    | "edits_left_out"
-    | "image_waiting"
-    | "image_volume"
-    | "image_volume_kept"
-    | "orphans"
-    | "orphan_lookup"
-    | "no_primary"
-    | "autoscale_limited"
-    | "autoscale_no_data"
-    | "one_host"
-    | "surplus";
+  readonly code: NoticeCode;
   readonly indexes: readonly number[];
   /** Set if a `volume_kept` concerns a copy that is kept beside the needed one. */
   readonly copyHost?: string | undefined;

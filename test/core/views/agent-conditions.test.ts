@@ -6,16 +6,17 @@ import { clusterProblems } from "../../../src/core/model/problems/cluster.ts";
 import { fails } from "../../../src/core/model/problems/problem.ts";
 import { agentView } from "../../../src/core/views/records.ts";
 import { findClusterProblems } from "../../../src/frameworks/services/features/notifications/alerts/cluster-problems.ts";
+import { FailedLinks } from "../../../src/wire/gen/mesarch/v1/links.ts";
 import { Rig } from "../../frameworks/services/features/notifications/alerts/rig.ts";
 import { World } from "../master/hosts/world.ts";
 import { down, drain, grpc, schedule, up, windowOf } from "../master/maintenance/kit.ts";
 import { leaderReport } from "../model/problems/scenes.ts";
 
-function watch(t, count: number = 2) {
+function watch(t, count: number = 2, links?: FailedLinks) {
   const world = new World(count);
   const { s } = world;
   world.run(11_000);
-  const status = () => leaderReport(s, { agents: count, ledForMs: s.now - s.state.startedAt }).status();
+  const status = () => leaderReport(s, { agents: count, links, ledForMs: s.now - s.state.startedAt }).status();
   const agents = () => Array.from(s.tables.agents, ([id, record]) => agentView(s.tables, id, record, s.state));
   const agentsOn = (name) => agents().flatMap(({ id, record }) => (record.info.hostname === name && record.standing.$case === "in" ? [id] : []));
   const rig = new Rig(t);
@@ -112,4 +113,11 @@ test("the status names a bounded number of disconnected agents, and counts the r
   const { world, problems } = watch(t, 26);
   for (const agent of world.agents.slice(1)) agent.disconnect();
   t.like(problems(), { length: 21, 20: { subject: "other hosts", cause: "further agents that are not connected: at least 5" } });
+});
+
+test("a failed link to its host replaces the problem of a disconnected agent", (t) => {
+  const link = { from: "h1", fromName: "h1", to: "h0", toName: "h0", failures: [{ kind: "master", port: 6050, symptom: "silent" }] };
+  const { world, listed } = watch(t, 2, FailedLinks.fromPartial({ hosts: 3, links: [link] }));
+  world.agents[0].disconnect();
+  t.deepEqual(listed(), ["link_failed h0 and h1"]);
 });

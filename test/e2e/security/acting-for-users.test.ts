@@ -99,7 +99,7 @@ onHost("6.11: a task runs with the rights of its owner, who alone among the tena
 
 onHost("6.11: the master refuses a user, role or privilege that the owner lacks, when it is defined and when it is launched", async (t) => {
   await t.throwsAsync(define("bob", { user: "root" }), { code: "refused", message: /framework 'bob' may not run tasks as this user \(root\)/ });
-  await t.throwsAsync(define("bob", { role: "eve" }), { code: "refused", message: /may not subscribe in these roles \(eve\)/ });
+  await t.throwsAsync(define("bob", { role: "eve" }), { code: "refused", message: /may not use the role eve/ });
   await t.throwsAsync(define("otto"), { code: "refused", message: /operator 'otto' may not/ });
   const owner = await define("bob");
   t.regex((await outcome(forOwner(taskOf({ user: "root" }), owner))).message, /framework 'bob' may not run tasks as this user \(root\)/);

@@ -137,7 +137,7 @@ onHost("6.11: a tenant gets no user, role or host path through a service that it
   for (const [more, reason] of [
     [{ user: "root" }, /as this user \(root\)/],
     [{ user: "daemon" }, /as this user/],
-    [{ role: "bob" }, /in these roles/],
+    [{ role: "bob" }, /may not use the role bob/],
     [{ container }, /\/etc/],
   ] as any) {
     const { code, err } = await apply("eve", { ...SLEEPER, id: "mine", ...more });
@@ -170,7 +170,7 @@ onHost("6.11: a tenant cannot put a group around another's service, or take a DN
 
 onHost("6.11: an operator may suspend a service with volumes, but only its owner may destroy them", async (t) => {
   const container = { type: "MESOS", volumes: [{ containerPath: "data", mode: "RW", persistent: { size: 16 } }] };
-  t.regex((await apply("eve", { ...SLEEPER, id: "data", container })).err, /in these roles \(services\).*Set the field role/s);
+  t.regex((await apply("eve", { ...SLEEPER, id: "data", container })).err, /may not use the role services.*Set the field role/s);
   t.like(await apply("eve", { ...SLEEPER, id: "data", role: "eve", container }), { code: 0 });
   t.is((await service("otto", "scale", "data", "0")).code, 0);
   t.is((await service("otto", "remove", "data")).code, 4);
@@ -214,7 +214,7 @@ onHost("apply names a service that escapes its owner's quota, and a team with a 
   t.regex(escaping.err, /warning: \/escaping runs in the role \*, outside the quota of the role eve\. Set role: eve/);
   const refused = await apply("team", { ...SLEEPER, id: "team" });
   t.is(refused.code, 4);
-  t.regex(refused.err, /in these roles \(\*\)/);
+  t.regex(refused.err, /may not use the role \*/);
   const withoutQuota = await apply("bob", { ...SLEEPER, id: "unlimited", instances: 0 });
   for (const { code, err } of [withoutQuota, await apply("team", { ...SLEEPER, id: "team", role: "eng" })]) {
     t.is(code, 0, err);

@@ -33,6 +33,8 @@ export interface ApplyReport {
   readonly action: ApplyAction;
   readonly nextDueAt?: number | undefined;
   readonly warnings: readonly string[];
+  /** This many of the first warnings are about fields of the definition. Absent if there are none. */
+  readonly fieldWarnings?: number;
 }
 
 /** A job with indentation and comments. Larger bodies would block the event loop while they are parsed. */
@@ -98,11 +100,12 @@ export async function applyAs(
   const action = await cron.apply(definition, owner, isCreateOnly);
   const { nextDueAt, isPaused, runs = [], warning } = cron.view(name) ?? {};
   const warnings = definition.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`);
+  const fieldWarnings = warnings.length;
   if (warning !== undefined) warnings.push(warning);
   if (schedule !== undefined && nextDueAt === undefined && !isPaused && runs.length === 0) {
     warnings.push("schedule: it has no further due time. Change it, or start the job with mesarch cron run.");
   }
-  return { name, action, nextDueAt, warnings: [...warnings, ...accessWarnings] };
+  return { name, action, nextDueAt, warnings: [...warnings, ...accessWarnings], ...(fieldWarnings > 0 && { fieldWarnings }) };
 }
 
 /** Refuses a job whose secret is missing, so that a typo is not found by the first run. Returns warnings. */

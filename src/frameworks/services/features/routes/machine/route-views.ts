@@ -134,7 +134,7 @@ function secretStatus(state: State, principal: string, secret: string, host: str
     const fault = validFrom > state.now ? `is not valid before ${timeText(validFrom)}` : `expired at ${timeText(certificateExpiresAt)}`;
     const effect = standby === undefined ? "Clients reject it until then" : "The previous certificate stays in use meanwhile";
     const message = `the certificate in the secret ${secret} ${fault}. ${effect}. To replace it, run mesarch secret set ${secret}`;
-    return { certificateExpiresAt: standby?.expiresAt ?? certificateExpiresAt, problem: { code: "certificate_not_valid", message } };
+    return { certificateExpiresAt: standby?.expiresAt ?? certificateExpiresAt, problem: { code: "certificate_not_valid", message, secret } };
   }
   if (certificateExpiresAt > state.now + EXPIRY_WARNING_MS) return { certificateExpiresAt };
   const message = `${expiryText(state, certificateExpiresAt)}. Replace it with mesarch secret set ${secret}`;
