@@ -35,8 +35,8 @@ export function warning(kind: WarningKind, message: string): Warning {
   return { message, remedy: remedies[kind], kind };
 }
 
-export function readOnlyWarning(cause: string): Warning {
-  return { ...warning("storeFull", `read-only: ${cause}`), isReadOnly: true };
+export function readOnlyWarning(message: string): Warning {
+  return { ...warning("storeFull", message), isReadOnly: true };
 }
 
 /** The master process adds its own warnings and the members of etcd. */

@@ -112,7 +112,7 @@ export function statusView(tables: Tables, live?: LiveFacts, withOverview = fals
   for (const [state, count] of shownStates(tables)) tasks[stateName(state)] = count;
   const warnings: Warning[] = [];
   if (live?.stalled === true) warnings.push(warning("stalled", "stalled: etcd does not answer"));
-  if (live !== undefined && live.readOnly !== "") warnings.push(readOnlyWarning(live.readOnly));
+  if (live !== undefined && live.readOnly !== "") warnings.push(readOnlyWarning(`read-only: ${live.readOnly}`));
   if (live !== undefined && live.nearlyFull !== "") warnings.push(warning("storeFull", `no launches: ${live.nearlyFull}`));
   if (live?.agents.confirmed.size === 0 && tables.agentsIn > 0) warnings.push(warning("noAgents", `no agent is connected, of ${tables.agentsIn} registered: no task can start`));
   for (const [id, problem] of live?.agents.certificateWarnings.entries().take(1) ?? []) {

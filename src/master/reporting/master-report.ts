@@ -423,7 +423,7 @@ export class MasterReport {
       ...this.#livePeers().flatMap((beat) => beat.clientWarnings?.warnings ?? []),
     ];
     const loop = leadership();
-    if (loop?.readOnly === true) warnings.push(readOnlyWarning(`etcd is out of space: ${MAKE_ROOM}`));
+    if (loop?.readOnly === true) warnings.push(readOnlyWarning(`read-only: etcd is out of space: ${MAKE_ROOM}`));
     const stuck = loop?.committer.stuckMs(now) ?? 0;
     const isStalled = stuck > 1_000 && stuck >= loop!.stallAfterMs;
     if (isStalled) warnings.push(warning("stalled", `stalled: etcd has not answered for ${Math.round(stuck)} ms`));
