@@ -65,6 +65,7 @@ const SERVICE_FEATURES: Readonly<Record<string, readonly string[]>> = {
   ports: [],
   traces: [],
   routes: ["traces"],
+  requests: ["routes"],
   names: [],
   canary: ["routes", "traces"],
   usage: ["routes", "canary"],

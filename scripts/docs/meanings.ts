@@ -50,6 +50,9 @@ export const attributeMeanings: Readonly<Record<AttributeName, string>> = {
   "mesarch.deployment.outcome":
     "`succeeded` or `superseded` for a deployment; `ready`, `finished` or `stopped` for a task; `promoted` for a canary; `failed` or `unknown` for any",
   "mesarch.service.id": "service of the instance, release step or request",
+  "mesarch.service.version": "version of the instance that a request tried last",
+  "mesarch.request.id": "[id](../monitor/requests.md) that the ingress gave the request",
+  "mesarch.request.client_id": "client's own `X-Request-Id`",
   "mesarch.canary.requests": "requests that reached the canary",
   "mesarch.canary.errors": "those that failed",
   "mesarch.canary.baseline.requests": "requests that reached the earlier version",

@@ -5,6 +5,8 @@ import type { Telemetry } from "../telemetry/telemetry.ts";
 import { repeat } from "../util/async/abort.ts";
 import { systemClock } from "../util/async/clock.ts";
 import { ownAddresses } from "../util/net/own-address.ts";
+import { answerInquiries } from "./failures/answer-inquiries.ts";
+import { FailureLog } from "./failures/failure-log.ts";
 import type { HostWatcher } from "./host-facts.ts";
 import type { Ingress } from "./ingress.ts";
 import { observeIngress } from "./metrics.ts";
@@ -45,6 +47,7 @@ export async function serveIngress(
   const onSaveError = throttled((error) => log.warn("the routing table cannot be saved", { error }));
   const onHostError = throttled((error) => log.warn("the state of this host cannot be saved", { error }));
   const onReportError = (error: unknown): void => log.debug("cannot report the traffic of services", { error });
+  const onInquiryError = (error: unknown): void => log.debug("cannot answer questions about failed requests", { error });
   const onPasswordError = throttled((error) => log.warn("hashed passwords cannot be checked", { error }));
   const onDropped = throttled(() => log.warn("too many requests are traced, so some of their spans are dropped; lower trace-requests"));
   const listen = (): Promise<AsyncDisposable | void> => servePasswords(ingress.directory, () => ingress.table).catch(onPasswordError);
@@ -52,6 +55,7 @@ export async function serveIngress(
   let passwords = servers.use((await listen()) ?? undefined);
   const writeReuse = new WriteReuse(ingress, keepsConnections);
   const reach = new ServiceReach(probe);
+  const failures = new FailureLog(Date.now());
   await Promise.all([
     followRoutingTable({
       client,
@@ -90,9 +94,10 @@ export async function serveIngress(
       return REACH_CHECK_MS;
     }),
     updateReadiness(ingress, host, signal, onMaintainError),
-    reportTraffic({ ingress, client, clock: systemClock, onError: onReportError }, signal),
+    reportTraffic({ ingress, failures, client, clock: systemClock, onError: onReportError }, signal),
     ingress.tracesRequests ? followRanges(ingress, host, ranges, signal, onMaintainError) : undefined,
-    ingress.tracesRequests ? followSpans({ ingress, telemetry, onDropped }, signal) : undefined,
+    followSpans({ ingress, telemetry, failures, onDropped }, signal),
+    answerInquiries({ ingress, failures, client, clock: systemClock, onError: onInquiryError }, signal),
   ]);
   await ingress.save().catch(onSaveError);
 }

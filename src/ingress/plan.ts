@@ -37,7 +37,7 @@ export const MAPS = [
   "trace-ranges",
 ] as const;
 /** Only a worker that traces requests has these. */
-export const TRACE_MAPS: ReadonlySet<(typeof MAPS)[number]> = new Set(["route-names", "trace-key", "trace-ranges"]);
+export const TRACE_MAPS: ReadonlySet<(typeof MAPS)[number]> = new Set(["trace-key", "trace-ranges"]);
 
 export interface Layout {
   /** All ports that the worker listens on. */
@@ -46,7 +46,7 @@ export interface Layout {
   readonly tcpPorts: ReadonlySet<number>;
   /** The HTTPS port can pass connections through, and a slot can be a TCP backend; see haproxy/passthrough-config.ts. */
   readonly hasPassthrough: boolean;
-  /** Set if requests are traced. The map `route-names` then has each route's key as its value: HAProxy 2.6 cannot return the key that has matched. */
+  /** Set if requests are traced. */
   readonly tracePeers?: TracePeers | undefined;
   readonly slotCount: number;
   /** By service id and pool name. */
@@ -159,7 +159,8 @@ export function planFor(
   const challenges = new Map(table.challenges.entries().map(([token, body]) => [`/.well-known/acme-challenge/${token}`, body]));
   const services = new Map(backends.entries().map(([name, { serviceId }]) => [name, serviceId.replaceAll(/[^\w./-]/g, "_")]));
   const ofRoutes = routeMaps(placed);
-  const names = new Map(tracePeers !== undefined ? ofRoutes.routes.keys().map((key) => [key, key]) : []);
+  // HAProxy 2.6 cannot return the key that has matched.
+  const names = new Map(ofRoutes.routes.keys().map((key) => [key, key]));
   const maps = {
     ...ofRoutes,
     ...traceMaps(tracePeers),

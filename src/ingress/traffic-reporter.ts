@@ -14,12 +14,14 @@ import type { RoutingTable } from "../frameworks/routing/table.ts";
 import type { ApiClient } from "../sdk/index.ts";
 import { repeat } from "../util/async/abort.ts";
 import type { Clock } from "../util/async/clock.ts";
+import type { FailureLog } from "./failures/failure-log.ts";
 import { HangWatch, type Period } from "./hangs.ts";
 import type { Ingress } from "./ingress.ts";
 import type { Column, Traffic } from "./traffic.ts";
 
 export interface TrafficReporterOptions {
   readonly ingress: Pick<Ingress, "table" | "status" | "currentTraffic" | "instanceTotals" | "closedClients">;
+  readonly failures: Pick<FailureLog, "examples">;
   readonly client: Pick<ApiClient, "call">;
   readonly clock: Clock;
   readonly onError: (error: unknown) => void;
@@ -31,7 +33,7 @@ interface TrafficReading extends Reading {
 }
 
 /** Resolves after the signal has fired. It sends nothing while no service has a route, or while HAProxy cannot be read. */
-export async function reportTraffic({ ingress, client, clock, onError }: TrafficReporterOptions, signal: AbortSignal): Promise<void> {
+export async function reportTraffic({ ingress, failures, client, clock, onError }: TrafficReporterOptions, signal: AbortSignal): Promise<void> {
   let readings: TrafficReading[] = [];
   let pauseMs = MIN_REPORT_INTERVAL_MS;
   let counted = new Set<string>();
@@ -56,6 +58,7 @@ export async function reportTraffic({ ingress, client, clock, onError }: Traffic
         httpsPort,
         services: services.filter((each) => each.requestsPerSecond + each.errorsPerSecond > 0),
         instances: counted.size === 0 ? undefined : await ingress.instanceTotals(counted),
+        failedRequests: counted.size === 0 ? undefined : [...counted].flatMap((id) => failures.examples(routed.get(id)?.owner ?? "", id)),
       };
       const reply = await client.call({ method: "POST", path: TRAFFIC_PATH, body, reusesConnection: true, signal });
       const response = reply.body as ReportResponse | undefined;

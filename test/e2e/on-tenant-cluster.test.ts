@@ -6,5 +6,6 @@ import "./on-tenant-cluster/routes.ts";
 import "./on-tenant-cluster/encrypted-definitions.ts";
 import "./on-tenant-cluster/image-store.ts";
 import "./on-tenant-cluster/usage.ts";
+import "./on-tenant-cluster/failed-requests.ts";
 import "./on-tenant-cluster/volumes.ts";
 import "./on-tenant-cluster/secrets.ts";

@@ -7,6 +7,22 @@ const IN_LOSSES = { testFile: "test/frameworks/services/features/traces/host-los
 
 export const traceBugs: readonly TestBug[] = [
   {
+    name: "a service's new owner sees the failed requests of the previous one",
+    file: "src/frameworks/services/features/requests/endpoints.ts",
+    find: "owners.get(service) === owner",
+    replace: "owners.has(service)",
+    testFile: "test/frameworks/services/features/requests/endpoints.test.ts",
+    title: "an id is no permission",
+  },
+  {
+    name: "a flood of failures takes the reserve of its owner's other services",
+    file: "src/ingress/failures/failure-budget.ts",
+    find: "this.#services.take(service, now) && ",
+    replace: "",
+    testFile: "test/ingress/failures/request-recorder.test.ts",
+    title: "a flood is counted and thinned",
+  },
+  {
     ...MARKS,
     name: "a trace's mark counts from any address",
     find: ")}) -m found }`;\nconst SIGNATURE",

@@ -28,6 +28,7 @@ import { noteWaits, failureOutput } from "../services/causes.ts";
 import { chooseInstance, instanceOption } from "../services/choose-instance.ts";
 import { noteCopies, noteUncopied } from "../services/copy-advice.ts";
 import { defineForgetIngress } from "../services/forget-ingress.ts";
+import { defineErrorsCommand } from "../services/errors.ts";
 import { defineEventsCommand } from "../services/events.ts";
 import { type FileFlags, withFileOptions } from "../services/file-options.ts";
 import { defineCp } from "../services/cp.ts";
@@ -210,6 +211,7 @@ export const define: Define = (command, io) => {
     );
 
   defineEventsCommand(command, io);
+  defineErrorsCommand(command, io);
   defineUsageCommand(command, io);
 
   const logs = command.command("logs <id>").description("print the output of a service's instances; with --since also of those that were replaced");

@@ -1,12 +1,14 @@
-/** `mesarch trace`: shows the timeline of a task or of a failover. */
+/** `mesarch trace`: shows the timeline of a task or of a failover, and explains a failed request. */
 import { cleanText } from "../../util/base/clean-text.ts";
 import { epochText, NO_EPOCH } from "../../util/base/epoch.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { LeaderRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
 import type { Define } from "../commands.ts";
+import { stopSignal } from "../io.ts";
 import { table } from "../output/render.ts";
 import { failoverTrace, rowsOf, spans, taskTrace, type Trace } from "../output/trace-tree.ts";
+import { traceRequest } from "../services/trace-request.ts";
 
 /** The number of leaderships that the registry retains. */
 const MAX_LEADERSHIPS = 1_000;
@@ -14,6 +16,14 @@ const MAX_LEADERSHIPS = 1_000;
 export const define: Define = (command, io) => {
   const task = command.command("task <id>").description("show the timeline of a task, by task id, launch id, or a prefix of either");
   clientCommand(task).action((id: string) => withClient(task, io, async (client) => show(client, taskTrace(await client.operator.task(id)))));
+
+  const request = command.command("request <id>").description("explain a failed HTTP request by its X-Request-Id, with its instance's output");
+  clientCommand(request).action((id: string) =>
+    withClient(request, io, async (client) => {
+      using stop = stopSignal(io);
+      await traceRequest(client, id, stop.signal);
+    }),
+  );
 
   const failover = command
     .command("failover [epoch]")

@@ -2,7 +2,7 @@
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import { unescape } from "node:querystring";
-import { reportLimits, TRACE_ID_HEADER } from "../../core/model/drill-application.ts";
+import { isRequestId, reportLimits, REQUEST_ID_HEADER, TRACE_ID_HEADER } from "../../core/model/drill-application.ts";
 import { hostOf } from "../../core/model/network/host-port.ts";
 import type { RouteView } from "../../frameworks/services/views.ts";
 import { abortable, withDeadline } from "../../util/async/abort.ts";
@@ -43,6 +43,8 @@ export interface RequestTrace {
   readonly id: string;
   /** `request` updates it. */
   progress: Progress;
+  /** `request` sets it if the response has the id of an ingress. */
+  requestId?: string;
 }
 
 /** The rest of a longer body is not read. */
@@ -80,6 +82,8 @@ export async function request(
   try {
     const response = await sendRequest({ url, address, headers, tls: { skipsVerification }, onConnected }, deadline.signal);
     if (trace !== undefined) trace.progress = response.headers[TRACE_ID_HEADER] === trace.id ? "traced" : "answered";
+    const requestId = response.headers[REQUEST_ID_HEADER];
+    if (trace !== undefined && isRequestId(requestId)) trace.requestId = requestId;
     let bytes = 0;
     for await (const chunk of response) if ((bytes += (chunk as Buffer).length) > MAX_BODY_BYTES) break;
     return response.statusCode!;

@@ -6,8 +6,8 @@ import { checkedTasks, describeFailedShare, describeRunner, type DrillReport, ty
 
 const SHOWN_FRAMEWORKS = 20;
 const SHOWN_SERVICES = 10;
-const HOW_TO_TRACE =
-  "a failed request was not traced; let the ingresses export spans, and add the drill's address to trace-clients in ingress.yaml, or raise trace-clients-rate";
+const SHOWN_REQUESTS = 3;
+const HOW_TO_EXPLAIN = "for the cause of a failed request, run: mesarch trace request ID";
 
 export const drills: Kind<DrillReport> = {
   name: "Drill",
@@ -93,11 +93,11 @@ function urlLines(report: DrillReport): [string, string][] {
     const { first_failed, slowest } = url.trace_ids ?? {};
     const traces = [first_failed && `first failed ${first_failed}`, slowest && `slowest ${slowest}`].filter(Boolean).join("; ");
     const judged = url.judged && `judged without the time in which its host was down: ${describeFigures(url.judged, report).join("; ")}`;
-    const details = [judged, traces && printable(`traces: ${traces}`)].flatMap((line): [string, string][] => (line ? [["", line]] : []));
+    const failed = url.failed_request_ids && printable(`failed requests: ${url.failed_request_ids.slice(0, SHOWN_REQUESTS).join(", ")}`);
+    const details = [judged, failed, traces && printable(`traces: ${traces}`)].flatMap((line): [string, string][] => (line ? [["", line]] : []));
     return [["URL", describeUrl(url, report)], ...details];
   });
-  const lacksTraces = urls.some(({ trace_ids: ids, failed, was_unreachable }) => ids && failed > 0 && ids.first_failed === undefined && !was_unreachable);
-  return lacksTraces ? [...lines, ["Traces", HOW_TO_TRACE]] : lines;
+  return urls.some(({ failed_request_ids }) => failed_request_ids !== undefined) ? [...lines, ["Requests", HOW_TO_EXPLAIN]] : lines;
 }
 
 function describeUrl(report: UrlReport, objectives: UrlObjectives): string {

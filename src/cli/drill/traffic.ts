@@ -1,7 +1,7 @@
 /** Sends a client's requests through a whole drill. The schedule is fixed, because a client that waits for each response hides a hang. */
 import { randomBytes } from "node:crypto";
 import { setMaxListeners } from "node:events";
-import type { RequestFigures, UrlReport } from "../../core/model/drill-application.ts";
+import { reportLimits, type RequestFigures, type UrlReport } from "../../core/model/drill-application.ts";
 import { delay } from "../../util/async/abort.ts";
 import { measured } from "../output/render.ts";
 import { IngressLog } from "./ingress-log.ts";
@@ -18,6 +18,7 @@ interface Measured {
   readonly target: Target;
   readonly log: RequestLog;
   readonly traces: RequestTraces;
+  readonly failedIds: string[];
   /** Only for the ingresses of `--routes-of`. */
   readonly ingress: IngressLog | undefined;
   /** The results before the first fault. */
@@ -40,6 +41,7 @@ export class Traffic implements Disposable {
       target,
       log: new RequestLog(),
       traces: new RequestTraces(),
+      failedIds: [],
       ingress: target.route === undefined ? undefined : new IngressLog(now()),
       statuses: new Set([target.status]),
     }));
@@ -113,6 +115,7 @@ export class Traffic implements Disposable {
         recovered: !this.#unrecovered.has(each),
         ...each.log.summary(),
         ...(judged && { judged: figuresOf(judged) }),
+        ...(each.failedIds.length > 0 && { failed_request_ids: [...each.failedIds] }),
         ...each.traces.summary(),
       };
     });
@@ -134,7 +137,7 @@ export class Traffic implements Disposable {
   }
 
   /** The timeout bounds the number of open requests. */
-  async #send({ target, log, traces, ingress, statuses }: Measured): Promise<void> {
+  async #send({ target, log, traces, failedIds, ingress, statuses }: Measured): Promise<void> {
     const logged = log.begin(this.#nowAfterStall());
     const endAtIngress = ingress?.begin(logged.sentAt);
     const trace: RequestTrace = { id: randomBytes(16).toString("hex"), progress: "unreachable" };
@@ -145,6 +148,9 @@ export class Traffic implements Disposable {
     const [{ sentAt }, now] = [logged, this.#nowAfterStall()];
     log.end(logged, now, failure);
     endAtIngress?.(now, failure, typeof result === "number");
+    // An ingress does not record a status below 500, although the drill may count it as a failure.
+    const isRecorded = typeof result === "string" || result >= 500;
+    if (isRecorded && trace.requestId !== undefined && failedIds.length < reportLimits.requestIds) failedIds.push(trace.requestId);
     traces.add({ traceId: trace.id, sentAt, durationMs: now - sentAt, hasFailed: failure !== undefined, progress: trace.progress });
   }
 

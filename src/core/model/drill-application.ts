@@ -4,13 +4,20 @@
  */
 
 /** A report that is stored in the cluster may be abridged further. */
-export const reportLimits = Object.freeze({ urls: 50, intervals: 100 });
+export const reportLimits = Object.freeze({ urls: 50, intervals: 100, requestIds: 20 });
 
 /**
  * A drill names the trace of each request in this header, and an ingress returns it if it traces the request. With a `traceparent`, the trace
  * would lack its root, and an application would sample every request even if the ingress does not.
  */
 export const TRACE_ID_HEADER = "mesarch-trace-id";
+
+/** An ingress returns the id that it has given a request in this header. */
+export const REQUEST_ID_HEADER = "x-request-id";
+
+export function isRequestId(value: unknown): value is string {
+  return typeof value === "string" && /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(value);
+}
 
 export interface Interval {
   readonly from_ms: number;
@@ -73,6 +80,8 @@ export interface UrlReport extends RequestFigures {
   readonly outages: readonly Outage[];
   /** The time in which the drill's own process stalled, and sent no requests. */
   readonly unmeasured_ms: number;
+  /** The ids that an ingress has given the first failed requests that it records. Absent if there is none. */
+  readonly failed_request_ids?: readonly string[];
   /** Each id is absent if its request was not traced. `slowest` is the slowest request that succeeded. Earlier releases omit the field. */
   readonly trace_ids?: { readonly first_failed?: string; readonly slowest?: string };
   /** Some request got no connection, or lost it before a response. Spans may be lost with an ingress, so `trace_ids` is then empty. */

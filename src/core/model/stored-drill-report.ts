@@ -2,6 +2,7 @@
 import { longestIntervals, missesObjective, type UrlObjectives, type UrlReport } from "./drill-application.ts";
 import { type DrillReport, verdicts } from "./drill-report.ts";
 import { utf8Length } from "./ids.ts";
+import { type Check, isBoolean, isNumber, isObject, isString, listOf, objectWith, optional } from "./shape-checks.ts";
 
 /** All reports together fit into one response. */
 export const storedReportLimits = Object.freeze({ count: 50, bytes: 16 * 1024 });
@@ -36,7 +37,11 @@ function abridge(report: DrillReport, length: number): DrillReport {
 function abridgeUrls(urls: readonly UrlReport[], objectives: UrlObjectives, length: number): UrlReport[] {
   const rank = (url: UrlReport): number => (url.recovered ? Number(missesObjective(url, objectives)) : 2);
   const worstFirst = urls.toSorted((a, b) => rank(b) - rank(a) || b.longest_outage_ms - a.longest_outage_ms);
-  return worstFirst.slice(0, length).map((url) => ({ ...url, outages: longestIntervals(url.outages, length) }));
+  return worstFirst.slice(0, length).map((url) => ({
+    ...url,
+    outages: longestIntervals(url.outages, length),
+    ...(url.failed_request_ids && { failed_request_ids: url.failed_request_ids.slice(0, length) }),
+  }));
 }
 
 /** Returns undefined unless the command line and the UI can show it. The fields and kinds of later releases are accepted. */
@@ -49,26 +54,8 @@ export function decodeReport(json: string): DrillReport | undefined {
   }
 }
 
-type Check = (value: unknown) => boolean;
-
-const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null;
-const isString = (value: unknown): value is string => typeof value === "string";
-const isNumber: Check = Number.isFinite;
-const isBoolean: Check = (value) => typeof value === "boolean";
 const isTime: Check = (value) => value === null || isNumber(value);
 const isPhases: Check = (value) => isObject(value) && Object.values(value).every(isNumber);
-
-function optional(check: Check): Check {
-  return (value) => value === undefined || check(value);
-}
-
-function listOf(check: Check): Check {
-  return (value) => Array.isArray(value) && value.every(check);
-}
-
-function objectWith(fields: Readonly<Record<string, Check>>): Check {
-  return (value) => isObject(value) && Object.entries(fields).every(([name, check]) => check(value[name]));
-}
 
 const isCounts = objectWith({
   running_before: isNumber,
@@ -97,6 +84,7 @@ const isUrl = objectWith({
   recovered: isBoolean,
   outages: listOf(objectWith({ ...interval, failed: isNumber, reason: isString })),
   unmeasured_ms: isNumber,
+  failed_request_ids: optional(listOf(isString)),
   trace_ids: optional(objectWith({ first_failed: optional(isString), slowest: optional(isString) })),
 });
 

@@ -50,6 +50,14 @@ export interface TrafficReport {
   readonly services: readonly ServiceRates[];
   /** For the services that the last response named in `countInstancesOf`. */
   readonly instances?: InstanceTotals | undefined;
+  /** For the same services: the latest few failures of each version. */
+  readonly failedRequests?: readonly FailedRequestId[] | undefined;
+}
+
+export interface FailedRequestId {
+  readonly id: string;
+  /** The instance of the request's last attempt. */
+  readonly taskId: string;
 }
 
 /** Totals, and not averages: the framework subtracts those of the previous report, so a lost or repeated one changes no sum. */

@@ -24,7 +24,7 @@ export interface RoutedService {
   readonly pools: readonly Pool[];
   /** The ids of backends that an ingress may keep, but not add (28.6). Releases up to 0.7.0 ignore it. */
   readonly unverified?: readonly string[] | undefined;
-  /** Only for an ingress that traces requests: the hosts that were lost with instances whose indexes are not ready again. */
+  /** The hosts that were lost with instances whose indexes are not ready again. */
   readonly lostHosts?: readonly LostHost[] | undefined;
 }
 
@@ -111,9 +111,10 @@ export interface Backend {
   /** An IPv4 or IPv6 address. */
   readonly address: string;
   readonly port: number;
-  /** Only an ingress that traces requests gets the instance's task and the name of its host. */
+  /** For spans and the records of failed requests: the instance's task, the name of its host, and its `runVersion`. */
   readonly taskId?: string | undefined;
   readonly host?: string | undefined;
+  readonly version?: string | undefined;
 }
 
 /** Both are PEM that the framework has parsed and encoded again, and the key belongs to the first certificate. */
@@ -129,7 +130,7 @@ export interface IngressStatus {
   /** Undefined if it does not listen for that protocol. */
   readonly httpPort?: number | undefined;
   readonly httpsPort?: number | undefined;
-  /** It needs the parts of the table that only spans use. Releases up to 0.8.0 do not send it. */
+  /** It needs the key with which ingresses sign their choice of traces. Releases up to 0.8.0 do not send it. */
   readonly tracesRequests?: boolean | undefined;
   /** That of the running worker, such as `2.6`. Releases up to 0.7.0 do not send it. */
   readonly haproxyVersion?: string | undefined;

@@ -15,7 +15,7 @@ import { maxClients, maxConnections } from "./max-connections.ts";
 import { ACCESS_MAP, CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
 import { maxFirstSteps } from "./passthrough-config.ts";
 import { PASSWORD_ENGINE, PASSWORD_ENGINE_FILE, passwordSections } from "./password-rules.ts";
-import { ringSections } from "./trace-rules.ts";
+import { RING_SECTIONS } from "./request-rules.ts";
 import { UPGRADES_SECTION } from "./upgrades.ts";
 
 /** With the default connect timeout, the attempts last longer than the cluster takes to notice a silent host. */
@@ -49,7 +49,7 @@ export function* configFiles(
   const frontends = [...ownFrontends(plan, settings, hasTable), successor(settings), secondStep(settings)];
   const backends = [passwordSections(settings), ...pools(plan, settings), ...keepAliveSections(keepAlive.addresses, plan.slotCount, settings)];
   const tables = [SHARES_TABLE, GRPC_ERRORS_SECTION, UPGRADES_SECTION];
-  yield [CONFIG_FILE, lines([preamble(plan, settings), ...frontends, ...backends, ...tables, ...ringSections(settings)])];
+  yield [CONFIG_FILE, lines([preamble(plan, settings), ...frontends, ...backends, ...tables, RING_SECTIONS])];
 }
 
 export function bufferBytes(maxHeaderSize: number): number {

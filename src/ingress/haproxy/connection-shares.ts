@@ -6,6 +6,7 @@ import { reserveFor } from "../../util/base/reserve.ts";
 import { SEVERAL_OWNERS } from "../owner-map.ts";
 import type { IngressSettings } from "../settings.ts";
 import { mapFile } from "./names.ts";
+import { errorPage } from "./responses.ts";
 
 /** More than the number of routes, each of which could have its own owner. */
 export const SHARES_TABLE = `
@@ -23,8 +24,7 @@ function shareRules(prefix: string, backend: string, refusal: string, { connecti
 
 /** The refusal also closes the client's connection, which would otherwise stay open without being counted. */
 export function httpShareRules(settings: IngressSettings): string {
-  const text = String.raw`"the owner of this service has too many open requests\n"`;
-  const refusal = `deny status 503 content-type text/plain string ${text} hdr cache-control no-store hdr connection close`;
+  const refusal = `deny ${errorPage(503, "the owner of this service has too many open requests")} hdr connection close`;
   return shareRules("http-request", "var(txn.backend)", refusal, settings);
 }
 

@@ -5,7 +5,7 @@ import { GRPC_ERROR_RULE } from "./grpc-errors.ts";
 import { ACCESS_MAP, mapFile, SECOND_STEP } from "./names.ts";
 import { CHALLENGE, FITS_CHECK, IS_VERIFIED, PASSWORD_BACKEND } from "./password-rules.ts";
 import { PREFIX_RESPONSE_RULES } from "./prefix-responses.ts";
-import { respond } from "./responses.ts";
+import { refuse } from "./responses.ts";
 
 /** It bounds the work of finding a path's usual spelling. */
 const MAX_CHECKED_PATH = 4_096;
@@ -32,18 +32,18 @@ export function featureChecks(responseTimeoutMs: number): string {
   return indented([
     "http-request set-var(txn.route) var(txn.backend)",
     ...fields,
-    `${respond(404, "no service has a route for this host and path")} if ${has("except")} { str(.),concat(,txn.host),map_end(${mapFile("reserved")}) -m found }`,
+    `${refuse(404, "no service has a route for this host and path")} if ${has("except")} { str(.),concat(,txn.host),map_end(${mapFile("reserved")}) -m found }`,
     // A gRPC client may be silent for as long as its server. HAProxy 2.6 lacks this action, and does not end such a stream.
     ".if version_atleast(2.9)",
     `http-request set-timeout client ${Math.ceil(responseTimeoutMs)} if ${has("h2c")}`,
     ".endif",
     ...spellingRules(),
-    `${respond(503, "this route is closed")} if { var(txn.allow) -m str ${CLOSED} }`,
+    `${refuse(503, "this route is closed")} if { var(txn.allow) -m str ${CLOSED} }`,
     // The ingress has set this header. `txn.client` may be a string, and `ipmask` would turn some IPv6 addresses into IPv4.
-    ...addressRules("http-request", "req.hdr_ip(x-real-ip)", respond(403, "your address may not use this route")),
+    ...addressRules("http-request", "req.hdr_ip(x-real-ip)", refuse(403, "your address may not use this route")),
     ...passwordRules(),
     ...redirectRules(),
-    `${respond(503, "this route is closed")} if { var(txn.backend) -m str ${CLOSED} }`,
+    `${refuse(503, "this route is closed")} if { var(txn.backend) -m str ${CLOSED} }`,
   ]);
 }
 
@@ -60,20 +60,20 @@ export function featureChanges(): string {
 
 /** A service may read //admin, /%61dmin or /admin;x as /admin. If that path has a protected route, no shorter route may pass it on. */
 function spellingRules(): string[] {
-  const refuse = `${respond(400, "the path is ambiguous; write it without empty segments, parameters or needless escapes")} if ${has("length")}`;
+  const ambiguous = `${refuse(400, "the path is ambiguous; write it without empty segments, parameters or needless escapes")} if ${has("length")}`;
   // Example: /%41dmin;x//./users is decoded to /admin;x//./users/. The first expression removes ;x and the second joins //./ into one slash.
   const normalize = String.raw`url_dec,lower,concat(/),regsub("[;#[:cntrl:]][^/\x5c]*","",g),regsub("[/\x5c][/\x5c.]*[/\x5c]|\x5c","/",g)`;
   return [
-    `${respond(414, "the path is too long")} if ${has("length")} { path_len gt ${MAX_CHECKED_PATH} }`,
+    `${refuse(414, "the path is too long")} if ${has("length")} { path_len gt ${MAX_CHECKED_PATH} }`,
     // URL parsers take the segment after two slashes for a host name. So /a and http://shop/a pass, but //a and http://shop//a do not.
-    String.raw`${refuse} !{ url_reg -i '^(https?://[^/?#]*)?/([^/]|$)' }`,
+    String.raw`${ambiguous} !{ url_reg -i '^(https?://[^/?#]*)?/([^/]|$)' }`,
     // Some services take a backslash for a slash, and end a path at NUL.
-    String.raw`${refuse} { path_sub '\' %00 }`,
+    String.raw`${ambiguous} { path_sub '\' %00 }`,
     // Services differ in whether an escaped slash ends a parameter.
-    `${refuse} { path_sub -i ; %3b } { path_sub -i %2f %5c }`,
+    `${ambiguous} { path_sub -i ; %3b } { path_sub -i %2f %5c }`,
     `http-request set-var(txn.usual) 'path,${normalize}' if ${has("length")}`,
-    `${refuse} ! ${has("usual")}`,
-    `${refuse} { var(txn.site),concat(,txn.usual),map_beg(${mapFile("protected")}),sub(txn.length) gt 0 }`,
+    `${ambiguous} ! ${has("usual")}`,
+    `${ambiguous} { var(txn.site),concat(,txn.usual),map_beg(${mapFile("protected")}),sub(txn.length) gt 0 }`,
   ];
 }
 

@@ -7,10 +7,11 @@ import { IS_GRPC_CALL, reroutingServers } from "./http2.ts";
 import { clientLimitRules } from "./max-connections.ts";
 import { CERTIFICATE_LIST, FLAGS_FILE, FRONTEND_PREFIX, mapFile, READINESS, READY, SUCCESSOR } from "./names.ts";
 import { MISDIRECTED_RULE, passthroughRules, TERMINATION_SOCKET } from "./passthrough-config.ts";
+import { firstRequestRules, laterRequestRules } from "./request-rules.ts";
 import { respond } from "./responses.ts";
 import { routingRules } from "./routing-rules.ts";
 import { READINESS_BACKEND, READINESS_RULES, SECOND_STEP_SOCKET, secondStepBackend } from "./second-step.ts";
-import { firstTraceRules, laterTraceRules, passOnTrace } from "./trace-rules.ts";
+import { passOnTrace } from "./trace-rules.ts";
 
 /** HAProxy's usual formats, between the client's address and the service. */
 const HTTP_FIELDS = "%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/%Ta %ST %B %CC %CS %tsc %ac/%fc/%bc/%sc/%rc %sq/%bq %hr %hs %{+Q}r";
@@ -69,7 +70,7 @@ function* httpsFrontends({ hasPassthrough, ports }: Plan, settings: IngressSetti
 }
 
 function clientRules(scheme: "http" | "https", settings: IngressSettings, siteRules: readonly string[] = []): string[] {
-  return [forwardingRules(scheme, settings).join("\n") + firstTraceRules(settings, HTTP_SERVICE), routingRules(settings, "first", siteRules)];
+  return [...forwardingRules(scheme, settings), firstRequestRules(settings, HTTP_SERVICE), routingRules(settings, "first", siteRules)];
 }
 
 function healthFrontend({ ports }: Plan, settings: IngressSettings, hasTable: boolean): string {
@@ -124,9 +125,8 @@ ${reroutingServers("current", IS_GRPC_CALL)}
 frontend from-old-workers
   bind unix@successor.sock mode 600
 ${settings.accessLog === undefined ? "  no log" : LOG_RULES.http.join("\n").replace("%cp", "0")}
-  # HAProxy loads only the maps that its configuration names, and the access log may be off.
-  acl has_service be_name,map_str(${mapFile("services")}) -m found
-  http-request set-var(txn.client) req.hdr_ip(x-real-ip)${laterTraceRules(settings, HTTP_SERVICE)}
+  http-request set-var(txn.client) req.hdr_ip(x-real-ip)
+${laterRequestRules(settings, HTTP_SERVICE)}
 ${routingRules(settings, "second")}`;
 }
 
@@ -138,6 +138,7 @@ frontend second-step
   bind ${SECOND_STEP_SOCKET} mode 600 accept-proxy
 ${settings.accessLog === undefined ? "  no log" : LOG_RULES.http.join("\n").replace("%ft", `${FRONTEND_PREFIX}%fp`)}
 ${READINESS_RULES}
-  http-request set-var(txn.client) req.hdr_ip(x-real-ip)${laterTraceRules(settings, HTTP_SERVICE)}
+  http-request set-var(txn.client) req.hdr_ip(x-real-ip)
+${laterRequestRules(settings, HTTP_SERVICE)}
 ${routingRules(settings, "second")}`;
 }

@@ -18,8 +18,8 @@
 import type { IngressSettings } from "../settings.ts";
 import { KEEP_ALIVE_MAP, KEEP_ALIVE_PREFIX, TURNS_TABLE } from "./names.ts";
 import { PASSIVE_CHECK } from "./passive-check.ts";
+import { RETRY_RULES } from "./request-rules.ts";
 import { PASS_ON_CANCELLATION } from "./second-step.ts";
-import { retryTraceRules } from "./trace-rules.ts";
 
 export interface Lane {
   /** The start of its backends' names. */
@@ -93,7 +93,8 @@ backend ${TURNS_TABLE}
 
 frontend retries
   bind unix@retry.sock mode 600 accept-proxy
-  no log${retryTraceRules(settings)}
+  no log
+${RETRY_RULES}
   use_backend %[fc_pp_unique_id,map_str(${KEEP_ALIVE_MAP})]`;
   const userTimeoutMs = Math.max(MIN_USER_TIMEOUT_MS, Math.ceil(CONNECT_TIMEOUTS_PER_USER_TIMEOUT * settings.connectTimeoutMs));
   yield* laneBackends(READS, addresses, READ_RULES, userTimeoutMs);

@@ -14,12 +14,12 @@ import { tcpShareRules } from "./connection-shares.ts";
 import { TCP_ADDRESS_RULES } from "./feature-rules.ts";
 import { maxClients } from "./max-connections.ts";
 import { mapFile, TERMINATION } from "./names.ts";
-import { respond } from "./responses.ts";
+import { refuse } from "./responses.ts";
 
 export const TERMINATION_SOCKET = "unix@termination.sock";
 
 /** A browser may reuse a connection for every name of its wildcard certificate. After this response, it opens another one. */
-export const MISDIRECTED_RULE = `${respond(421, "this host needs a connection of its own")} if { var(txn.site),map_str(${mapFile("passthrough")}) -m found }`;
+export const MISDIRECTED_RULE = `${refuse(421, "this host needs a connection of its own")} if { var(txn.site),map_str(${mapFile("passthrough")}) -m found }`;
 
 /** A connection that takes the second step counts twice, and would never get it if the first steps had used up HAProxy's limit. */
 export function maxFirstSteps(portCount: number): number {

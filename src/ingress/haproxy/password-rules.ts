@@ -8,12 +8,12 @@ import { DIGEST_BYTES } from "../../frameworks/routing/table.ts";
 import type { IngressSettings } from "../settings.ts";
 import { reroutingServers, STAYS_ON_HTTP2 } from "./http2.ts";
 import { CONFIG_DIRECTORY } from "./names.ts";
-import { respond } from "./responses.ts";
+import { refuse } from "./responses.ts";
 import { passOnTrace } from "./trace-rules.ts";
 
 export const PASSWORD_SOCKET = "passwords.sock";
 export const PASSWORD_BACKEND = "passwords";
-export const CHALLENGE = `${respond(401, "this route needs a user name and a password")} hdr www-authenticate 'Basic realm="restricted", charset="UTF-8"'`;
+export const CHALLENGE = `${refuse(401, "this route needs a user name and a password")} hdr www-authenticate 'Basic realm="restricted", charset="UTF-8"'`;
 export const IS_VERIFIED = `{ var(txn.digest),in_table(${PASSWORD_BACKEND}) }`;
 /** The limits of htpasswd, which also bound the work of a check. */
 export const FITS_CHECK = "{ http_auth_user -m len le 255 } { http_auth_pass -m len le 255 }";
@@ -41,7 +41,7 @@ backend ${PASSWORD_BACKEND}${passOnTrace(settings)}
   filter spoe engine passwords config ${PASSWORD_ENGINE_FILE}
   http-request send-spoe-group passwords check
   ${CHALLENGE} if { var(txn.passwords.verdict) -m str wrong }
-  ${respond(503, "the password cannot be checked now")} hdr retry-after 5 unless { var(txn.passwords.verdict) -m str right }
+  ${refuse(503, "the password cannot be checked now")} hdr retry-after 5 unless { var(txn.passwords.verdict) -m str right }
   http-request track-sc1 var(txn.digest)
   # The second pass writes the access log.
   http-response set-log-level silent

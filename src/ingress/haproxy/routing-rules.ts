@@ -6,7 +6,7 @@ import { IS_H2C } from "./grpc-errors.ts";
 import { BACKEND_CHOICE, serverChoice } from "./keep-alive-config.ts";
 import { FLAGS_FILE, mapFile, SUCCESSOR } from "./names.ts";
 import { MISDIRECTED_RULE } from "./passthrough-config.ts";
-import { respond } from "./responses.ts";
+import { refuse } from "./responses.ts";
 import { FIRST_STEP_RULES, ONE_STEP_RULE } from "./second-step.ts";
 
 /**
@@ -29,7 +29,7 @@ export function routingRules(settings: IngressSettings, step: "first" | "second"
   const admission = step === "first" ? `${httpShareRules(settings)}\n${FIRST_STEP_RULES}` : httpShareRules(settings);
   return String.raw`  http-request allow if { stopping } !{ str(last),map_str(${FLAGS_FILE}) -m found }
   http-request return status 200 content-type text/plain lf-string %[${challenge}] if { ${challenge} -m found }
-  ${respond(400, "the path must not have a .. segment")} if { path_reg -i '(/|\\|%2f|%5c)(\.|%2e){2}($|[/;\\]|%2f|%5c)' }
+  ${refuse(400, "the path must not have a .. segment")} if { path_reg -i '(/|\\|%2f|%5c)(\.|%2e){2}($|[/;\\]|%2f|%5c)' }
   http-request set-var(txn.scheme) req.fhdr(host),lower,set-var(txn.host),${trySite}
   http-request set-var(txn.scheme) 'var(txn.host),regsub("\.?(:[0-9]*)?$",""),set-var(txn.host),${trySite}' unless { var(txn.scheme) -m found }
   http-request set-var(txn.scheme) 'var(txn.host),regsub("^[a-z0-9_-]+","*"),${trySite}' unless { var(txn.scheme) -m found }
@@ -43,7 +43,7 @@ ${serverChoice()}
   http-request allow if { var(txn.server) -m found } || { var(txn.backend) -m beg slot- }
   # A connection from before the host's TLS passthrough.
   ${MISDIRECTED_RULE} !{ var(txn.backend) -m found }
-  ${respond(404, "no service has a route for this host and path")} unless { var(txn.backend) -m found }
+  ${refuse(404, "no service has a route for this host and path")} unless { var(txn.backend) -m found }
 ${featureChecks(settings.responseTimeoutMs)}
 ${admission}
 ${featureChanges()}

@@ -20,6 +20,7 @@ import type { IngressSettings } from "../settings.ts";
 import { httpShareRules } from "./connection-shares.ts";
 import { STAYS_ON_HTTP2 } from "./http2.ts";
 import { READINESS, RELAY, SECOND_STEP } from "./names.ts";
+import { READ_ID_RULES } from "./request-rules.ts";
 import { respond } from "./responses.ts";
 import { passOnTrace } from "./trace-rules.ts";
 
@@ -109,6 +110,7 @@ listen ${RELAY}
   bind ${RELAY_SOCKET} mode 600 accept-proxy
   no log
   ${serverTimeout(settings)}
+${READ_ID_RULES}
   http-request set-var(txn.backend) req.fhdr(${SLOT_HEADER})
   http-request del-header ${SLOT_HEADER}
 ${httpShareRules(settings)}

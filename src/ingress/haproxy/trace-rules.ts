@@ -2,12 +2,9 @@
  * The part of HAProxy's configuration that traces requests. It needs no filter, so any build of HAProxy will do:
  *
  *     client ──> port-80 ── CONTEXT_HEADER ──> second-step ── traceparent ──> instance
- *                   │                               │
- *                   └────────── log line ───────────┴──> ring <── spans.sock <── daemon
  *
- * The frontend of the client chooses the request, and gives it a span id. The frontend that would write its access log raises the line to
- * the level that the ring takes. The fields of the span are the line's structured data, which the access log does not show.
- * A full ring drops lines, so no request waits for the daemon.
+ * The frontend of the client chooses the request, and gives it a span id. Each frontend raises the request's log line to the level at which
+ * it reaches the daemon; see request-rules.ts.
  *
  *     the request's traceparent     from a trusted client                 from any other
  *     none, or invalid              by the share, as a new trace          the same
@@ -17,11 +14,8 @@
  */
 import { TRACE_ID_HEADER } from "../../core/model/drill-application.ts";
 import type { IngressSettings, TraceSettings } from "../settings.ts";
-import { KEEP_ALIVE_MAP, mapFile } from "./names.ts";
 import { IS_CONTINUED, IS_DECLINED, readMarkRules, writeMarkRules } from "./trace-marks.ts";
 
-export const RING = "spans";
-export const SPAN_SOCKET = "spans.sock";
 /** As the id of a parent, it means that the span is a root. */
 export const NO_PARENT = "0".repeat(16);
 
@@ -30,39 +24,31 @@ const CONTEXT_HEADER = "x-forwarded-mesarch-trace";
 const CONTEXT = "^[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}-[0-9a-f]{16}-[0-9]{16}$";
 const TRACE_ID = "(?!0{32})[0-9a-f]{32}";
 /** Only versions after 00 may have further fields. */
-const TRACEPARENT = `^(?!ff|00.{54})[0-9a-f]{2}-${TRACE_ID}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}($|-)`;
-const MAX_LINE_BYTES = 4_096;
-/** About 4,000 lines. */
-const RING_BYTES = 1024 * 1024;
+export const TRACEPARENT = `^(?!ff|00.{54})[0-9a-f]{2}-${TRACE_ID}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}($|-)`;
 const SHARE_PRECISION = 1_000_000_000;
-/** Any other method is the client's own text. */
-const METHODS = "GET HEAD POST PUT PATCH DELETE OPTIONS CONNECT TRACE";
 
-const IS_TRACED = "{ var(txn.trace) -m found }";
+export const IS_TRACED = "{ var(txn.trace) -m found }";
 const IS_CHOSEN = "{ var(txn.chosen) -m found }";
 const HAS_INCOMING = "{ var(txn.incoming) -m found }";
 const HAS_TRACEPARENT = "{ req.fhdr(traceparent) -m found }";
 const IS_SAMPLED = "{ var(txn.incoming) -m reg [13579bdf]$ }";
 
+const LINE_RULES = [
+  `http-request set-log-level notice if ${IS_TRACED}`,
+  `http-request set-var(txn.protocol) req.hdr(x-forwarded-proto,-1) if ${IS_TRACED} { req.hdr(x-forwarded-proto,-1) -m str http https }`,
+  // A redirect to HTTPS comes before the routing sets it.
+  `http-request set-var(txn.path) path if ${IS_TRACED}`,
+];
+
 const hasOne = (header: string, pattern: string): string => `{ req.fhdr(${header}) -m reg '${pattern}' } { req.fhdr_cnt(${header}) eq 1 }`;
 const randomId = (bytes: number): string => `uuid,sha1,bytes(0,${bytes}),hex,lower`;
-/** The result continues the previous line of the configuration, which so stays the same without tracing. */
-const appended = (rules: readonly string[]): string => rules.map((rule) => `\n  ${rule}`).join("");
 
-export function ringSections({ tracing }: IngressSettings): string[] {
+/** For a frontend of clients, after `forwardingRules`. */
+export function firstTraceRules({ tracing }: IngressSettings): string[] {
   if (tracing === undefined) return [];
-  return [
-    `\nglobal${appended([`stats socket unix@${SPAN_SOCKET} mode 600 level operator`])}`,
-    `\nring ${RING}${appended(["format rfc5424", `maxlen ${MAX_LINE_BYTES}`, `size ${RING_BYTES}`])}`,
-  ];
-}
-
-/** For a frontend of clients, after `forwardingRules`. `service` is the log format of the service's id. */
-export function firstTraceRules({ tracing, accessLog }: IngressSettings, service: string): string {
-  if (tracing === undefined) return "";
   // The flag "random" is passed on.
   const flags = "0%[var(txn.incoming),field(3,-),hex2i,and(2),or(1)]";
-  return appended([
+  return [
     `http-request del-header ${CONTEXT_HEADER}`,
     // `txn.incoming` is TRACE_ID-PARENT_ID-FLAGS.
     `http-request set-var(txn.incoming) req.fhdr(traceparent),bytes(3,52) if ${hasOne("traceparent", TRACEPARENT)}`,
@@ -77,33 +63,23 @@ export function firstTraceRules({ tracing, accessLog }: IngressSettings, service
     `http-request set-header traceparent 00-%[var(txn.trace),field(1,-)]-%[var(txn.trace),field(4,-)]-${flags} if ${IS_CHOSEN}`,
     ...writeMarkRules(IS_CHOSEN, `! ${IS_CHOSEN} ${HAS_TRACEPARENT} ${IS_SAMPLED} || ! ${IS_CHOSEN} ${HAS_TRACEPARENT} ! ${HAS_INCOMING}`),
     `http-after-response set-header ${TRACE_ID_HEADER} %[var(txn.asked)] if { var(txn.asked) -m found } ${IS_CHOSEN}`,
-    ...lineRules(accessLog, service),
-  ]);
+    ...LINE_RULES,
+  ];
 }
 
 /** For a frontend that routes a request again. */
-export function laterTraceRules({ tracing, accessLog }: IngressSettings, service: string): string {
-  if (tracing === undefined) return "";
-  return appended([
+export function laterTraceRules({ tracing }: IngressSettings): string[] {
+  if (tracing === undefined) return [];
+  return [
     `http-request set-var(txn.trace) req.fhdr(${CONTEXT_HEADER}) if ${hasOne(CONTEXT_HEADER, CONTEXT)}`,
     `http-request del-header ${CONTEXT_HEADER}`,
-    ...lineRules(accessLog, service),
-  ]);
+    ...LINE_RULES,
+  ];
 }
 
-/** For a backend that leads to such a frontend. */
+/** For a backend that leads to such a frontend. The result continues the previous line of the configuration. */
 export function passOnTrace({ tracing }: IngressSettings): string {
-  return tracing === undefined ? "" : appended([`http-request set-header ${CONTEXT_HEADER} %[var(txn.trace)] if ${IS_TRACED}`]);
-}
-
-/** For the frontend of retries. It gets a request as the instance does, so it reports all that have a traceparent. */
-export function retryTraceRules({ tracing }: IngressSettings): string {
-  if (tracing === undefined) return "";
-  return appended([
-    ...logToRing(undefined, "retry %[var(txn.span)] %s %rc %ts"),
-    `http-request set-var(txn.span) req.fhdr(traceparent),field(3,-) if ${hasOne("traceparent", TRACEPARENT)}`,
-    "http-request set-log-level notice if { var(txn.span) -m found }",
-  ]);
+  return tracing === undefined ? "" : `\n  http-request set-header ${CONTEXT_HEADER} %[var(txn.trace)] if ${IS_TRACED}`;
 }
 
 /** They set `txn.chosen`. */
@@ -129,29 +105,5 @@ function limitedChoice(name: string, condition: string, rate: number): string[] 
   return [
     `http-request set-var(${count}) date,set-var(${second}),mul(0) if ${condition} ${isNewSecond}`,
     `http-request set-var(txn.chosen) bool(1) if ${condition} { var(${count}),add(1),set-var(${count}) -m int le ${rate} }`,
-  ];
-}
-
-/** spans/lines.ts reads these fields. */
-function lineRules(accessLog: string | undefined, service: string): string[] {
-  const route = `%[var(txn.site),concat(,txn.path,/),map_beg(${mapFile("route-names")})]`;
-  const keepAliveInstance = `%[var(txn.server),map_str(${KEEP_ALIVE_MAP})]`;
-  const fields = `%[var(txn.trace)] %[date(0,us)] %[var(txn.method)] %[var(txn.protocol)] ${route} ${service} %b %s ${keepAliveInstance} %ST %rc %ts`;
-  return [
-    ...logToRing(accessLog, `request ${fields}`),
-    `http-request set-log-level notice if ${IS_TRACED}`,
-    `http-request set-var(txn.method) method if ${IS_TRACED} { method ${METHODS} }`,
-    `http-request set-var(txn.protocol) req.hdr(x-forwarded-proto,-1) if ${IS_TRACED} { req.hdr(x-forwarded-proto,-1) -m str http https }`,
-    // A redirect to HTTPS comes before the routing sets it.
-    `http-request set-var(txn.path) path if ${IS_TRACED}`,
-  ];
-}
-
-/** Without an access log, HAProxy would still format a line for each request, only to drop it. */
-function logToRing(accessLog: string | undefined, fields: string): string[] {
-  return [
-    `log ring@${RING} len ${MAX_LINE_BYTES} local0 notice`,
-    `log-format-sd '[ ${fields} ]'`,
-    ...(accessLog === undefined ? ["log-format -", "http-request set-log-level silent"] : []),
   ];
 }

@@ -36,6 +36,12 @@ export class InstanceDirectory {
     this.#services = services;
   }
 
+  /** Returns undefined for a service that is not in the table. */
+  owner(serviceId: string | undefined): string | undefined {
+    const service = serviceId === undefined ? undefined : this.#services.get(serviceId);
+    return service && (service.owner ?? "");
+  }
+
   backend(serviceId: string, address: string): Backend | undefined {
     const service = this.#services.get(serviceId);
     return (service && backendsOf(service).get(address)) ?? this.#formerBackends.get(`${serviceId} ${address}`);

@@ -1,5 +1,5 @@
 /**
- * Follows the ring of each HAProxy worker, and records the spans of its lines.
+ * Follows the ring of each HAProxy worker, and records the spans and the failures of its lines.
  *
  * A ring could also connect to the daemon. But HAProxy 2.6 then uses a whole core while the daemon is down, and a worker closes that
  * connection at a reload, before its last requests have ended.
@@ -8,15 +8,13 @@ import { open } from "node:fs/promises";
 import { connect } from "node:net";
 import { join } from "node:path";
 import type { RoutingTable } from "../../frameworks/routing/table.ts";
-import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { delay, repeat } from "../../util/async/abort.ts";
 import { systemClock } from "../../util/async/clock.ts";
-import { inTurns } from "../../util/async/in-turns.ts";
+import { inTurns, runInTurns } from "../../util/async/in-turns.ts";
+import { type RecorderOptions, RequestRecorder } from "../failures/request-recorder.ts";
 import { MAX_SOCKET_PATH_BYTES } from "../haproxy/control.ts";
-import { RING, SPAN_SOCKET } from "../haproxy/trace-rules.ts";
-import { InstanceDirectory } from "./directory.ts";
-import { parseLine } from "./lines.ts";
-import { recordSpan, TracedRequests } from "./request-spans.ts";
+import { RING, SPAN_SOCKET } from "../haproxy/request-rules.ts";
+import { isDropNotice, parseLine } from "./lines.ts";
 
 const POLL_MS = 200;
 const TURN_MS = 5;
@@ -25,47 +23,67 @@ const BATCH_BYTES = 16 * 1024;
 const BATCH_MS = 100;
 /** A connection keeps its worker alive, so that of an old worker is closed after this time. */
 const OLD_WORKER_MS = 10_000;
+const NEWLINE = 10;
 
-export interface SpanOptions {
+export interface SpanOptions extends RecorderOptions {
   readonly ingress: { readonly directory: string; readonly workerPid: number | undefined; readonly table: RoutingTable | undefined };
-  readonly telemetry: Pick<Telemetry, "startSpan">;
-  /** Called for each span for which there is no room. */
-  readonly onDropped: () => void;
+}
+
+/** One connection to a worker's ring. */
+interface Reader {
+  readonly pid: number | undefined;
+  readonly closer: AbortController;
+  /** The latest end of a request that has been read from this worker, in Unix milliseconds. */
+  readUntil: number;
 }
 
 /** Resolves after the signal has fired, and the waiting spans have been recorded. */
-export async function followSpans({ ingress, telemetry, onDropped }: SpanOptions, signal: AbortSignal): Promise<void> {
+export async function followSpans({ ingress, ...options }: SpanOptions, signal: AbortSignal): Promise<void> {
+  // An earlier daemon may have recorded the lines up to here.
   const startedAt = Date.now();
-  const requests = new TracedRequests();
-  const directory = new InstanceDirectory();
-  function record(now: number): Promise<void> {
-    if (ingress.table !== undefined) directory.update(ingress.table, Date.now());
-    return inTurns(systemClock, TURN_MS, requests.takeDue(now), (each) => recordSpan(telemetry, each, directory));
+  const recorder = new RequestRecorder(options);
+  function updateTable(): void {
+    if (ingress.table !== undefined) recorder.setTable(ingress.table, Date.now());
   }
-  function receive(text: string): void {
-    const line = parseLine(text);
-    // An earlier daemon may have recorded it.
-    if (line === undefined || (line.kind === "request" && line.endTime < startedAt)) return;
-    if (!requests.add(line, performance.now())) onDropped();
+  function finish(now: number): Promise<void> {
+    updateTable();
+    return runInTurns(systemClock, TURN_MS, recorder.finishDue(now));
+  }
+  /** Each connection begins with all lines that the ring still has. */
+  function read(reader: Reader): Promise<void> {
+    // The clock may have been set back.
+    const skipUntil = Math.min(reader.readUntil, Date.now());
+    let isRepeating = true;
+    return readRing(ingress.directory, reader.closer.signal, (text) => {
+      const line = parseLine(text);
+      if (line === undefined) return !isRepeating && isDropNotice(text) ? options.failures.noteGap(Date.now()) : undefined;
+      if (line.kind === "request") {
+        if (line.endTime <= skipUntil) return;
+        isRepeating = false;
+        reader.readUntil = Math.max(reader.readUntil, line.endTime);
+      }
+      updateTable();
+      recorder.add(line, performance.now());
+    });
   }
 
-  let current: { readonly pid: number | undefined; readonly closer: AbortController } | undefined;
+  let current: Reader | undefined;
   await repeat(signal, systemClock, async () => {
     const pid = ingress.workerPid ?? current?.pid;
     if (current === undefined || current.closer.signal.aborted || current.pid !== pid) {
-      const [previous, closer] = [current?.closer, new AbortController()];
-      if (previous?.signal.aborted === false) void closeLater(previous, signal);
-      current = { pid, closer };
+      const [previous, closer] = [current, new AbortController()];
+      if (previous?.closer.signal.aborted === false) void closeLater(previous.closer, signal);
+      current = { pid, closer, readUntil: previous !== undefined && previous.pid === pid ? previous.readUntil : startedAt };
       // It fails while HAProxy is down, or still has a configuration without the socket.
-      void readRing(ingress.directory, receive, closer.signal)
+      void read(current)
         .catch(() => {})
         .finally(() => closer.abort());
     }
-    await record(performance.now());
+    await finish(performance.now());
     return POLL_MS;
   });
   current?.closer.abort();
-  await record(Infinity);
+  await finish(Infinity);
 }
 
 async function closeLater(closer: AbortController, signal: AbortSignal): Promise<void> {
@@ -74,18 +92,28 @@ async function closeLater(closer: AbortController, signal: AbortSignal): Promise
 }
 
 /** Reads all lines that the current worker's ring still has, and then the new ones. HAProxy closes an idle connection. */
-async function readRing(directory: string, receive: (line: string) => void, signal: AbortSignal): Promise<void> {
+async function readRing(directory: string, signal: AbortSignal, receive: (line: string) => void): Promise<void> {
   const path = join(directory, SPAN_SOCKET);
   await using handle = Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES ? await open(directory, "r") : undefined;
   // Without a buffer, the socket is read only on demand.
   const options = { signal, readableHighWaterMark: 0 };
   const socket = connect({ path: handle === undefined ? path : `/proc/self/fd/${handle.fd}/${SPAN_SOCKET}`, ...options });
   socket.write(`show events ${RING} -w\n`);
-  let rest = "";
-  for await (const chunk of socket.setEncoding("latin1")) {
-    const lines = `${rest}${chunk}`.split("\n");
-    rest = lines.pop()!;
-    await inTurns(systemClock, TURN_MS, lines, receive);
-    if ((chunk as string).length < BATCH_BYTES) await delay(BATCH_MS, signal);
+  let rest: Buffer = Buffer.alloc(0);
+  for await (const chunk of socket as AsyncIterable<Buffer>) {
+    const bytes = Buffer.concat([rest, chunk]);
+    const end = bytes.lastIndexOf(NEWLINE) + 1;
+    rest = bytes.subarray(end);
+    await inTurns(systemClock, TURN_MS, linesOf(bytes.subarray(0, end)), receive);
+    if (chunk.length < BATCH_BYTES) await delay(BATCH_MS, signal);
+  }
+}
+
+/** Each line is decoded by itself. As a slice of one long string, a single record would keep the whole chunk in memory. */
+function* linesOf(bytes: Buffer): Generator<string> {
+  for (let start = 0; start < bytes.length;) {
+    const end = bytes.indexOf(NEWLINE, start);
+    yield bytes.toString("latin1", start, end);
+    start = end + 1;
   }
 }

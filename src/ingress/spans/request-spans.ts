@@ -11,12 +11,13 @@
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { causeOf, describeCause, NORMAL_END, type Outcome } from "./causes.ts";
 import type { InstanceDirectory } from "./directory.ts";
-import type { Attempts, RequestLine, RetryLine } from "./lines.ts";
+import { type Attempts, isFailure, type RequestLine, type RetryLine } from "./lines.ts";
 
 export const JOIN_MS = 1_000;
 /** So about this many spans can be recorded a second. */
 export const MAX_PENDING = 5_000;
-/** More than a ring's lines. */
+/** The owners' budgets limit the failures that get a record, so they need not compete with traced requests. */
+const ROOM_FOR_FAILURES = 25_000;
 const MAX_REMEMBERED = 10_000;
 const SAMPLED_FLAG = 1;
 const RANDOM_FLAG = 2;
@@ -28,37 +29,49 @@ export interface TracedRequest {
 }
 
 export class TracedRequests {
-  /** By span id, oldest first. */
+  /** By request id, oldest first. */
   readonly #pending = new Map<string, { outer: RequestLine; inner: RequestLine; readonly dueAt: number }>();
-  /** By span id. These wait for as long as there is room, because a slow client delays the outer line. */
+  /** By request id. These wait for as long as there is room, because a slow client delays the outer line. */
   readonly #retries = new Map<string, RetryLine>();
-  /** The ids of the latest spans. A late line, or one that is read again after a reconnection, must not become a second span. */
-  readonly #recorded = new Set<string>();
+  /** The ids of the latest requests. A late line must not become a second span. */
+  readonly #finished = new Set<string>();
 
-  /** Returns false if there is no room for the line's request. */
-  add(line: RequestLine | RetryLine, now: number): boolean {
-    if (line.kind === "retry") {
-      dropOldest(this.#retries.set(line.spanId, line));
-      return true;
-    }
-    if (this.#recorded.has(line.spanId)) return true;
-    const known = this.#pending.get(line.spanId);
+  isPending(id: string): boolean {
+    return this.#pending.has(id);
+  }
+
+  isFinished(id: string): boolean {
+    return this.#finished.has(id);
+  }
+
+  addRetry(line: RetryLine): void {
+    dropOldest(this.#retries.set(line.id, line));
+  }
+
+  /** Returns the lines of the request so far, or undefined if there is no room for it. */
+  add(line: RequestLine, now: number, hasRecord: boolean): TracedRequest | undefined {
+    const known = this.#pending.get(line.id);
     if (known !== undefined) known[line.isHandedOn ? "outer" : "inner"] = line;
-    else if (this.#pending.size < MAX_PENDING) this.#pending.set(line.spanId, { outer: line, inner: line, dueAt: now + JOIN_MS });
-    else return false;
-    return true;
+    else if (this.#pending.size >= MAX_PENDING + (hasRecord ? ROOM_FOR_FAILURES : 0)) return undefined;
+    else this.#pending.set(line.id, { outer: line, inner: line, dueAt: now + JOIN_MS });
+    return this.#joined(line.id);
   }
 
   /** Removes and yields the requests that have waited long enough. */
   *takeDue(now: number): Generator<TracedRequest> {
-    for (const [spanId, { outer, inner, dueAt }] of this.#pending) {
+    for (const [id, { dueAt }] of this.#pending) {
       if (dueAt > now) return;
-      const retry = inner.hasRetryLine ? this.#retries.get(spanId) : undefined;
-      this.#pending.delete(spanId);
-      this.#retries.delete(spanId);
-      dropOldest(this.#recorded.add(spanId));
-      yield { outer, inner, retry };
+      const request = this.#joined(id);
+      this.#pending.delete(id);
+      this.#retries.delete(id);
+      dropOldest(this.#finished.add(id));
+      yield request;
     }
+  }
+
+  #joined(id: string): TracedRequest {
+    const { outer, inner } = this.#pending.get(id)!;
+    return { outer, inner, retry: inner.hasRetryLine ? this.#retries.get(id) : undefined };
   }
 }
 
@@ -66,7 +79,7 @@ function dropOldest(collection: Map<string, unknown> | Set<string>): void {
   if (collection.size > MAX_REMEMBERED) collection.delete(collection.keys().next().value!);
 }
 
-function outcomeOf({ outer, inner, retry }: TracedRequest): Outcome {
+export function outcomeOf({ outer, inner, retry }: TracedRequest): Outcome {
   return {
     service: inner.service ?? outer.service,
     startTime: outer.startTime,
@@ -81,7 +94,8 @@ function outcomeOf({ outer, inner, retry }: TracedRequest): Outcome {
 
 export function recordSpan(telemetry: Pick<Telemetry, "startSpan">, request: TracedRequest, directory: InstanceDirectory): void {
   const { outer, inner } = request;
-  const { traceId, parentId, spanId, flags, method, status, startTime, endTime } = outer;
+  const { context, method, status, startTime, endTime } = outer;
+  const { traceId, parentId, spanId, flags } = context;
   const route = inner.route ?? outer.route;
   const outcome = outcomeOf(request);
   const { state } = outcome;
@@ -98,7 +112,10 @@ export function recordSpan(telemetry: Pick<Telemetry, "startSpan">, request: Tra
       "server.address": route?.host,
       "http.route": route?.path,
       "http.response.status_code": status,
+      "mesarch.request.id": outer.id,
+      "mesarch.request.client_id": outer.clientId,
       "mesarch.service.id": outcome.service,
+      "mesarch.service.version": cause.last?.version,
       "mesarch.ingress.instance": outcome.instance,
       "mesarch.host.name": cause.last?.host,
       "mesos.task.id": cause.last?.taskId,
@@ -112,8 +129,7 @@ export function recordSpan(telemetry: Pick<Telemetry, "startSpan">, request: Tra
     },
   });
   const fail = (type: string, message: string): void => span.fail(Object.assign(new Error(message + describeCause(cause)), { name: type }), endTime);
-  // A state that begins with S or s is a failure or a timeout of the instance, which can also break off a response of 200.
   if (status !== undefined && status >= 500) fail(String(status), `the response had the status ${status}`);
-  else if (/^s/i.test(state)) fail(state, "the instance did not complete its response");
+  else if (isFailure(status, state)) fail(state, "the instance did not complete its response");
   else span.end(undefined, endTime);
 }

@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
@@ -16,7 +17,7 @@ import { findTargets, request } from "../../../src/cli/drill/request-targets.ts"
 import { RequestTraces } from "../../../src/cli/drill/request-traces.ts";
 import { drillScreen } from "../../../src/cli/drill/show.ts";
 import { runCli } from "../../../src/cli/program.ts";
-import { sampleReport, sampleTraffic } from "../../support/fakes/drill-report.ts";
+import { sampleReport } from "../../support/fakes/drill-report.ts";
 import { memoryIo } from "../../support/fakes/memory-io.ts";
 import { selfSigned } from "../../support/self-signed.ts";
 import { eventually } from "../../support/time/eventually.ts";
@@ -133,7 +134,7 @@ test("by default 1% of the requests may fail, without the outages that --max-out
   );
 });
 
-test("the report has the trace ids of the first failed and the slowest request if the server confirms them, and otherwise a remedy", async (t) => {
+test("the report has the trace ids of the first failed and the slowest request if the server confirms them", async (t) => {
   const screenOf = ({ facts }) => drillScreen({ ...sampleReport(), ...facts });
   async function drill(confirms) {
     const ids = [];
@@ -149,7 +150,6 @@ test("the report has the trace ids of the first failed and the slowest request i
     await eventually("the slow response", () => application.facts.urls[0].sent >= 90);
     t.deepEqual(application.facts.urls[0].trace_ids, confirms ? { first_failed: ids[59], slowest: ids[44] } : {});
     t.is(screenOf(application).includes(`traces: first failed ${ids[59]}; slowest ${ids[44]}`), confirms);
-    t.is(screenOf(application).includes("trace-clients"), !confirms);
   }
   await Promise.all([drill(true), drill(false)]);
 });
@@ -190,10 +190,21 @@ test("a request has not reached the server if its connection is refused or dropp
   t.is(await progressOf("http", (await freePorts(1))[0]), "unreachable");
 });
 
-test("the terminal advises on tracing only for a failed request that could have had a trace", (t) => {
-  const advises = (url) =>
-    drillScreen(sampleReport("x", [{}], { urls: [{ ...sampleTraffic.urls[1], trace_ids: {}, ...url }] })).includes("trace-clients");
-  t.deepEqual([{}, { failed: 0 }, { was_unreachable: true }].map(advises), [true, false, false]);
+test("the report has the ids of the failed requests that an ingress records, without any tracing", async (t) => {
+  const ids = [];
+  const statuses = { 50: 503, 51: 404, 52: 500, 54: 502 };
+  const server = createServer((_, response) => {
+    const count = ids.push(randomUUID());
+    response.writeHead(statuses[count] ?? 200, { "x-request-id": count === 52 ? "not of an ingress" : ids.at(-1) });
+    if (count === 53) response.write("half", () => response.destroy());
+    else response.end();
+  });
+  await using application = await watch(`http://127.0.0.1:${await listen(t, server)}/`);
+  await eventually("the failures", () => application.facts.urls[0].failed === 5);
+  const recorded = [ids[49], ids[52], ids[53]];
+  t.deepEqual(application.facts.urls[0].failed_request_ids.toSorted(), recorded.toSorted());
+  const screen = drillScreen({ ...sampleReport(), ...application.facts });
+  for (const text of [...recorded, "mesarch trace request"]) t.true(screen.includes(text), text);
 });
 
 test("a URL that still fails at the end, and a failed check, break the application", async (t) => {

@@ -130,6 +130,9 @@ test("30.2: a bad version reaches only its canary and is rolled back, and a good
   t.not(bad.code, 0);
   t.regex(bad.err, /was rolled back: the canary failed (\d+) of \1 requests, and the earlier version 0 of \d+/);
   t.deepEqual(await stopLoad(), ["200 old", "500 bad"]);
+  const [, failedId] = /for mesarch trace request: ([\w-]{36})/.exec(bad.err);
+  const canaryTask = startsOf("web").find(({ version }) => version === "bad").taskId;
+  t.regex((await cluster.command("trace", "request", failedId)).out, new RegExp(`responded with 500[^]*Instance +${canaryTask} `));
   t.deepEqual([indexesOf("web", "bad"), versionsOf("web", await viewOf("web"))], [1, ["old", "old", "old"]]);
 
   stopLoad = startLoad(t, "web");

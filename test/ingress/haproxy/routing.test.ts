@@ -48,7 +48,8 @@ test("only a trusted proxy can set the forwarding headers", async (t) => {
   const names = ["Forwarded", "X-Forwarded-Host", "X-Forwarded-Prefix", "X_Forwarded_For", "X-Real-IP", "Proxy"];
   const claimed = { "x-forwarded-for": "192.0.2.1, 192.0.2.2", "x-forwarded-proto": "https", "x-forwarded-port": "443" };
   const headers = { ...Object.fromEntries(names.map((name) => [name, "forged"])), ...claimed };
-  t.deepEqual(JSON.parse(await rig.get("a.test/headers", { headers })), {
+  const response = await rig.request("a.test/headers", { headers });
+  t.deepEqual(JSON.parse(response.body), {
     connection: "close",
     host: "a.test",
     "x-forwarded-for": LOOPBACK,
@@ -56,6 +57,7 @@ test("only a trusted proxy can set the forwarding headers", async (t) => {
     "x-forwarded-port": String(rig.options.httpPort),
     "x-forwarded-proto": "http",
     "x-real-ip": LOOPBACK,
+    "x-request-id": response.headers["x-request-id"],
   });
   t.is(await rig.get("tls.test", { headers }), 308);
   t.like(JSON.parse(await rig.get("tls.test/headers", { headers, localAddress: "127.0.0.2" })), { ...claimed, "x-real-ip": "192.0.2.2" });

@@ -20,7 +20,11 @@ test("an owner at its share gets 503 on all its routes until a request ends, and
   const slow = Array.from({ length: 24 }, (_, i) => rig.get("slow.test/hold", { method: i < 10 ? "POST" : "GET" }));
   await eventually("24 held requests", () => rig.held.length === 24);
   const refused = await rig.request("chat.test", { agent: new Agent({ keepAlive: true }) });
-  t.like(refused, { status: 503, body: "the owner of this service has too many open requests\n", headers: { connection: "close" } });
+  t.like(refused, {
+    status: 503,
+    body: `the owner of this service has too many open requests\nrequest id: ${refused.headers["x-request-id"]}\n`,
+    headers: { connection: "close" },
+  });
   const socket = connect(port, LOOPBACK).on("error", () => {});
   await new Promise((closed) => socket.resume().once("close", closed));
 

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import ava from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { parsePasswords } from "../../../src/frameworks/services/features/routes/machine/password-files.ts";
+import { FailureLog } from "../../../src/ingress/failures/failure-log.ts";
 import { servePasswords } from "../../../src/ingress/passwords/server.ts";
 import { followSpans } from "../../../src/ingress/spans/follow.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
@@ -29,7 +30,8 @@ async function openTraced(t, tracing = {}, settings = {}) {
   /** Returns a function that stops it. */
   function follow() {
     const stopping = new AbortController();
-    const following = followSpans({ ingress: rig.ingress, telemetry, onDropped: () => t.fail("a span was dropped") }, stopping.signal);
+    const onDropped = () => t.fail("a span was dropped");
+    const following = followSpans({ ingress: rig.ingress, telemetry, failures: new FailureLog(0), onDropped }, stopping.signal);
     const stop = () => (stopping.abort(), following);
     t.teardown(stop);
     return stop;
@@ -369,7 +371,7 @@ test("no request waits for a daemon that has stalled, and the next daemon repeat
   const stalled = connect(`/proc/self/fd/${directory.fd}/spans.sock`);
   stalled.write("show events spans -w\n");
   await once(stalled, "readable");
-  for (let count = 0; count < 800; count++) t.is(await rig.get(target), "web");
+  for (let count = 0; count < 2_000; count++) t.is(await rig.get(target), "web");
   stalled.destroy();
 
   const restartedAt = Date.now();
@@ -415,6 +417,6 @@ test("without tracing, no file of HAProxy's configuration has a part of it", asy
   const rig = await openRig(t);
   await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
   const directory = join(rig.options.directory, "haproxy-config");
-  t.notRegex(readdirSync(directory).join(), /route-names|trace/);
-  t.notRegex(readFileSync(join(directory, "haproxy.cfg"), "utf8"), /trace|span|\bring\b|route-names/);
+  t.notRegex(readdirSync(directory).join(), /trace/);
+  t.notRegex(readFileSync(join(directory, "haproxy.cfg"), "utf8"), /tracestate|txn\.chosen|mesarch-trace/);
 });

@@ -262,6 +262,8 @@ inBrowser("a secret is set, and a service that uses it shows its logs and events
   // The use of the processor is a rate, so it needs one more sample.
   await page.getByRole("group", { name: "CPU" }).waitFor();
   t.deepEqual(await page.locator(".metric h3").allInnerTexts(), ["CPU", "Memory", "Instances"]);
+  await follow(tab, "Errors");
+  await page.getByText("It is not known whether requests have failed.").waitFor();
   await follow(tab, "Events");
   for (const [action, event] of [
     ["Suspend", "scaled from 2 to 0"],

@@ -13,6 +13,8 @@ const SHARED_ROUTES: ReadonlySet<string> = new Set([
   "GET /mesarch/v1/services",
   "GET /mesarch/v1/services/*",
   "GET /mesarch/v1/events/*",
+  "GET /mesarch/v1/errors/*",
+  "GET /mesarch/v1/failed-requests",
   "GET /mesarch/v1/routes",
   "GET /mesarch/v1/kept-definitions/*",
   "PUT /mesarch/v1/services",

@@ -10,6 +10,7 @@ import { discoveryRoutes, type NamesContext } from "../features/names/endpoints.
 import { failingJobRoutes, type FailingJobsContext } from "../features/notifications/failing-jobs.ts";
 import { imageRoutes, type ImagesContext } from "../features/images/endpoints.ts";
 import { jobAccess, networkAccess } from "./job-access.ts";
+import { failedRequestRoutes } from "../features/requests/endpoints.ts";
 import { routingRoutes } from "../features/routes/endpoints.ts";
 import { type UsageContext, usageRoutes } from "../features/usage/endpoints.ts";
 import { type ApplyContext, applyRoutes } from "./apply.ts";
@@ -25,6 +26,7 @@ export const allRoutes: Routes<Context> = {
   ...canaryRoutes,
   ...discoveryRoutes,
   ...channelRoutes,
+  ...failedRequestRoutes,
   ...failingJobRoutes,
   ...imageRoutes,
   ...routingRoutes,

@@ -11,6 +11,7 @@ import { withDeadline } from "../../../util/async/abort.ts";
 import type { Framework } from "../../common/framework.ts";
 import { hostFramework, type HostOptions } from "../../common/host.ts";
 import { readOutputEnd } from "../../common/output-end.ts";
+import { INQUIRY_PATH } from "../../routing/failed-requests.ts";
 import { FEED_PATH } from "../../routing/feed.ts";
 import { startIssuer } from "../features/routes/acme/issuer.ts";
 import { startAlerts } from "../features/notifications/alerts/start.ts";
@@ -32,6 +33,7 @@ import { HostAccessFollower } from "../features/names/dns/host-access.ts";
 import { ImageStore, type ImageStoreOptions } from "../features/images/image-store.ts";
 import { JobImages } from "../features/images/job-images.ts";
 import { POLL_MS, SYNC_PATH } from "../features/images/standby.ts";
+import { inquiryEndpoint } from "../features/requests/endpoints.ts";
 import { liveIngresses } from "../features/routes/machine/ingresses.ts";
 import { measureServices } from "../metrics.ts";
 import { runHeartbeats } from "../features/notifications/channels/heartbeat.ts";
@@ -144,8 +146,8 @@ export function servicesFramework(
       { path: GROUP_TABLES_PATH, handle: (request) => groupTables(current.services, request) },
       { path: NETWORK_POLICIES_PATH, handle: (request) => policiesForAgent(current.services, request) },
     ],
-    peerEndpoints: [...images.peerEndpoints, ...usageStore.peerEndpoints],
-    longPolls: [FEED_PATH, ANSWERS_PATH, SYNC_PATH],
+    peerEndpoints: [...images.peerEndpoints, ...usageStore.peerEndpoints, inquiryEndpoint(() => current.services)],
+    longPolls: [FEED_PATH, INQUIRY_PATH, ANSWERS_PATH, SYNC_PATH],
     acceptsDeployers: true,
     async start(term, { log, count, principal, url, cluster, exportFailure, spans }) {
       const { signal, session } = term;

@@ -17,6 +17,7 @@ import { AutoscalingStat } from "./autoscaling.tsx";
 import { CanaryCard } from "./canary.tsx";
 import { Instances } from "./instances.tsx";
 import { Restart, RollBack, Scale, SuspendOrResume } from "./service-actions.tsx";
+import { ServiceErrors } from "./service-errors.tsx";
 import { ServiceEvents } from "./service-events.tsx";
 import { ServiceLogs } from "./service-logs.tsx";
 import { Problems } from "./service-problems.tsx";
@@ -32,6 +33,7 @@ const TABS = {
   instances: "Instances",
   usage: "Usage",
   logs: "Logs",
+  errors: "Errors",
   events: "Events",
   versions: "Versions",
   definition: "Definition",
@@ -106,6 +108,7 @@ function Details({ service }: Props): JSX.Element {
       {tab === "instances" && <Instances service={service} />}
       {tab === "usage" && <ServiceUsage service={service} />}
       {tab === "logs" && <ServiceLogs service={service} />}
+      {tab === "errors" && <ServiceErrors id={service.id} />}
       {tab === "events" && <ServiceEvents id={service.id} />}
       {tab === "versions" && <Versions service={service} />}
       {tab === "definition" && <Definition service={service} />}

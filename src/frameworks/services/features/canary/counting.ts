@@ -10,6 +10,7 @@ import { type LastReport, type Observation, Observations } from "./observation.t
 
 /** An ingress usually reports every 5 s. In a large cluster, the limit is at least two of its longer intervals. */
 const SILENCE_MS = 30_000;
+const MAX_NAMED_REQUESTS = 3;
 
 /** The counts that one instance has added between two reports. */
 interface Change {
@@ -26,6 +27,7 @@ export function countRequests(state: State, report: TrafficReport, intervalMs: n
   const key = ingressKey(report);
   if (!live.has(key)) return [];
   const byBackend = new Map(report.instances?.totals.map((total) => [total.id, fromReport(total)]));
+  const failedByTask = Map.groupBy(report.failedRequests ?? [], ({ taskId }) => taskId);
   for (const [service, observation] of byService) {
     for (const each of observation.reports.keys()) if (!live.has(each)) observation.reports.delete(each);
     if (report.instances === undefined) continue;
@@ -37,6 +39,9 @@ export function countRequests(state: State, report: TrafficReport, intervalMs: n
     const changes = last?.epoch === epoch ? differences(service, last, totals) : [];
     const added = { canary: sumOfSide(changes, "canary"), earlier: sumOfSide(changes, "earlier") };
     observation.total = sumOf([observation.total, added]);
+    const failing = changes.filter(({ side, counts }) => side === "canary" && failuresOf(counts) > 0);
+    const failed = failing.flatMap(({ taskId }) => failedByTask.get(taskId) ?? []).map(({ id }) => id);
+    observation.failedRequests = [...new Set([...observation.failedRequests, ...failed])].slice(-MAX_NAMED_REQUESTS);
     observation.reports.set(key, {
       at: state.now,
       expiresAt: state.now + Math.max(SILENCE_MS, 2 * intervalMs),

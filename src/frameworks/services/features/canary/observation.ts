@@ -14,6 +14,8 @@ export interface Observation {
   /** The last counts that were dropped because both versions failed. It is cleared when new ones allow a verdict. */
   outage: Comparison | undefined;
   undecidedSince: number | undefined;
+  /** The ids of the canary's latest few failed requests. */
+  failedRequests: readonly string[];
   /** By `ingressKey`. */
   readonly reports: Map<string, LastReport>;
 }
@@ -44,7 +46,7 @@ export function observationOf(state: State, service: Service): Observation | und
   if (isSuspended || !hasCanary(service) || !isDeploying(service) || modeOf(service) !== "rolling") return void byService.delete(service);
   const attemptId = attemptOf(service);
   if (byService.get(service)?.attemptId !== attemptId) {
-    const empty = { total: NO_COMPARISON, readySince: undefined, outage: undefined, undecidedSince: undefined };
+    const empty = { total: NO_COMPARISON, readySince: undefined, outage: undefined, undecidedSince: undefined, failedRequests: [] };
     byService.set(service, { ...empty, attemptId, startedAt: state.now, reports: new Map() });
   }
   return byService.get(service);
@@ -52,6 +54,6 @@ export function observationOf(state: State, service: Service): Observation | und
 
 /** A common outage must count neither for nor against the canary afterwards. */
 export function beginAgain(observation: Observation, now: number): void {
-  Object.assign(observation, { total: NO_COMPARISON, outage: observation.total, readySince: now });
+  Object.assign(observation, { total: NO_COMPARISON, outage: observation.total, readySince: now, failedRequests: [] });
   for (const { counted } of observation.reports.values()) counted.clear();
 }

@@ -48,7 +48,8 @@ export function reviewCanary(state: State, service: Service): void {
   if (verdict.kind === "pass") return promoteCanary(state, service, observation, undefined);
   if (verdict.kind === "fail") {
     const crashes = (): string => `the canary failed ${CRASH_LOOP_FAILURES} times in a row: ${causeOf(service.lastFailure!)}`;
-    return rejectCanary(state, service, observation, verdict.cause === "errors" ? describeRequests(facts.traffic!) : crashes());
+    const errors = (): string => describeRequests(facts.traffic!) + nameFailures(observation);
+    return rejectCanary(state, service, observation, verdict.cause === "errors" ? errors() : crashes());
   }
   const hasNewCounts = (cause: Doubt): boolean => cause === "trailers" && requestsOf(observation.total.canary) >= MIN_REQUESTS;
   if (verdict.kind !== "undecided" || OWN_FAULTS.has(verdict.cause) || hasNewCounts(verdict.cause)) observation.outage = undefined;
@@ -102,4 +103,8 @@ function describeRequests({ total: { canary, earlier }, mayUseGrpc }: Traffic): 
   const [failures, requests] = [failuresOf(canary), requestsOf(canary)];
   if (failures === 0 && mayUseGrpc) return `no failure was seen in the canary's ${requests} requests, without gRPC errors in trailers`;
   return `the canary failed ${failures} of ${requests} requests, and the earlier version ${failuresOf(earlier)} of ${requestsOf(earlier)}`;
+}
+
+function nameFailures({ failedRequests: ids }: Observation): string {
+  return ids.length === 0 ? "" : `; for mesarch trace request: ${ids.join(", ")}`;
 }

@@ -1,6 +1,15 @@
 /** Reads the bodies of usage reports. They are frequent and can be large, so they do not go through the reader of definitions. */
+import { isRequestId } from "../../../../core/model/drill-application.ts";
 import { portsError } from "../../../../core/model/network/public-ports.ts";
-import type { Hang, InstanceTotals, Outcomes, TaskUsageReport, TrafficReport, VolumeUsage } from "../../../../core/model/usage-reports.ts";
+import type {
+  FailedRequestId,
+  Hang,
+  InstanceTotals,
+  Outcomes,
+  TaskUsageReport,
+  TrafficReport,
+  VolumeUsage,
+} from "../../../../core/model/usage-reports.ts";
 import { type ApiRequest, MesarchError } from "../../../../sdk/index.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -25,7 +34,7 @@ export function readTaskUsageReport(request: ApiRequest): TaskUsageReport {
 }
 
 export function readTrafficReport(request: ApiRequest): TrafficReport {
-  const { host, httpPort, httpsPort, services, instances } = readBody(request);
+  const { host, httpPort, httpsPort, services, instances, failedRequests } = readBody(request);
   return {
     host: text(host),
     httpPort: optionalAmount(httpPort),
@@ -37,6 +46,7 @@ export function readTrafficReport(request: ApiRequest): TrafficReport {
       ...(hang !== undefined && { hang: readHang(object(hang)) }),
     })),
     ...(instances !== undefined && { instances: readInstanceTotals(object(instances)) }),
+    ...(failedRequests !== undefined && { failedRequests: list(failedRequests).map(readFailedRequest) }),
   };
 }
 
@@ -51,6 +61,10 @@ function readInstanceTotals({ epoch, totals }: Fields): InstanceTotals {
       outcomes: readOutcomes(object(outcomes)),
     })),
   };
+}
+
+function readFailedRequest({ id, taskId }: Fields): FailedRequestId {
+  return { id: isRequestId(id) ? id : refuse("the id of a request"), taskId: text(taskId) };
 }
 
 function readOutcomes({ attempts, responses, redirects, clientErrors, grpcErrors, open }: Fields): Outcomes {

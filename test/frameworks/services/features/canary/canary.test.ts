@@ -33,6 +33,13 @@ test("30.2: a version that answers with errors reaches only its canary, and is r
   t.like(serviceProblems(world.service(), world.now), [{ kind: "rollout", cause: `the last change was rolled back: ${message}` }]);
 });
 
+test("a rollback names a few of the canary's failed requests, and none of the earlier version", (t) => {
+  const world = released("bad");
+  world.failedIdsOf = (cmd) => [1, 2, 3, 4].map((number) => `${cmd}-${number}`);
+  world.passUntil(isOver(world));
+  t.regex(world.service().rollout.failure.message, /0 of 200; for mesarch trace request: bad-2, bad-3, bad-4$/);
+});
+
 test("30.2: a good version is promoted when its time is over, which may exceed the deadline", (t) => {
   const world = released("good", { progressDeadlineSeconds: 20 }, 55_000);
   t.deepEqual(world.serving, MIXED);

@@ -26,6 +26,8 @@ export class World extends SilentCluster {
   counted = [];
   /** Totals from a real ingress, which replace the made-up ones. */
   measured = undefined;
+  /** Returns the ids of the failed requests that the ingress names for an instance with this command. */
+  failedIdsOf = (_cmd) => [];
   /** Returns the outcomes that an instance adds in one report. */
   outcomesOf = ({ requests, unanswered }) => ({ attempts: requests, responses: requests - unanswered });
 
@@ -104,8 +106,9 @@ export class World extends SilentCluster {
       return this.totals.get(taskId);
     });
     const instances = this.counted.includes("/web") ? (this.measured ?? { epoch: "1", totals }) : undefined;
+    const failedRequests = [...this.totals.keys()].flatMap((taskId) => this.failedIdsOf(this.commandOf(taskId)).map((id) => ({ id, taskId })));
     this.counted = this.machine.command(this.now, (state) =>
-      countRequests(state, { host: "a", httpPort: 80, services: [], instances }, this.intervalMs),
+      countRequests(state, { host: "a", httpPort: 80, services: [], instances, failedRequests }, this.intervalMs),
     );
   }
 }

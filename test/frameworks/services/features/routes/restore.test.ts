@@ -103,7 +103,8 @@ test("if the backup's version never becomes ready, the newer one stays in the ta
   cluster.run(70 * SECOND);
   t.is(cluster.fewest, 3);
   const { entries } = cluster.machine.command(cluster.now, (state) => feedPage(state, undefined));
-  t.deepEqual(new Set(entries.find(({ kind }) => kind === "services").value.pools[0].backends), new Set(before));
+  const routed = before.map(({ id, address, port }) => ({ id, address, port }));
+  t.deepEqual(new Set(entries.find(({ kind }) => kind === "services").value.pools[0].backends), new Set(routed));
   const ready = cluster.lookUp("web").instances.filter(({ isReady }) => isReady);
   t.deepEqual(new Set(ready.map(({ ports }) => ports[0].port + ports[0].address)), new Set(before.map(({ port, address }) => port + address)));
   t.deepEqual(cluster.service().notices.find(({ code }) => code === "orphans").indexes, [0, 1, 2]);

@@ -24,7 +24,7 @@ export function feedPage(state: State, received: FeedPosition | undefined, trace
   let cost = 0;
   let { revision } = log;
   for (const change of log.after(from.revision)) {
-    const entry = change.kind === "certificates" ? certificateEntry(state, change, sentHosts) : entryOf(state, change, tracesRequests);
+    const entry = change.kind === "certificates" ? certificateEntry(state, change, sentHosts) : entryOf(state, change);
     entries.push(entry);
     cost += costOf(entry);
     if (cost < PAGE_COST) continue;
@@ -36,10 +36,10 @@ export function feedPage(state: State, received: FeedPosition | undefined, trace
   return tracesRequests ? { ...page, traceKey } : page;
 }
 
-function entryOf(state: State, { kind, key }: Change, tracesRequests: boolean): FeedEntry {
+function entryOf(state: State, { kind, key }: Change): FeedEntry {
   if (kind === "services") {
     const value = routedService(state, key);
-    return { kind, key, value: tracesRequests && value !== undefined ? withHosts(state, key, value) : value };
+    return { kind, key, value: value && withHosts(state, key, value) };
   }
   if (kind === "survivors") return { kind, key, value: survivorsOf(state, key) };
   if (kind === "acceptedLineages") return { kind, key, value: true };

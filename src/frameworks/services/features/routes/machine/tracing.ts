@@ -1,4 +1,4 @@
-/** The parts of the feed that only an ingress with spans needs: the key of its marks, and the hosts of instances. */
+/** The parts of the feed for spans and the records of failed requests: the key of the ingresses' marks, and the hosts of instances. */
 import type { RoutedService } from "../../../../routing/table.ts";
 import { parseRecord } from "../../../machine/records.ts";
 import type { State } from "../../../machine/state.ts";
@@ -25,17 +25,18 @@ export function loadTraceKey(state: State, value: Uint8Array): string {
   return "";
 }
 
-/** Without a key, no ingress has ever asked for lost hosts. */
 export function publishLostHosts(state: State): void {
   const { changedServices } = state.of(Vacancies);
-  const { traceKey, claimsByService, log } = state.of(RoutingState);
-  for (const id of changedServices) if (traceKey !== undefined && claimsByService.has(id)) log.record("services", id);
+  const { claimsByService, log } = state.of(RoutingState);
+  for (const id of changedServices) if (claimsByService.has(id)) log.record("services", id);
   changedServices.clear();
 }
 
 export function withHosts(state: State, id: string, routed: RoutedService): RoutedService {
   const records = state.services.get(id)!.instances.values();
-  const tasks = new Map(records.map(({ record: { taskId, launch } }) => [backendId(taskId), { taskId, host: launch?.host }]));
+  const tasks = new Map(
+    records.map(({ record: { taskId, launch, runVersion: version } }) => [backendId(taskId), { taskId, host: launch?.host, version }]),
+  );
   const pools = routed.pools.map((pool) => ({ ...pool, backends: pool.backends.map((backend) => ({ ...backend, ...tasks.get(backend.id) })) }));
   const lostHosts = lostHostsOf(state, id);
   return { ...routed, pools, ...(lostHosts.length > 0 && { lostHosts }) };
