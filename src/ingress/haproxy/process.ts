@@ -33,6 +33,8 @@ const PARALLEL_WRITES = 16;
 const KILL_AFTER_MS = 10_000;
 /** By default, glibc returns HAProxy's large buffers to the kernel as soon as they are free, and the next request faults them in again. */
 const MALLOC_SETTINGS = { MALLOC_TRIM_THRESHOLD_: String(2 ** 25), MALLOC_MMAP_THRESHOLD_: String(2 ** 22), MALLOC_TOP_PAD_: String(2 ** 22) };
+/** A request allocates the value of each variable. By default, a thread keeps only seven free blocks of each size. */
+const SMALL_BLOCK_CACHE = { GLIBC_TUNABLES: "glibc.malloc.tcache_count=512" };
 
 export class Haproxy {
   readonly control: Control;
@@ -124,7 +126,7 @@ export class Haproxy {
     const command = [program, "-W", "-S", `unix@${MASTER_SOCKET},mode,600`, "-f", this.#path(CONFIG_FILE)];
     const child = spawn("/bin/sh", ["-c", `${NO_MEMORY_IN_CORE_FILES}; read -r line && exec "$@" </dev/null`, "sh", ...command], {
       cwd: this.#directory,
-      env: { PATH: SYSTEM_PATH, ...MALLOC_SETTINGS },
+      env: { PATH: SYSTEM_PATH, ...MALLOC_SETTINGS, ...SMALL_BLOCK_CACHE },
       detached: true,
       stdio: ["pipe", log.fd, log.fd],
     });
