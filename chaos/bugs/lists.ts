@@ -7,6 +7,7 @@ import { plantedBugs } from "./seeds.ts";
 import type { PlantedBug } from "./seeds/planted-bug.ts";
 import { storyBugs } from "./stories.ts";
 import { clockBugs } from "./tests/clocks.ts";
+import { historyBugs } from "./tests/history.ts";
 import { homeBugs } from "./tests/homes.ts";
 import { idBugs } from "./tests/ids.ts";
 import { machineBugs } from "./tests/machines.ts";
@@ -25,6 +26,7 @@ export const LISTS: Readonly<Record<string, readonly KnownBug[]>> = {
   seeds: plantedBugs.map(bySeeds),
   stories: storyBugs.map(byStories),
   room: [...roomBugs, ...homeBugs].map(byTest),
+  history: historyBugs.map(byTest),
   clocks: clockBugs.map(byTest),
   machines: [...machineBugs, ...taskOutputBugs, ...idBugs, ...secretBugs, ...traceBugs, ...rollbackBugs].map(byTest),
   real: [...clusterBugs, ...frameworkBugs, ...userFrameworkBugs].map(byRealRun),

@@ -44,6 +44,7 @@ export const commands: readonly CommandEntry[] = [
   { name: "notify", summary: "report problems to a webhook, a chat or a mail address; call a heartbeat URL", group: inspect, load: () => import("./commands/notify.ts") },
   { name: "top", summary: "show the agents, frameworks or tasks that use the most CPU or memory", group: inspect, load: () => import("./commands/top.ts") },
   { name: "events", summary: "list agents, frameworks and tasks; with -f, follow changes", group: inspect, load: () => import("./commands/events.ts") },
+  { name: "history", summary: "list who changed which service, job, secret, credential or host", group: inspect, load: () => import("./commands/history.ts") },
   { name: "trace", summary: "show the timeline of a task or a failover, or why a request failed", group: inspect, load: () => import("./commands/trace.ts") },
   { name: "debug", summary: "collect a bundle for a bug report", group: inspect, load: () => import("./commands/debug.ts") },
   { name: "host", summary: "start and stop this host's daemons; list and remove etcd members", group: hosts, load: () => import("./commands/host.ts") },

@@ -7,6 +7,7 @@ import { UsageError } from "./config/usage-error.ts";
 export const EXIT_USAGE = 64;
 export const EXIT_DRILL_MISSED = 6;
 export const EXIT_NOT_MEASURED = 7;
+export const EXIT_DIFFERENT = 8;
 export const EXIT_INTERRUPTED = 130;
 export const EXIT_TERMINATED = 143;
 
@@ -29,6 +30,7 @@ export const exitCodes: readonly (readonly [code: string, meaning: string])[] = 
   ["5", "the cluster has warnings (mesarch status)"],
   ["6", "a drill missed an objective (mesarch drill)"],
   ["7", "a drill could not be run, or its fault had no effect (mesarch drill)"],
+  ["8", "the file differs from what is deployed (mesarch service apply and cron apply, with --exit-code)"],
   ["64", "the command line or the configuration is not valid"],
   ["124", "timed out"],
   ["130", "interrupted (Ctrl-C)"],

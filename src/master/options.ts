@@ -12,6 +12,7 @@ import type { FailedDisk, Warning } from "../wire/gen/mesarch/v1/overview.ts";
 import type { Address } from "../wire/gen/mesos/v1/mesos.ts";
 import { defaultSessionQueue, type SessionQueueSettings } from "../api/master/session-queue.ts";
 import { OLDEST_PEER_RELEASE } from "../core/model/releases.ts";
+import type { ChangeEntry } from "../core/model/change-history.ts";
 
 /** What a master process is told. Milliseconds unless the name says otherwise. */
 export interface MasterOptions {
@@ -63,6 +64,8 @@ export interface MasterOptions {
   readonly doubts?: (() => readonly string[]) | undefined;
   /** Returns the warnings about clients that cannot find or use this master. */
   readonly clientWarnings?: (() => Warning[]) | undefined;
+  /** Receives the entries that this master has added to the history of changes, once they are durable. */
+  readonly onChanges?: ((entries: readonly ChangeEntry[]) => void) | undefined;
   /** Returns the state of this master's scheduled backups. */
   readonly backup?: (() => BackupStatus) | undefined;
   /** Returns the latest measurements of the disks that this host's daemons use. */

@@ -1,10 +1,12 @@
 /** Audits changes and denied requests, as JSON lines in a dedicated file. Denials also go to the daemon's log. */
 import { redactText } from "../util/base/redaction.ts";
 import { ANONYMOUS } from "../core/model/access/caller.ts";
+import type { ChangeEntry } from "../core/model/change-history.ts";
 import type { ServerSecurity } from "../core/interfaces/server-security.ts";
 import { LogFile } from "../telemetry/logs/log-file.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { Repeats } from "../telemetry/logs/repeats.ts";
+import { entryForOutput } from "../wire/change-json.ts";
 
 /** Caller-supplied strings and objects are truncated to this many characters. */
 const MAX_FIELD_LENGTH = 2_000;
@@ -26,14 +28,19 @@ export function openAuditLog(
   });
   const repeats = new Repeats();
   return ({ principal, kind }, from) =>
-    (what, on, code, answer = "") => {
+    (what, on, code, answer = "", change) => {
       const target = truncated(on);
       // Repeated denials are coalesced, because a denied caller may retry many times a second.
       const key = JSON.stringify([principal, hostOf(from), what, target]);
       const repeated = isDenial(code) ? repeats.take(key, answer, performance.now()) : 0;
       if (repeated === undefined) return;
       const line = { time: new Date().toISOString(), principal, kind: kind ?? "anybody", from, what, on: target, code };
-      const entry = { ...line, ...(answer && { answer: answer.slice(0, MAX_FIELD_LENGTH) }), ...(repeated > 0 && { repeated }) };
+      const entry = {
+        ...(change && entryForOutput(change)),
+        ...line,
+        ...(answer && { answer: answer.slice(0, MAX_FIELD_LENGTH) }),
+        ...(repeated > 0 && { repeated }),
+      };
       file.write(`${redactText(JSON.stringify(entry))}\n`);
     };
 }
@@ -47,8 +54,8 @@ export function logDenials(log: Pick<Logger, "info">, audit: ServerSecurity["aud
   return (caller, peer) => {
     const from = unmapsIpv4 ? peer.replace(/^::ffff:(?=\d+\.)/, "") : peer;
     const record = audit?.(caller, from);
-    return (what, on, code, answer = "") => {
-      record?.(what, on, code, answer);
+    return (what, on, code, answer = "", change) => {
+      record?.(what, on, code, answer, change);
       if (!isDenial(code)) return;
       const { principal, kind } = caller;
       // An unauthenticated caller can vary its request at will, so its denials share one key.
@@ -60,9 +67,18 @@ export function logDenials(log: Pick<Logger, "info">, audit: ServerSecurity["aud
   };
 }
 
-/** Adds auditing to a server's security settings, even if the server does not authenticate callers. */
-export function audited(security: ServerSecurity | undefined, audit: ServerSecurity["audit"]): ServerSecurity | undefined {
-  return audit === undefined ? security : { callerOf: () => ANONYMOUS, ...security, audit };
+/** Writes a line for each entry of the history of changes. It has the usual fields too, so that existing filters select it. */
+export function auditEntries(audit: ServerSecurity["audit"], entries: readonly ChangeEntry[], code: number = 200): void {
+  for (const entry of entries) audit?.({ principal: entry.team }, entry.address)(entry.action, { subject: entry.subject }, code, undefined, entry);
+}
+
+/** Adds auditing and the history of changes to a server's security settings, even if the server does not authenticate callers. */
+export function audited(
+  security: ServerSecurity | undefined,
+  audit: ServerSecurity["audit"],
+  reportChange?: ServerSecurity["reportChange"],
+): ServerSecurity | undefined {
+  return (audit ?? reportChange) === undefined ? security : { callerOf: () => ANONYMOUS, ...security, audit, reportChange };
 }
 
 function isDenial(code: number): boolean {

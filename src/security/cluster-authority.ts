@@ -10,7 +10,7 @@ import { denial, type Policy } from "../core/authorization/policy.ts";
 import { type Caller, type EdgeCaller, type Grant, type Kind, MASTER_TOKEN_LIFE_MS, readGrant, TOKEN_LIFE_MS } from "../core/model/access/caller.ts";
 import { authorOf, holderError } from "../core/model/access/holder.ts";
 import type { Exchanged, HolderStream, Identities } from "../core/interfaces/identities.ts";
-import type { TlsMaterial } from "../core/interfaces/server-security.ts";
+import type { ReportingCaller, TlsMaterial } from "../core/interfaces/server-security.ts";
 import {
   ChangeAuthorityRequest_Change as Change,
   type EnrollResponse,
@@ -28,6 +28,7 @@ import { identityText, isDue, readIdentity } from "./own-identity.ts";
 import { type Revocations, revokedReason } from "../core/model/access/revocations.ts";
 import type { CredentialPage, IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
 import { certificateLineage, issuedIdentity, issuedToken, tokenLineage, withEndOfLogin } from "./issuance.ts";
+import type { Lineage } from "./credential-info.ts";
 import { IssuedRecorder } from "./issued-recorder.ts";
 import { Shares } from "../util/base/shares.ts";
 import { consumerOf } from "../core/model/bounds/consumer.ts";
@@ -39,6 +40,8 @@ import { withCaStates } from "./replacement/credential-states.ts";
 import { type KnownAuthority, knownAuthorities } from "./replacement/known-authorities.ts";
 import { exchangedCaller } from "./sso/exchanged-caller.ts";
 import type { SingleSignOn } from "./sso/single-sign-on.ts";
+import { reportLogin } from "./report-login.ts";
+import { describeCredential, JOIN_ACTION } from "../core/model/change-history.ts";
 
 /** Access to the CA's state in the registry. */
 export interface AuthorityRecords {
@@ -46,7 +49,7 @@ export interface AuthorityRecords {
   /** Whether this master is the leader, and can therefore write. */
   readonly isLeading: boolean;
   /** Compare-and-swap: rejects if this master is not the leader, or if the stored value is no longer `before`. */
-  write(authorities: Authorities, before: Authorities | undefined): Promise<void>;
+  write(authorities: Authorities, before: Authorities | undefined, actor?: Caller["actor"]): Promise<void>;
   /** The addresses of the machines with the host name of this agent, if there are several. */
   namesakesOf?(principal: string): string[] | undefined;
   /** The names of the running masters that would renew a login beyond its end. */
@@ -180,8 +183,12 @@ export class ClusterAuthority implements Identities, Disposable {
     const consumer = consumerOf({ ...caller, address });
     const shares = caller.principal === "" ? this.#joining : this.#renewing;
     if (!shares.tryAcquire(consumer)) throw tooMany();
-    const { response, entries } = await this.#enqueue(() => this.#certificateFor(caller, request, address)).finally(() => shares.release(consumer));
-    await this.#recorder.record(entries);
+    const { response, entries, lineage } = await this.#enqueue(() => this.#certificateFor(caller, request, address)).finally(() =>
+      shares.release(consumer),
+    );
+    // A renewal is no new login, and neither is the use of a token that `mesarch run` has made for itself.
+    const isLogin = caller.credential?.type === "token" && lineage.parents.length === 1;
+    await Promise.all([this.#recorder.record(entries), isLogin && reportLogin(caller, caller, lineage.id)]);
     return response;
   }
 
@@ -189,7 +196,7 @@ export class ClusterAuthority implements Identities, Disposable {
     caller: EdgeCaller,
     request: Uint8Array,
     address: string,
-  ): Promise<{ response: EnrollResponse; entries: IssuedCredential[] }> {
+  ): Promise<{ response: EnrollResponse; entries: IssuedCredential[]; lineage: Lineage }> {
     const authority = this.#requireAuthority();
     const { publicKeyIn } = await loadCertificates();
     // An agent that joins with a shared token is named after its key. The name is stable, and no other agent can claim it.
@@ -207,7 +214,7 @@ export class ClusterAuthority implements Identities, Disposable {
     const now = this.#options.clock.wall();
     const lineage = certificateLineage(credential);
     const response = { certificates: await authority.issue(request, grant, hosts, now, lineage), authorities: await authority.trustedBy(grant.kind) };
-    return { response, entries: issuedIdentity({ ...grant, principal: caller.principal }, lineage, credential, now, authority.fingerprint) };
+    return { response, lineage, entries: issuedIdentity({ ...grant, principal: caller.principal }, lineage, credential, now, authority.fingerprint) };
   }
 
   loginSettings(): LoginSettings {
@@ -224,6 +231,7 @@ export class ClusterAuthority implements Identities, Disposable {
       throw new MesarchError("refused", `the team '${principal}' has the name of a trusted framework`, { remedy: "Rename it in the file of --sso." });
     const person = exchangedCaller(verified, this.#records?.revocations?.(), this.#options.clock.wall());
     const response = { issued: await this.enroll(person, request, ""), otherTeams: [...verified.alternatives] };
+    await reportLogin(caller, person, person.credential.id);
     return { response, grant: verified.grant, credentialId: person.credential.id };
   }
 
@@ -231,6 +239,7 @@ export class ClusterAuthority implements Identities, Disposable {
     const verified = await this.#requireSso().verifyJob(caller, jwt, project);
     const { credential: _, ...grant } = exchangedCaller(verified, this.#records?.revocations?.(), this.#options.clock.wall());
     const token = await this.#issueToken(grant, grant, verified.lifeMs);
+    await reportLogin(caller, verified.grant, tokenInfo(token)!.id);
     return { response: { token, otherProjects: [...verified.alternatives] }, grant: verified.grant, credentialId: tokenInfo(token)!.id };
   }
 
@@ -269,7 +278,7 @@ export class ClusterAuthority implements Identities, Disposable {
     return this.#issueToken(caller, grant, TOKEN_LIFE_MS.min);
   }
 
-  async #issueToken(caller: EdgeCaller, grant: Grant, lifeMs: number): Promise<string> {
+  async #issueToken(caller: ReportingCaller, grant: Grant, lifeMs: number): Promise<string> {
     const now = this.#options.clock.wall();
     const version = this.#records?.revocations?.()?.version;
     const lineage = tokenLineage(caller, grant, lifeMs, version?.stamp ?? 0);
@@ -277,11 +286,13 @@ export class ClusterAuthority implements Identities, Disposable {
     // What an admin creates for the admin's own use ends with that person's access.
     const held = withEndOfLogin(caller, { ...grant, holder: grant.holder ?? (marksDrills ? caller.holder : undefined) });
     const token = await this.#requireAuthority().token({ ...held, marksDrills }, lifeMs, now, lineage, version?.clusterId);
-    await this.#recorder.record(issuedToken(held, tokenInfo(token)!, authorOf(caller) ?? "", now));
+    const listed = issuedToken(held, tokenInfo(token)!, authorOf(caller) ?? "", now);
+    const change = { action: "credential.create", ...describeCredential(held, lineage.id) };
+    await Promise.all([this.#recorder.record(listed), listed.length > 0 && caller.reportChange?.(change)]);
     return token;
   }
 
-  async joinMaster(caller: EdgeCaller): Promise<JoinMasterResponse> {
+  async joinMaster(caller: ReportingCaller): Promise<JoinMasterResponse> {
     // A certificate is not enough: that of a master cannot be revoked, and an external CA or issuer must not give out these keys.
     const hasToken = caller.kind === "master" && caller.credential?.type === "token" && caller.isGuest !== true && caller.session === undefined;
     const denied = hasToken ? denial(this.#options.policy, caller, "joinMasters") : "joining as a master requires a token for a master";
@@ -291,6 +302,7 @@ export class ClusterAuthority implements Identities, Disposable {
     }
     const { etcdAccess, keyFile } = this.#options;
     if (etcdAccess === undefined) throw new MesarchError("refused", "this master admits no new masters", { remedy: NO_JOINS });
+    await caller.reportChange?.({ action: JOIN_ACTION, subject: caller.actor!.address, fields: ["master"] });
     return { ...(await etcdAccess()), authorityKey: keyFile, ...this.#separatesUsers };
   }
 
@@ -310,7 +322,7 @@ export class ClusterAuthority implements Identities, Disposable {
     const refusal = change === Change.CHANGE_FORGET_EARLIER && !force ? forgetRefusal(this.#holders.renewals()) : undefined;
     if (refusal !== undefined) throw refusal;
     const after = await this.#changed(before, change);
-    await this.#records!.write(after, before);
+    await this.#records!.write(after, before, caller.actor);
     // Apply the change locally before responding, so that the caller can rely on it, at least on this master.
     await this.#enqueue(() => this.#refresh());
   }

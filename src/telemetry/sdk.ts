@@ -72,6 +72,7 @@ export async function startSdk({ configuration, identity, metrics, measured, fai
     keepsFailovers: tracing?.value.keepsFailovers ?? false,
     startSpan: tracing?.value.startSpan ?? untraced.startSpan,
     received: tracing?.value.received ?? untraced.received,
+    exportRecord: logging?.value,
     stop: once(() => withinShutdownTime(shutdown(), log)),
   });
 }
@@ -81,6 +82,7 @@ interface Parts extends Measured {
   readonly keepsFailovers: boolean;
   readonly startSpan: (name: SpanName, options?: SpanOptions) => Span;
   readonly received: () => Promise<void>;
+  readonly exportRecord: Telemetry["exportRecord"];
   readonly stop: () => Promise<void>;
 }
 
@@ -193,11 +195,11 @@ function withTemporality(collector: CollectorConnection<ResourceMetrics>): PushM
 async function startLogs(
   { resource, version, configuration, ...reporting }: Common,
   observed: Observed | undefined,
-): Promise<Pipeline<void> | undefined> {
+): Promise<Pipeline<Telemetry["exportRecord"]> | undefined> {
   const created = await createExporters(logExporters, { ...reporting, signal: "logs", names: configuration.logs, options: { ...observed } });
   const exporters = [created.collector, created.console as LogRecordExporter | undefined].filter((each) => each !== undefined);
   if (exporters.length === 0) return undefined;
-  const [{ BatchLogRecordProcessor, LoggerProvider }, { exportLine }] = await Promise.all([
+  const [{ BatchLogRecordProcessor, LoggerProvider }, { exportLine, exportRecord }] = await Promise.all([
     import("@opentelemetry/sdk-logs"),
     import("./logs/log-export.ts"),
   ]);
@@ -208,7 +210,7 @@ async function startLogs(
     created.collector.sendProbe = () => logger.emit({ severityNumber: SeverityNumber.DEBUG, severityText: "debug", body: "export probe" });
   }
   reporting.log.forward((line) => exportLine(logger, line));
-  return { value: undefined, shutdown: () => provider.shutdown() };
+  return { value: (...record) => exportRecord(logger, ...record), shutdown: () => provider.shutdown() };
 }
 
 /**

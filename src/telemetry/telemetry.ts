@@ -71,6 +71,9 @@ export interface Telemetry extends AsyncDisposable {
   /** Which signals are not exported, and why. Undefined while all exports succeed. */
   exportFailure(): string | undefined;
 
+  /** Exports a log record that the process's own log lacks, whatever its level. Absent if logs are not exported. */
+  readonly exportRecord?: ((body: string, attributes: Readonly<Record<string, unknown>>, traceparent: string | undefined) => void) | undefined;
+
   /** Opens a connection for the output of tasks. Without a usable collector, it lists that as a failure and returns undefined. */
   readonly openOutputSink?: () => Promise<OutputSink | undefined>;
 

@@ -7,6 +7,8 @@ import test from "ava";
 
 import { MesarchError } from "../../src/util/base/errors.ts";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
+import { newEntry } from "../../src/core/model/change-history.ts";
+import { exportEntries } from "../../src/master/assembly/change-history.ts";
 import { recordFailover } from "../../src/telemetry/traces/failover.ts";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { LogRecorder } from "../../src/telemetry/recorder.ts";
@@ -134,6 +136,18 @@ for (const protocol of ["http/json", "http/protobuf", "grpc"]) {
     t.true(printed.some((text) => text.includes("cannot launch")));
   });
 }
+
+test.serial("31.7 an entry of the history arrives as a log record with its deployment's trace, at any log level", async (t) => {
+  await using collector = await Collector.start();
+  const { telemetry, log } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: collector.url("http/protobuf"), OTEL_LOGS_EXPORTER: "otlp" });
+  log.level = "error";
+  const [traceId, spanId] = ["a".repeat(32), "b".repeat(16)];
+  const change = { holder: "alice", action: "service.update", subject: "/shop/web", traceparent: `00-${traceId}-${spanId}-01` };
+  exportEntries([{ ...newEntry(change), id: 7 }], undefined, telemetry);
+  await telemetry[Symbol.asyncDispose]();
+  const line = collector.lines.find(({ body }) => body === "service.update /shop/web");
+  t.like(line, { traceId, spanId, attributes: { "mesarch.change.holder": "alice", "mesarch.change.subject": "/shop/web" } });
+});
 
 test.serial("variables count without the blanks, quotes and line ends that files of them leave", async (t) => {
   await using collector = await Collector.start();

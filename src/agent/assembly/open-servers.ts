@@ -34,13 +34,14 @@ import { networkDiagnostics } from "./network-diagnostics.ts";
 import type { ClusterNetwork } from "./open-cluster-network.ts";
 import type { LinkTester } from "../../api/link-tester.ts";
 import { LINKS_ENDPOINT } from "../../core/model/network/links.ts";
+import { agentReporter } from "./change-history.ts";
 
 /** Returns the port of the gRPC server. */
 export async function openGrpcServer(assembly: Assembly, access: AgentAccess, tasks: TaskOperations, times: LogTimes): Promise<number> {
   const { options, scope, log, agent } = assembly;
   const logs = sandboxLogs(assembly, times);
   const drills = options.allowDrills ? new OwnProcess(log) : undefined;
-  const security = audited(options.security?.server, options.audit);
+  const security = audited(options.security?.server, options.audit, agentReporter(assembly));
   const copies: CopyServiceOptions = { source: () => agent.agent?.copies, authorize: (caller) => access.authorizeCopies(caller) };
   const images: ImageServiceOptions = {
     images: () => agent.images,
@@ -73,13 +74,14 @@ export async function openHttpServers(
     isNeighbour: agent.hasAddress,
     callerOf: (presented: PresentedCredentials) => executorTokens?.grantOf(presented.authorization) ?? security.server.callerOf(presented),
   };
+  const reportChange = agentReporter(assembly);
   const diagnostics = networkDiagnostics(assembly, network);
   const openHttp = (listen: HostPort): Promise<HttpServer> =>
     openAgentHttp({
       listen,
       hostname: options.advertiseHost,
       log,
-      security: audited(httpSecurity, options.audit),
+      security: audited(httpSecurity, options.audit, reportChange),
       facts: (caller, path) => access.factsFor(caller, path),
       executors: agent.executors,
       readiness: agent.readiness,

@@ -67,10 +67,13 @@ export async function openAgentDoor(options: AgentDoorOptions): Promise<AgentDoo
     crash: (call, answer) => {
       try {
         options.access?.authorizeDrill(requireCaller(call));
-        if (options.drills === undefined) throw drillsRefused();
+        const { drills } = options;
+        if (drills === undefined) throw drillsRefused();
         // Nobody can tell it afterwards.
         requireCaller(call).audit?.("crash", undefined, 200);
-        options.drills.crash();
+        const reported = requireCaller(call).reportChange?.({ action: "drill.crash", subject: "" });
+        if (reported === undefined) drills.crash();
+        else void reported.then(() => drills.crash());
       } catch (error) {
         answer(toStatus(error));
       }
@@ -101,6 +104,7 @@ async function signalTask(
   access?.authorizeSignal(caller, call.request.launchId);
   await tasks.signal(call.request);
   caller.audit?.("signalTask", call.request, 200);
+  void caller.reportChange?.({ action: "task.signal", subject: "", task: call.request.launchId });
 }
 
 /** Streams from a task's sandbox, no faster than the caller reads. */

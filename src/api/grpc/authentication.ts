@@ -14,7 +14,7 @@ import { assert } from "../../util/base/assert.ts";
 import { errorTable, MesarchError } from "../../util/base/errors.ts";
 import { AUTHENTICATION_REQUIRED } from "../../core/model/access/authentication-required.ts";
 import { type Audit, type EdgeCaller, STRANGER } from "../../core/model/access/caller.ts";
-import type { Handshake, PeerCertificate, PresentedCredentials, ServerSecurity } from "../../core/interfaces/server-security.ts";
+import type { Handshake, PeerCertificate, PresentedCredentials, ReportingCaller, ServerSecurity } from "../../core/interfaces/server-security.ts";
 import type { AccessError } from "../../core/model/access/access.ts";
 import { handshakeOf } from "../transport/handshake.ts";
 import type { SecurePort } from "../transport/secure-port.ts";
@@ -22,6 +22,7 @@ import { http2StreamOf } from "../../wire/grpc-internals.ts";
 import { endWithError, type EndingStream } from "./end-stream.ts";
 import { toStatus } from "./status.ts";
 import { withAddress } from "../../core/model/bounds/consumer.ts";
+import { withActor } from "../with-actor.ts";
 
 /** Keyed by metadata, the only object that the interceptor and the handler of a call share. */
 const callers = new WeakMap<Metadata, EdgeCaller>();
@@ -29,7 +30,7 @@ const callers = new WeakMap<Metadata, EdgeCaller>();
 type WithMetadata = { readonly metadata: Metadata };
 
 /** Returns the caller that `authenticationInterceptor` identified. Throws `unauthenticated` if required credentials are missing. */
-export function requireCaller(call: WithMetadata): EdgeCaller {
+export function requireCaller(call: WithMetadata): ReportingCaller {
   const caller = callerOrUnauthenticated(call);
   if (caller.kind === "anybody")
     throw new MesarchError("unauthenticated", AUTHENTICATION_REQUIRED.message, { remedy: AUTHENTICATION_REQUIRED.remedy });
@@ -89,7 +90,10 @@ function certificateOf(call: ServerInterceptingCallInterface): Pick<PresentedCre
 
 /** `port` returns the TLS port that accepted the connection, or undefined if the server does not use TLS. */
 export const authenticationInterceptor =
-  ({ callerOf: find, audit }: Pick<ServerSecurity, "callerOf" | "audit">, port: () => SecurePort | undefined): ServerInterceptor =>
+  (
+    { callerOf: find, audit, reportChange }: Pick<ServerSecurity, "callerOf" | "audit" | "reportChange">,
+    port: () => SecurePort | undefined,
+  ): ServerInterceptor =>
   ({ path }, call) => {
     let isCancelled = false;
     /** Audits a denial, unless the handler has already written an audit entry for the call. */
@@ -107,7 +111,7 @@ export const authenticationInterceptor =
     const listener = new ServerListenerBuilder()
       .withOnReceiveMetadata((metadata, next) => {
         const admit = (identified: EdgeCaller): void => {
-          const caller = withAddress(identified, call.getPeer());
+          const caller = withActor(withAddress(identified, call.getPeer()), call.getPeer(), reportChange);
           if (caller.kind !== "anybody") port()?.identified(call.getPeer());
           const callerAudit = (fallbackAudit = audit?.(caller, call.getPeer()));
           const auditFromHandler: Audit = (...args) => {

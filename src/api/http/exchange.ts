@@ -8,7 +8,7 @@ import { assert } from "../../util/base/assert.ts";
 import { errorTable, MesarchError } from "../../util/base/errors.ts";
 import { memoized } from "../../util/base/memoized.ts";
 import { type Audit, type EdgeCaller, STRANGER } from "../../core/model/access/caller.ts";
-import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
+import type { ReportingCaller, ServerSecurity } from "../../core/interfaces/server-security.ts";
 import type { AccessError } from "../../core/model/access/access.ts";
 import { handshakeOf } from "../transport/handshake.ts";
 import { isLocalPeer, peerOf } from "../transport/secure-port.ts";
@@ -26,11 +26,14 @@ import type { Consumer, Shares } from "../../util/base/shares.ts";
 import { consumerOf, withAddress } from "../../core/model/bounds/consumer.ts";
 import { pools } from "../../core/model/bounds/pools.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
+import { withActor } from "../with-actor.ts";
 
 type Headers = Readonly<Record<string, string>>;
 
 /** Identifies the original caller of a request that a master relays. The value is a serialized grant. */
 export const CALLER_HEADER = "mesarch-caller";
+/** In a request that a master relays: the address of its client, and the id of that client's credential. */
+export const CLIENT_HEADER = "mesarch-client";
 
 /** The resources that all requests of a server share. */
 export interface ServerResources {
@@ -86,12 +89,22 @@ export class Exchange {
   }
 
   /** Authenticates the caller. Returns a promise only if that is asynchronous. Throws or rejects if authentication fails. */
-  identify({ callerOf, audit, isNeighbour }: ServerSecurity, distrust: (peer: string) => string | undefined): Promise<void> | undefined {
+  identify(
+    { callerOf, audit, isNeighbour, reportChange }: ServerSecurity,
+    distrust: (peer: string) => string | undefined,
+  ): Promise<void> | undefined {
     const { socket } = this.#request;
     this.#isLocalPeer = this.#shared.isUnix || isLocalPeer(socket, isNeighbour);
     const certificate = socket instanceof TLSSocket && socket.authorized ? certificateOf(socket) : undefined;
     const use = (identified: EdgeCaller): void => {
-      const caller = withAddress(identified, this.peer);
+      const client = this.header(CLIENT_HEADER);
+      const isFromMaster = (): boolean => {
+        const sender = callerOf({ certificate, handshake: handshakeOf(socket), distrust: undefined, authorization: undefined });
+        return !(sender instanceof Promise) && sender.kind === "master";
+      };
+      // Without authentication, a master cannot be told from other callers.
+      const isRelayed = client !== undefined && (identified.kind === undefined || isFromMaster());
+      const caller = withActor(withAddress(identified, this.peer), this.peer, reportChange, isRelayed ? client : undefined);
       const callerAudit = (this.#fallbackAudit = audit?.(caller, this.peer));
       const auditFromHandler: Audit = (...args) => {
         this.#fallbackAudit = undefined;
@@ -139,7 +152,7 @@ export class Exchange {
     return this.#isLocalPeer;
   }
 
-  get caller(): EdgeCaller {
+  get caller(): ReportingCaller {
     assert(this.#caller !== undefined, "the request has not been authenticated");
     return this.#caller;
   }

@@ -9,7 +9,8 @@ import { type EdgeCaller, grantText, KINDS } from "../../core/model/access/calle
 import { limits } from "../../core/model/bounds/limits.ts";
 import type { MasterTlsProvider } from "../../core/interfaces/server-security.ts";
 import type { Address } from "../../wire/gen/mesos/v1/mesos.ts";
-import { CALLER_HEADER, type Exchange } from "./exchange.ts";
+import { clientText } from "../with-actor.ts";
+import { CALLER_HEADER, CLIENT_HEADER, type Exchange } from "./exchange.ts";
 import { HttpError } from "./http-error.ts";
 import { withLastChunk } from "./last-chunk.ts";
 import { Shares } from "../../util/base/shares.ts";
@@ -27,6 +28,7 @@ const DROPPED_HEADERS: ReadonlySet<string> = new Set([
   "expect",
   "upgrade",
   CALLER_HEADER,
+  CLIENT_HEADER,
 ]);
 
 const CONNECT_TIMEOUT_MS = 5_000;
@@ -109,13 +111,14 @@ async function* withFallback(response: AsyncIterable<Buffer>, fallback: Buffer):
   if (isEmpty) yield fallback;
 }
 
-function headOf({ method, target, headers }: Exchange, grant: string | undefined, length: number): string {
+function headOf({ method, target, headers, caller }: Exchange, grant: string | undefined, length: number): string {
   const forwarded = headers.filter(([name]) => !DROPPED_HEADERS.has(name.toLowerCase()));
   const added = [
     ["Via", `1.1 ${VIA}`],
     ["Connection", "close"],
     ["Content-Length", length],
     ...(grant === undefined ? [] : [[CALLER_HEADER, grant] as const]),
+    ...(caller.actor === undefined ? [] : [[CLIENT_HEADER, clientText(caller.actor)] as const]),
   ] as const;
   return `${method} ${target.text} HTTP/1.1\r\n${[...forwarded, ...added].map(([name, value]) => `${name}: ${value}\r\n`).join("")}\r\n`;
 }

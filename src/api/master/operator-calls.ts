@@ -9,6 +9,7 @@ import { canView } from "../../core/views/view-filter.ts";
 import type { Token } from "../../core/master/step/input.ts";
 import { type Caller, type EdgeCaller, plainCaller } from "../../core/model/access/caller.ts";
 import { limits } from "../../core/model/bounds/limits.ts";
+import type { ReportingCaller } from "../../core/interfaces/server-security.ts";
 import type { DrillFaults } from "../../core/interfaces/drill-faults.ts";
 import type { OperatorEvent, OperatorRequest, OperatorResponse } from "../../wire/gen/mesarch/v1/operator.ts";
 import { failCall, type Telemetry } from "../../telemetry/telemetry.ts";
@@ -71,13 +72,15 @@ const codes: { readonly [K in RefusalCode]: "not_found" | "invalid" | "refused" 
 const lists: ReadonlySet<string> = new Set(["listTasks", "listAgents", "listFrameworks", "dumpRegistry"]);
 
 /** Queries that may examine many rows. */
-const scans: ReadonlySet<string> = new Set([...lists, "explainOffers", "getTask", "listDrillReports"]);
+const scans: ReadonlySet<string> = new Set([...lists, "explainOffers", "getTask", "listChanges", "listDrillReports"]);
 
 type OperatorCall = NonNullable<OperatorRequest["call"]>;
 
-/** Every command is audited and traced, except those that masters send for their own bookkeeping. */
+const BOOKKEEPING: ReadonlySet<string> = new Set(["setAuthorities", "recordIssued", "recordOwner", "recordChange"]);
+
+/** Every command is audited and traced, except those that daemons send for their own bookkeeping. */
 function isAudited(call: OperatorCall): boolean {
-  return isCommand(call) && call.$case !== "setAuthorities" && call.$case !== "recordIssued" && call.$case !== "recordOwner";
+  return isCommand(call) && !BOOKKEEPING.has(call.$case);
 }
 
 export class OperatorCalls {
@@ -221,13 +224,14 @@ export class OperatorCalls {
   }
 
   /** Not for the machine: it strikes the process, and nothing of the cluster's books. */
-  async #drill(fault: "crashLeader" | "hangLeader", { audit }: EdgeCaller): Promise<OperatorResponse> {
+  async #drill(fault: "crashLeader" | "hangLeader", { audit, reportChange }: ReportingCaller): Promise<OperatorResponse> {
     const { drills } = this.#facts;
     if (drills === undefined) {
       throw new MesarchError("refused", "this master does not allow drills: it was started without --allow-drills", {
         remedy: "Start every master with --allow-drills and under a supervisor that restarts it, or use --kind handover.",
       });
     }
+    await reportChange?.({ action: fault === "crashLeader" ? "drill.crash" : "drill.hang", subject: "leader" });
     if (fault === "crashLeader") {
       // Nobody can tell it afterwards.
       audit?.(fault, {}, 200);

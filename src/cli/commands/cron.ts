@@ -23,6 +23,7 @@ import { causeLines, launchFailureLines, waitText } from "../cron/causes.ts";
 import { jobs, rowsOf, type RunRow, runs, timeText } from "../cron/views.ts";
 import { waitWhileClone } from "../daemons/clone-guard.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
+import { exitIfDifferent, withApplyOptions } from "../apply-options.ts";
 import { Exit } from "../exit-codes.ts";
 import { frameworkApi } from "../framework-api.ts";
 import { readInput } from "../input-file.ts";
@@ -55,12 +56,15 @@ export const define: Define = (command, io) => {
   };
 
   defineAdd(command.command("add <name> [command...]").description("create a job; a command of one word is run by /bin/sh"), io);
-  onJob("apply <file>", "create or update the jobs in a JSON or YAML file (- for standard input)", async (client, file, flags) => {
+  const apply = onJob("apply <file>", "create or update the jobs in a JSON or YAML file (- for standard input)", async (client, file, flags) => {
     const { jobsOfFile } = await import("../cron/job-files.ts");
     const read = jobsOfFile(file, await readInput(file, io, MAX_FILE_BYTES), flags);
     for (const warning of read.warnings) client.note(`warning: ${warning}`);
-    await applyAll(client, read.jobs, false);
-  }).addOption(showSecretsOption());
+    if (flags["dryRun"] !== true) return applyAll(client, read.jobs, false, flags["note"] as string | undefined);
+    const { previewJobs } = await import("../cron/preview.ts");
+    exitIfDifferent(flags, await previewJobs(client, read.jobs, flags));
+  });
+  withApplyOptions(apply.option("--dry-run", "show what would change, and change nothing")).addOption(showSecretsOption());
 
   const list = command.command("list").alias("ls").description("list jobs, with their next and last runs");
   clientCommand(list)
@@ -123,16 +127,15 @@ function defineAdd(command: Command, io: Io): void {
 }
 
 /** Each job is one request. After a failure, the earlier jobs stay applied, and the command can be repeated. */
-async function applyAll(client: Client, definitions: readonly JobDefinition[], isCreateOnly: boolean): Promise<void> {
+async function applyAll(client: Client, definitions: readonly JobDefinition[], isCreateOnly: boolean, note?: string): Promise<void> {
+  const query = new URLSearchParams({ createOnly: String(isCreateOnly), ...(note && { note }) });
   const api = frameworkApi(client, "cron");
   const isForPeople = client.config.output === "table" || client.config.output === "wide";
   const reports: ApplyReport[] = [];
   for (const { spec, disabled } of definitions) {
-    const reply = await api
-      .call({ method: "PUT", path: `${JOBS}?createOnly=${isCreateOnly}`, body: { ...spec, disabled } })
-      .catch((error: unknown) => {
-        throw error instanceof MesarchError ? new MesarchError(error.code, `job ${spec.name}: ${error.message}`, { remedy: error.remedy }) : error;
-      });
+    const reply = await api.call({ method: "PUT", path: `${JOBS}?${query}`, body: { ...spec, disabled } }).catch((error: unknown) => {
+      throw error instanceof MesarchError ? new MesarchError(error.code, `job ${spec.name}: ${error.message}`, { remedy: error.remedy }) : error;
+    });
     const report = reply.body as ApplyReport;
     // The warnings about fields were given when the file was read.
     const warnings = report.warnings.slice(isCreateOnly ? 0 : report.fieldWarnings);

@@ -7,6 +7,7 @@ import { MesarchError } from "../../util/base/errors.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import type { ApiCall, ApiReply } from "../../sdk/delegation/api-client.ts";
+import { type ApplyFlags, withApplyOptions } from "../apply-options.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { connectionOptions } from "../config/client-options.ts";
@@ -38,6 +39,7 @@ import { chooseStreams, printServiceLogs } from "../services/logs.ts";
 import { API, call, details, outputSource, pathOf } from "../services/requests.ts";
 import { noteLateIngresses } from "../services/late-ingresses.ts";
 import { promotedText } from "../services/canary.ts";
+import { finishPreview } from "../services/preview.ts";
 import { followRollout } from "../services/rollout.ts";
 import { noteRoutes } from "../services/routes.ts";
 import { defineRun } from "../services/run.ts";
@@ -101,6 +103,7 @@ export const define: Define = (command, io) => {
         query: {
           prune: String(mayRemove),
           resolveImages: "true",
+          ...(flags["dryRun"] === true && { unlisted: "true" }),
           ...(startEmpty === true && { startEmpty: "true" }),
           ...(beforeIsolation === true && { beforeIsolation: "true" }),
           ...(from !== undefined && { from }),
@@ -110,7 +113,7 @@ export const define: Define = (command, io) => {
       };
     },
   );
-  withFileOptions(apply)
+  withApplyOptions(withFileOptions(apply))
     .option("--prune", "remove the services in the file's groups that the file does not list, in any profile")
     .option(
       "--overwrite <path>",
@@ -273,7 +276,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
         command,
         io,
         async (client, { wait: waitMs }) => {
-          const flags = command.opts<SecretsFlags & { dryRun?: boolean; detach?: boolean; yes?: boolean; wait?: unknown }>();
+          const flags = command.opts<SecretsFlags & ApplyFlags & { dryRun?: boolean; detach?: boolean; yes?: boolean; wait?: unknown }>();
           const {
             path,
             query,
@@ -296,6 +299,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           const send = async (dryRun: boolean): Promise<[report: ChangeReport, reply: ApiReply]> => {
             const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(dryRun), requestId: randomUUID() });
             if (flags.showSecrets === true) parameters.set("showSecrets", "true");
+            if (flags.note) parameters.set("note", flags.note);
             for (const id of keptImages ?? []) parameters.append("keepImage", id);
             for (const id of spared) parameters.append("spare", id);
             if (chosenImageVolumes !== undefined) parameters.set("chosenImageVolumes", chosenImageVolumes.join(","));
@@ -313,7 +317,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           if (mayRemove === true && spared.length > 0) requireSpared((await send(true))[0], spared);
           for (const warning of preview?.fullVolumes ?? []) client.note(`warning: ${warning}`);
           if (mayRemove === true && flags.yes !== true && flags.dryRun !== true && isInteractive(io)) await confirmRemoval(io, (await send(true))[0]);
-          if (storeSecrets !== undefined && flags.dryRun !== true) await send(true).then(storeSecrets);
+          if (storeSecrets !== undefined && flags.dryRun !== true) await send(true).then(() => storeSecrets(flags.note));
           const [report, reply] = await send(flags.dryRun === true);
           if (preview === undefined) for (const warning of report.fullVolumes ?? []) client.note(`warning: ${warning}`);
           for (const line of removalNotes(report)) client.note(line);
@@ -331,7 +335,8 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             for (const line of report.hostPaths ?? []) client.note(printable(line));
             await noteLateIngresses(client, report, { isDetached: true });
             await noteRoutes(client, report, httpPorts);
-            return noteLocalEdits?.(false);
+            await noteLocalEdits?.(false);
+            return finishPreview(client, report, flags);
           }
           using stop = stopSignal(io);
           const isScaling = query?.["instances"] !== undefined;

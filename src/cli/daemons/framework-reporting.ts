@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { originOf } from "../../api/call-traces.ts";
 import { errorTable, toMesarchError } from "../../util/base/errors.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
+import { auditEntries } from "../../security/audit-log.ts";
 import type { Reporting, SpanExport } from "../../frameworks/common/framework.ts";
 import { type Sample, WORKLOAD_METRICS } from "../../frameworks/common/workload-metrics.ts";
 import type { Gauge, Instruments } from "../../telemetry/metrics/instruments.ts";
@@ -26,7 +27,7 @@ export function frameworkReporting(telemetry: Telemetry, audit: ServerSecurity["
     metricsPage: () => telemetry.metricsPage(),
     exportFailure: () => telemetry.exportFailure(),
     spans: spanExport(telemetry),
-    async request({ method: given, path, headers, user, address }, handle) {
+    async request({ method: given, path, query, headers, user, address }, handle, entries = []) {
       const method = METHODS.has(given) ? given : "OTHER";
       const isChange = method !== "GET" && method !== "HEAD";
       const { traceparent, traceBaggage } = originOf((header) => headers[header]?.toString());
@@ -38,7 +39,9 @@ export function frameworkReporting(telemetry: Telemetry, audit: ServerSecurity["
       const startedAt = performance.now();
       const record = (status: number, message?: string): void => {
         instruments.frameworkRequests.record((performance.now() - startedAt) / 1_000, { method, status: `${Math.floor(status / 100)}xx` });
-        if (isChange || status === 403) audit?.({ principal: user.principal }, address)(method, { path }, status, message);
+        const on = { path, ...(query.get("dryRun")?.toLowerCase() === "true" && { dryRun: true }) };
+        if (isChange || status === 403) audit?.({ principal: user.principal, holder: user.holder }, address)(method, on, status, message);
+        auditEntries(audit, entries, status);
       };
       try {
         const response = await handle({ traceparent: identity, tracestate: options.tracestate, span: exported });

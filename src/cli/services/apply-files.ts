@@ -27,7 +27,7 @@ export interface PreparedFiles {
   /** The body for a dry run, if it differs. */
   readonly dryRunBody?: Uint8Array;
   /** Call this when a dry run has succeeded, and before the change. */
-  readonly storeSecrets?: () => Promise<void>;
+  readonly storeSecrets?: (note?: string) => Promise<void>;
   /** Call this last. `isRolledOut`: the instances of the new versions have started. */
   readonly noteLocalEdits?: (isRolledOut: boolean) => Promise<void>;
   /** Set for a Compose project. */
@@ -123,11 +123,12 @@ async function prepareCompose(
     needsDurability: needsDurability(group),
   };
   if (secrets.size === 0) return common;
-  const storeSecrets = async (): Promise<void> => {
+  const storeSecrets = async (note?: string): Promise<void> => {
+    const query = new URLSearchParams({ release: "true", ...(note && { note }) });
     // If one is refused, none is stored.
     for (const [name, body] of secrets) await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?dryRun=true`, body });
     for (const [name, body] of secrets) {
-      await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?release=true`, body });
+      await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?${query}`, body });
       client.note(`secret ${name} is stored`);
     }
   };

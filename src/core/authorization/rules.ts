@@ -102,6 +102,7 @@ export const rules = {
   drill: { what: "cause faults", may: { admin: "any" } },
   storeDrillReport: { what: "store the report of a drill", may: { admin: "any" } },
   viewDrillReports: { what: "read the reports of drills", may: { viewer: "any", ...operators } },
+  viewHistory: { what: "read the history of changes", may: { framework: "own", reader: "own", viewer: "own", operator: "own", admin: "any" } },
   viewCredentials: { what: "list tokens and identities", may: operators },
   revokeCredentials: { what: "revoke a token or an identity", may: { admin: "any" } },
   endSession: { what: "end this browser session", may: { framework: "own", reader: "own", viewer: "own", operator: "own", admin: "own" } },
@@ -138,6 +139,7 @@ export const rules = {
   removeStandalone: { what: "remove containers that belong to no task", acl: "remove_standalone_containers", may: operators },
 
   joinMasters: { what: "speak as a master", may: { master: "any" } },
+  reportChange: { what: "add entries to the history of changes", may: { agent: "any", master: "any" } },
   watchLeader: {
     what: "ask who leads",
     may: { ...allUsers, agent: "any", master: "any", deployer: "any" },

@@ -1,5 +1,6 @@
 /** The TLS identity of a server, and the means to authenticate its callers. */
 import type { Audit, Caller, EdgeCaller } from "../model/access/caller.ts";
+import type { Actor, ReportedChange } from "../model/change-history.ts";
 
 /** All fields are in PEM. */
 export interface TlsMaterial {
@@ -58,6 +59,14 @@ export type MasterTlsProvider = (withCertificate: boolean) =>
 /** Like `MasterTlsProvider`, for connecting to the agent that has this principal. */
 export type AgentTlsProvider = (withCertificate: boolean, principal: string) => ReturnType<MasterTlsProvider>;
 
+/** Waits briefly until the entry is stored, and keeps trying afterwards. It never rejects. */
+export type ReportChange = (actor: Actor, change: ReportedChange) => Promise<void>;
+
+export interface ReportingCaller extends EdgeCaller {
+  /** Adds an entry to the history for an action that the leader does not store; see `ReportChange`. The default actor is this caller. */
+  readonly reportChange?: ((change: ReportedChange, actor?: Actor) => Promise<void>) | undefined;
+}
+
 export interface ServerSecurity {
   /** If undefined, the server does not use TLS. */
   readonly tls?:
@@ -74,6 +83,8 @@ export interface ServerSecurity {
   isNeighbour?(address: string): boolean;
   /** Returns the audit function for a caller at this address. If absent, nothing is audited. */
   readonly audit?: ((caller: Caller, from: string) => Audit) | undefined;
+  /** If absent, the callers of this server make no entries in the history of changes. */
+  readonly reportChange?: ReportChange | undefined;
   /** Throws or rejects with `unauthenticated`. */
   callerOf(presented: PresentedCredentials): EdgeCaller | Promise<EdgeCaller>;
 }

@@ -11,6 +11,7 @@ import type { Change, RecordOf, TableName } from "./change.ts";
 import { count, countScalarsApart } from "./count.ts";
 import { type AgentAccount, AgentIndex, changeOfUse, executorIdOf, executorKey, type FrameworkAccount, FrameworkIndex, isExecutor, isSameLaunch, taskIdOf } from "./indexes.ts";
 import { type AgentStanding, AgentTable, standingOf } from "./tables/agents.ts";
+import { ChangeLogs } from "./tables/change-logs.ts";
 import { FrameworkTable } from "./tables/frameworks.ts";
 import { HistoryTable } from "./tables/history.ts";
 import { OperationTable } from "./tables/operations.ts";
@@ -46,6 +47,7 @@ export class Tables {
   readonly owners = new Rows<OwnerRecord>();
   readonly stores = new StoreTable();
   readonly storeEntries = new StoreEntryTable();
+  readonly changeLogs = new ChangeLogs();
 
   /** Tasks by their newest state and where their agent stands: a count of each kind that is shown (4.1). */
   readonly states: Readonly<Record<AgentStanding, Map<number, number>>> = { in: new Map(), unreachableAt: new Map(), goneAt: new Map(), none: new Map() };
@@ -94,7 +96,11 @@ export class Tables {
     },
     owners: (principal, record) => this.owners.apply(principal, record),
     stores: (id, record) => this.stores.apply(id, record),
-    storeEntries: (id, record) => this.storeEntries.apply(id, record),
+    storeEntries: (id, record) => {
+      const before = this.storeEntries.apply(id, record);
+      this.changeLogs.apply(id, before, record);
+      return before;
+    },
     operations: (uuid, record) => this.operations.apply(uuid, record),
     maintenance: (id, record) => this.maintenance.apply(id, record),
     quota: (id, record) => this.quota.apply(id, record),

@@ -213,7 +213,7 @@ const TABLE_QUERIES = [
   "getHostAccess",
   "listDrillReports",
 ] as const;
-const LEADER_QUERIES = ["explainOffers", "listCredentials", "listRoles"] as const;
+const LEADER_QUERIES = ["explainOffers", "listChanges", "listCredentials", "listRoles"] as const;
 
 export type QueryName = (typeof TABLE_QUERIES | typeof LEADER_QUERIES)[number];
 

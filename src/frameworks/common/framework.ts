@@ -1,4 +1,5 @@
 /** What a built-in framework implements, and what its process provides. `host.ts` connects the two. */
+import type { ChangeEntry } from "../../core/model/change-history.ts";
 import type { ApiRequest, ApiResponse, FrameworkCapability, Term } from "../../sdk/index.ts";
 import type { SnapshotCache } from "./waiting/snapshot.ts";
 import type { Sample } from "./workload-metrics.ts";
@@ -56,8 +57,8 @@ export interface Reporting {
   observe(read: () => Iterable<ObjectCount>): () => void;
   /** The same for the metrics of each service or job. */
   observeWorkloads(read: () => Promise<readonly Sample[]>): () => void;
-  /** Traces, measures and audits one request. */
-  request(request: ApiRequest, handle: (trace: RequestTrace) => Promise<ApiResponse>): Promise<ApiResponse>;
+  /** Traces, measures and audits one request. `handle` fills `entries` with the request's entries in the history of changes. */
+  request(request: ApiRequest, handle: (trace: RequestTrace) => Promise<ApiResponse>, entries?: readonly ChangeEntry[]): Promise<ApiResponse>;
   readonly spans: SpanExport;
   /** All metrics of the process, in Prometheus' format. */
   metricsPage(): Promise<string>;

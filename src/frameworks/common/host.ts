@@ -14,7 +14,9 @@ import {
   Users,
 } from "../../sdk/index.ts";
 import { probeResponse, type Readiness } from "../../core/model/readiness.ts";
-import type { ActiveFramework, AgentEndpoint, Framework, FrameworkContext, PeerEndpoint, Reporting } from "./framework.ts";
+import type { ChangeEntry } from "../../core/model/change-history.ts";
+import { withAuthor } from "./change-history.ts";
+import type { ActiveFramework, AgentEndpoint, Framework, FrameworkContext, PeerEndpoint, Reporting, RequestTrace } from "./framework.ts";
 import { json } from "./routes.ts";
 import { FAILURE_PAUSE_MS, runTerm } from "./run-term.ts";
 import { withoutAnonymous } from "./required-credentials.ts";
@@ -195,11 +197,14 @@ async function handle(request: ApiRequest, active: () => Serving | undefined, tu
     if (waited >= TAKEOVER_WAIT_MS || request.signal.aborted) return refusal();
     await sleep(POLL_MS);
   }
-  return reporting.request(request, async (trace) => {
+  const entries: ChangeEntry[] = [];
+  const respond = async (trace: RequestTrace): Promise<ApiResponse> => {
     await authorizeBody(request);
-    const response = await turns.serve(request, async () => available()?.handle(request, trace) ?? refusal());
+    const authorship = { request, traceparent: trace.traceparent, entries };
+    const response = await turns.serve(request, async () => withAuthor(authorship, () => available()?.handle(request, trace)) ?? refusal());
     return turns.paced(request, response);
-  });
+  };
+  return reporting.request(request, respond, entries);
 }
 
 /** Refuses a body before it is parsed, if the caller may neither stop nor change anything. The routes check the actual targets. */

@@ -17,6 +17,7 @@ import { stopRuns } from "./machine/runs.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { Job, Lookup, State, Time } from "./machine/state.ts";
 import type { JobView } from "./machine/views.ts";
+import { recorded } from "./recorded.ts";
 import type { ReadAccess } from "./services-client.ts";
 import { clockOffsetOf } from "../common/clock-stamps.ts";
 
@@ -120,34 +121,41 @@ export class Cron {
 
   /** An existing job keeps its owner. With `isCreateOnly`, a different job of the same name is a "conflict". */
   apply(definition: JobDefinition, owner: Owner, isCreateOnly: boolean = false): Promise<commands.ApplyAction> {
-    return this.#runner.command(() => this.#machine.command(this.#now(), (state) => commands.apply(state, definition, owner, isCreateOnly)), true);
+    const run = recorded("update", definition.spec.name, (state) => commands.apply(state, definition, owner, isCreateOnly));
+    return this.#runner.command(() => this.#machine.command(this.#now(), run), true);
+  }
+
+  /** Throws what `apply` would reject with. */
+  checkApply(definition: JobDefinition, owner: Owner): void {
+    this.#machine.command(this.#now(), (state) => commands.checkApply(state, definition, owner));
   }
 
   remove(name: string): Promise<void> {
-    return this.#change(name, commands.remove);
+    return this.#change("remove", name, commands.remove);
   }
 
   /** Resolves with whether the job changed. */
   setPaused(name: string, isPaused: boolean): Promise<boolean> {
-    return this.#change(name, (state, job) => commands.setPaused(state, job, isPaused));
+    return this.#change(isPaused ? "pause" : "resume", name, (state, job) => commands.setPaused(state, job, isPaused));
   }
 
   /** Resolves with the number of the run. */
   runNow(name: string, options: Parameters<typeof commands.runNow>[2] = {}): Promise<number> {
-    return this.#change(name, (state, job) => commands.runNow(state, job, options), options.arguments !== undefined);
+    return this.#change("run", name, (state, job) => commands.runNow(state, job, options), options.arguments !== undefined);
   }
 
   /** Stops the job's waiting and running runs. */
   kill(name: string): Promise<void> {
-    return this.#change(name, (state, job) => stopRuns(state, job, "a user killed it"));
+    return this.#change("kill", name, (state, job) => stopRuns(state, job, "a user killed it"));
   }
 
   markSucceeded(name: string): Promise<void> {
-    return this.#change(name, commands.markSucceeded);
+    return this.#change("mark-succeeded", name, commands.markSucceeded);
   }
 
-  #change<T>(name: string, run: (state: State, job: Job) => T, needsSpace: boolean = false): Promise<T> {
-    return this.#runner.command(() => this.#machine.command(this.#now(), (state) => run(state, commands.jobNamed(state, name))), needsSpace);
+  #change<T>(verb: string, name: string, run: (state: State, job: Job) => T, needsSpace: boolean = false): Promise<T> {
+    const command = recorded(verb, name, (state) => run(state, commands.jobNamed(state, name)));
+    return this.#runner.command(() => this.#machine.command(this.#now(), command), needsSpace);
   }
 
   async #load(): Promise<void> {

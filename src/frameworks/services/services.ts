@@ -31,6 +31,7 @@ import { TaskLookups } from "./task-lookups.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, OneOffView, RemovalView, ServicesEvent } from "./views.ts";
 import { clockOffsetOf } from "../common/clock-stamps.ts";
 import { type HomeRelease, releaseHome } from "./machine/commands/release-home.ts";
+import { onImport, onInstances, onRemoval, onSecret, onService, onTask, record, recorded, recordedChange } from "./recorded.ts";
 
 export type { ApplyOptions } from "./machine/commands/apply.ts";
 export { DeploymentConflictError } from "./machine/changes/proposal.ts";
@@ -173,101 +174,117 @@ export class Services {
 
   /** Creates or updates services and groups. Applying the same definitions again changes nothing. */
   apply(definitions: Definitions, options: ApplyOptions, run: typeof apply = apply): Promise<ChangeResult> {
-    return this.#command((state) => run(state, definitions, options), true);
+    return this.#change("update", options, (state) => run(state, definitions, options), true);
   }
 
   scale(id: string, instances: number, options: ChangeOptions = {}): Promise<ChangeResult> {
-    return this.#command((state) => commands.scale(state, id, instances, options), instances > (this.queries.definition(id)?.app.instances ?? 0));
+    return this.#change(
+      "scale",
+      options,
+      (state) => commands.scale(state, id, instances, options),
+      instances > (this.queries.definition(id)?.app.instances ?? 0),
+    );
   }
 
   /** Replaces all instances of a service or a group in a rolling update. */
   restart(id: string, options: ChangeOptions = {}): Promise<ChangeResult> {
-    return this.#command((state) => commands.restart(state, id, options), true);
+    return this.#change("restart", options, (state) => commands.restart(state, id, options), true);
   }
 
   /** Without a version, returns to the last other one that had a ready instance. */
   rollback(id: string, version?: string, options: commands.RollbackOptions = {}): Promise<ChangeResult> {
-    return this.#command((state) => commands.rollback(state, id, version, options));
+    return this.#change("rollback", options, (state) => commands.rollback(state, id, version, options));
   }
 
   /** Removes a service, or a group with everything below it. Their persistent volumes are kept. */
   remove(id: string, options: ChangeOptions = {}): Promise<ChangeResult> {
-    return this.#command((state) => commands.remove(state, id, options));
+    return this.#change("remove", options, (state) => commands.remove(state, id, options));
   }
 
   /** Defines a removed service again, with its volumes. `version` is that of its removal. */
   restore(id: string, version: string, options: ChangeOptions = {}): Promise<ChangeResult> {
-    return this.#command((state) => restore(state, id, version, options));
+    return this.#change("restore", options, (state) => restore(state, id, version, options));
   }
 
   /** Destroys the kept volumes of a removed service. */
   purge(id: string, version: string): Promise<void> {
-    return this.#command((state) => purge(state, id, version));
+    return this.#command(recorded(onRemoval("data.purge", id, version), (state) => purge(state, id, version)));
   }
 
   /** Gives empty volumes to the index that has this one. Returns the removal that keeps its old ones, unless they are destroyed. */
   wipe(id: string, volumeId: string, options: { readonly keeps?: boolean } = {}): Promise<RemovalView | undefined> {
-    return this.#command((state) => wipe(state, id, volumeId, options));
+    return this.#command(
+      recorded(onService(options.keeps === true ? "data.set-aside" : "data.wipe", id), (state) => wipe(state, id, volumeId, options)),
+    );
   }
 
   /** Returns an index to the volumes of this removal. The result is the removal that keeps the volumes it leaves. */
   switchVolumes(id: string, version: string, options: ChangeOptions = {}): Promise<RemovalView | undefined> {
-    return this.#command((state) => switchVolumes(state, id, version, options));
+    return this.#command(recorded(onService("data.switch-back", id), (state) => switchVolumes(state, id, version, options)));
   }
 
   /** Begins to move an instance to the host of its copy, or to another one. `queries.copies` shows the progress. */
   move(id: string, request: MoveRequest, options: ChangeOptions = {}): Promise<TransferView> {
-    return this.#command((state) => move(state, id, request, options));
+    return this.#command(recorded(onService("data.move", id), (state) => move(state, id, request, options)));
   }
 
   /** Begins to recover an instance from a snapshot. With `as`, the new service shows the progress. */
   recover(id: string, request: RecoverRequest, options: ChangeOptions = {}): Promise<TransferView> {
-    return this.#command((state) => recover(state, id, request, options), request.as !== undefined);
+    const described = request.as === undefined ? onService("data.recover", id) : onService("data.clone", id, request.as);
+    return this.#command(
+      recorded(described, (state) => recover(state, id, request, options)),
+      request.as !== undefined,
+    );
   }
 
   /** Destroys a copy that is kept beside a current one. */
   purgeCopy(id: string, index: number, host: string): Promise<void> {
-    return this.#command((state) => purgeCopy(state, id, index, host));
+    return this.#command(recorded(onService("data.purge-copy", id), (state) => purgeCopy(state, id, index, host)));
   }
 
   /** Stops the instance of the index that has this volume, until `accept`. */
   beginImport(id: string, volumeId: string): Promise<void> {
-    return this.#command((state) => beginImport(state, id, volumeId));
+    return this.#command(recorded(onImport(id, volumeId), (state) => beginImport(state, id, volumeId)));
   }
 
   /** Lets an index start on any host, without the files in its host paths. */
   releaseHome(id: string, release: HomeRelease): Promise<void> {
-    return this.#command((state) => releaseHome(state, id, release));
+    return this.#command(recorded(onService("data.release-host", id), (state) => releaseHome(state, id, release)));
   }
 
   /** Lets an index, or all, serve clients after a loss or an import. Returns the indexes that were waiting for this. */
   accept(id: string, index?: number, options: AcceptOptions = {}): Promise<number[]> {
-    return this.#command((state) => accept(state, id, index, options));
+    return this.#command(recorded(onService("data.accept", id), (state) => accept(state, id, index, options)));
   }
 
   /** Returns the deployment's services to their definitions before it, and removes those that it created. */
   cancelDeployment(deploymentId: string, options: ChangeOptions = {}): Promise<ChangeResult> {
-    return this.#command((state) => commands.cancelDeployment(state, deploymentId, options));
+    return this.#change("rollback", options, (state) => commands.cancelDeployment(state, deploymentId, options));
   }
 
   /** Ends the deployment without a rollback. Definitions stay, and instances keep their versions. */
   endDeployment(deploymentId: string, options: ChangeOptions = {}): Promise<ChangeResult> {
-    return this.#command((state) => commands.endDeployment(state, deploymentId, options));
+    return this.#change("cancel", options, (state) => commands.endDeployment(state, deploymentId, options));
   }
 
   /** Stops instances, which are then replaced. With `wipe`, the replacements get new volumes. */
   kill(taskIds: readonly string[], options: { readonly wipe?: boolean | undefined } = {}): Promise<InstanceView[]> {
-    return this.#command((state) => commands.kill(state, taskIds, options.wipe === true));
+    const wipes = options.wipe === true;
+    return this.#command(recorded(onInstances(taskIds, wipes), (state) => commands.kill(state, taskIds, wipes)));
   }
 
   /** Stops instances, and scales their services down by as many. */
   killAndScale(taskIds: readonly string[], options: ChangeOptions = {}): Promise<ChangeResult> {
-    return this.#command((state) => commands.killAndScale(state, taskIds, options));
+    return this.#change("scale", options, (state) => commands.killAndScale(state, taskIds, options));
   }
 
   /** Launches a command with a service's definition. It is dropped unless `renewOneOff` is called while it waits. */
   startOneOff(request: OneOffRequest): Promise<OneOffView> {
-    return this.#command((state) => startOneOff(state, request));
+    return this.#command((state) => {
+      const view = startOneOff(state, request);
+      if (request.isForBackups !== true) record(state, [onTask(state, "service.run", request.app.id, view.taskId)]);
+      return view;
+    });
   }
 
   renewOneOff(taskId: string): OneOffView {
@@ -284,17 +301,24 @@ export class Services {
 
   /** Only services and jobs that `principal` owns can use the secret. Resolves with whether its value has changed. */
   putSecret(principal: string, name: string, value: Uint8Array, options: PutSecretOptions = {}): Promise<boolean> {
-    return this.#command((state) => putSecret(state, principal, name, value, options), true);
+    return this.#command(
+      recorded(onSecret(principal, name, value), (state) => putSecret(state, principal, name, value, options)),
+      true,
+    );
   }
 
   removeSecret(principal: string, name: string, options: RemoveSecretOptions = {}): Promise<void> {
-    return this.#command((state) => removeSecret(state, principal, name, options));
+    return this.#command(recorded(onSecret(principal, name), (state) => removeSecret(state, principal, name, options)));
   }
 
   /** Calls the listener with each event once its cause is stored. Returns a function that ends the subscription. */
   subscribe(listener: (event: ServicesEvent) => void): () => void {
     this.#listeners.add(listener);
     return (): void => void this.#listeners.delete(listener);
+  }
+
+  #change(verb: string, options: ChangeOptions, run: (state: State) => ChangeResult, needsSpace: boolean = false): Promise<ChangeResult> {
+    return this.#command(recordedChange(verb, options, run), needsSpace);
   }
 
   #command<T>(run: (state: State) => T, needsSpace: boolean = false): Promise<T> {

@@ -35,6 +35,7 @@ import { masterReadiness } from "../reporting/readiness.ts";
 import { TcpHostProber } from "../../api/host/tcp-host-prober.ts";
 import { expiredAgents } from "../../util/net/expired-agents.ts";
 import { openLinkProbes } from "./link-probes.ts";
+import { exportEntries, masterReporter } from "./change-history.ts";
 
 export interface MasterProcessOptions {
   readonly master: Omit<MasterOptions, "address"> & {
@@ -112,11 +113,12 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   };
   const store = connectStore({ ...options.etcd, onTrouble: onStoreError, ...(options.etcd.onMembers && { onMembers }) });
   const { security, audit } = options;
-  const serverSecurity = audited(security?.server, audit);
   const credentials = security?.material && identityCredentials({ log: telemetry.log, material: security.material, server: "master", isOptional: () => !security.isRequired });
   const peers = new GrpcPeerLinks(systemClock, credentials, telemetry.log);
   const identifyUser = security && forwardedUsers(security.server);
   let master: Master | undefined;
+  const reporter = masterReporter(() => master, credentials, telemetry);
+  const serverSecurity = audited(security?.server, audit, reporter.report);
   let publication: Publication | undefined;
   const libprocessPeers = new LibprocessPeers(telemetry.log);
   const clientWarnings = (): Warning[] => [publication?.conflict() ?? [], libprocessPeers.warnings()].flat();
@@ -125,6 +127,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   const servers: { readonly port: number; close(): void }[] = [];
   const close = async (): Promise<void> => {
     for (const server of servers) server.close();
+    reporter[Symbol.dispose]();
     await store[Symbol.asyncDispose]();
   };
   try {
@@ -162,7 +165,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   let etcdTls = options.etcd.tls;
   const linkProbes = openLinkProbes(() => etcdTls, security?.material && agentTlsOptions(security.material));
   master = new Master(
-    { ...options.master, address, http, uiUrl, clientWarnings },
+    { ...options.master, address, http, uiUrl, clientWarnings, onChanges: (entries) => exportEntries(entries, audit, telemetry) },
     { store, peers, hostProber: new TcpHostProber(), linkProbes, clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(store.commitStall()), etcdMembers: () => store.members(), expiredAgents, mesos, seal: security?.seal, revocationSigner: security?.revocationSigner, completeCredentials: security?.authority?.completePage.bind(security.authority) },
   );
   const running = master;

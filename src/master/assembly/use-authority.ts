@@ -23,8 +23,8 @@ export function useAuthority(authority: ClusterAuthority, master: Master, creden
     meta: () => master.meta,
     revocations: () => master.revocations.current,
     recordIssued: (entries) => send({ $case: "recordIssued", value: { entries } }),
-    write: async (authorities, before) => {
-      await master.operators.call({ allowStale: false, call: { $case: "setAuthorities", value: { authorities, before } } }, ITSELF);
+    write: async (authorities, before, actor) => {
+      await master.operators.call({ allowStale: false, call: { $case: "setAuthorities", value: { authorities, before } } }, { ...ITSELF, actor });
     },
   });
   master.onAuthorities(() => authority.check());

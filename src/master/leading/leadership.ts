@@ -284,6 +284,8 @@ export class Leadership {
           frameworkId: output.frameworkId,
           name: output.name,
         });
+      case "changes":
+        return this.#deps.options.onChanges?.(output.entries);
       case "authorities":
         return doors.metaIs(output.meta);
       case "alarm":

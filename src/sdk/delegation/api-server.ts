@@ -14,7 +14,7 @@ import { shareKeyOf } from "../../core/model/bounds/share-key.ts";
 import { StoredIdentity } from "../../security/stored-identity.ts";
 import { FEATURES_HEADER, NotConnected, readMessage } from "../../security/api-connection.ts";
 import { FORWARD_TO_HEADER, sendToActive } from "../../security/api-instances.ts";
-import { credentialsOf, FORWARDED_HEADER, forwardedHeaders } from "./api-credentials.ts";
+import { CLIENT_ADDRESS_HEADER, clientAddressOf, credentialsOf, FORWARDED_HEADER, forwardedHeaders } from "./api-credentials.ts";
 import type { User, UserCredentials, Users } from "./users.ts";
 import * as keys from "../option-keys.ts";
 import { checkOptions } from "../unknown-options.ts";
@@ -28,6 +28,8 @@ export interface ApiRequest {
   readonly body: Uint8Array;
   /** The client's IP address, or that of the standby that forwarded the request. */
   readonly address: string;
+  /** The client's own IP address, also if a standby has forwarded the request. `serveApi` always sets it. */
+  readonly clientAddress?: string;
   /** The client could not reach the active instance, and wants this one only to forward the request. `handle` never gets it. */
   readonly isDetour?: boolean;
   /** In a long response it is replaced every few seconds, so that later checks use the current permissions. */
@@ -248,8 +250,9 @@ class RequestHandler {
     const isLongPoll = this.#options.isLongPoll?.(path) === true;
     if (!isLongPoll) keepChecking();
     const isDetour = FORWARD_TO_HEADER in headers;
+    const clientAddress = clientAddressOf(incoming, this.#identity?.identity?.grant?.principal);
     const request: ApiRequest = {
-      ...{ method, path, query: new URLSearchParams(target.slice(path.length)), headers, body, address, isDetour, signal },
+      ...{ method, path, query: new URLSearchParams(target.slice(path.length)), headers, body, address, clientAddress, isDetour, signal },
       get user(): User {
         return user;
       },
@@ -288,7 +291,8 @@ class RequestHandler {
     const options = { base, method, target, body, signal, isReplaced, principal, material: identity?.material() };
     // A request passes at most two standbys.
     const standbys = (): readonly string[] => (FORWARDED_HEADER in headers ? [] : (this.#options.otherStandbys?.() ?? []));
-    const response = await sendToActive({ ...options, headers: { ...passed, ...forwardedHeaders(credentials) } }, { standbys });
+    const added = { ...forwardedHeaders(credentials), [CLIENT_ADDRESS_HEADER]: request.clientAddress };
+    const response = await sendToActive({ ...options, headers: { ...passed, ...added } }, { standbys });
     const { connection: _connection, "transfer-encoding": _encoding, "keep-alive": _keepAlive, ...returned } = response.headers;
     return { status: response.statusCode!, headers: returned, body: response };
   }

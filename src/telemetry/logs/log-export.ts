@@ -1,5 +1,6 @@
 /** Forwards printed log lines to an OpenTelemetry logger. Loaded only when logs are exported. */
 import { ROOT_CONTEXT, SeverityNumber, trace, type Attributes, type Logger } from "@opentelemetry/api";
+import { redactText } from "../../util/base/redaction.ts";
 import type { describeError } from "./logger.ts";
 
 interface Line extends Attributes {
@@ -28,6 +29,13 @@ export function exportLine(logger: Logger, text: string): void {
     attributes: { ...fields, ...(error && exceptionAttributes(error)) },
     ...(traceId && spanId && { context: trace.setSpanContext(ROOT_CONTEXT, { traceId, spanId, traceFlags: parseInt(flags ?? "0", 16) }) }),
   });
+}
+
+/** `fields` must not have the names that `Line` lists. */
+export function exportRecord(logger: Logger, body: string, fields: Readonly<Record<string, unknown>>, traceparent: string | undefined): void {
+  const [, traceId, spanId, flags] = traceparent?.split("-") ?? [];
+  const line = { ...fields, level: "info", time: new Date().toISOString(), msg: body, trace_id: traceId, span_id: spanId, trace_flags: flags };
+  exportLine(logger, redactText(JSON.stringify(line)));
 }
 
 /** Uses the names of the OpenTelemetry semantic conventions. */

@@ -27,6 +27,7 @@ interface Answers {
   explainOffers: "offerExplanations";
   getMaintenanceSchedule: "maintenanceSchedule";
   listAgentMaintenance: "agentMaintenance";
+  listChanges: "changes";
   listDrillReports: "drillReports";
   listQuotas: "quotas";
   listRoles: "roles";

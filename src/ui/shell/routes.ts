@@ -8,6 +8,7 @@ import { JobPage } from "../pages/cron/job-page.tsx";
 import { DrillsPage } from "../pages/drills/drills-page.tsx";
 import { FrameworksPage } from "../pages/frameworks/framework-list.tsx";
 import { FrameworkPage } from "../pages/frameworks/framework-page.tsx";
+import { HistoryPage } from "../pages/history/history-page.tsx";
 import { LeadershipPage } from "../pages/leadership/leadership-page.tsx";
 import { MaintenancePage } from "../pages/maintenance/maintenance-page.tsx";
 import { Overview } from "../pages/overview/overview.tsx";
@@ -31,6 +32,7 @@ export const routes: Readonly<Record<string, ComponentType<any>>> = {
   "/maintenance": MaintenancePage,
   "/leadership": LeadershipPage,
   "/drills": DrillsPage,
+  "/history": HistoryPage,
   "/tasks": TasksPage,
   "/tasks/:id": TaskPage,
   "/services": ServicesPage,
@@ -58,6 +60,7 @@ export const navigation: readonly { readonly heading?: string; readonly items: r
       { title: "Secrets", path: "/secrets", icon: "lock", key: "e" },
       { title: "Tasks", path: "/tasks", icon: "task", key: "t" },
       { title: "Frameworks", path: "/frameworks", icon: "framework", key: "f" },
+      { title: "History", path: "/history", icon: "history", key: "h" },
     ],
   },
   {

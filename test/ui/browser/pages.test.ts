@@ -83,6 +83,7 @@ test.serial.skipIf(Chromium.missing)("each page of an empty cluster explains how
     ["Overview", "No agents"],
     ["Tasks", "No active tasks"],
     ["Frameworks", "No frameworks"],
+    ["History", "No changes yet"],
     ["Agents", "No agents"],
     ["Reservations", "No reservations"],
     ["Maintenance", "No maintenance is scheduled"],

@@ -21,7 +21,7 @@ import {
   Response_GetContainers_Container as Container,
   Response_Type as ResponseType,
 } from "../../../wire/gen/mesos/v1/agent/agent.ts";
-import { Operation, Task } from "../../../wire/gen/mesos/v1/mesos.ts";
+import { type ContainerID, Operation, Task } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { RecordDecoder } from "../../../wire/recordio.ts";
 import { partsWriter } from "../response-parts.ts";
 import { endSignal, type Exchange } from "../exchange.ts";
@@ -60,11 +60,30 @@ const AUDITED_CALLS: ReadonlyMap<number | undefined, string> = new Map(
 function auditCall({ caller }: Exchange, call: Call, outcome: AgentOutcome): void {
   const [code, message] = outcome.kind === "status" ? [outcome.code, outcome.message] : [200, undefined];
   caller.audit?.(AUDITED_CALLS.get(call.type)!, containerOf(call), code, message);
+  const action = ACTIONS.get(call.type);
+  if (action !== undefined && code === 200) report(caller, action, call);
 }
 
-function containerOf(call: Call): object | undefined {
+const ACTIONS: ReadonlyMap<number | undefined, string> = new Map([
+  [CallType.LAUNCH_NESTED_CONTAINER_SESSION, "task.exec"],
+  [CallType.LAUNCH_NESTED_CONTAINER, "task.exec"],
+  [CallType.LAUNCH_CONTAINER, "task.exec"],
+  [CallType.ATTACH_CONTAINER_OUTPUT, "task.attach"],
+  [CallType.KILL_NESTED_CONTAINER, "task.signal"],
+  [CallType.KILL_CONTAINER, "task.signal"],
+  [CallType.PRUNE_IMAGES, "host.prune-images"],
+]);
+
+/** An executor uses these calls to launch and check its tasks, which is no change by a user. */
+function report({ kind, reportChange }: Exchange["caller"], action: string, call: Call): void {
+  let root = containerOf(call);
+  while (root?.parent !== undefined) root = root.parent;
+  if (kind !== "executor") void reportChange?.({ action, subject: "", task: root?.value });
+}
+
+function containerOf(call: Call): ContainerID | undefined {
   const part = Object.values(call).find(
-    (each): each is { containerId?: object } => typeof each === "object" && each !== null && "containerId" in each,
+    (each): each is { containerId?: ContainerID } => typeof each === "object" && each !== null && "containerId" in each,
   );
   return part?.containerId;
 }
@@ -78,7 +97,11 @@ async function attachInput(exchange: Exchange, operator: AgentOperator, form: Me
   if (first.value.type !== CallType.ATTACH_CONTAINER_INPUT) throw new HttpError(415, "This call does not accept a streaming body");
   exchange.claimStream();
   const call = first.value;
-  const onBegin = (): void => exchange.caller.audit?.("ATTACH_CONTAINER_INPUT", containerOf(call), 200);
+  const onBegin = (): void => {
+    exchange.caller.audit?.("ATTACH_CONTAINER_INPUT", containerOf(call), 200);
+    // Input to a nested container belongs to an `exec`, which has its entry.
+    if (containerOf(call)?.parent === undefined) report(exchange.caller, "task.attach-input", call);
+  };
   const outcome = await operator.attachInput(calls, call, endSignal(exchange), onBegin);
   // Close the connection, because the client may never send the rest of the body.
   if (outcome.kind === "status") exchange.answer(outcome.code, outcome.message, { Connection: "close" });

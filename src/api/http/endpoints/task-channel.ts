@@ -10,6 +10,7 @@ import { JSON_TYPE, PROTOBUF_TYPE, RECORDS_TYPE } from "../media-types.ts";
 import { recordsOf } from "./agent-api.ts";
 
 const AUDITED_AS = { forward: "FORWARD_PORT", check: "CHECK_PORT", copyIn: "COPY_IN", copyOut: "COPY_OUT" } as const;
+const ACTIONS = { forward: "task.forward", check: undefined, copyIn: "task.copy-in", copyOut: "task.copy-out" } as const;
 
 export async function taskChannel(exchange: Exchange, { launched }: AgentFacts): Promise<void> {
   if (exchange.method !== "POST") throw new HttpError(405, "Only POST is allowed", { Allow: "POST" });
@@ -30,6 +31,8 @@ export async function taskChannel(exchange: Exchange, { launched }: AgentFacts):
     return exchange.answer(errorTable[error.code].http, encodeChannelError(error), { "Content-Type": JSON_TYPE });
   }
   audit(200);
+  const action = ACTIONS[kind];
+  if (action !== undefined) void exchange.caller.reportChange?.({ action, subject: "", task: runId });
   const headers = { "Content-Type": RECORDS_TYPE, "Message-Content-Type": PROTOBUF_TYPE };
   await exchange.respondWithStream(headers, recordsOf(relay(exchange, channel), PROTOBUF_TYPE));
 }

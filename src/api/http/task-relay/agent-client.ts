@@ -10,7 +10,8 @@ import { hostPort } from "../../../core/model/network/host-port.ts";
 import { AGENT_HEADER, relayBounds, STREAM_HEARTBEAT_MS, type TaskRequest, taskTarget } from "../../../core/model/browser/task-relay.ts";
 import type { AgentTlsProvider } from "../../../core/interfaces/server-security.ts";
 import type { AgentEndpoint } from "../../master/task-sites.ts";
-import { CALLER_HEADER } from "../exchange.ts";
+import { clientText } from "../../with-actor.ts";
+import { CALLER_HEADER, CLIENT_HEADER } from "../exchange.ts";
 import { relayedCaller } from "../relay.ts";
 import { startTimeout } from "../../../util/async/timeout.ts";
 
@@ -101,8 +102,14 @@ export class AgentClient {
     if (tls === undefined && (principal !== undefined || !allowsPlaintext)) {
       throw new MesarchError("conflict", `${principal === undefined ? `agent ${agent.id}` : "this master"} has no certificate yet`);
     }
-    const secured = { agent: this.#secure, identity: `${grant !== undefined}:${principal}`, headers: grant ? { [CALLER_HEADER]: grant } : {} };
-    const sent = tls === undefined ? plainRequest({ ...common, agent: this.#plain }) : secureRequest({ ...common, ...tls, ...secured });
+    const client = caller.actor && { [CLIENT_HEADER]: clientText(caller.actor) };
+    const secured = {
+      agent: this.#secure,
+      identity: `${grant !== undefined}:${principal}`,
+      headers: { ...client, ...(grant && { [CALLER_HEADER]: grant }) },
+    };
+    const sent =
+      tls === undefined ? plainRequest({ ...common, agent: this.#plain, headers: client }) : secureRequest({ ...common, ...tls, ...secured });
     return new Promise<IncomingMessage>((resolve, reject) => {
       const cancel = startTimeout(this.#idleMs, () => sent.destroy(new Error("timed out")));
       const fail = (cause?: unknown): void => (cancel(), reject(new AgentUnreachable(agent, cause)));

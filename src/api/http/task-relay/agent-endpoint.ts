@@ -69,6 +69,7 @@ export class AgentTaskEndpoint {
         exchange.claimStream();
         const id = await inspector.openTerminal({ rows: request.rows, columns: request.columns });
         exchange.caller.audit?.("LAUNCH_NESTED_CONTAINER_SESSION", { launchId }, 200);
+        void exchange.caller.reportChange?.({ action: "task.exec", subject: "", task: launchId });
         return exchange.respondWithStream(headers, lines(inspector.readTerminal(id, 0, signal)));
       }
       case "resume":

@@ -9,6 +9,7 @@ import { inSteps } from "../state/in-steps.ts";
 import { type MasterState, wallClock } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 import { requestReview } from "../state/review-queue.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 
 /** The cost of rescinding an agent's offers and of building its event, in items of a step's budget. */
 const AGENT_COST = 4;
@@ -18,7 +19,9 @@ export function storeSchedule(state: MasterState, tx: Tx, given: readonly Mainte
   const { tables } = state;
   const before = tables.maintenance.schedule;
   const windows = given.filter(({ machines }) => machines.length > 0);
-  const record = windows.length === 0 ? undefined : { windows, updatedMs: Math.floor(wallClock(state, tx.now)) };
+  // A repeated command leaves the row as it is, and so has no second entry in the history (31.3).
+  const updatedMs = sameContent(before.record.windows, windows) ? before.record.updatedMs : Math.floor(wallClock(state, tx.now));
+  const record = windows.length === 0 ? undefined : { windows, updatedMs };
   tx.put({ table: "maintenance", id: SCHEDULE_ROW, record });
   const after = tables.maintenance.schedule;
   const apply = (next: Tx, agentId: string): void => {

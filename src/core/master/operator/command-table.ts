@@ -9,6 +9,7 @@ import * as credentials from "./commands/credentials.ts";
 import * as drain from "./commands/drain.ts";
 import * as drills from "./commands/drills.ts";
 import * as frameworks from "./commands/frameworks.ts";
+import * as history from "./commands/history.ts";
 import * as hostAccess from "./commands/host-access.ts";
 import * as leader from "./commands/leader.ts";
 import * as operations from "./commands/operations.ts";
@@ -29,6 +30,7 @@ const entries = {
   ...drain,
   ...drills,
   ...frameworks,
+  ...history,
   ...hostAccess,
   ...leader,
   ...maintenance,

@@ -2,6 +2,7 @@
 import type { Tasks } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { RoleViews } from "../../../wire/gen/mesarch/v1/quota.ts";
 import { denial } from "../../authorization/policy.ts";
+import { listChanges } from "../../views/change-history.ts";
 import { credentialPage } from "../../views/credentials.ts";
 import { type Asker, type OperatorAnswer, type OperatorCall, type Refusal, read, searchTask, snapshotEvents } from "../../views/queries.ts";
 import { isSearch, search } from "../../views/lists/search.ts";
@@ -25,6 +26,8 @@ export function call(state: MasterState, tx: Tx, input: Extract<Input, { kind: "
   const asked = request.call;
   if (isSearch(asked)) return respondInSteps(state, tx, token, search(state.tables, asked, { policy: state.policy, caller }, state));
   if (asked?.$case === "getTask") return respondInSteps(state, tx, token, searchTask(state.tables, asked.value.id, { policy: state.policy, caller }));
+  if (asked?.$case === "listChanges")
+    return respondInSteps(state, tx, token, listChanges(state.tables, asked.value, { policy: state.policy, caller }));
   if (asked?.$case === "explainOffers") return respondInSteps(state, tx, token, explainOffers(state, tx.now, asked.value, caller));
   if (asked?.$case === "listTasks" && denial(state.policy, caller, "viewCluster") === undefined) {
     const page: Tasks = { tasks: [], truncated: false };

@@ -7,6 +7,7 @@ import type { Answer } from "../step/output.ts";
 import type { Tx } from "../step/tx.ts";
 import { type Command, commandDenial, entryOf, fromMesos } from "./command-table.ts";
 import { type CommandContext, type Outcome, refuse, type Rejection } from "./command.ts";
+import { recorded } from "./recording.ts";
 
 const MESOS_STATUS: { readonly [C in RefusalCode]: number } = { invalid: 400, refused: 403, notFound: 404, conflict: 409, unavailable: 503 };
 
@@ -32,7 +33,7 @@ function run(state: MasterState, tx: Tx, command: Command, context: CommandConte
   if (denied !== undefined) return refuse("refused", denied);
   const entry = entryOf(command.name);
   if (state.readOnly !== "" && !entry.writesNothing) return refuse("unavailable", state.readOnly);
-  return entry.run(state, tx, command.args, context);
+  return recorded(state, tx, command, context, () => entry.run(state, tx, command.args, context));
 }
 
 /** Handles a command of the Mesos operator API (Mesos 12). */

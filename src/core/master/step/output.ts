@@ -1,6 +1,7 @@
 /** The messages that the leader's machine can send. The shell sends them in order, once the preceding writes are durable. */
 import type { ViewTarget } from "../../views/view-filter.ts";
 import type { MasterMessage } from "../../../wire/gen/mesarch/v1/agents.ts";
+import type { ChangeEntry } from "../../../wire/gen/mesarch/v1/history.ts";
 import type { OperatorEvent, OperatorResponse } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { MetaRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { InstanceStatus, StoreResult } from "../../../wire/gen/mesarch/v1/store.ts";
@@ -66,6 +67,8 @@ export type Output =
   | { readonly kind: "offersUnanswered"; readonly frameworkId: string; readonly name: string }
   /** A warning for operators, logged once per cause. `traceparent` belongs to the task concerned. */
   | { readonly kind: "alarm"; readonly cause: string; readonly message: string; readonly traceparent?: string }
+  /** New entries of the history, for the audit log and the collector (31.7). */
+  | { readonly kind: "changes"; readonly entries: readonly ChangeEntry[] }
   /** The authorities whose certificates and tokens are valid from now on. */
   | { readonly kind: "authorities"; readonly meta: MetaRecord }
   /** etcd was rolled back. The leadership ends, and no master leads on this store (9.6). */

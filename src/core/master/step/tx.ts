@@ -3,6 +3,7 @@
  * so that the rest of the step sees them, and are collected with their before-images. Messages are collected in order.
  */
 import { assert } from "../../../util/base/assert.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import { limits } from "../../model/bounds/limits.ts";
 import type { Atom } from "../../pipeline.ts";
 import { type Change, rowKey } from "../../registry/change.ts";
@@ -36,6 +37,7 @@ export class Tx {
   readonly #messages: Output[] = [];
   readonly #undo: (readonly Change[])[] = [];
   #continuation: Continuation | undefined;
+  #attachment: Iterable<Change> | undefined;
   #bytes = 0;
 
   constructor(tables: Tables, now: number, encoder: RowEncoder, opening: () => Change | undefined = () => undefined) {
@@ -51,7 +53,19 @@ export class Tx {
    */
   put(...changes: readonly Change[]): void {
     this.open();
-    this.#put(changes);
+    this.#put(changes, this.#attachment);
+  }
+
+  /** Adds rows to the next atom that leaves a row different from before. Each of them is applied before the next one is taken. */
+  attach(rows: Iterable<Change>): void {
+    this.#attachment = rows;
+  }
+
+  /** Returns true if no atom has taken the attached rows. They are then never written. */
+  detach(): boolean {
+    const wasUnused = this.#attachment !== undefined;
+    this.#attachment = undefined;
+    return wasUnused;
   }
 
   /** Writes the leadership's opening row, unless it is already written. */
@@ -60,18 +74,16 @@ export class Tx {
     if (opening !== undefined) this.#put([opening]);
   }
 
-  #put(requested: readonly Change[]): void {
+  #put(requested: readonly Change[], attachment?: Iterable<Change>): void {
     const changes: Change[] = [];
     const previous: Change["record"][] = [];
     const undo: Change[] = [];
     // Registered before the first change, so that `rollBack` reverts it if anything below throws.
     this.#undo.push(undo);
-    for (const change of requested) {
-      const before = this.#tables.apply(change);
-      if (before.record === undefined && change.record === undefined) continue;
-      changes.push(change);
-      previous.push(before.record);
-      undo.unshift(before);
+    this.#apply(requested, changes, previous, undo);
+    if (attachment !== undefined && changes.some(({ record }, at) => !sameContent(record, previous[at]))) {
+      this.#attachment = undefined;
+      this.#apply(attachment, changes, previous, undo);
     }
     if (changes.length === 0) return void this.#undo.pop();
     const writes = this.#encoder.encode(changes, previous);
@@ -81,6 +93,16 @@ export class Tx {
     assert(bytes <= limits.batchBytes, () => `${changes.map(rowKey).join(" with ").slice(0, 300)} takes ${bytes} bytes: no batch holds it`);
     this.#bytes += bytes;
     this.#atoms.push({ changes, writes, bytes });
+  }
+
+  #apply(requested: Iterable<Change>, changes: Change[], previous: Change["record"][], undo: Change[]): void {
+    for (const change of requested) {
+      const before = this.#tables.apply(change);
+      if (before.record === undefined && change.record === undefined) continue;
+      changes.push(change);
+      previous.push(before.record);
+      undo.unshift(before);
+    }
   }
 
   /** The changes so far, in order, each with the previous record of its row. */

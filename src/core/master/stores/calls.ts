@@ -1,14 +1,18 @@
 /** The active instance's calls to its store (18.2 to 18.4). */
 import type { StoreEntryRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { StoreEntry, StoreList, StoreResult, StoreWrite } from "../../../wire/gen/mesarch/v1/store.ts";
+import { delegateDenial } from "../../authorization/delegation.ts";
 import { asFramework, denial } from "../../authorization/policy.ts";
 import { entryBytes, keyError, prefixError, storeLimits, versionError, writeError } from "../../model/bounds/store-limits.ts";
+import { HISTORY_KEY_PREFIX } from "../../model/change-history.ts";
+import type { Caller } from "../../model/access/caller.ts";
 import type { Change } from "../../registry/change.ts";
 import { entryId, storedBytes } from "../../registry/tables/stores.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Input } from "../step/input.ts";
 import type { Answer } from "../step/output.ts";
 import type { Tx } from "../step/tx.ts";
+import { readAddition, withHistory } from "./change-history.ts";
 import * as encryption from "./encryption.ts";
 import { tryCharge, usageOf } from "./room.ts";
 import { storeOfSubscription } from "./standbys.ts";
@@ -38,7 +42,7 @@ function handle(state: MasterState, tx: Tx, storeId: string, { caller, request }
     case "list":
       return list(state, storeId, request.call.value);
     case "write":
-      return write(state, tx, storeId, request.call.value);
+      return write(state, tx, storeId, request.call.value, caller);
     default:
       return { code: 400, message: "the call to the store is empty, or of an unknown type" };
   }
@@ -81,17 +85,22 @@ function undecryptable(key: string): Answer {
   };
 }
 
-function write(state: MasterState, tx: Tx, storeId: string, { sequence, changes }: StoreWrite): Outcome {
+function write(state: MasterState, tx: Tx, storeId: string, { sequence, changes: given }: StoreWrite, caller: Caller): Outcome {
   const { stores, storeEntries } = state.tables;
   const store = stores.get(storeId)!;
-  const invalid = sequence === 0 ? "the sequence numbers of writes begin at 1" : writeError(changes);
+  const invalid = sequence === 0 ? "the sequence numbers of writes begin at 1" : writeError(given);
   if (invalid !== undefined) return { code: 400, message: invalid };
   if (sequence === store.sequence) return { version: store.version };
   if (sequence < store.sequence) return { code: 400, message: `write ${sequence} comes after write ${store.sequence}: send one write at a time` };
   if (state.readOnly !== "") return { code: 503, message: state.readOnly };
 
+  const forHistory = given.filter(({ key }) => key.startsWith(HISTORY_KEY_PREFIX) && delegateDenial(state.policy, caller) === undefined);
+  const changes = forHistory.length === 0 ? given : given.filter((change) => !forHistory.includes(change));
+  const additions = forHistory.flatMap(({ key, value }) => readAddition(key, value) ?? []);
+  if (additions.length < forHistory.length) return { code: 400, message: `a key below ${HISTORY_KEY_PREFIX} must hold entries of the history` };
+
   let growth = 0;
-  let written = 0;
+  let written = forHistory.reduce((sum, { key, value }) => sum + entryBytes(key, value), 0);
   for (const { key, value, ifVersion } of changes) {
     const before = storeEntries.get(entryId(storeId, key));
     const mismatch = versionError(key, ifVersion, before?.version ?? 0);
@@ -111,7 +120,7 @@ function write(state: MasterState, tx: Tx, storeId: string, { sequence, changes 
     const record = value === undefined ? undefined : { value, version, secret, needsEncryption: secret && !state.compatibility.canSeal };
     return { table: "storeEntries", id: entryId(storeId, key), record };
   });
-  tx.put(storeRow, ...rows);
+  withHistory(state, tx, additions, () => tx.put(storeRow, ...rows));
   encryption.schedule(state, tx.now);
   return { version };
 }

@@ -1,6 +1,7 @@
 /** How much a store may grow, and how fast it may be written (18.4). */
 import type { StoreUsage } from "../../../wire/gen/mesarch/v1/store.ts";
 import { clusterStoreLimits, storeLimits } from "../../model/bounds/store-limits.ts";
+import { CHANGES_STORE } from "../../registry/tables/change-logs.ts";
 import { spend } from "../state/newcomers.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Input } from "../step/input.ts";
@@ -12,7 +13,9 @@ export function usageOf({ tables, instances }: MasterState, storeId: string): St
   const total = Math.min(clusterStoreLimits.totalBytes, instances.etcdQuotaBytes * clusterStoreLimits.quotaShare);
   let held = 0;
   for (const id of stores.idsOfPrincipal(stores.get(storeId)!.principal)) held += storeEntries.sizeOf(id).bytes;
-  const room = Math.max(0, Math.floor((total - storeEntries.totalBytes - held) / 2));
+  // The history of changes has a bound of its own (31.4).
+  const used = storeEntries.totalBytes - storeEntries.sizeOf(CHANGES_STORE).bytes;
+  const room = Math.max(0, Math.floor((total - used - held) / 2));
   const { keys, bytes } = storeEntries.sizeOf(storeId);
   return { keys, bytes, maxBytes: Math.min(storeLimits.storeBytes, bytes + room) };
 }

@@ -1,6 +1,7 @@
 /** Who asks, as the edge that took the call could tell: it comes with every call, question and subscription. */
 import { memoized } from "../../../util/base/memoized.ts";
 import type { AccessCheck, CredentialInfo } from "./access.ts";
+import type { Actor, ChangeEntry } from "../change-history.ts";
 
 /** For how long a token may be good. */
 export const TOKEN_LIFE_MS = { min: 60_000, max: 3_650 * 86_400_000 };
@@ -12,7 +13,7 @@ export const KINDS = ["framework", "viewer", "operator", "admin", "agent", "exec
 export type Kind = (typeof KINDS)[number];
 
 /** Keeps what came of a change, or a refusal. `on`: what it is about; `code`: as an HTTP status. */
-export type Audit = (what: string, on: unknown, code: number, answer?: string) => void;
+export type Audit = (what: string, on: unknown, code: number, answer?: string, change?: ChangeEntry) => void;
 
 /** Everything that permissions are decided by. */
 export interface Caller {
@@ -40,6 +41,8 @@ export interface Caller {
   readonly frameworkId?: string;
   /** Set if the caller authenticated with the token of a browser session. */
   readonly session?: BrowserSession;
+  /** Names the caller in the history of changes. It grants nothing. Absent for what a daemon does by itself. */
+  readonly actor?: Actor | undefined;
 }
 
 /** A service or a group of services, for as long as it has this owner. */
@@ -77,13 +80,24 @@ declare const PLAIN: unique symbol;
 /** A caller in a machine's input. Any `Caller` may be an `EdgeCaller` at run time, so only `plainCaller` makes one of these. */
 export type PlainCaller = Caller & { readonly [PLAIN]: true };
 
+/** Servers add one more link; see `ReportingCaller`. */
+type Linked = EdgeCaller & { readonly reportChange?: unknown };
+
 const withoutLinks = memoized(
-  ({ recheck: _recheck, keepChecking: _keep, credential: _credential, relayText: _relay, audit: _audit, ...caller }: EdgeCaller): Caller => caller,
+  ({
+    recheck: _recheck,
+    keepChecking: _keep,
+    credential: _credential,
+    relayText: _relay,
+    audit: _audit,
+    reportChange: _report,
+    ...caller
+  }: Linked): Caller => caller,
 );
 
 /** Drops the live links. A caller that has any is copied once, however many calls it makes. */
-export function plainCaller(caller: EdgeCaller): PlainCaller {
-  return (caller.recheck === undefined && caller.audit === undefined ? caller : withoutLinks(caller)) as PlainCaller;
+export function plainCaller(caller: Linked): PlainCaller {
+  return ((caller.recheck ?? caller.audit ?? caller.reportChange) === undefined ? caller : withoutLinks(caller)) as PlainCaller;
 }
 
 export const ANONYMOUS: Caller = Object.freeze({ principal: "" });

@@ -1,6 +1,6 @@
 /** Applies a caller's permissions to what the API shows and changes. The masters make each decision. */
 import { definitionWithoutSecrets } from "../../../core/model/redaction/definitions.ts";
-import { type ApiRequest, MesarchError, type OwnedTarget, systemClock, type User } from "../../../sdk/index.ts";
+import { type ApiRequest, MesarchError, type OwnedTarget, type Owner, systemClock, type User } from "../../../sdk/index.ts";
 import { describeProblem } from "../../common/documents/document.ts";
 import { refuseMistakes } from "../../common/documents/mistakes.ts";
 import { parseDocumentInSteps } from "../../common/documents/parse.ts";
@@ -77,22 +77,13 @@ export async function commandAs<T>(context: ApiContext, user: User, action: "sto
 /** Creates or updates the job in the request's body. `isStrict` refuses unknown fields and invalid values. */
 export async function applyAs(
   context: ApiContext,
-  { user, body }: ApiRequest,
+  request: ApiRequest,
   { isCreateOnly = false, isStrict = false }: { readonly isCreateOnly?: boolean; readonly isStrict?: boolean } = {},
 ): Promise<ApplyReport> {
   const { cron } = context;
-  await user.require("change", { owner: { principal: user.principal } });
-  if (body.length > MAX_BODY_BYTES) throw new MesarchError("invalid", `the job is larger than ${MAX_BODY_BYTES / 1024} KiB`);
-  const definition = readJob(await inTurns(parseDocumentInSteps(body)), (name) => cron.view(name)?.spec);
-  if (isStrict) refuseMistakes(definition.warnings);
-  const { name, parents = [], schedule } = definition.spec;
-  const existing = cron.view(name);
-  if (existing !== undefined) await user.require("change", targetOf(existing));
-  const visible = await visibleJobs(context, user, parents);
-  const hidden = parents.find((parent) => !visible.some((job) => job.name === parent));
-  if (hidden !== undefined) throw unknownParent(hidden);
-  const owner = await user.authorizeLaunch(launchRequestOf(definition.spec));
-  const accessWarnings = await checkAccess(context, definition.spec, (existing?.owner ?? owner).principal);
+  const { user } = request;
+  const { definition, existing, visible, owner, accessWarnings } = await authorizeApply(context, request, isStrict);
+  const { name, schedule } = definition.spec;
   await takeTurn();
   // The caller's own job may have appeared meanwhile, by a retry of this request.
   if (cron.view(name)?.owner.principal !== user.principal) requireUnchanged(context, name, existing);
@@ -106,6 +97,40 @@ export async function applyAs(
     warnings.push("schedule: it has no further due time. Change it, or start the job with mesarch cron run.");
   }
   return { name, action, nextDueAt, warnings: [...warnings, ...accessWarnings], ...(fieldWarnings > 0 && { fieldWarnings }) };
+}
+
+interface AuthorizedApply {
+  readonly definition: ReturnType<typeof readJob>;
+  readonly existing: JobView | undefined;
+  /** Its parents. */
+  readonly visible: readonly JobView[];
+  readonly owner: Owner;
+  readonly accessWarnings: readonly string[];
+}
+
+/** Reads the job in the request's body, and checks that the caller may apply it. The `planned` parents need not exist. */
+export async function authorizeApply(
+  context: ApiContext,
+  { user, body }: ApiRequest,
+  isStrict: boolean,
+  planned: readonly string[] = [],
+): Promise<AuthorizedApply> {
+  const { cron } = context;
+  await user.require("change", { owner: { principal: user.principal } });
+  if (body.length > MAX_BODY_BYTES) throw new MesarchError("invalid", `the job is larger than ${MAX_BODY_BYTES / 1024} KiB`);
+  const definition = readJob(await inTurns(parseDocumentInSteps(body)), (name) => cron.view(name)?.spec);
+  if (isStrict) refuseMistakes(definition.warnings);
+  const { name, parents = [] } = definition.spec;
+  const existing = cron.view(name);
+  if (existing !== undefined) await user.require("change", targetOf(existing));
+  const visible = await visibleJobs(context, user, parents);
+  const hidden = parents.find(
+    (parent) => !visible.some((job) => job.name === parent) && !(planned.includes(parent) && cron.view(parent) === undefined),
+  );
+  if (hidden !== undefined) throw unknownParent(hidden);
+  const owner = await user.authorizeLaunch(launchRequestOf(definition.spec));
+  const accessWarnings = await checkAccess(context, definition.spec, (existing?.owner ?? owner).principal);
+  return { definition, existing, visible, owner, accessWarnings };
 }
 
 /** Refuses a job whose secret is missing, so that a typo is not found by the first run. Returns warnings. */

@@ -7,6 +7,7 @@ import type { HistoryEntry } from "../machine/records.ts";
 import type { JobView } from "../machine/views.ts";
 import { type ApiContext, applyAs, commandAs, requireUnchanged, runAs, visibleJob, visibleJobs } from "./access.ts";
 import { explainJobs, placementWarnings } from "./explain.ts";
+import { previewAs } from "./preview.ts";
 
 export interface JobDetails extends JobView {
   /** Newest first. */
@@ -21,6 +22,8 @@ export const nativeRoutes: Routes<ApiContext> = {
     const report = await applyAs(context, request, { isCreateOnly: request.query.get("createOnly") === "true", isStrict: true });
     return json({ ...report, warnings: [...report.warnings, ...(await placementWarnings(context, request.user, report.name))] });
   },
+  // This is no option of the other endpoint, because release 0.9.0 would ignore the option and store the job.
+  "POST /mesarch/v1/job-previews": async (context, request) => json(await previewAs(context, request)),
   [`GET ${JOBS}/:name`]: async (context, { user }, name) => json(await detailsOf(context, user, await visibleJob(context, user, name))),
   [`DELETE ${JOBS}/:name`]: (context, { user, query }, name) =>
     commandAs(context, user, "stop", name, async () => {

@@ -1,7 +1,7 @@
 /** The changes that users make. Each throws `MesarchError` before it changes anything. Permissions are checked by the API. */
 import { MesarchError, type Owner } from "../../../sdk/index.ts";
 import { sameContent } from "../../../util/base/same-content.ts";
-import { epsilonMsOf } from "../jobs/job.ts";
+import { epsilonMsOf, type JobSpec } from "../jobs/job.ts";
 import { checkLaunchable } from "../jobs/launchable.ts";
 import type { JobDefinition } from "../jobs/read-job.ts";
 import { checkNewSchedule, isInterval } from "../schedules/schedule.ts";
@@ -38,25 +38,15 @@ export function unknownParent(name: string): MesarchError {
 export function apply(state: State, { spec, disabled }: JobDefinition, owner: Owner, isCreateOnly: boolean = false): ApplyAction {
   const existing = state.jobs.get(spec.name);
   const before = existing?.definition;
-  const isNewSchedule = before === undefined || before.spec.schedule !== spec.schedule;
-  const isRescheduled = isNewSchedule || before.spec.scheduleTimeZone !== spec.scheduleTimeZone;
-  const definition: DefinitionRecord = {
-    spec,
-    owner: before === undefined || before.owner.principal === owner.principal ? owner : before.owner,
-    uid: before?.uid ?? state.uniqueId(),
-    scheduledAt: isNewSchedule ? state.now.wall : before.scheduledAt,
-    dialect: isNewSchedule ? checkNewSchedule(spec.schedule, spec.scheduleTimeZone, state.now.wall) : before.dialect,
-    parentOwners: spec.parents?.map((name) => principalOf(state.jobs.get(name) ?? raise(unknownParent(name)))),
-  };
+  const isRescheduled = before === undefined || before.spec.schedule !== spec.schedule || before.spec.scheduleTimeZone !== spec.scheduleTimeZone;
+  const definition = definitionOf(state, before, spec, owner);
   if (existing !== undefined && JSON.stringify(before) === JSON.stringify(definition)) {
     return disabled !== undefined && setPaused(state, existing, disabled) ? "updated" : "unchanged";
   }
   if (before !== undefined && isCreateOnly) {
     throw new MesarchError("conflict", `a different job named '${spec.name}' exists`, { remedy: "Choose another name, or use --replace." });
   }
-  if (!sameContent(before && parentKeys(before), parentKeys(definition))) refuseCycle(state, definition);
-  checkLaunchable(spec, before?.spec);
-  state.usage.checkDefinition(before, definition);
+  checkDefinition(state, before, definition);
 
   const job = existing ?? { name: spec.name, definition, state: initialState(state, disabled === true) };
   if (disabled !== undefined) setPaused(state, job, disabled);
@@ -75,6 +65,31 @@ export function apply(state: State, { spec, disabled }: JobDefinition, owner: Ow
   }
   triggerIfReady(state, job);
   return existing === undefined ? "created" : "updated";
+}
+
+/** Throws what `apply` would throw, and changes nothing. Parents that do not exist yet are ignored. */
+export function checkApply(state: State, { spec }: JobDefinition, owner: Owner): void {
+  const before = state.jobs.get(spec.name)?.definition;
+  const definition = definitionOf(state, before, { ...spec, parents: spec.parents?.filter((name) => state.jobs.has(name)) }, owner);
+  if (JSON.stringify(before) !== JSON.stringify(definition)) checkDefinition(state, before, definition);
+}
+
+function definitionOf(state: State, before: DefinitionRecord | undefined, spec: JobSpec, owner: Owner): DefinitionRecord {
+  const isNewSchedule = before === undefined || before.spec.schedule !== spec.schedule;
+  return {
+    spec,
+    owner: before === undefined || before.owner.principal === owner.principal ? owner : before.owner,
+    uid: before?.uid ?? state.uniqueId(),
+    scheduledAt: isNewSchedule ? state.now.wall : before.scheduledAt,
+    dialect: isNewSchedule ? checkNewSchedule(spec.schedule, spec.scheduleTimeZone, state.now.wall) : before.dialect,
+    parentOwners: spec.parents?.map((name) => principalOf(state.jobs.get(name) ?? raise(unknownParent(name)))),
+  };
+}
+
+function checkDefinition(state: State, before: DefinitionRecord | undefined, definition: DefinitionRecord): void {
+  if (!sameContent(before && parentKeys(before), parentKeys(definition))) refuseCycle(state, definition);
+  checkLaunchable(definition.spec, before?.spec);
+  state.usage.checkDefinition(before, definition);
 }
 
 /** Kills the job's tasks, and deletes its history. Its dependent jobs wait until its owner defines it again. */

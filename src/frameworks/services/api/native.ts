@@ -38,6 +38,8 @@ export interface ChangeReport {
   readonly version: string;
   /** The values of variables, files, commands and labels are hidden, unless the request has `showSecrets=true`. */
   readonly changes: readonly Pick<ServiceChange, "id" | "action" | "differences" | "volumes" | "keptSince">[];
+  /** With `unlisted=true`: the services in the document's groups that it lacks, and that the change leaves alone. */
+  readonly unlisted?: readonly string[] | undefined;
   /** The services whose release steps the change runs. Absent if there are none. */
   readonly steps?: readonly string[];
   /** The services that are new and have backups, or whose settings for backups have changed. Absent if there are none. */
@@ -166,7 +168,13 @@ function* viewsOf(services: Services, visible: readonly Visible[]): Steps<Servic
   return views;
 }
 
-export async function report(context: ApiContext, request: ApiRequest, result: ChangeResult, earlier: readonly string[] = []): Promise<ApiResponse> {
+export async function report(
+  context: ApiContext,
+  request: ApiRequest,
+  result: ChangeResult,
+  earlier: readonly string[] = [],
+  unlisted?: readonly string[],
+): Promise<ApiResponse> {
   const { services } = context;
   const { deploymentId, version, changes, warnings } = result;
   const waits = flag(request, "dryRun") ? await forecast(context, request.user, changes) : [];
@@ -194,6 +202,7 @@ export async function report(context: ApiContext, request: ApiRequest, result: C
     deploymentId,
     version,
     changes: listed,
+    unlisted,
     ...(steps.length > 0 && { steps }),
     unresolved: result.unresolved,
     definitionVersions: result.definitionVersions,

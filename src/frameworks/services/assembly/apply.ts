@@ -2,11 +2,12 @@
 import type { ApiRequest, ApiResponse } from "../../../sdk/index.ts";
 import { describeProblem } from "../../common/documents/document.ts";
 import type { Routes } from "../../common/routes.ts";
-import { applyAs } from "../api/access.ts";
+import { applyAs, visibleServices } from "../api/access.ts";
 import { choiceIn } from "../features/backups/endpoints.ts";
 import { droppedCopyWarnings } from "../api/copy-advice.ts";
 import { lateReplacementWarnings } from "../api/explain.ts";
 import { type IsolationContext, isolationWarnings } from "../features/isolation/advice.ts";
+import { servicesWithin } from "../api/hidden-names.ts";
 import { report } from "../api/native.ts";
 import { readBody } from "../api/read-body.ts";
 import { changeOptions, flag } from "../api/requests.ts";
@@ -45,11 +46,24 @@ async function applyBody(context: ApplyContext, request: ApiRequest, fromBackup?
     applyAs(context, request.user, definitions, { ...options, ...added }, run),
   );
   const creator = { principal: request.user.project?.owner ?? request.user.principal };
-  return report(context, request, result, [
+  const listed = new Set([...result.changes.map(({ id }) => id), ...spared]);
+  const unlisted = flag(request, "unlisted") ? await unlistedServices(context, request, definitions.groups, listed) : undefined;
+  const warnings = [
     ...definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
     ...lateReplacementWarnings(result.changes),
     ...droppedCopyWarnings(definitions.apps, result.changes),
     ...(await quotaWarnings(context, request.user, result.changes)),
     ...(await isolationWarnings(context, result.changes, creator)),
-  ]);
+  ];
+  return report(context, request, result, warnings, unlisted);
+}
+
+async function unlistedServices(
+  context: ApplyContext,
+  { user }: ApiRequest,
+  groups: readonly { readonly id: string }[],
+  listed: ReadonlySet<string>,
+): Promise<string[]> {
+  const deployed = new Set(groups.flatMap(({ id }) => servicesWithin(context.services.queries, id)));
+  return (await visibleServices(context, user, [...deployed.difference(listed)])).map(({ id }) => id).sort();
 }

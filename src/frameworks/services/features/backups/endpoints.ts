@@ -8,6 +8,7 @@ import type { ChangeOptions } from "../../views.ts";
 import { type ApiContext, notFound } from "../../api/access.ts";
 import { changeOptions } from "../../api/requests.ts";
 import { changeable } from "../../api/volumes.ts";
+import { onService, recorded } from "../../recorded.ts";
 
 const QUERY_TIME_LIMIT_SECONDS = 300;
 
@@ -15,7 +16,9 @@ export const backupRoutes: Routes<ApiContext> = {
   "POST /mesarch/v1/backup/*": async (context, request, name) => {
     const id = await changeable(context, request.user, name);
     const index = indexIn(request);
-    return json({ requestedAt: await context.services.machine.command((state) => requestBackup(state, id, index)) });
+    return json({
+      requestedAt: await context.services.machine.command(recorded(onService("data.backup", id), (state) => requestBackup(state, id, index))),
+    });
   },
   // Only a task can reach the repository. This starts a one-off command, whose output the client reads.
   "POST /mesarch/v1/find-backups/*": async (context, request, name) => {
@@ -31,13 +34,16 @@ export const backupRoutes: Routes<ApiContext> = {
   "POST /mesarch/v1/restore-backup/*": async (context, request, name) => {
     const id = await changeable(context, request.user, name);
     const [index, from, options] = [indexIn(request), choiceIn(request), optionsOf(request)];
-    await context.services.machine.command((state) => restoreBackup(state, id, index, from, options), true);
+    await context.services.machine.command(
+      recorded(onService("data.restore", id), (state) => restoreBackup(state, id, index, from, options)),
+      true,
+    );
     return { status: 204 };
   },
   "DELETE /mesarch/v1/restore-backup/*": async (context, request, name) => {
     const id = await changeable(context, request.user, name);
     const [index, options] = [indexIn(request), optionsOf(request)];
-    await context.services.machine.command((state) => cancelRestore(state, id, index, options));
+    await context.services.machine.command(recorded(onService("data.cancel-restore", id), (state) => cancelRestore(state, id, index, options)));
     return { status: 204 };
   },
 };

@@ -19,6 +19,7 @@ import { type ApiContext, isAdmin, maySeeAll, visibleServices } from "../../api/
 import { giveGrant, withdrawGrant } from "./grant-changes.ts";
 import { bodyOf } from "../../api/requests.ts";
 import { routingTable } from "./table-endpoint.ts";
+import { recorded } from "../../recorded.ts";
 
 const MAX_ROOTS_LENGTH = 32 * 1024;
 
@@ -56,12 +57,17 @@ export const routingRoutes: Routes<ApiContext> = {
   },
   "POST /mesarch/v1/accept-restore": async ({ services }, { user }) => {
     await requireAdmin(user, "accept a restore");
-    await services.machine.command(acceptRestore);
+    await services.machine.command(recorded(() => [{ action: "route.accept-restore", subject: "cluster" }], acceptRestore));
     return { status: 204 };
   },
   "DELETE /mesarch/v1/ingresses/:host": async ({ services }, { user }, host) => {
     await requireAdmin(user, "forget an ingress");
-    await services.machine.command((state) => forgetIngress(state, host));
+    await services.machine.command(
+      recorded(
+        () => [{ action: "route.forget-ingress", subject: host }],
+        (state) => forgetIngress(state, host),
+      ),
+    );
     return { status: 204 };
   },
   "GET /mesarch/v1/acme": async ({ services }, { user }) => {
@@ -72,7 +78,13 @@ export const routingRoutes: Routes<ApiContext> = {
     await requireAdmin(request.user, "change the ACME settings");
     const settings = (await bodyOf(request)).object(readAcme);
     const accountKey = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" }).toString();
-    await services.machine.command((state) => enableAcme(state, { ...settings, accountKey }), true);
+    await services.machine.command(
+      recorded(
+        () => [{ action: "route.enable-acme", subject: "cluster" }],
+        (state) => enableAcme(state, { ...settings, accountKey }),
+      ),
+      true,
+    );
     return { status: 204 };
   },
   "POST /mesarch/v1/acme/renew/:host": async ({ services }, { user }, name) => {
@@ -86,7 +98,10 @@ export const routingRoutes: Routes<ApiContext> = {
     const renewal = await command((state): RenewalView => {
       // The name may have passed to another owner while the masters were asked.
       if (ownerIn(state) !== principal) throw notFound;
-      requestRenewal(state, host);
+      recorded(
+        () => [{ action: "route.renew", subject: host, owner: principal }],
+        () => requestRenewal(state, host),
+      )(state);
       const { at, obstacle } = nextAttempt(state, host);
       return { nextOrderAt: at, obstacle };
     });
@@ -94,7 +109,7 @@ export const routingRoutes: Routes<ApiContext> = {
   },
   "DELETE /mesarch/v1/acme": async ({ services }, { user }) => {
     await requireAdmin(user, "change the ACME settings");
-    await services.machine.command(disableAcme);
+    await services.machine.command(recorded(() => [{ action: "route.disable-acme", subject: "cluster" }], disableAcme));
     return { status: 204 };
   },
 };

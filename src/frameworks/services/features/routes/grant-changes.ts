@@ -7,6 +7,7 @@ import { addGrant, checkedGrant, dependsOn, isDisplacedBy, removeGrant, requireG
 import { RoutingState } from "./machine/routing-state.ts";
 import { unpublish } from "./machine/unpublish.ts";
 import type { State } from "../../machine/state.ts";
+import { type Describe, recorded } from "../../recorded.ts";
 
 interface GrantChange {
   /** Whether the principal loses its right to this route. */
@@ -20,6 +21,8 @@ interface GrantChange {
 export async function giveGrant(machine: MachineAccess, target: string, grantee: string, routes: string | null): Promise<string[]> {
   const grant = machine.read((state) => checkedGrant(state, target, grantee));
   const warnings: string[] = [];
+  const described: Describe = (state) =>
+    state.of(RoutingState).grants.get(grant.target)?.principal === grantee ? [] : [{ action: "route.grant", subject: grant.target, owner: grantee }];
   await changeGrant(machine, routes, {
     affects: (state, principal, route) => isDisplacedBy(state, grant, principal, route),
     onUndecided: (services) => {
@@ -27,13 +30,18 @@ export async function giveGrant(machine: MachineAccess, target: string, grantee:
         `routes of ${services} use this domain by the grant of a shorter one, and stay. To remove them, repeat this with --routes remove.`,
       );
     },
-    commit: () => machine.command((state) => addGrant(state, target, grantee), true),
+    commit: () =>
+      machine.command(
+        recorded(described, (state) => addGrant(state, target, grantee)),
+        true,
+      ),
   });
   return warnings;
 }
 
 export function withdrawGrant(machine: MachineAccess, target: string, routes: string | null): Promise<void> {
   const grant = machine.read((state) => requireGrant(state, target));
+  const described: Describe = () => [{ action: "route.withdraw", subject: grant.target, owner: grant.principal }];
   return changeGrant(machine, routes, {
     affects: (state, principal, route) => dependsOn(state, grant, principal, route),
     onUndecided: (services) => {
@@ -41,7 +49,7 @@ export function withdrawGrant(machine: MachineAccess, target: string, routes: st
         remedy: "Add --routes remove to take them off the ingress, or --routes keep to prevent only new claims.",
       });
     },
-    commit: () => machine.command((state) => removeGrant(state, grant)),
+    commit: () => machine.command(recorded(described, (state) => removeGrant(state, grant))),
   });
 }
 

@@ -32,6 +32,7 @@ import {
   RecordIssued,
   Revoke,
 } from "./credentials.ts";
+import { ChangePage, ListChanges, RecordChange } from "./history.ts";
 import { ListQuery, ListScan } from "./lists.ts";
 import {
   AcceptMaintenance,
@@ -132,6 +133,8 @@ export interface OperatorRequest {
     | { $case: "storeDrillReport"; value: StoreDrillReport }
     | { $case: "listDrillReports"; value: ListDrillReports }
     | { $case: "forgetDuplicates"; value: ForgetDuplicates }
+    | { $case: "listChanges"; value: ListChanges }
+    | { $case: "recordChange"; value: RecordChange }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -384,6 +387,7 @@ export interface OperatorResponse {
     | { $case: "stores"; value: Stores }
     | { $case: "hostAccess"; value: HostAccessView }
     | { $case: "drillReports"; value: DrillReports }
+    | { $case: "changes"; value: ChangePage }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -1127,6 +1131,12 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "forgetDuplicates":
         ForgetDuplicates.encode(message.call.value, writer.uint32(1602).fork()).join();
         break;
+      case "listChanges":
+        ListChanges.encode(message.call.value, writer.uint32(1842).fork()).join();
+        break;
+      case "recordChange":
+        RecordChange.encode(message.call.value, writer.uint32(1850).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1402,6 +1412,16 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
           case 200: {
             if (tag !== 1602) break;
             message.call = { $case: "forgetDuplicates", value: ForgetDuplicates.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 230: {
+            if (tag !== 1842) break;
+            message.call = { $case: "listChanges", value: ListChanges.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 231: {
+            if (tag !== 1850) break;
+            message.call = { $case: "recordChange", value: RecordChange.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -1724,6 +1744,18 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "forgetDuplicates": {
         if (object.call?.value !== undefined && object.call?.value !== null) {
           message.call = { $case: "forgetDuplicates", value: ForgetDuplicates.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "listChanges": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "listChanges", value: ListChanges.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "recordChange": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "recordChange", value: RecordChange.fromPartial(object.call.value) };
         }
         break;
       }
@@ -3438,6 +3470,9 @@ export const OperatorResponse: MessageFns<OperatorResponse> = {
       case "drillReports":
         DrillReports.encode(message.answer.value, writer.uint32(1442).fork()).join();
         break;
+      case "changes":
+        ChangePage.encode(message.answer.value, writer.uint32(1842).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3559,6 +3594,11 @@ export const OperatorResponse: MessageFns<OperatorResponse> = {
           case 180: {
             if (tag !== 1442) break;
             message.answer = { $case: "drillReports", value: DrillReports.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 230: {
+            if (tag !== 1842) break;
+            message.answer = { $case: "changes", value: ChangePage.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -3693,6 +3733,12 @@ export const OperatorResponse: MessageFns<OperatorResponse> = {
       case "drillReports": {
         if (object.answer?.value !== undefined && object.answer?.value !== null) {
           message.answer = { $case: "drillReports", value: DrillReports.fromPartial(object.answer.value) };
+        }
+        break;
+      }
+      case "changes": {
+        if (object.answer?.value !== undefined && object.answer?.value !== null) {
+          message.answer = { $case: "changes", value: ChangePage.fromPartial(object.answer.value) };
         }
         break;
       }
