@@ -75,7 +75,23 @@ test("polls wait for Retry-After", async (t) => {
 test("a limit is the account's only if the response shows that", (t) => {
   const pause = (detail, more) => pauseFor({ status: 429, isRateLimited: true, detail, concernsAccount: false, ...more }, host, 0);
   t.deepEqual(pause("too many new orders from this account"), { scope: "account", ms: 3_600_000 });
-  t.like(pause(`this account has too many failures for ${host}.`), { scope: "owner", domain: host });
+  t.like(pause(`this account has too many failures for ${host}.`), { scope: "host" });
   t.like(pause("slow down", { retryAfter: "soon" }), { scope: "owner", ms: 3_600_000 });
   t.like(pause("slow down", { concernsAccount: true, retryAfter: "9".repeat(400) }), { scope: "account", ms: 7 * 86_400_000 });
+});
+
+test("each limit of Let's Encrypt concerns only its own names", (t) => {
+  const refusal = { status: 429, isRateLimited: true, concernsAccount: false };
+  for (const [name, detail, scope, domain] of [
+    [host, "too many certificates (5) already issued for this exact set of identifiers in the last 168h0m0s", "host"],
+    ["shop.example", "too many certificates (5) already issued for this exact set of domains in the last 168 hours: shop.example", "host"],
+    ["shop.example", 'too many failed authorizations (5) for "shop.example" in the last 1h0m0s', "host"],
+    [host, `Your account is temporarily prevented from requesting certificates for ${host} and possibly others`, "host"],
+    [host, 'too many certificates (50) already issued for "shop.example" in the last 168h0m0s', "owner", "shop.example"],
+    ["shop.example", 'too many certificates (50) already issued for "shop.example" in the last 168h0m0s', "owner", "shop.example"],
+    [host, "too many new orders (300) from this account in the last 3h0m0s", "account"],
+  ]) {
+    t.like(pauseFor({ ...refusal, detail }, name, 0), { scope, domain }, detail);
+  }
+  t.like(pauseFor({ ...refusal, status: 503, detail: "busy" }, host, 0), { scope: "account" });
 });

@@ -3,6 +3,7 @@ import { waitingOwner } from "../../../../../src/frameworks/routing/waiting.ts";
 import * as orders from "../../../../../src/frameworks/services/features/routes/machine/acme-orders.ts";
 import { FAILURES, ORDERS } from "../../../../../src/frameworks/services/features/routes/machine/order-budgets.ts";
 import { nextAttempt, nextOrder } from "../../../../../src/frameworks/services/features/routes/machine/order-schedule.ts";
+import { routingKeys } from "../../../../../src/frameworks/services/features/routes/machine/routing-records.ts";
 import { SimulatedCluster } from "../../driver.ts";
 import { DAY_MS, selfSigned } from "./self-signed.ts";
 import { TableReader } from "./table-reader.ts";
@@ -95,6 +96,33 @@ for (const [scope, continuing] of [
     t.is(run(nextAttempt, host).at, cluster.now);
   });
 }
+
+test("the limits of two domains pause only the new certificates in them, also after a takeover and new settings", async (t) => {
+  const { cluster, run, publish, begin, issue } = start();
+  await issue("due.a.example", 70);
+  cluster.skip(HOUR_MS);
+  for (const domain of ["a.example", "b.example"]) {
+    publish("ads", [`first.${domain}`]);
+    run(orders.pauseOrders, begin(), settings.directory, { scope: "owner", ms: HOUR_MS, domain }, "too many");
+  }
+  publish("ads", ["due.a.example", "new.a.example", "b.example", "nota.example"]);
+  run(orders.enableAcme, settings);
+  cluster.takeOver();
+  t.deepEqual([begin(), begin(), begin()], ["due.a.example", "nota.example", undefined]);
+  t.deepEqual(run(nextAttempt, "new.a.example"), { at: cluster.now + HOUR_MS, obstacle: "the authority limits the orders of a.example (too many)" });
+
+  run(orders.pauseOrders, "due.a.example", settings.directory, { scope: "owner", ms: HOUR_MS, domain: "a.example" }, "too many");
+  t.is(run(nextAttempt, "due.a.example").at, cluster.now + HOUR_MS);
+});
+
+test("the limit of a domain that 0.9.0 has stored still holds, for that domain only", (t) => {
+  const { cluster, run, publish, begin } = start();
+  const limit = { directory: settings.directory, until: cluster.now + HOUR_MS, reason: "too many", domain: "a.example" };
+  run((state) => state.put("", routingKeys.orderBudget("ads"), { principal: "ads", settingsId: "old", buckets: {}, lastOrderAt: 0, limit }));
+  cluster.takeOver();
+  publish("ads", ["new.a.example", "b.example"]);
+  t.deepEqual([begin(), begin()], ["b.example", undefined]);
+});
 
 test("owners with slow validations leave room for another owner", (t) => {
   const { publish, begin } = start();

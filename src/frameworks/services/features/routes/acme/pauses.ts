@@ -25,14 +25,27 @@ export function retryAfterMs({ retryAfter, date }: Pick<Refusal, "retryAfter" | 
   return ms === undefined ? undefined : Math.min(ms, MAX_PAUSE_MS);
 }
 
-/** The protocol does not define what a limit applies to. It is taken to be the owner's, unless the response shows that it is the account's. */
+/**
+ * The protocol does not define what a limit applies to, so that is read from its text. An unknown limit is taken to be the owner's.
+ * These are the limits of Let's Encrypt:
+ *
+ *     | the text has                                 | it concerns |
+ *     | -------------------------------------------- | ----------- |
+ *     | issued for this exact set of identifiers     | the host    |
+ *     | failed authorizations for "www.shop.example" | the host    |
+ *     | already issued for "shop.example"            | the domain  |
+ *     | new orders from this account                 | the account |
+ */
 export function pauseFor(refusal: Refusal, host: string, now: number): Pause {
   const { status, isRateLimited, detail, concernsAccount } = refusal;
   const isLimit = isRateLimited || status === 429;
   const ms = retryAfterMs(refusal, now) ?? (isLimit ? RATE_LIMIT_PAUSE_MS : UNAVAILABLE_PAUSE_MS);
-  if (!isLimit) return { scope: status === 503 ? "account" : "host", ms };
-  const words = detail.toLowerCase().split(/[^a-z0-9_.-]+/);
+  if (status === 503 || (isLimit && concernsAccount)) return { scope: "account", ms };
+  const text = detail.toLowerCase();
+  if (!isLimit || text.includes("exact set")) return { scope: "host", ms };
+  const words = text.split(/[^a-z0-9_.-]+/);
   const names = words.map((word) => (word.endsWith(".") ? word.slice(0, -1) : word));
   const domain = names.find((name) => name.includes(".") && `.${host}`.endsWith(`.${name}`));
-  return concernsAccount || (domain === undefined && names.includes("account")) ? { scope: "account", ms } : { scope: "owner", ms, domain };
+  if (domain === undefined) return { scope: names.includes("account") ? "account" : "owner", ms };
+  return domain === host && !text.includes("already issued") ? { scope: "host", ms } : { scope: "owner", ms, domain };
 }

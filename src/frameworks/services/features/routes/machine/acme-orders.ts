@@ -13,6 +13,7 @@ import { keepIfNeeded, reviewStandbys, servedCertificate } from "./standbys.ts";
 export interface Pause {
   readonly scope: "account" | "owner" | "host";
   readonly ms: number;
+  /** It narrows the owner's pause to the new certificates in this domain. */
   readonly domain?: string | undefined;
 }
 
@@ -85,7 +86,7 @@ export function pauseOrders(state: State, host: string, directory: string, { sco
     refundFailure(state, principal, kind);
   }
   if (scope === "owner") limitOwner(state, principal, limit);
-  if (scope === "host") store(state, { ...record, limit });
+  if (scope === "host" || domain !== undefined) store(state, { ...record, limit });
 }
 
 /** @param pem the chain and its key. */

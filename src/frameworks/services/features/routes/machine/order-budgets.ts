@@ -16,13 +16,16 @@ export const MAX_PAUSE_MS = 7 * 86_400_000;
 /** Hosts' clocks may differ by this much. A record from further in the future was written with a wrong clock, and delays no order. */
 export const MAX_SKEW_MS = 3_600_000;
 
+/** For each owner. A limit that is forgotten costs one more refused order. */
+const MAX_DOMAIN_LIMITS = 20;
+
 const FULL = { orders: 0, failures: 0 } as const;
 
 export function budgetOf(state: State, principal: string): OrderBudgetRecord {
   const settingsId = state.of(RoutingState).acme?.id ?? "";
   const record = state.of(RoutingState).orderBudgets.get(principal);
   const isCurrent = record?.settingsId === settingsId && record.lastOrderAt <= state.now + MAX_SKEW_MS;
-  return isCurrent ? record : { principal, settingsId, buckets: {}, lastOrderAt: 0, limit: record?.limit };
+  return isCurrent ? record : { principal, settingsId, buckets: {}, lastOrderAt: 0, limit: record?.limit, domainLimits: record?.domainLimits };
 }
 
 /** Returns the times from which each bucket has a token. */
@@ -48,7 +51,15 @@ export function refundFailure(state: State, principal: string, kind: OrderKind):
 
 export function limitOwner(state: State, principal: string, limit: AuthorityLimit): void {
   const budget = budgetOf(state, principal);
-  store(state, { ...budget, limit: combined(state, budget.limit, limit) });
+  if (limit.domain === undefined) return store(state, { ...budget, limit: combined(state, budget.limit, limit) });
+  const inForce = (budget.domainLimits ?? []).filter((each) => isInForce(state, each));
+  store(state, { ...budget, domainLimits: [...inForce, limit].slice(-MAX_DOMAIN_LIMITS) });
+}
+
+/** Returns the owner's limits that concern this order. Let's Encrypt exempts renewals from the limit of their domain. */
+export function limitsOf({ limit, domainLimits = [] }: OrderBudgetRecord, host: string, kind: OrderKind): AuthorityLimit[] {
+  const all = limit === undefined ? domainLimits : [limit, ...domainLimits];
+  return all.filter(({ domain }) => domain === undefined || (kind !== "renewal" && `.${host}`.endsWith(`.${domain}`)));
 }
 
 export function isInForce({ now }: State, { until }: AuthorityLimit): boolean {

@@ -1,7 +1,7 @@
 /** Decides when a host's certificate is ordered, and which order begins next. */
 import type { State } from "../../../machine/state.ts";
 import { liveIngresses } from "./ingresses.ts";
-import { budgetOf, isInForce, MAX_SKEW_MS, tokensAt } from "./order-budgets.ts";
+import { budgetOf, isInForce, limitsOf, MAX_SKEW_MS, tokensAt } from "./order-budgets.ts";
 import type { AuthorityLimit, OrderKind } from "./routing-records.ts";
 import { RoutingState } from "./routing-state.ts";
 
@@ -42,8 +42,6 @@ export function nextAttempt(state: State, host: string): NextAttempt {
   const kind = kindOf(state, host);
   const budget = budgetOf(state, names.get(host)!.principal);
   const { orders, failures } = tokensAt(budget, kind);
-  const domain = budget.limit?.domain;
-  const isExempt = kind === "renewal" && domain !== undefined && !`.${host}`.endsWith(`.${domain}`);
   function pause(limit: AuthorityLimit | undefined, obstacle: string, isQuoted: boolean): NextAttempt {
     if (limit === undefined || limit.directory !== acme?.directory || !isInForce(state, limit)) return { at: 0 };
     return { at: limit.until, obstacle: isQuoted ? `${obstacle} (${limit.reason})` : obstacle };
@@ -51,7 +49,7 @@ export function nextAttempt(state: State, host: string): NextAttempt {
   const candidates = [
     // Its reason may name another owner's host.
     pause(acme?.limit, "the authority has asked for a pause of all orders", false),
-    pause(isExempt ? undefined : budget.limit, "the authority limits this owner's orders", true),
+    ...limitsOf(budget, host, kind).map((limit) => pause(limit, `the authority limits the orders of ${limit.domain ?? "this owner"}`, true)),
     pause(certificates.get(host)?.limit, "the authority has asked for a pause", false),
     { at: failures, obstacle: "too many of this owner's orders have failed" },
     { at: orders, obstacle: "this owner has used up its budget of orders" },

@@ -33,7 +33,7 @@ export interface AuthorityLimit {
   readonly directory: string;
   readonly until: number;
   readonly reason: string;
-  /** The domain that the authority named. Renewals in other domains continue. */
+  /** The domain that the authority named. The limit then concerns only new certificates in that domain. */
   readonly domain?: string | undefined;
 }
 
@@ -47,6 +47,8 @@ export interface OrderBudgetRecord {
   readonly buckets: Partial<Record<OrderKind, { readonly orders: number; readonly failures: number }>>;
   readonly lastOrderAt: number;
   readonly limit?: AuthorityLimit | undefined;
+  /** Oldest first. Releases up to 0.9.0 store such a limit in `limit`. */
+  readonly domainLimits?: readonly AuthorityLimit[] | undefined;
 }
 
 export interface StandbyRecord {
