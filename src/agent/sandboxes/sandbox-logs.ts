@@ -93,9 +93,15 @@ export async function openLog(path: string): Promise<FileHandle | undefined> {
     // ENXIO: a socket.
     throw error.code === "ELOOP" || error.code === "ENXIO" ? noFile(path) : error;
   });
-  if (file === undefined || isOwnLog(await file.stat(), await stat(dirname(path)))) return file;
-  await file.close();
-  throw noFile(path);
+  if (file === undefined) return undefined;
+  await using opened = new AsyncDisposableStack();
+  opened.use(file);
+  // The sandbox may have been removed meanwhile.
+  const owner = await stat(dirname(path)).catch((error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? undefined : Promise.reject(error)));
+  if (owner === undefined) return undefined;
+  if (!isOwnLog(await file.stat(), owner)) throw noFile(path);
+  opened.move();
+  return file;
 }
 
 function noFile(path: string): MesarchError {

@@ -132,21 +132,20 @@ export class AttachedFiles {
 
   /** Opens a file for download. The caller must dispose of the result. */
   async open(path: string): Promise<AsyncDisposable & { readonly size: number; content(): AsyncIterable<Uint8Array> }> {
-    const file = await this.#open(path);
+    await using opened = new AsyncDisposableStack();
+    const file = opened.use(await this.#open(path));
     const found = await file.stat();
-    if (!found.isDirectory())
-      return { size: found.size, content: () => contentOf(file, path, found.size), [Symbol.asyncDispose]: () => file.close() };
-    await file.close();
-    throw new MesarchError("invalid", "Cannot download a directory.\n");
+    if (found.isDirectory()) throw new MesarchError("invalid", "Cannot download a directory.\n");
+    opened.move();
+    return { size: found.size, content: () => contentOf(file, path, found.size), [Symbol.asyncDispose]: () => file.close() };
   }
 
   /** Reports the target of a symbolic link only if the target is accessible, and otherwise the link itself. */
   async #stat(real: string, { root, parts }: Located): Promise<Stats> {
     const own = await lstat(real);
     if (!own.isSymbolicLink()) return own;
-    const target = await openWithin(root, parts).catch(() => undefined);
-    if (target === undefined) return own;
-    return target.stat().finally(() => target.close());
+    await using target = await openWithin(root, parts).catch(() => undefined);
+    return target === undefined ? own : await target.stat();
   }
 
   /** Rejects with the same errors as Mesos. */

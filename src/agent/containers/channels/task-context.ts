@@ -48,8 +48,11 @@ async function openRoot(runDirectory: string): Promise<FileHandle> {
     });
   }
   const first = typeof ledger?.child === "object" ? await findProgram(runDirectory, { ...program, hasInit: false }, ledger.child) : undefined;
-  const root = first && (await open(`/proc/${first.pid}/root`, constants.O_RDONLY | constants.O_DIRECTORY));
-  if (root !== undefined && isRunning(first!)) return root;
-  await root?.close();
-  throw new MesarchError("unavailable", "the container is starting or stopping", { remedy: "Try again in a moment." });
+  await using opened = new AsyncDisposableStack();
+  const root = first && opened.use(await open(`/proc/${first.pid}/root`, constants.O_RDONLY | constants.O_DIRECTORY));
+  if (root === undefined || !isRunning(first!)) {
+    throw new MesarchError("unavailable", "the container is starting or stopping", { remedy: "Try again in a moment." });
+  }
+  opened.move();
+  return root;
 }

@@ -53,8 +53,11 @@ export class Entry implements AsyncDisposable {
 
   static async open(path: string, shown: string): Promise<Entry> {
     if (!HAS_DESCRIPTOR_PATHS) return new Entry(shown, path, await lstat(path));
-    const handle = await open(path, O_PATH | constants.O_NOFOLLOW);
-    return new Entry(shown, `/proc/self/fd/${handle.fd}`, await handle.stat(), handle);
+    await using opened = new AsyncDisposableStack();
+    const handle = opened.use(await open(path, O_PATH | constants.O_NOFOLLOW));
+    const stats = await handle.stat();
+    opened.move();
+    return new Entry(shown, `/proc/self/fd/${handle.fd}`, stats, handle);
   }
 
   pathOf(name: string): string {
@@ -71,10 +74,14 @@ export class Entry implements AsyncDisposable {
       if (error.code !== "ENOENT") throw error;
       return undefined;
     });
+    await using opened = new AsyncDisposableStack();
+    opened.use(child);
     const isMount = HAS_DESCRIPTOR_PATHS && child !== undefined && child.stats.dev !== this.stats.dev && !child.stats.isSymbolicLink();
-    if (!isMount || !KERNEL_FILE_SYSTEMS.has((await statfs(child.path)).type)) return child;
-    await child[Symbol.asyncDispose]();
-    throw new MesarchError("invalid", `${child.shown} is a file system of the kernel, whose files are not copied`);
+    if (isMount && KERNEL_FILE_SYSTEMS.has((await statfs(child.path)).type)) {
+      throw new MesarchError("invalid", `${child.shown} is a file system of the kernel, whose files are not copied`);
+    }
+    opened.move();
+    return child;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
