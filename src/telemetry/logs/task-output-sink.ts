@@ -13,6 +13,7 @@ import { type ExportFailures, isDataRefused, isTooLarge, lacksTls } from "../exp
 import type { DetailedResult } from "../exporter-internals.ts";
 import { createExporters, logExporters } from "../exporters.ts";
 import type { Delivery, OutputLine, OutputSink } from "../task-output.ts";
+import { jsonLineFields } from "./json-line-fields.ts";
 import type { Logger } from "./logger.ts";
 
 const SUBJECT = "tasks' output";
@@ -65,6 +66,7 @@ function recordsOf(lines: readonly OutputLine[]): ReadableLogRecord[] {
       hrTime: hrTimeOf(timeMs, sequence),
       hrTimeObserved,
       body: text,
+      ...jsonLineFields(text),
       attributes: STREAM_ATTRIBUTES[stream],
       droppedAttributesCount: 0,
     };

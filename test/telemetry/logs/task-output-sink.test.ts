@@ -3,6 +3,7 @@ import test from "ava";
 import { ExportFailures } from "../../../src/telemetry/export-failures.ts";
 import { openOutputSink } from "../../../src/telemetry/logs/task-output-sink.ts";
 import { LogRecorder } from "../../../src/telemetry/recorder.ts";
+import { Collector } from "../collector.ts";
 import { JsonCollector } from "../json-collector.ts";
 
 const LINE = { resource: { "service.name": "web" }, stream: "stderr", text: "a", timeMs: 1_500, sequence: 7 };
@@ -24,6 +25,21 @@ test.serial("a line arrives with its task's resource, its stream and its time, a
   t.deepEqual(await sink.send([LINE]), { kind: "accepted", refused: 0, cause: "" });
   t.deepEqual(collector.lines, [{ resource: LINE.resource, attributes: { "log.iostream": "stderr" }, body: "a", timeUnixNano: "1500000007" }]);
 });
+
+for (const protocol of ["grpc", "http/protobuf", "http/json"]) {
+  test.serial(`a line of JSON arrives unchanged over ${protocol}, with its trace and its level`, async (t) => {
+    await using collector = await Collector.start();
+    const { sink } = await open(t, { OTEL_EXPORTER_OTLP_ENDPOINT: collector.url(protocol), OTEL_EXPORTER_OTLP_PROTOCOL: protocol });
+    const [traceId, spanId] = ["ab".repeat(16), "cd".repeat(8)];
+    const texts = [{ trace_id: traceId, span_id: spanId, level: "error" }, { traceId }].map((fields) => JSON.stringify(fields));
+    await sink.send(texts.map((text) => ({ ...LINE, text })));
+    t.like(collector.lines, [
+      { body: texts[0], traceId, spanId, severityText: "error" },
+      { body: texts[1], traceId, severityText: undefined },
+    ]);
+    t.falsy(collector.lines[1].spanId);
+  });
+}
 
 test.serial("only a refusal of the lines themselves skips them", async (t) => {
   await using collector = await JsonCollector.start();
