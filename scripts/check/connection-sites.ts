@@ -33,6 +33,7 @@ export const CONNECTION_SITES: ConnectionSites = {
     "src/master/etcd/member-metrics.ts": 2,
     "src/master/zookeeper/connection.ts": 2,
     "src/security/key-server.ts": 1,
+    "src/telemetry/grpc-transport.ts": 1,
   },
   "the cluster: it is that of a master, an agent, a trusted framework or an instance": {
     "src/agent/names/container-path.ts": 1,

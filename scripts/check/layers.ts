@@ -320,7 +320,19 @@ export const restrictions: readonly ModuleRestriction[] = [
   {
     name: "grpc",
     modules: ["@grpc/grpc-js"],
-    paths: ["api/grpc", "sdk", "master/etcd", "agent/images", "security", "wire/channel", "wire/call-timeout", "wire/grpc-internals", "wire/gen"],
+    paths: [
+      "api/grpc",
+      "sdk",
+      "master/etcd",
+      "agent/images",
+      "security",
+      "telemetry/grpc-transport",
+      "wire/channel",
+      "wire/call-timeout",
+      "wire/grpc-internals",
+      "telemetry/grpc-transport",
+      "wire/gen",
+    ],
   },
   { name: "certificates", modules: ["@peculiar/x509", "reflect-metadata", "jose"], paths: ["security"] },
   // The SDK uses only OpenTelemetry's API, as user programs do.
@@ -401,6 +413,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "wire/channel",
       "wire/connect-timeouts",
       "wire/grpc-internals",
+      "telemetry/grpc-transport",
       "master/etcd/endpoint",
       "util/net",
       "security",

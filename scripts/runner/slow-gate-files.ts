@@ -90,6 +90,7 @@ export const SLOW_GATE_FILES: readonly string[] = [
   "sdk/scheduler/call-bounds",
   "sdk/transport/grpc-transport",
   "security/renewal",
+  "telemetry/collector-faults",
   "telemetry/export-failures",
   "telemetry/metrics/export-timing",
   "telemetry/off",

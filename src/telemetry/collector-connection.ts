@@ -5,7 +5,7 @@
 import { readFile } from "node:fs/promises";
 import { ExportResultCode } from "@opentelemetry/core";
 import { fileTrouble } from "../util/base/file-errors.ts";
-import { BusyError, isConnectionFailure, requestedPauseMs } from "./collector-responses.ts";
+import { BusyError, isBusy, isConnectionFailure, requestedPauseMs } from "./collector-responses.ts";
 import { connectionVariable, endpointOf, type Protocol } from "./configuration.ts";
 import { describeExportError, describeRejection, type ExportFailures, isDataRefused, isTooLarge } from "./export-failures.ts";
 import type { Signal, Subject } from "./export-failures.ts";
@@ -138,7 +138,7 @@ export class CollectorConnection<Batch> implements BatchExporter<Batch> {
     } else {
       failures.set(subject, this.#certificates.error === undefined ? cause : `${this.#certificates.error}, and ${cause}`);
     }
-    this.#probeAfter(isRefused || (error instanceof BusyError && pauseMs === 0) ? PROBE_AFTER_REFUSAL_MS : RETRY_MS);
+    this.#probeAfter(isRefused || (isBusy(error) && pauseMs === 0) ? PROBE_AFTER_REFUSAL_MS : RETRY_MS);
   }
 
   /** The delay begins when a pause has ended. */

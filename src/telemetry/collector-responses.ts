@@ -21,26 +21,39 @@ interface ExportError {
 
 /** A mistake at the collector must not end the export for days. */
 const MAX_PAUSE_MS = 3_600_000;
-const [DEADLINE_EXCEEDED, UNAVAILABLE] = [4, 14];
+const [CANCELLED, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED, ABORTED, OUT_OF_RANGE, UNAVAILABLE, DATA_LOSS] = [1, 4, 8, 10, 11, 14, 15];
+const RETRYABLE_CODES: ReadonlySet<unknown> = new Set([CANCELLED, DEADLINE_EXCEEDED, ABORTED, OUT_OF_RANGE, UNAVAILABLE, DATA_LOSS]);
 const LENGTH_DELIMITED = 2;
 
 /** True if the collector cannot be reached, or does not answer. */
 export function isConnectionFailure(error: unknown): boolean {
   if (error instanceof BusyError) return false;
   const { code, metadata } = (error ?? {}) as ExportError;
-  if (code === DEADLINE_EXCEEDED || code === UNAVAILABLE) return Object.keys(metadata?.getMap() ?? {}).length === 0;
+  if (code === CANCELLED || code === DEADLINE_EXCEEDED || code === UNAVAILABLE) return Object.keys(metadata?.getMap() ?? {}).length === 0;
   return typeof code !== "number";
+}
+
+/** OTLP allows another attempt after these statuses. RESOURCE_EXHAUSTED is one of them only if the collector says when. */
+export function isRetryableOverGrpc(error: unknown): boolean {
+  const { code } = (error ?? {}) as ExportError;
+  return RETRYABLE_CODES.has(code) || (code === RESOURCE_EXHAUSTED && retryDelayMs(error) !== undefined);
+}
+
+/** True if the collector has answered that it cannot take the batch now. */
+export function isBusy(error: unknown): boolean {
+  return error instanceof BusyError || (isRetryableOverGrpc(error) && !isConnectionFailure(error));
 }
 
 /** Returns the pause from `Retry-After`, or from gRPC's `RetryInfo`. It is 0 if the collector has asked for none. */
 export function requestedPauseMs(error: unknown): number {
-  const [status] = (error as ExportError | undefined)?.metadata?.get("grpc-status-details-bin") ?? [];
-  const pauseMs = status instanceof Uint8Array ? retryDelayMs(status) : error instanceof BusyError ? error.pauseMs : 0;
+  const pauseMs = error instanceof BusyError ? error.pauseMs : retryDelayMs(error);
   return Math.min(Math.max(pauseMs ?? 0, 0), MAX_PAUSE_MS);
 }
 
 /** The nesting is google.rpc.Status.details (3), Any.value (2), RetryInfo.retry_delay (1), and Duration.seconds (1) and nanos (2). */
-function retryDelayMs(status: Uint8Array): number | undefined {
+function retryDelayMs(error: unknown): number | undefined {
+  const [status] = (error as ExportError | undefined)?.metadata?.get("grpc-status-details-bin") ?? [];
+  if (!(status instanceof Uint8Array)) return undefined;
   const isRetryInfo = (any: Uint8Array): boolean => Buffer.from(messagesIn(any, 1)[0] ?? []).includes("/google.rpc.RetryInfo");
   try {
     const values = messagesIn(status, 3).flatMap((any) => (isRetryInfo(any) ? messagesIn(any, 2) : []));

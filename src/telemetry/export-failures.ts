@@ -2,6 +2,7 @@
 import { withoutValues } from "../util/base/redaction.ts";
 import { describeConnectionError } from "../util/base/connection-errors.ts";
 import { printable } from "../util/base/printable.ts";
+import { isBusy } from "./collector-responses.ts";
 import type { Protocol } from "./configuration.ts";
 import type { Rejection } from "./exporter-internals.ts";
 import { parseKeyValueList } from "./key-value-list.ts";
@@ -114,6 +115,7 @@ export function describeExportError(error: unknown, protocol: Protocol): string 
   const rules = [...COMMON_RULES, ...(protocol === "grpc" ? GRPC_RULES : HTTP_RULES)];
   const known = rules.find(([pattern]) => pattern.test(`${details} ${data.slice(0, MAX_DETAIL_LENGTH)}`))?.[1];
   if (known !== undefined) return known;
+  if (protocol === "grpc" && isBusy(error)) return `is overloaded or unavailable (gRPC status ${code})`;
   if (typeof code === "number" && protocol !== "grpc") return `refuses the data with HTTP status ${code}`;
   const fallback = typeof code === "number" ? `refuses the data with gRPC status ${code}` : `cannot be used (${code || "see the log"})`;
   return describeConnectionError(details) ?? fallback;

@@ -1,9 +1,11 @@
 /**
  * The only use of private members of OpenTelemetry's exporters. Their results omit two parts of a collector's response: how long to
- * wait, and which part of a batch it has rejected. test/telemetry/collector-responses.test.ts fails if an upgrade removes a member.
+ * wait, and which part of a batch it has rejected. And their transport for gRPC is replaced.
+ * test/telemetry/collector-responses.test.ts fails if an upgrade removes a member.
  */
 import type { ExportResult } from "@opentelemetry/core";
 import { BusyError } from "./collector-responses.ts";
+import { withRetries } from "./grpc-retries.ts";
 
 /** The common interface of the exporters of all signals. */
 export interface BatchExporter<Batch> {
@@ -23,14 +25,16 @@ export interface Rejection {
   readonly reason: string;
 }
 
-interface TransportResponse {
-  readonly status: string;
+export interface TransportResponse {
+  readonly status: "success" | "retryable" | "failure";
+  readonly data?: Uint8Array | undefined;
   readonly error?: Error;
-  readonly retryInMillis?: number;
+  readonly retryInMillis?: number | undefined;
 }
 
-interface Transport {
+export interface Transport {
   send(data: Uint8Array, timeoutMs: number): Promise<TransportResponse>;
+  shutdown(): void;
   /** Over HTTP, the transport for a single attempt. */
   readonly _transport?: Transport;
 }
@@ -40,15 +44,23 @@ type PartialSuccess = Readonly<Partial<Record<"rejectedSpans" | "rejectedDataPoi
 
 interface Delegate {
   export(batch: unknown, done: (result: DetailedResult) => void): void;
-  readonly _transport: Transport;
+  _transport: Transport;
   readonly _responseHandler: { handleResponse(response: { readonly partialSuccess?: PartialSuccess | null } | null): void };
+}
+
+const delegateOf = (exporter: object): Delegate => (exporter as { readonly _delegate: Delegate })._delegate;
+
+export function withTransport<T extends object>(exporter: T, transport: Transport): T {
+  delegateOf(exporter)._transport = transport;
+  return exporter;
 }
 
 /** Makes the exporter's results detailed. Unless `retriesWhenBusy`, it also makes one attempt instead of six if the collector is busy. */
 export function withDetailedResults<Batch>(exporter: BatchExporter<Batch>, retriesWhenBusy: boolean): BatchExporter<Batch> {
-  const { _delegate: delegate } = exporter as unknown as { readonly _delegate: Delegate };
+  const delegate = delegateOf(exporter);
   const { _transport: attempts } = delegate._transport;
-  if (attempts !== undefined) reportBusy(attempts, retriesWhenBusy);
+  if (attempts === undefined) delegate._transport = withRetries(delegate._transport, retriesWhenBusy);
+  else reportBusy(attempts, retriesWhenBusy);
   reportRejections(delegate);
   return exporter;
 }

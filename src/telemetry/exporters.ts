@@ -4,10 +4,10 @@ import type { LogRecordExporter } from "@opentelemetry/sdk-logs";
 import type { PushMetricExporter } from "@opentelemetry/sdk-metrics";
 import type { SpanExporter } from "@opentelemetry/sdk-trace";
 import { errorChain } from "../util/base/errors.ts";
-import { acceptingIps } from "../wire/grpc-internals.ts";
 import { CollectorConnection, type ConnectionOptions } from "./collector-connection.ts";
 import type { Exporter } from "./configuration.ts";
-import type { BatchExporter } from "./exporter-internals.ts";
+import type { Signal } from "./export-failures.ts";
+import { type BatchExporter, withTransport } from "./exporter-internals.ts";
 import type { Logger } from "./logs/logger.ts";
 
 type Pushed = Exclude<Exporter, "prometheus">;
@@ -20,30 +20,29 @@ interface Options {
 type Exporters<T> = { readonly [E in Pushed]: (options: Options) => Promise<T> };
 
 export const spanExporters: Exporters<SpanExporter> = {
-  grpc: async (options) => new (await import("@opentelemetry/exporter-trace-otlp-grpc")).OTLPTraceExporter(await forGrpc("TRACES", options)),
+  grpc: async (options) => overGrpc("traces", new (await import("@opentelemetry/exporter-trace-otlp-grpc")).OTLPTraceExporter(options)),
   "http/protobuf": async (options) => new (await import("@opentelemetry/exporter-trace-otlp-proto")).OTLPTraceExporter(options),
   "http/json": async (options) => new (await import("@opentelemetry/exporter-trace-otlp-http")).OTLPTraceExporter(options),
   console: async () => new (await import("@opentelemetry/sdk-trace")).ConsoleSpanExporter(),
 };
 
 export const metricExporters: Exporters<PushMetricExporter> = {
-  grpc: async (options) => new (await import("@opentelemetry/exporter-metrics-otlp-grpc")).OTLPMetricExporter(await forGrpc("METRICS", options)),
+  grpc: async (options) => overGrpc("metrics", new (await import("@opentelemetry/exporter-metrics-otlp-grpc")).OTLPMetricExporter(options)),
   "http/protobuf": async (options) => new (await import("@opentelemetry/exporter-metrics-otlp-proto")).OTLPMetricExporter(options),
   "http/json": async (options) => new (await import("@opentelemetry/exporter-metrics-otlp-http")).OTLPMetricExporter(options),
   console: async () => new (await import("@opentelemetry/sdk-metrics")).ConsoleMetricExporter(),
 };
 
 export const logExporters: Exporters<LogRecordExporter> = {
-  grpc: async (options) => new (await import("@opentelemetry/exporter-logs-otlp-grpc")).OTLPLogExporter(await forGrpc("LOGS", options)),
+  grpc: async (options) => overGrpc("logs", new (await import("@opentelemetry/exporter-logs-otlp-grpc")).OTLPLogExporter(options)),
   "http/protobuf": async (options) => new (await import("@opentelemetry/exporter-logs-otlp-proto")).OTLPLogExporter(options),
   "http/json": async (options) => new (await import("@opentelemetry/exporter-logs-otlp-http")).OTLPLogExporter(options),
   console: async () => new (await import("@opentelemetry/sdk-logs")).ConsoleLogRecordExporter(),
 };
 
-/** Adds the credentials that the exporter would read from the environment, made to work with a collector's IP address. */
-async function forGrpc(signal: string, options: Options): Promise<Options & { credentials: ReturnType<typeof acceptingIps> }> {
-  const { convertLegacyOtlpGrpcOptions } = await import("@opentelemetry/otlp-grpc-exporter-base");
-  return { ...options, credentials: acceptingIps(convertLegacyOtlpGrpcOptions({}, signal).credentials()) };
+async function overGrpc<T extends object>(signal: Signal, exporter: T): Promise<T> {
+  const { GrpcTransport } = await import("./grpc-transport.ts");
+  return withTransport(exporter, new GrpcTransport(signal));
 }
 
 export interface SignalOptions<Batch> extends Omit<ConnectionOptions<Batch>, "protocol" | "create"> {

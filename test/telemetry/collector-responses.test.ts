@@ -84,9 +84,13 @@ test.serial("nothing is sent during a pause that gRPC's RetryInfo gives", async 
 });
 
 test.serial("over gRPC, a collector that answers UNAVAILABLE is distinguished from one that is down", async (t) => {
+  // It leaves no time for a second attempt.
+  process.env.OTEL_EXPORTER_OTLP_TIMEOUT = "790";
+  t.teardown(() => delete process.env.OTEL_EXPORTER_OTLP_TIMEOUT);
   const busy = await connect(t, "grpc", await serveGrpc(t, (respond) => respond({ code: grpc.status.UNAVAILABLE })));
   const down = await connect(t, "grpc", `http://127.0.0.1:${(await freePorts(1))[0]}`);
-  await Promise.all([busy.send(), down.send()]);
+  await eventually("the answer", async () => (await busy.send()).error.code === grpc.status.UNAVAILABLE);
+  await down.send();
   t.deepEqual([busy.connection.state, down.connection.state], ["refused", "disconnected"]);
 });
 

@@ -189,7 +189,7 @@ test.serial("an endpoint that gRPC does not accept is reported, and does not pre
 
 test.serial("a header that gRPC does not accept is left out, and reported without its value", async (t) => {
   const variables = { OTEL_EXPORTER_OTLP_ENDPOINT: "http://127.0.0.1:1", OTEL_EXPORTER_OTLP_HEADERS: "key=s%00ecret,Authorization: Basic secret==" };
-  const { telemetry, log } = await start({ ...OVER_GRPC, ...variables });
+  const { telemetry, log } = await start({ ...OVER_GRPC, ...variables, OTEL_EXPORTER_OTLP_TIMEOUT: "700" });
   t.true(telemetry.enabled);
   await telemetry[Symbol.asyncDispose]();
   const logged = JSON.stringify(log.lines);
