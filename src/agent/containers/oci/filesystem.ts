@@ -76,6 +76,7 @@ function depthOf({ destination }: Mount): number {
   return destination.split("/").filter(Boolean).length;
 }
 
+/** From runc 1.2 on, the option "rw" would clear the flags of the source's mount, such as `nosuid`, `noexec` and `ro`. */
 function bind(source: string, destination: string, mode: "rw" | "ro", followsHost = false): Mount {
-  return { destination, type: "bind", source, options: ["rbind", mode, followsHost ? "rslave" : "rprivate"] };
+  return { destination, type: "bind", source, options: ["rbind", ...(mode === "ro" ? [mode] : []), followsHost ? "rslave" : "rprivate"] };
 }

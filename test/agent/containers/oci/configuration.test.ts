@@ -36,6 +36,11 @@ test("a nested volume is mounted after its parent, in whatever order they are li
   );
 });
 
+test("a writable volume has no option that makes runc clear the flags of its source's mount", (t) => {
+  const { mounts } = configuration({ volumes: [{ source: "/srv", target: "/data", isReadOnly: false }] });
+  for (const path of ["/srv", "/work/s"]) t.deepEqual(mounts.find(({ source }) => source === path).options, ["rbind", "rprivate"]);
+});
+
 test("capabilities are limited to the agent's, and a user other than root starts with none", (t) => {
   t.deepEqual(configuration().process.capabilities.effective, ["CAP_CHOWN", "CAP_KILL"]);
   t.deepEqual(configuration({ isPrivileged: true }).process.capabilities.bounding, [...ownCapabilities]);
