@@ -195,10 +195,14 @@ function lastLine(text: string): string {
   return printable(text.trim().split("\n").at(-1) ?? "").slice(0, 300);
 }
 
-/** Configures containerd to store only images: it runs no containers and writes nothing outside its directory. */
+/**
+ * Configures containerd to store only images: it runs no containers and writes nothing outside its directory. Without
+ * `imports`, containerd 2.4 would also load the settings of the host's own containerd.
+ */
 function configuration(directory: string): string {
   const path = (name: string): string => JSON.stringify(join(directory, name));
   return `version = 2
+imports = []
 root = ${path("data")}
 state = ${path("state")}
 disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.cri.v1.images", "io.containerd.cri.v1.runtime", "io.containerd.internal.v1.opt", "io.containerd.internal.v1.restart", "io.containerd.snapshotter.v1.aufs", "io.containerd.snapshotter.v1.btrfs", "io.containerd.snapshotter.v1.devmapper", "io.containerd.snapshotter.v1.zfs"]

@@ -1,8 +1,9 @@
 /** Images on hosts with a strict umask, or with a work directory that cannot hold overlay mounts. */
-import { mkdtemp, readdir, rm, stat } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
+import { parse } from "smol-toml";
 import { rejectsOverlay } from "../../../src/agent/images/overlay-probe.ts";
 import { buildImage, ImageWorld, missingPrerequisite, run, shellLayer, randomRunId } from "./image-world.ts";
 import { SmallRegistry } from "./small-registry.ts";
@@ -18,6 +19,13 @@ test.serial.skipIf(Images.missing)("with umask 027, every user can enter the lay
   await using world = await ImageWorld.make();
   const { layers } = await world.rootFor(randomRunId(), `${registry.address}/app`);
   for (const layer of layers) t.is((await stat(layer)).mode & 0o777, 0o755);
+});
+
+test.serial.skipIf(Images.missing)("the agent's own containerd imports none of the host's settings", async (t) => {
+  await using registry = await SmallRegistry.serve(buildImage([await shellLayer()]));
+  await using world = await ImageWorld.make();
+  await world.rootFor(randomRunId(), `${registry.address}/app`);
+  t.deepEqual(parse(await readFile(join(world.options.directory, "config.toml"), "utf8")).imports, []);
 });
 
 test.serial.skipIf(Overlay.missing)("an image can be mounted when the work directory is itself on an overlay", async (t) => {
