@@ -41,7 +41,7 @@ test("the search begins with what ran longest ago, and starts only what fits", (
 });
 
 test("a name selects a step or its family, and the table has no other names", (t) => {
-  t.deepEqual(commandsOf(only("etcd")), ["scripts/test --etcd 3.5", "scripts/test --etcd 3.6"]);
+  t.deepEqual(commandsOf(only("etcd")), ["scripts/test --etcd 3.5", "scripts/test --etcd 3.6", "scripts/test --etcd 3.7"]);
   t.throws(() => only("seed"), { message: /there is no step "seed"/ });
   t.notThrows(() => only(...parseLastRuns(readFileSync(join(root, LAST_RUNS_FILE), "utf8")).keys()));
 });

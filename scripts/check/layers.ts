@@ -330,7 +330,6 @@ export const restrictions: readonly ModuleRestriction[] = [
       "wire/channel",
       "wire/call-timeout",
       "wire/grpc-internals",
-      "telemetry/grpc-transport",
       "wire/gen",
     ],
   },

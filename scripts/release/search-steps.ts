@@ -12,7 +12,7 @@ const INTEROP_SUITES = {
   ec2: "ec2",
   arm64: "arm64",
 };
-const ETCD_VERSIONS = ["3.5", "3.6"];
+const ETCD_VERSIONS = ["3.5", "3.6", "3.7"];
 const HAPROXY_SUITES = ["bookworm", "trixie", "unstable", "experimental"];
 const GUEST_SUITES = ["package", "systemd", "shop", "encryption", "outside-scan"];
 

@@ -1,5 +1,5 @@
 /**
- * Reads a bbolt database, the file format of etcd 3.4 to 3.6. All numbers are little-endian.
+ * Reads a bbolt database, the file format of etcd 3.4 to 3.7. All numbers are little-endian.
  *
  *     page            id u64, flags u16, count u16, overflow u32, then `count` elements; it spans 1 + overflow pages
  *     meta (0 and 1)  magic u32, version u32, page size u32, flags u32, root u64, sequence u64, freelist u64, pages u64, txid u64

@@ -8,7 +8,7 @@ const FIRST_PATCHES: ReadonlyMap<number, number> = new Map([
 const FIRST_MINOR = Math.min(...FIRST_PATCHES.keys());
 
 /** For people who have to install one. */
-export const NEEDED_VERSIONS = `${[...FIRST_PATCHES].map(([minor, patch]) => `3.${minor}.${patch} or newer of 3.${minor}`).join(", ")}, or 3.${Math.max(...FIRST_PATCHES.keys()) + 1}`;
+export const NEEDED_VERSIONS = `${[...FIRST_PATCHES].map(([minor, patch]) => `3.${minor}.${patch} or newer of 3.${minor}`).join(", ")}, or 3.${Math.max(...FIRST_PATCHES.keys()) + 1} or newer`;
 
 /** False for a version that is not understood: nobody is turned away for that. */
 export function isTooOld(version: string): boolean {
