@@ -16,7 +16,7 @@ async function shown(texts = {}) {
   return [lines[0].text, lines.at(-1).text, isPartial];
 }
 
-test("of endless output, the lines around the request's end are shown", async (t) => {
+test("endless output is cut to the lines around the request's end", async (t) => {
   t.deepEqual(await shown(), ["185", "214", true]);
 });
 

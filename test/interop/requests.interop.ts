@@ -62,7 +62,7 @@ const TIMEOUT_SECONDS = 10;
 const CLIENT_PERIOD_MS = 2_000;
 const FLOOD_RATE = 5_000;
 const FLOOD_SECONDS = 15;
-const FLOOD_ROUNDS = 4;
+const FLOOD_ROUNDS = 6;
 
 /** Indents each span below its parent. */
 function treeOf(spans, parentId = "", indent = "") {
@@ -269,17 +269,17 @@ test.serial.skipIf(Flood.missing)(
     await using secured = await tenantCluster();
     await using scene = await startFailingServices(secured);
     const { file, as } = secured;
-    await Promise.all([scene.deploy("eve", "flood", 1), scene.deploy("bob", "web", 1)]);
+    await Promise.all([scene.deploy("eve", "flood", 0), scene.deploy("bob", "web", 1)]);
     const pids = [scene.ingress.pid, (await new Haproxy(file("ingress")).processes()).worker];
     const mebibytes = () => pids.map((pid) => Math.round(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))[1] / 1024));
     // Each connection pauses, so that a fast machine sends no more than twice the rate.
-    writeFileSync(file("flood.lua"), "function delay() return 20 end");
-    const flags = ["-t1", `-c${(2 * FLOOD_RATE) / 50}`, `-d${FLOOD_SECONDS}s`, "-s", file("flood.lua"), "-H", "Host: flood.test"];
+    writeFileSync(file("flood.lua"), "function delay() return 40 end");
+    const flags = ["-t1", `-c${(2 * FLOOD_RATE) / 25}`, `-d${FLOOD_SECONDS}s`, "-s", file("flood.lua"), "-H", "Host: flood.test"];
 
     const ofBob = [await scene.request("web", "/fail")];
     const rounds = [];
     for (let round = 0; round < FLOOD_ROUNDS; round++) {
-      const flooding = promisify(execFile)("wrk", [...flags, `http://127.0.0.1:${scene.port}/flood`]);
+      const flooding = promisify(execFile)("wrk", [...flags, `http://127.0.0.1:${scene.port}/`]);
       ofBob.push(await sleep(FLOOD_SECONDS * 500).then(() => scene.request("web", "/fail")));
       rounds.push({ failed: Number(/3xx responses: (\d+)/.exec((await flooding).stdout)[1]), memory: mebibytes() });
     }

@@ -66,7 +66,7 @@ export async function outputAround(client: Client, request: FailedRequestView, s
   }
 }
 
-/** Of much output, it keeps the lines around the last one that names the request, or else around the request's end. */
+/** If there is much output, it returns the lines around the last one that names the request, or else around the request's end. */
 export async function excerptOf(
   output: AsyncIterable<Lines>,
   stream: OutputStream,

@@ -80,7 +80,7 @@ export interface UrlReport extends RequestFigures {
   readonly outages: readonly Outage[];
   /** The time in which the drill's own process stalled, and sent no requests. */
   readonly unmeasured_ms: number;
-  /** The ids that an ingress has given the first failed requests that it records. Absent if there is none. */
+  /** The ids of the first failed requests that an ingress records. The field is absent instead of empty. */
   readonly failed_request_ids?: readonly string[];
   /** Each id is absent if its request was not traced. `slowest` is the slowest request that succeeded. Earlier releases omit the field. */
   readonly trace_ids?: { readonly first_failed?: string; readonly slowest?: string };

@@ -1,5 +1,5 @@
 /**
- * Decides which failures get a record while they come faster than anybody could read them. Each owner has two token buckets. All of its
+ * Decides which failures get a record during a flood. Each owner has two token buckets. All of its
  * services draw on the first. The second is a reserve, of which each service gets only a little, so a flood leaves room for its neighbours.
  */
 import { nextTokenAt, takeTokens } from "../../util/base/token-bucket.ts";

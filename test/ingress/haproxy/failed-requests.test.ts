@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
+import { open } from "node:fs/promises";
 import { Agent } from "node:http";
 import { connect, createServer } from "node:net";
 import ava from "ava";
@@ -186,4 +187,21 @@ test("a client's own id and method stay text, and are bounded", async (t) => {
     ["", undefined],
   ];
   await Promise.all(cases.flatMap(([own, clientId]) => [{}, { method: "PURGE" }].map((options) => check(own, clientId, options))));
+});
+
+test("after HAProxy has dropped lines, the records no longer claim to be complete", async (t) => {
+  const { rig, failures, recordOf } = await openRecording(t);
+  // Long names fill the ring with few requests.
+  const target = `a.test/${"x".repeat(1_000)}`;
+  await rig.apply({ ["w".repeat(2_000)]: service([target]) });
+  await recordOf(idOf(await rig.request(target)));
+  const since = () => failures.find({ requestId: "" }).since;
+  t.is(since(), 0);
+  await using directory = await open(rig.options.directory);
+  const stalled = connect(`/proc/self/fd/${directory.fd}/spans.sock`);
+  stalled.write("show events spans -w\n");
+  await once(stalled, "readable");
+  for (let count = 0; count < 1_600; count++) await rig.request(target);
+  stalled.destroy();
+  await eventually("the gap", async () => (await rig.get(target)) === 503 && since() > 0);
 });

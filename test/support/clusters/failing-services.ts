@@ -9,10 +9,10 @@ import { stopHaproxy } from "../../../src/ingress/directory.ts";
 import { eventually } from "../time/eventually.ts";
 import { startServices, webService } from "./web-service.ts";
 
-/** It answers every path but / with 500, and logs the id of a request for /fail. */
+/** It answers /fail with 500, and logs the id of that request. */
 export const FAILING_SERVER = `require("http").createServer(({ url, headers }, response) => {
   if (url.startsWith("/fail")) console.error("no database for", headers["x-request-id"], "\\x1b[2J");
-  response.writeHead(url === "/" ? 200 : 500).end();
+  response.writeHead(url.startsWith("/fail") ? 500 : 200).end();
 }).listen(process.env.PORT0)`;
 
 /** `secured` is a `tenantCluster`. The tenants bob and eve get the route NAME.test for each service NAME. */
