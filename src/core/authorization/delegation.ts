@@ -6,7 +6,7 @@ import { type Revocations, revokedReason } from "../model/access/revocations.ts"
 import { effectiveUser, splitUser } from "../model/access/run-user.ts";
 import type { MetaRecord, OwnerRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
-import { type ActionTarget, denial, type Policy, rolesOf, usersOf } from "./policy.ts";
+import { type ActionTarget, denial, nameOf, type Policy, rolesOf, usersOf } from "./policy.ts";
 import { type Launcher, mayRunAsRoot } from "./run-grant.ts";
 
 /** Returns why the caller may not act for users, or undefined. */
@@ -75,9 +75,9 @@ export function roleDenial(policy: Policy, { caller, owner }: Launcher, role: st
 
 /** The rule is that of a framework's subscription, but this caller has only asked for a service or a job. */
 function describeLackingRole({ acls }: Policy, caller: Caller, role: string): string {
-  const refusal = `${caller.principal === "" ? "an unauthenticated caller" : `'${printable(caller.principal)}'`} may not use the role ${printable(role)}`;
+  const refusal = `${nameOf(caller)} may not use the role ${printable(role)}`;
   if (acls !== undefined) return `${refusal}: the ACLs forbid it (register_frameworks)`;
-  if (caller.kind !== "framework") return `${refusal}: credentials of the kind ${caller.kind} cannot start tasks`;
+  if (caller.kind !== "framework") return `${refusal}: credentials of this kind cannot start tasks`;
   return `${refusal}: its roles are ${printable(rolesOf(caller).join(", ")).slice(0, 200) || "none"}`;
 }
 

@@ -18,7 +18,7 @@ const HUNG_MS = 10_000;
 export interface Moment {
   /** Monotonic milliseconds. */
   readonly now: number;
-  /** An agent from which the leader has not heard yet may only be waiting for its session, so it is no condition. */
+  /** An agent that has not contacted this leader yet may be waiting for its session, so it is not listed. */
   readonly isNewLeader: boolean;
 }
 
@@ -47,7 +47,7 @@ export function agentConditions(tables: Tables, live: LiveFacts, faults: Faults,
     else if (!isLost && !hasFailedLink(faults, name)) disconnected.set(name, disconnectedCondition(name));
   }
   const isUndecided = isNewLeader && agents.confirmed.size < tables.agentsIn;
-  // "No agent is connected" says more.
+  // The warning that no agent is connected is more specific.
   const isExplained = faults.warnings.some(({ kind }) => kind === "noAgents");
   return [...bounded(disconnected), ...bounded(planned), ...(isUndecided || isExplained ? [] : inactiveCondition(tables, live, planned.size))];
 }

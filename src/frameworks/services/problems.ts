@@ -13,7 +13,7 @@ import { fillingVolume } from "./volume-views.ts";
 
 type Details = Omit<Condition, "subject"> & Partial<Condition>;
 type NextStep = Pick<Condition, "remedy" | "commands">;
-/** What the reason of an unhealthy service describes. */
+/** The origin of the reason for an unhealthy state. */
 type Reason = Pick<Verdict, "basis" | "source">;
 
 /** A service may have thousands of instances or routes with the same problem. */

@@ -41,7 +41,8 @@ function world(provided: Partial<ProvisionerOptions> = {}, limitDisk?: (runId: s
     },
     provisioner: new Provisioner({ isolation: new Set(), ...provided }),
     limitDisk,
-    deliver: (input: Input) => void heard.push(`${input.kind} ${"runId" in input ? parseInt(input.runId, 16) : ""}`),
+    deliver: (input: Input) =>
+      void heard.push(`${input.kind} ${"runId" in input ? parseInt(input.runId, 16) : ""}${"lacksImages" in input ? " without images" : ""}`),
     onProblem: () => {},
     clock: new ManualClock(),
     random: seededRandom(1),
@@ -170,7 +171,7 @@ test("what cannot be provided is told apart from what cannot be fetched", async 
     container: ContainerInfo.fromPartial(container),
   });
   await w.runner.idle();
-  t.deepEqual(w.heard, ["provisionFailed 1"]);
+  t.deepEqual(w.heard, ["provisionFailed 1 without images"]);
 });
 
 test("a cancel ends the fetch and does not wait for it", async (t) => {

@@ -52,7 +52,7 @@ test("a deployer's launch is judged by the owner's recorded rights, and changes 
   t.like(user, { principal: "deployer:bob", project: DEPLOYER.project });
   t.deepEqual(await user.may("view", [{ owner: { principal: "bob" } }]), [false]);
   await user.authorizeLaunch(launchIn("bob"));
-  await t.throwsAsync(user.authorizeLaunch(launchIn("ads")), { code: "refused", message: /^'\w+' may not use the role ads: its roles are / });
+  await t.throwsAsync(user.authorizeLaunch(launchIn("ads")), { code: "refused", message: /may not use the role ads: its roles are / });
   t.deepEqual(recorded, []);
   const revoked = await authenticate(true, undefined);
   await t.throwsAsync(revoked.authorizeLaunch(launchIn("bob")), { code: "refused", message: /'bob' has no rights/ });

@@ -15,7 +15,7 @@ function operator(task: Partial<TaskView>): OperatorClient {
 }
 
 test("a task is located at its agent's HTTP port", async (t) => {
-  const location = { taskId: "web-1", agent: "10.0.0.7:5052", containerId };
+  const location = { taskId: "web-1", agent: "10.0.0.7:5052", containerId, hasTerminal: false };
   t.deepEqual(await locateTask(operator({ agentHttpPort: 5052 }), "web"), location);
 });
 

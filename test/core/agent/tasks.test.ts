@@ -279,6 +279,13 @@ test("Mesos 15.10: so does an image that cannot be had", (t) => {
   t.like(world.update().status, { state: TaskState.TASK_FAILED, reason: Reason.REASON_CONTAINER_LAUNCH_FAILED, message });
 });
 
+test("a launch on an agent that cannot run images has a label for that", (t) => {
+  const world = AgentWorld.started();
+  world.confirmed().launch(1);
+  world.step({ kind: "provisionFailed", runId: launchId(1), reason: "no support", lacksImages: true });
+  t.deepEqual(world.update().status.labels.labels, [{ key: "mesarch.no_images", value: "true" }]);
+});
+
 test("6.3: a monitor that never shows: after a minute the agent takes the start mark itself", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();

@@ -44,7 +44,7 @@ function watch(t, count: number = 2, links?: FailedLinks) {
   };
 }
 
-test("a stopped agent is listed immediately, and its restart notifies nobody", async (t) => {
+test("a stopped agent is listed immediately, and its restart sends no notification", async (t) => {
   const { world, listed, status, doctor, run } = watch(t);
   world.agents[0].disconnect();
   t.deepEqual([listed(), status().warnings], [["agent_disconnected h0"], []]);
@@ -97,7 +97,7 @@ test("a host that is down for maintenance is no loss, however long that lasts", 
   t.deepEqual(listed(), ["host_lost h0"]);
 });
 
-test("the planned restart of the only host notifies nobody", async (t) => {
+test("the planned restart of the only host sends no notification", async (t) => {
   const { world, s, listed, setActive, run } = watch(t, 1);
   const [agent] = world.agents;
   drain(s, agent.id);
