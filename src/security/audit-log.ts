@@ -27,7 +27,7 @@ export function openAuditLog(
     }
   });
   const repeats = new Repeats();
-  return ({ principal, kind }, from) =>
+  return ({ principal, kind, holder, actor }, from) =>
     (what, on, code, answer = "", change) => {
       const target = truncated(on);
       // Repeated denials are coalesced, because a denied caller may retry many times a second.
@@ -36,8 +36,9 @@ export function openAuditLog(
       if (repeated === undefined) return;
       const line = { time: new Date().toISOString(), principal, kind: kind ?? "anybody", from, what, on: target, code };
       const entry = {
-        ...(change && entryForOutput(change)),
         ...line,
+        // The entry of a framework does not know the kind of its author.
+        ...(change === undefined ? { holder, credential: actor?.credential } : { kind: undefined, ...entryForOutput(change) }),
         ...(answer && { answer: answer.slice(0, MAX_FIELD_LENGTH) }),
         ...(repeated > 0 && { repeated }),
       };

@@ -63,12 +63,12 @@ test("changes are audited and measured, and invalid input names its field and ch
   await cluster.operator.cancelDrain(id);
   t.is(await post("/master/machine/up", machines), "200");
 
-  const accepted = (): string[] =>
+  const accepted = (isHistory = false): string[] =>
     readFileSync(auditLog, "utf8")
       .split("\n")
       .slice(0, -1)
-      .map((line) => JSON.parse(line) as { what: string; code: number })
-      .flatMap(({ what, code }) => (code < 300 ? [what] : []));
+      .map((line) => JSON.parse(line) as { what: string; code: number; action?: string })
+      .flatMap(({ what, code, action }) => (code < 300 && isHistory === (action !== undefined) ? [what] : []));
   await eventually("the last audit entry", () => accepted().includes("STOP_MAINTENANCE"));
   // The agent registers again at any time after its machine is up, or after its link broke.
   const [first, ...rest] = accepted();
@@ -80,6 +80,10 @@ test("changes are audited and measured, and invalid input names its field and ch
       ...["UPDATE_MAINTENANCE_SCHEDULE", "START_MAINTENANCE", "cancelDrain", "STOP_MAINTENANCE"],
     ],
   );
+  t.deepEqual(accepted(true), [
+    ...["role.quota", "host.reserve", "host.create-volume", "host.drain"],
+    ...["maintenance.schedule", "host.down", "host.cancel-drain", "host.up"],
+  ]);
   for (const pattern of [
     /quota +eng +guarantee disk/,
     /operation .* FINISHED +CREATE/i,

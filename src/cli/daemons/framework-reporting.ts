@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { originOf } from "../../api/call-traces.ts";
 import { errorTable, toMesarchError } from "../../util/base/errors.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
+import { actorOf } from "../../core/model/change-history.ts";
 import { auditEntries } from "../../security/audit-log.ts";
 import type { Reporting, SpanExport } from "../../frameworks/common/framework.ts";
 import { type Sample, WORKLOAD_METRICS } from "../../frameworks/common/workload-metrics.ts";
@@ -39,8 +40,9 @@ export function frameworkReporting(telemetry: Telemetry, audit: ServerSecurity["
       const startedAt = performance.now();
       const record = (status: number, message?: string): void => {
         instruments.frameworkRequests.record((performance.now() - startedAt) / 1_000, { method, status: `${Math.floor(status / 100)}xx` });
+        const caller = { principal: user.principal, holder: user.holder, actor: actorOf(user, user.credentialId, address) };
         const on = { path, ...(query.get("dryRun")?.toLowerCase() === "true" && { dryRun: true }) };
-        if (isChange || status === 403) audit?.({ principal: user.principal, holder: user.holder }, address)(method, on, status, message);
+        if (isChange || status === 403) audit?.(caller, address)(method, on, status, message);
         auditEntries(audit, entries, status);
       };
       try {

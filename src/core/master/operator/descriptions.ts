@@ -15,7 +15,12 @@ export interface CommandDescription extends ChangeDescription {
 
 type Describe<N extends CommandName> = (args: Extract<Command, { name: N }>["args"], tables: Tables) => CommandDescription | undefined;
 
-const operationNames: ReadonlyMap<number | undefined, string> = new Map(Object.entries(OperationType).map(([name, type]) => [type, name]));
+const operationActions: ReadonlyMap<number | undefined, string> = new Map([
+  [OperationType.RESERVE, "host.reserve"],
+  [OperationType.UNRESERVE, "host.unreserve"],
+  [OperationType.CREATE, "host.create-volume"],
+  [OperationType.DESTROY, "host.destroy-volume"],
+]);
 
 /** A command that is not listed does not compile. Those without a description are the daemons' own, or are reported where they run. */
 const descriptions: { readonly [N in CommandName]: Describe<N> | undefined } = {
@@ -29,7 +34,7 @@ const descriptions: { readonly [N in CommandName]: Describe<N> | undefined } = {
     onMachines("maintenance.schedule", [...(schedule?.windows.flatMap(({ machineIds }) => machineIds) ?? []), ...remove]),
   setMachinesDown: ({ request }) => onMachines(request.down ? "host.down" : "host.up", request.machines),
   acceptMaintenance: () => ({ action: "maintenance.accept", subject: "cluster" }),
-  applyOperation: ({ agentId, info }, tables) => onHost(`host.${operationNames.get(info.type)?.toLowerCase().replace("_", "-")}`, tables, agentId),
+  applyOperation: ({ agentId, info }, tables) => onHost(operationActions.get(info.type) ?? "host.resize-volume", tables, agentId),
   killTask: ({ id }, tables) => ({ action: "task.kill", ...describeTask(tables, id) }),
   teardownFramework({ frameworkId }, { frameworks }) {
     const { info, principal } = frameworks.get(frameworkId) ?? {};
