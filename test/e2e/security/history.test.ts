@@ -97,7 +97,10 @@ test("31.1, 31.6, 31.7 each change is listed with its author, also through a sta
     lines("audit").find(({ what }) => what === "job.create"),
     { principal: "shop", holder: "alice", subject: "report", note: "3f2a", code: 200 },
   );
-  t.like(lines("audit").find(({ what }) => what === "setWeight"), { credential: all.find(({ action }) => action === "role.weight").credential });
+  t.like(
+    lines("audit").find(({ what }) => what === "setWeight"),
+    { credential: all.find(({ action }) => action === "role.weight").credential },
+  );
   const applies = lines("services.audit").filter(({ on }) => on?.path === "/mesarch/v1/services");
   t.deepEqual(
     applies.map(({ on }) => on.dryRun),

@@ -234,7 +234,10 @@ test.serial.skipIf(Chromium.missing)("each page shows its objects and hostile te
     "/reservations?tab=volumes": [["plain", "notes"]],
     "/maintenance": [[MARKUP, "Scheduled", "2100-01-0", "2h"]],
     "/leadership": [["m1", "Start"]],
-    "/history": [["maintenance.schedule", MARKUP, "127.0.0.1"], ["role.quota", "shop"]],
+    "/history": [
+      ["maintenance.schedule", MARKUP, "127.0.0.1"],
+      ["role.quota", "shop"],
+    ],
     "/history?q=shop&hours=1": [["role.quota", "shop"]],
   };
   for (const [path, rows] of Object.entries(pages)) {

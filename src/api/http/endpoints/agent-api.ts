@@ -78,7 +78,9 @@ const ACTIONS: ReadonlyMap<number | undefined, string> = new Map([
 function report({ kind, reportChange }: Exchange["caller"], action: string, call: Call): void {
   let root = containerOf(call);
   while (root?.parent !== undefined) root = root.parent;
-  if (kind !== "executor") void reportChange?.({ action, subject: "", task: root?.value });
+  // Without authentication, only its kind of call identifies an executor.
+  const isExecutor = kind === "executor" || (kind === undefined && call.type === CallType.LAUNCH_NESTED_CONTAINER);
+  if (!isExecutor) void reportChange?.({ action, subject: "", task: root?.value });
 }
 
 function containerOf(call: Call): ContainerID | undefined {

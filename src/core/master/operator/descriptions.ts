@@ -1,4 +1,4 @@
-/** What the history says about each operator command (31.1). A description is made before the command runs. */
+/** Describes each operator command for the history of changes (31.1). A description is made before the command runs. */
 import { Offer_Operation_Type as OperationType } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { readGrant } from "../../model/access/caller.ts";
 import { type ChangeDescription, describeCredential } from "../../model/change-history.ts";

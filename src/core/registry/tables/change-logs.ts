@@ -24,7 +24,7 @@ export interface LogName {
 }
 
 export interface ChangeRow {
-  /** Of its first entry. */
+  /** The id of its first entry. */
   readonly id: number;
   readonly category: Category;
   readonly log: number;

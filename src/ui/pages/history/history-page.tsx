@@ -1,4 +1,4 @@
-/** Who changed what. The leader filters and pages the entries. */
+/** The history of changes. The leader filters and pages the entries. */
 import type { JSX } from "preact";
 import { droppedText } from "../../../core/model/change-history.ts";
 import { PagedList } from "../../components/list.tsx";

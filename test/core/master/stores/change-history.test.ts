@@ -116,7 +116,7 @@ test("31.4 the history takes no room from a store, and blocks no removal, revoca
   t.deepEqual(s.steps.at(-1).atoms, []);
 });
 
-test("31.4 a team, or its deploy token, pushes out only its own entries, and the history says how many", (t) => {
+test("31.4 a team, or its deploy token, pushes out only its own entries, and the history reports how many", (t) => {
   const { s, services } = start();
   services.write([row(entry("ads", "/ads/web")), row(entry("shop", "/shop/first")), row(entry("platform", "/shop/db", { owner: "shop" }))]);
   const flood = (more: object) => {
