@@ -3,10 +3,7 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 import { historyLimits } from "../core/model/change-history.ts";
 import { Exit, EXIT_DIFFERENT } from "./exit-codes.ts";
 
-export interface ApplyFlags {
-  readonly note?: string;
-  readonly exitCode?: boolean;
-}
+export type ApplyFlags = Readonly<Partial<{ note: string; exitCode: boolean }>>;
 
 export function withApplyOptions(command: Command): Command {
   const exitCode = new Option("--exit-code", `like --dry-run, and exit with ${EXIT_DIFFERENT} if the file differs from what is deployed`);
