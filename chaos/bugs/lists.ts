@@ -15,6 +15,7 @@ import { rollbackBugs } from "./tests/rollbacks.ts";
 import { roomBugs } from "./tests/room.ts";
 import { secretBugs } from "./tests/secrets.ts";
 import { taskOutputBugs } from "./tests/task-output.ts";
+import { teamBugs } from "./tests/teams.ts";
 import { traceBugs } from "./tests/traces.ts";
 
 const bySeeds = (bug: PlantedBug): KnownBug => ({ ...bug, foundBy: { ...bug, kind: "seeds" } });
@@ -28,6 +29,6 @@ export const LISTS: Readonly<Record<string, readonly KnownBug[]>> = {
   room: [...roomBugs, ...homeBugs].map(byTest),
   history: historyBugs.map(byTest),
   clocks: clockBugs.map(byTest),
-  machines: [...machineBugs, ...taskOutputBugs, ...idBugs, ...secretBugs, ...traceBugs, ...rollbackBugs].map(byTest),
+  machines: [...machineBugs, ...taskOutputBugs, ...idBugs, ...secretBugs, ...traceBugs, ...rollbackBugs, ...teamBugs].map(byTest),
   real: [...clusterBugs, ...frameworkBugs, ...userFrameworkBugs].map(byRealRun),
 };

@@ -57,6 +57,7 @@ export const BLOCKING_SITES: BlockingSites = {
     "src/agent/containers/monitor/ledger.ts": 1,
     "src/agent/containers/monitor/local-file.ts": 2,
     "src/agent/containers/monitor/prepare-run.ts": 1,
+    "src/agent/containers/oci/account-files.ts": 2,
     "src/agent/containers/oci/creation.ts": 2,
     "src/agent/containers/oci/docker-volumes.ts": 3,
     "src/agent/containers/oci/group-ipc.ts": 4,

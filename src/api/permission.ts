@@ -4,7 +4,7 @@ import { memoized } from "../util/base/memoized.ts";
 import { type ActionTarget, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import { withVisibleResources } from "../core/views/visible-resources.ts";
-import { withoutSecrets } from "../core/model/redaction/tasks.ts";
+import { withOwnCommands, withoutSecrets } from "../core/model/redaction/tasks.ts";
 import type { Caller, EdgeCaller } from "../core/model/access/caller.ts";
 import { AUTHENTICATION_REQUIRED } from "../core/model/access/authentication-required.ts";
 
@@ -42,10 +42,14 @@ export function requirePermission(policy: Policy, caller: EdgeCaller, action: Ac
 }
 
 const redacted = memoized(withoutSecrets<object>);
+const redactedForOwner = memoized(withOwnCommands<object>);
 
 /** Removes the potentially secret parts of tasks from a message, unless the caller is an admin or authentication is disabled. */
 export function redactFor<T extends object>(policy: Policy, caller: Caller, message: T): T {
-  return denial(policy, caller, "dumpSecrets") === undefined ? message : (redacted(message) as T);
+  if (denial(policy, caller, "dumpSecrets") === undefined) return message;
+  // A framework sees only its own principal's tasks, unless ACLs show it others.
+  const seesOnlyOwn = caller.kind === "framework" && policy.acls === undefined;
+  return (seesOnlyOwn ? redactedForOwner : redacted)(message) as T;
 }
 
 /** Redacts an event for a subscriber: secrets, and in an event about an agent the resources of roles that it may not view. */

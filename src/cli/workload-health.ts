@@ -65,7 +65,7 @@ export function protectionIn({ services }: Workloads): ProtectionReport | undefi
 
 /** The exit code of `status --workloads` also covers the workloads and volumes that the bounded list of problems omits. */
 export function needsAttention({ services, jobs }: Workloads): boolean {
-  const { problems } = workloadProblems("service", services);
+  const problems = [...workloadProblems("service", services).problems, ...workloadProblems("job", jobs).problems];
   if (problems.some((problem) => fails(problem, "workloads")) || (protectionIn({ services })?.withWarnings ?? 0) > 0) return true;
   return [services, jobs].some((reading) => reading !== undefined && ("error" in reading || unhealthyCount(reading) > 0));
 }

@@ -157,7 +157,7 @@ export const WINDOW = { start: true, durationMs: true, machines: true } as const
 
 // Trusted frameworks.
 export const MASTER_ORIGINS = { operator: true, isSecure: true, clock: true } as const;
-export const USERS = { operator: true, frameworkUser: true, acceptsDeployers: true, clock: true } as const;
+export const USERS = { operator: true, frameworkUser: true, acceptsDeployers: true, keepsRights: true, clock: true } as const;
 const API_AGENTS = { hasPath: true, users: true } as const satisfies KeyTable<ApiServerOptions["agents"]>;
 export const API_SERVER = {
   ip: true,

@@ -105,7 +105,7 @@ export class Instructions {
     const { store } = this.#sets;
     return this.#sets.exclusively(task.key, async (set) => {
       const ownership = set && ownershipOf(set.key);
-      if (set === undefined || ownership === undefined || !mayRead(task.task.accepted, ownership)) {
+      if (set === undefined || ownership === undefined || !mayRead(task.task.accepted, ownership, instruction.reservedFor)) {
         await this.#sets.requireSupport();
         throw new CopyError(outdated("this host has no such volumes with snapshots").problem);
       }

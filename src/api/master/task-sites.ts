@@ -48,7 +48,13 @@ export class TaskSites {
   denials(caller: Caller, launchId: string): TaskDenials {
     const { target } = this.#siteOf(caller, launchId);
     const reason = (action: Action): string | undefined => denial(this.#policy, caller, action, target);
-    return { sandbox: reason(actions.log), usage: reason(actions.usage), terminal: reason(actions.terminal), kill: reason("killTask") };
+    return {
+      logs: reason(actions.log),
+      sandbox: reason(actions.files),
+      usage: reason(actions.usage),
+      terminal: reason(actions.terminal),
+      kill: reason("killTask"),
+    };
   }
 
   #siteOf(caller: Caller, launchId: string): TaskSite {

@@ -44,6 +44,7 @@ import { followRollout } from "../services/rollout.ts";
 import { noteRoutes } from "../services/routes.ts";
 import { defineRun } from "../services/run.ts";
 import { noteSharing } from "../services/sharing.ts";
+import { defineTransfer } from "../services/transfer.ts";
 import { defineUsageCommand } from "../services/usage.ts";
 import { changesText, reportForOutput, services, statusText } from "../services/views.ts";
 import { confirmRemoval, removalNotes } from "../data/volumes.ts";
@@ -258,6 +259,7 @@ export const define: Define = (command, io) => {
   defineForward(command, io);
   defineCp(command, io);
   defineRun(command, io);
+  defineTransfer(command, io);
 
   command.commandsGroup("Operate the framework:");
   defineServe(command.command("serve").description("run an instance of the services framework; further instances wait as standbys"), io);

@@ -22,6 +22,9 @@ import { escapeVariables } from "./variables.ts";
 
 const NEW_SECRET = "(a new secret)";
 
+/** Bounds the length of a URL. */
+const MAX_NAMED_SERVICES = 20;
+
 export interface PreparedFiles {
   readonly body: Uint8Array;
   /** The body for a dry run, if it differs. */
@@ -125,10 +128,15 @@ async function prepareCompose(
   if (secrets.size === 0) return common;
   const storeSecrets = async (note?: string): Promise<void> => {
     const query = new URLSearchParams({ release: "true", ...(note && { note }) });
+    // The secrets also go to the owners of these, if an admin applies another owner's project.
+    const named = deployed
+      .slice(0, MAX_NAMED_SERVICES)
+      .map(({ id }) => `&service=${encodeURIComponent(id)}`)
+      .join("");
     // If one is refused, none is stored.
-    for (const [name, body] of secrets) await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?dryRun=true`, body });
+    for (const [name, body] of secrets) await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?dryRun=true${named}`, body });
     for (const [name, body] of secrets) {
-      await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?${query}`, body });
+      await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?${query}${named}`, body });
       client.note(`secret ${name} is stored`);
     }
   };

@@ -1,10 +1,7 @@
 /** Decides what a trusted framework may do for one of its users: no more than that user could do directly (6.11). */
 import { printable } from "../../util/base/printable.ts";
-import { type Caller, type Grant, readGrant } from "../model/access/caller.ts";
-import { accept, type Checked, refuse } from "../model/checked.ts";
-import { type Revocations, revokedReason } from "../model/access/revocations.ts";
+import type { Caller } from "../model/access/caller.ts";
 import { effectiveUser, splitUser } from "../model/access/run-user.ts";
-import type { MetaRecord, OwnerRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type ActionTarget, denial, nameOf, type Policy, rolesOf, usersOf } from "./policy.ts";
 import { type Launcher, mayRunAsRoot } from "./run-grant.ts";
@@ -25,32 +22,6 @@ export function keepsOpenVolumes({ trustedFrameworks }: Policy, principal: strin
 export function reservedNameDenial({ trustedFrameworks }: Policy, principal: string, name: string): string | undefined {
   const bound = trustedFrameworks?.get(name) ?? principal;
   return bound === principal ? undefined : `the framework name '${printable(name)}' is reserved for another principal (--trusted-frameworks)`;
-}
-
-/** Returns why the credential that an owner last presented is revoked, or undefined. Its expiry does not matter. */
-export function ownerRevocation(record: OwnerRecord, tokenGeneration: number, entries: Revocations["entries"]): string | undefined {
-  const { credentialId: id, parents, stamp, tokenGeneration: generation } = record;
-  const type = generation === undefined ? "certificate" : "token";
-  return revokedReason(tokenGeneration, entries, readGrant(record.grant)!, { type, id, parents, stamp, generation, expiresMs: Infinity });
-}
-
-/** Returns the rights by which the launches of an owner are judged, or why it has none. */
-export function recordedRights(policy: Policy, owner: string, record: OwnerRecord | undefined, meta: MetaRecord | undefined): Checked<Grant> {
-  const withoutRights = (why: string): Checked<Grant> =>
-    refuse(`the owner '${printable(owner)}' has no rights, because ${why}: it must apply a definition again with valid credentials`);
-  if (record === undefined) return withoutRights("the masters have no valid credential of it on record");
-  const revoked = ownerRevocation(record, meta?.authorities?.tokenGeneration ?? 0, meta?.revocations?.entries ?? []);
-  if (revoked !== undefined) return withoutRights(revoked);
-  const grant = currentGrant(policy, record);
-  return grant.ok ? grant : withoutRights(grant.error);
-}
-
-/** The rights that an owner has now. Those of a password are in the credentials file; all others are part of the credential. */
-function currentGrant({ passwordGrants }: Policy, record: OwnerRecord): Checked<Grant> {
-  const recorded = readGrant(record.grant)!;
-  if (!record.hasPassword) return accept(recorded);
-  const current = passwordGrants?.get(recorded.principal);
-  return current === undefined ? refuse("it is no longer in the credentials file") : accept(current);
 }
 
 /**

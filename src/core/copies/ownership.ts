@@ -16,7 +16,11 @@ export function isSameOwnership(a: Ownership, b: Ownership): boolean {
 }
 
 /** A reservation without a principal, such as a static one, belongs to every framework of its role. */
-export function mayRead({ role, framework, task }: Pick<TaskAccepted, "role" | "framework" | "task">, volume: Ownership): boolean {
+export function mayRead(
+  { role, framework, task }: Pick<TaskAccepted, "role" | "framework" | "task">,
+  volume: Ownership,
+  reservedFor?: string,
+): boolean {
   const principal = volume.principal === "" ? "" : (framework?.principal ?? "");
-  return isSameOwnership({ role, principal, owner: ownerOfTask(task) ?? "" }, volume);
+  return isSameOwnership({ role, principal, owner: reservedFor ?? ownerOfTask(task) ?? "" }, volume);
 }

@@ -33,6 +33,8 @@ export interface HealthReport {
   /** The most important ones. Only the services framework has these two, and not in releases up to 0.4.0. */
   readonly problems?: readonly Problem[] | undefined;
   readonly omittedProblems?: number | undefined;
+  /** The active workloads whose rights have been revoked, and the first names. Absent if there are none. */
+  readonly withoutRights?: { readonly count: number; readonly names: readonly string[] } | undefined;
   /** For admins: the notification channels that keep failing. */
   readonly warnings?: readonly string[] | undefined;
   /** Why the active instance's exports to OpenTelemetry fail. Only for callers that may view the workloads of all owners. */

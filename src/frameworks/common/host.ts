@@ -63,7 +63,7 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   const { masters, mastersFile, identity, reporting, signal } = options;
   const { log } = reporting;
   using operator = new OperatorClient({ masters, mastersFile, identity, log });
-  const users = new Users({ operator, frameworkUser: FRAMEWORK_USER, acceptsDeployers: framework.acceptsDeployers });
+  const users = new Users({ operator, frameworkUser: FRAMEWORK_USER, acceptsDeployers: framework.acceptsDeployers, keepsRights: true });
   const callers = options.requiresCredentials === true ? withoutAnonymous(users) : users;
   using origins = new MasterOrigins({ operator, isSecure: identity !== undefined });
   const turns = new Turns(systemClock);

@@ -1,4 +1,5 @@
 /** Runs the cron machine during one term. It knows no transport and checks no permissions: the API on top of it does. */
+import type { Author } from "../../core/model/access/holder.ts";
 import { type Clock, type MesarchError, type Owner, systemClock, type Term } from "../../sdk/index.ts";
 import type { Framework, Log, ObjectCount } from "../common/framework.ts";
 import { loadStore } from "../common/load-store.ts";
@@ -10,6 +11,7 @@ import type { Demand } from "../common/waiting/demand.ts";
 import type { JobSpec } from "./jobs/job.ts";
 import type { JobDefinition } from "./jobs/read-job.ts";
 import * as commands from "./machine/commands.ts";
+import { checkTransfer, transferJob } from "./machine/owners.ts";
 import { finishLookup } from "./machine/launches.ts";
 import { CronMachine } from "./machine/machine.ts";
 import { type HistoryEntry, keys, LOAD_ORDER, RECORD_FORMAT } from "./machine/records.ts";
@@ -120,14 +122,26 @@ export class Cron {
   }
 
   /** An existing job keeps its owner. With `isCreateOnly`, a different job of the same name is a "conflict". */
-  apply(definition: JobDefinition, owner: Owner, isCreateOnly: boolean = false): Promise<commands.ApplyAction> {
-    const run = recorded("update", definition.spec.name, (state) => commands.apply(state, definition, owner, isCreateOnly));
+  apply(definition: JobDefinition, owner: Owner, isCreateOnly: boolean = false, author?: Author): Promise<commands.ApplyAction> {
+    const run = recorded("update", definition.spec.name, (state) => commands.apply(state, definition, owner, isCreateOnly, author));
     return this.#runner.command(() => this.#machine.command(this.#now(), run), true);
   }
 
   /** Throws what `apply` would reject with. */
   checkApply(definition: JobDefinition, owner: Owner): void {
     this.#machine.command(this.#now(), (state) => commands.checkApply(state, definition, owner));
+  }
+
+  /** Gives the jobs with these names to their new owners, which have the principal `to`. */
+  transfer(owners: ReadonlyMap<string, Owner>, to: string, isDryRun: boolean): Promise<void> {
+    return this.#runner.command(() =>
+      this.#machine.command(this.#now(), (state) => {
+        const byJob = new Map(Array.from(owners, ([name, owner]) => [commands.jobNamed(state, name), owner]));
+        checkTransfer(state, [...byJob.keys()], to);
+        const moved = new Set(owners.keys());
+        if (!isDryRun) for (const [job, owner] of byJob) recorded("transfer", job.name, () => transferJob(state, job, owner, moved))(state);
+      }),
+    );
   }
 
   remove(name: string): Promise<void> {

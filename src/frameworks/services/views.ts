@@ -1,4 +1,5 @@
 /** The views and events of the services framework. Times are milliseconds since 1970; versions are ISO 8601 times, as in Marathon. */
+import type { Author } from "../../core/model/access/holder.ts";
 import type { RequestTrace } from "../common/framework.ts";
 import type { LeftOutEdits } from "../../core/model/containers/local-mounts.ts";
 import type { NoticeCode } from "../../core/model/problems/notices.ts";
@@ -15,6 +16,9 @@ import type { FieldChange } from "./definitions/difference.ts";
 import type { VolumeUsageView } from "./volume-views.ts";
 
 export interface ServiceView {
+  /** Who changed its definition last, and who made the latest change of any kind, such as a scaling. */
+  readonly appliedBy?: Author | undefined;
+  readonly changedBy?: Author | undefined;
   readonly id: string;
   readonly owner: Owner;
   /** The principal that owns its project, if that is not its own owner. */
@@ -528,11 +532,13 @@ export interface ChangeOptions {
    * services, groups or owners.
    */
   readonly authorized?: ChangeResult | undefined;
-  /** The caller, if the masters have just recorded its rights. All of its services get its default user. */
-  readonly renewedOwner?: Owner | undefined;
+  /** By service id: its owner with the rights that the masters have just checked its definition with. */
+  readonly owners?: ReadonlyMap<string, Owner> | undefined;
+  /** Undefined on a cluster without authentication, and for a change that the framework makes by itself. */
+  readonly caller?: Author | undefined;
   /** Undefined for a change that the framework makes by itself. */
   readonly trace?: RequestTrace | undefined;
-  /** The caller's principal, for the history. */
+  /** The caller's name, for the history. */
   readonly author?: string | undefined;
   /** The services for which the caller may not reserve a volume. Their `imageVolumes` is dropped. */
   readonly withoutImageVolumes?: ReadonlySet<string> | undefined;

@@ -23,8 +23,11 @@ export interface UserCredentials {
   readonly certificates?: readonly Uint8Array[] | undefined;
 }
 
-/** `stop` kills, pauses or removes. `change` redefines, or starts tasks. `readSecrets` covers environments and the credentials in URIs. */
-export type UserAction = "view" | "stop" | "change" | "readSecrets";
+/**
+ * `stop` kills, pauses or removes. `change` redefines, or starts tasks. `readSecrets` covers environments and the credentials in URIs.
+ * `launch` is like `view`, but is also denied if the target's own rights have ended, so that its tasks cannot be launched.
+ */
+export type UserAction = "view" | "stop" | "change" | "readSecrets" | "launch";
 
 /** Something that the framework keeps for a user, such as a service. */
 export interface OwnedTarget {
@@ -39,6 +42,13 @@ export interface LaunchRequest {
   readonly task: TaskInfo;
   /** The framework would reserve resources and create volumes for it. Default false. */
   readonly usesVolumes?: boolean | undefined;
+  /** With `keepsRights`: the owner of an existing definition. It stays the owner if a deployer or an admin changes the definition. */
+  readonly owner?: Owner | undefined;
+  /**
+   * With `keepsRights`, only for an admin: gives the definition to the principal `to`, whose rights must permit the launch. That
+   * principal may then use this framework's reservations for the owners in `reservedFor`.
+   */
+  readonly transfer?: { readonly to: string; readonly reservedFor: readonly string[] } | undefined;
 }
 
 export interface User {
@@ -70,6 +80,11 @@ export interface UsersOptions {
    * The framework must limit them to their `project`. Default false.
    */
   readonly acceptsDeployers?: boolean | undefined;
+  /**
+   * Each definition keeps the rights with which it was applied, so store the whole `Owner` with it. Default false: all launches of a
+   * principal are judged by the credential that it presented last.
+   */
+  readonly keepsRights?: boolean | undefined;
   /** For tests. */
   readonly clock?: Clock;
 }
@@ -83,6 +98,7 @@ const actions: Readonly<Record<UserAction, CheckAction>> = {
   stop: CheckAction.ACTION_STOP,
   change: CheckAction.ACTION_CHANGE,
   readSecrets: CheckAction.ACTION_READ_SECRETS,
+  launch: CheckAction.ACTION_LAUNCH,
 };
 
 type Ask = (request: Partial<AuthorizeRequest>) => Promise<AuthorizeResponse>;
@@ -146,7 +162,7 @@ export class Users {
       if (response.unauthenticated === undefined) return response;
       throw new MesarchError("unauthenticated", response.unauthenticated, { remedy: AUTHENTICATION_REQUIRED.remedy });
     };
-    return new AuthorizedUser(await ask({}), ask, this.#options.frameworkUser ?? "");
+    return new AuthorizedUser(await ask({}), ask, this.#options);
   }
 }
 
@@ -163,19 +179,21 @@ class AuthorizedUser implements User {
   readonly credentialId: string | undefined;
   readonly #ask: Ask;
   readonly #frameworkUser: string;
+  readonly #keepsRights: true | undefined;
   /** The reason for each check that was made, or "" if it is allowed. */
   readonly #denials = new Map<string, string>();
   /** The latest launch, because the definitions of one request are often alike. */
   #launch: { readonly key: string; readonly owner: Owner } | undefined;
 
-  constructor({ principal, holder, credentialId, isOpen, projectId, projectOwner = "" }: AuthorizeResponse, ask: Ask, frameworkUser: string) {
+  constructor({ principal, holder, credentialId, isOpen, projectId, projectOwner = "" }: AuthorizeResponse, ask: Ask, options: UsersOptions) {
     this.principal = principal;
     this.holder = holder;
     this.credentialId = credentialId;
     this.project = projectId === undefined ? undefined : { id: projectId, owner: projectOwner };
     this.isOpen = isOpen;
     this.#ask = ask;
-    this.#frameworkUser = frameworkUser;
+    this.#frameworkUser = options.frameworkUser ?? "";
+    this.#keepsRights = options.keepsRights === true || undefined;
   }
 
   async may(action: UserAction, targets: readonly OwnedTarget[]): Promise<boolean[]> {
@@ -196,6 +214,8 @@ class AuthorizedUser implements User {
     role,
     task: { command, container, resources, priority, limits: taskLimits },
     usesVolumes = false,
+    owner: given,
+    transfer,
   }: LaunchRequest): Promise<Owner> {
     const scalars = resources.flatMap(({ name, type, scalar }) => (scalar === undefined ? [] : [{ name, type, scalar, reservations: [] }]));
     const task: TaskInfo = {
@@ -207,19 +227,30 @@ class AuthorizedUser implements User {
       limits: taskLimits,
       priority,
     };
-    const launch = { role, task, usesVolumes, frameworkUser: this.#frameworkUser };
+    const present: Owner | undefined = this.#keepsRights && (transfer === undefined ? given : { principal: transfer.to });
+    const succession = { isNew: transfer !== undefined, predecessors: [...(transfer?.reservedFor ?? [])] };
+    const stored = present && { principal: present.principal, rights: present.rights, defaultUser: present.defaultUser ?? "", ...succession };
+    const launch = { role, task, usesVolumes, frameworkUser: this.#frameworkUser, keepsRights: this.#keepsRights, owner: stored };
     const key = JSON.stringify(launch);
     if (this.#launch?.key === key) return this.#launch.owner;
-    const { launchDenial, defaultUser } = await this.#ask({ launch });
+    const { launchDenial, defaultUser, rights } = await this.#ask({ launch });
     if (launchDenial !== "") throw new MesarchError("refused", launchDenial);
-    const owner = { principal: this.principal, ...(defaultUser !== "" && { defaultUser }) };
+    const renewed = {
+      principal: present?.principal ?? this.principal,
+      ...(defaultUser !== "" && { defaultUser }),
+      ...(rights !== undefined && { rights }),
+    };
+    const owner = present !== undefined && rights === undefined ? present : renewed;
     this.#launch = { key, owner };
     return owner;
   }
 
   #check(action: UserAction, targets: readonly OwnedTarget[]): Promise<string[]> {
     const userOf = ({ owner, user }: OwnedTarget): string => user || owner.defaultUser || this.#frameworkUser;
-    return this.#decide(targets.map((target) => ({ action: actions[action], owner: target.owner.principal, user: userOf(target) })));
+    const rightsOf = ({ owner }: OwnedTarget): string | undefined => (action === "launch" ? owner.rights : undefined);
+    return this.#decide(
+      targets.map((target) => ({ action: actions[action], owner: target.owner.principal, user: userOf(target), rights: rightsOf(target) })),
+    );
   }
 
   async #decide(checks: readonly PermissionCheck[]): Promise<string[]> {

@@ -1,5 +1,5 @@
 /** Scheduler calls as messages. Ids are plain strings here. */
-import { Call_Type, type Call } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { Call_Type, type Call, type Call_Subscribe } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { numberOf, objectOf } from "../arguments.ts";
 import { duration } from "../tasks/tasks.ts";
 import { Offer_Operation_Type, type Filters, type Offer_Operation, type Offer_Operation_LaunchGroup, type OperationStatus, type TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -30,8 +30,8 @@ function filters(options: FilterOptions): Filters | undefined {
 /** What a framework says of itself, the same in both calls. */
 type Presence = NonNullable<Call["updateFramework"]>;
 
-export function subscribeCall(presence: Presence, watchHosts: boolean = false, watchAgents: boolean = false): SchedulerCall {
-  const subscribe = { ...presence, ...(watchHosts && { watchHosts }), ...(watchAgents && { watchAgents }) };
+export function subscribeCall(presence: Presence, watchHosts: boolean = false, watchAgents: boolean = false, userChoice?: Call_Subscribe["userChoice"]): SchedulerCall {
+  const subscribe = { ...presence, ...(userChoice !== undefined && { userChoice }), ...(watchHosts && { watchHosts }), ...(watchAgents && { watchAgents }) };
   return { kind: "SUBSCRIBE", body: { subscribe }, repeatable: true };
 }
 

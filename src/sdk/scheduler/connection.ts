@@ -3,12 +3,19 @@ import { onAbort, withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { compareEpochs, epochText, NO_EPOCH } from "../../util/base/epoch.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import { unchangeableUser } from "../../core/model/access/unchangeable-user.ts";
 import { encoded } from "../../wire/encoded.ts";
 import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
 import { NumberedCall, type Reply } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import type { Instance, InstanceStatus, StoreCall, StoreResult, TermId } from "../../wire/gen/mesarch/v1/store.ts";
 import type { OperationStatus, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
-import { type Call, Call_Type, Event_Type, type Event } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import {
+  type Call,
+  Call_Subscribe_UserChoice as UserChoice,
+  Call_Type,
+  Event_Type,
+  type Event,
+} from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { optionsOf } from "../arguments.ts";
 import { Backlog } from "./backlog.ts";
 import { beyondBounds } from "./call-bounds.ts";
@@ -336,7 +343,7 @@ export class SchedulerConnection {
   /** Subscribes with one leader and stays until that ends. True if it was of use: subscribed for a while, or until a reader caught up. */
   async #serve(leader: Leader, timeouts: AttemptTimeouts): Promise<boolean> {
     const { clock, transport } = this.#options;
-    const call = subscribeCall(this.#presence(this.#framework), this.#options.watchHosts, this.#options.watchAgents);
+    const call = subscribeCall(this.#presence(this.#framework), this.#options.watchHosts, this.#options.watchAgents, this.#userChoice());
     const bytes = this.#encode(++this.#lastNumber, call, {}, { epoch: leader.epoch, told: this.#told, instance: this.#instance() });
     const tooLarge = beyondBounds(call.kind, bytes);
     if (tooLarge !== undefined) throw tooLarge;
@@ -395,6 +402,20 @@ export class SchedulerConnection {
     return this.#behind?.isOver === true || clock.now() - this.#subscribedAt >= SHORT_LIFE_MS;
   }
 
+  /** A program that has been admitted is not refused later. Nor is one with the empty user, which leaves the choice to each task. */
+  #userChoice(): UserChoice {
+    const { user } = this.#options.framework;
+    if (user === undefined) return UserChoice.DEFAULT;
+    return user === "" || this.#wasAdmitted ? UserChoice.PREFERRED : UserChoice.REQUIRED;
+  }
+
+  /** An update of the framework must repeat the stored user. */
+  #adoptUser(stored: string): void {
+    const wanted = this.#options.framework.user;
+    if (wanted) process.emitWarning(unchangeableUser(this.frameworkId, stored, wanted), { type: "MesarchWarning", code: "MESARCH_USER_UNCHANGED" });
+    this.#framework = { ...this.#framework, user: stored };
+  }
+
   #instance(): Instance | undefined {
     if (this.#options.instance === undefined) return undefined;
     const { id, address, host, takeoverAfterMs } = this.#options.instance;
@@ -443,6 +464,7 @@ export class SchedulerConnection {
     const resumed = this.#lastLeader !== undefined;
     const { instance, clock } = this.#options;
     if (instance !== undefined) sendHeartbeats(subscription, instance, clock);
+    if (subscribed?.user !== undefined) this.#adoptUser(subscribed.user);
     this.#wasAdmitted = true;
     this.#subscription = subscription;
     this.#servedBy(leader);

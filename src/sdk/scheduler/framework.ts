@@ -13,7 +13,10 @@ export interface FrameworkOptions {
   readonly name: string;
   /** Default: random, so that a repeated subscription makes no second framework. Keep it to resume after a restart. */
   readonly id?: string | undefined;
-  /** Account that runs the tasks. Default: the account of this process. */
+  /**
+   * Account that runs the tasks. Default: the account of this process, or the user of the credential if that may not run tasks as this
+   * account. A known framework keeps its user: another one is refused, or only causes a warning while the framework has tasks.
+   */
   readonly user?: string;
   /** Roles that get offers. Default: `["*"]`. */
   readonly roles?: readonly string[];

@@ -1,9 +1,10 @@
 /** A trusted framework serves an API and launches tasks for its users, on a secured cluster of real processes (6.11, 6.12). */
 import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { request } from "node:https";
 import test from "ava";
-import { ApiClient, commandTask, forOwner, serveApi, taskStateName, Users } from "../../../src/sdk/index.ts";
+import { ApiClient, commandTask, connectScheduler, forOwner, serveApi, taskStateName, Users } from "../../../src/sdk/index.ts";
 import { loadIdentity } from "../../../src/security/identity-file.ts";
 import { eventually } from "../../support/time/eventually.ts";
 import { tenantCluster } from "../../support/clusters/tenant-cluster.ts";
@@ -117,6 +118,30 @@ test.serial("6.11: a framework cannot act for a principal that has not called it
   t.regex((await outcome(forOwner(taskOf({ user: "root" }), { principal: "ann" }), other)).message, /framework 'eve' may not authenticate users/);
   await t.throwsAsync(new Users({ operator: secured.operatorOf("eve") }).authenticate({}), { code: "refused", message: /--trusted-frameworks/ });
   await other.session.teardown();
+});
+
+onHost("10.1: a new framework gets its credential's user, and a change of user is refused unless the framework has tasks", async (t) => {
+  const options = { masters: secured.cluster.addresses, identity: secured.file("bob") };
+  const connect = (user) => connectScheduler({ ...options, framework: { name: "batch", id: "batch", ...(user && { user }) } });
+  await scheduler.call(scheduler.session.suppress());
+  t.teardown(() => scheduler.session.revive());
+  await (await connect(undefined)).close();
+  await t.throwsAsync(connect("nobody"), { code: "refused", message: /cannot change from 'daemon' to 'nobody'.*teardown batch/ });
+
+  await using running = await TestScheduler.start(secured.cluster.addresses, {
+    identity: options.identity,
+    name: "batch",
+    id: "batch",
+    user: "daemon",
+  });
+  const task = taskOf({ command: "sleep 600" });
+  await running.launch([task]);
+  await running.until(task.taskId!.value, "TASK_RUNNING");
+  const warned = once(process, "warning");
+  await using session = await connect("nobody");
+  t.like((await warned)[0], { code: "MESARCH_USER_UNCHANGED" });
+  await session.update({ name: "renamed" });
+  await session.teardown();
 });
 
 test.serial("6.11: viewing, stopping and changing a definition follow the table of permissions", async (t) => {

@@ -1,5 +1,6 @@
 /** Cron jobs and one-off commands reach their owner's application on a secured cluster, and no other tenant's. */
 import test from "ava";
+import { eventually } from "../../support/time/eventually.ts";
 import { AppCluster } from "../../support/clusters/app-cluster/cluster.ts";
 
 const onCluster = test.serial.skipIf(AppCluster.missing);
@@ -75,6 +76,43 @@ onCluster("service run has the service's secret, names and user, and is only for
   t.is((await cluster.hosts[0].sh("mesarch service run --timeout 2m shop/db -- id -u")).trim(), user);
   t.regex((await as("eve", "mesarch service run shop/db -- env")).err, /does not exist/);
   t.regex((await as("otto", "mesarch service run shop/db -- env")).err, /'otto' may not/);
+});
+
+onCluster("a leaver's project continues, a reader reads its logs, and another team takes it over with its data", async (t) => {
+  const [host] = cluster.hosts;
+  const members = { ann: "framework books --role books", rita: "reader books", sue: "framework sales --role books" };
+  for (const [name, grant] of Object.entries(members))
+    await host.sh(`mesarch login --identity /root/${name}.pem "$(mesarch token create ${grant} --holder ${name})"`);
+  await succeeds(t, as("ann", "echo ledger | mesarch secret set key"));
+  const volumes = [
+    { containerPath: "/data", hostPath: "data", mode: "RW" },
+    { containerPath: "data", mode: "RW", persistent: { size: 16 } },
+  ];
+  const service = { id: "books/db", role: "books", cpus: 0.1, secrets: { k: { source: "key" } }, env: { KEY: { secret: "k" } } };
+  const cmd = "echo $(id -un) >>/data/starts; echo $KEY $(cat /data/starts); exec sleep 600";
+  await succeeds(t, apply("ann", "service", { ...service, cmd, container: { docker: { image: "tools:1" }, volumes } }));
+  await succeeds(t, apply("ann", "cron", { name: "close", role: "books", serviceGroup: "books", retries: 0, command: "id -un" }));
+  t.regex((await succeeds(t, as("rita", "mesarch service logs books/db"))).out, /ledger mesarch-t-books/);
+  t.regex((await as("rita", "mesarch service exec books/db -- true")).err, /reader 'books' \(held by rita\) may not/);
+
+  t.regex(
+    (await succeeds(t, host.run("mesarch identity revoke --holder ann"))).err,
+    /ann changed these last.*\n  service \/books\/db\n  job close\n/,
+  );
+  t.regex((await as("ann", "mesarch service list")).err, /revoked with all others of 'ann'/);
+  await succeeds(t, host.run("mesarch cron run close --wait --timeout 2m"));
+  t.regex((await succeeds(t, host.run("mesarch identity revoke --principal books"))).err, /start no new ones:\n  service \/books\/db\n  job close\n/);
+  const { out: status } = await host.run("mesarch status --workloads");
+  for (const name of ["/books/db", "close"]) t.regex(status, new RegExp(`revoked.*${name}`));
+
+  await succeeds(t, host.run("mesarch service transfer books --to sales"));
+  await eventually("the new owner's instance", async () =>
+    /ledger mesarch-t-books mesarch-t-sales/.test((await as("sue", "mesarch service logs books/db")).out),
+  );
+  t.is((await succeeds(t, as("sue", "mesarch cron run close --wait >&2 && mesarch cron logs close | tail -n 1"))).out, "mesarch-t-sales");
+  await succeeds(t, as("sue", "mesarch service restart books/db"));
+  await succeeds(t, host.run("mesarch identity revoke --holder sue --stop-workloads"));
+  t.is(JSON.parse(await host.sh("mesarch service status books/db -o json")).desired, 0);
 });
 
 onCluster("neither starts once its owner is revoked", async (t) => {

@@ -35,6 +35,7 @@ import {
 } from "./configuration.ts";
 import { waitForStateFile } from "./creation.ts";
 import { readyDockerVolumes } from "./docker-volumes.ts";
+import { prepareAccountFiles } from "./account-files.ts";
 import { findRunUser } from "./granted-user.ts";
 import { findDeviceNodes } from "./host-devices.ts";
 import { prepareNameFiles } from "./host-names.ts";
@@ -190,7 +191,7 @@ export class ContainerRuntime {
       isUnified: groups.isUnified,
       // The runtime would create a missing one on the host, where it could pass for a disk.
       hidden: this.#options.hidden.filter((directory) => existsSync(directory)),
-      files: names.files,
+      files: { ...names.files, ...(await prepareAccountFiles(bundle, container, user)) },
       ownCapabilities: this.#ownCapabilities,
       ...bounds,
       countsSwap: container.resources === undefined || countsSwap(groups),

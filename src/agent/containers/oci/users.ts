@@ -7,7 +7,7 @@ import { readImageFile } from "./image-files.ts";
 
 const ROOT: ContainerUser = { uid: 0, gid: 0, groups: [] };
 /** The size limit of an account file, because images are untrusted. */
-const MAX_BYTES = 1024 * 1024;
+export const MAX_ACCOUNT_FILE_BYTES: number = 1024 * 1024;
 /** As in Docker. */
 const MAX_ID = 2 ** 31 - 1;
 
@@ -91,6 +91,6 @@ function numberOf(text: string): number | undefined {
 }
 
 async function rowsOf(layers: readonly string[], path: string): Promise<Row[]> {
-  const text = (await readImageFile(layers, path, MAX_BYTES)) ?? "";
+  const text = (await readImageFile(layers, path, MAX_ACCOUNT_FILE_BYTES)) ?? "";
   return text.split("\n").map((line) => line.trim().split(":"));
 }

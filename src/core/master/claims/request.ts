@@ -23,7 +23,8 @@ import type { MasterState, Subscription } from "../state/state.ts";
 import type { Answer } from "../step/output.ts";
 import type { Tx } from "../step/tx.ts";
 import { foreignReservationDenial } from "../tasks/owned-reservations.ts";
-import { rightsOfOwner } from "../tasks/task-owners.ts";
+import type { Launcher } from "../../authorization/run-grant.ts";
+import { ownerDenial } from "../tasks/task-owners.ts";
 import { admitsAgent } from "./placement.ts";
 
 /** The claims of one call may belong to different users, so the valid ones take effect even if the answer rejects another. */
@@ -138,14 +139,12 @@ function readNeed({ resources, ports = 0 }: ClaimMessage): Checked<Need> {
 function claimDenial(state: MasterState, { caller }: Subscription, { frameworkId, role, priority, owner, message }: Claim): string | undefined {
   const { policy, tables } = state;
   const frameworkUser = tables.frameworks.get(frameworkId)!.info?.user ?? "";
-  const rights = message.owner ? rightsOfOwner(state, caller, owner) : undefined;
-  if (rights?.ok === false) return rights.error;
-  const launcher = rights === undefined ? { caller, owner, frameworkUser } : launcherFor(rights.value, frameworkUser);
-  return (
-    roleDenial(policy, launcher, role) ??
-    priorityDenial(policy, tables.meta, launcher.caller, role, priority) ??
-    foreignReservationDenial(message.resources, owner)
-  );
+  const denialFor = (launcher: Launcher): string | undefined =>
+    roleDenial(policy, launcher, role) ?? priorityDenial(policy, tables.meta, launcher.caller, role, priority);
+  const denied = message.owner
+    ? ownerDenial(state, caller, owner, (rights) => denialFor(launcherFor(rights, frameworkUser)))
+    : denialFor({ caller, owner, frameworkUser });
+  return denied ?? foreignReservationDenial(tables, frameworkId, message.resources, owner);
 }
 
 /** A hold with an offer lasts until the answer, so that it is still stored if the leader dies before the launch. */

@@ -13,6 +13,7 @@ import { withoutForbiddenDrillLabel } from "../../authorization/drill-label.ts";
 import { asFramework, denial, rootDenial } from "../../authorization/policy.ts";
 import { sameContent } from "../../../util/base/same-content.ts";
 import { type MasterState, wallClock } from "../state/state.ts";
+import { chosenUser, userChangeError } from "./framework-user.ts";
 import type { Tx } from "../step/tx.ts";
 import { frameworkError, newRolesError, offerFiltersError, subscribeCallError, suppressedRolesError } from "../../validation/framework.ts";
 
@@ -32,13 +33,14 @@ export function admit(state: MasterState, tx: Tx, input: Extract<Input, { kind: 
   const malformed = subscribeCallError(call, principal);
   if (malformed !== undefined) return refused(malformed);
   const subscribe = call.subscribe!;
-  const info = withoutForbiddenDrillLabel(state.policy, caller, subscribe.frameworkInfo!);
-  const invalid = frameworkError(info) ?? offerFiltersError(info) ?? suppressedRolesError(info, subscribe.suppressedRoles);
+  const sent = withoutForbiddenDrillLabel(state.policy, caller, subscribe.frameworkInfo!);
+  const invalid = frameworkError(sent) ?? offerFiltersError(sent) ?? suppressedRolesError(sent, subscribe.suppressedRoles);
   if (invalid !== undefined) return refused(invalid);
 
-  const given = info.id?.value ?? "";
+  const given = sent.id?.value ?? "";
   const known = given === "" ? undefined : state.tables.frameworks.get(given);
   if (known === undefined ? wasRemoved(state, given) : known.standing?.$case === "removedAt") return refused(REMOVED);
+  const info = { ...sent, user: chosenUser(state.policy, caller, subscribe, known) };
   const owner = principal === "" ? (info.principal ?? "") : principal;
   // One without a principal is from a time when nobody was asked, and whoever may act in its roles takes it over.
   if (known !== undefined && known.principal !== owner && (known.principal !== "" || caller.kind === undefined)) {
@@ -55,6 +57,8 @@ export function admit(state: MasterState, tx: Tx, input: Extract<Input, { kind: 
   if (input.instance === undefined && state.tables.stores.idByFramework(given) !== undefined) {
     return refused("This framework has a store: subscribe as one of its instances, or delete the store first");
   }
+  const changed = userChangeError(state, subscribe, known);
+  if (changed !== undefined) return refused(changed);
   const unseen = (known === undefined ? newNameError("Framework ID", given) : undefined) ?? newRolesError(known?.info, info);
   if (unseen !== undefined) return refused(unseen);
   const constraints = readOfferConstraints(subscribe.offerConstraints, rolesOf(info));

@@ -78,12 +78,15 @@ export function establish(
   };
   state.subscriptions.put(subscription);
   lifetime.back(state, frameworkId);
+  const { user } = record.info!;
+  const reportsUser = call.subscribe?.userChoice !== undefined && user !== call.subscribe.frameworkInfo?.user;
   say(tx, id, {
     type: EventType.SUBSCRIBED,
     subscribed: {
       frameworkId: { value: frameworkId },
       heartbeatIntervalSeconds: state.settings.schedulerHeartbeatMs / 1000,
       masterInfo: masterInfoForSchedulers(leaderInfo(state)),
+      ...(reportsUser && { user }),
     },
   });
   say(tx, id, { type: EventType.HEARTBEAT });

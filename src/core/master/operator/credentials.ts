@@ -1,11 +1,13 @@
 /** Commands that change the revocations and the list of issued credentials in the row `meta` (1.8). */
 import { printable } from "../../../util/base/printable.ts";
+import { untiedFrom } from "../../authorization/owner-rights.ts";
 import { readGrant } from "../../model/access/caller.ts";
 import { holderError } from "../../model/access/holder.ts";
 import { NONE_ISSUED, withIssued } from "../../model/access/issued-credentials.ts";
 import {
   afterAllTokensRevoked,
   CERTIFICATE_RETENTION_MS,
+  dependsOnStamp,
   HOLDER_PREFIX,
   LONGEST_RETENTION_MS,
   NO_REVOCATIONS,
@@ -33,8 +35,17 @@ export function revoke(state: MasterState, tx: Tx, request: Revoke): OperatorAns
     const remedy = "revoke all tokens with mesarch token revoke, which lets every entry expire within 32 days, or replace the authority";
     return { refused: "refused", message: `the list of revocations is full: ${remedy}` };
   }
+  if (!dependsOnStamp(planned.entry)) spareOwners(state, tx, planned.entry.id);
   putMeta(state, tx, { revocations });
   return { $case: "done", value: { message: planned.message } };
+}
+
+/** The workloads of a team outlast the credential of one member. Only rows of releases up to 0.9.0 name a credential. */
+function spareOwners({ tables }: MasterState, tx: Tx, credentialId: string): void {
+  for (const id of tables.owners.keys()) {
+    const record = untiedFrom(credentialId, tables.owners.get(id)!, tables.meta);
+    if (record !== undefined) tx.put({ table: "owners", id, record });
+  }
 }
 
 export function recordIssued(state: MasterState, tx: Tx, { entries }: RecordIssued): OperatorAnswer {
@@ -46,9 +57,10 @@ export function recordIssued(state: MasterState, tx: Tx, { entries }: RecordIssu
 }
 
 export function setAuthorities(state: MasterState, tx: Tx, authorities: Authorities | undefined): void {
-  const { authorities: before, revocations } = state.tables.meta!;
+  const { authorities: before, revocations, ownerTokenGeneration = before?.tokenGeneration } = state.tables.meta!;
   if (before === undefined || before.tokenGeneration === authorities?.tokenGeneration) return putMeta(state, tx, { authorities });
-  putMeta(state, tx, { authorities, revocations: revocations && afterAllTokensRevoked(revocations, Math.floor(wallClock(state, tx.now))) });
+  const shortened = revocations && afterAllTokensRevoked(revocations, Math.floor(wallClock(state, tx.now)));
+  putMeta(state, tx, { authorities, revocations: shortened, ownerTokenGeneration });
 }
 
 export function putMeta({ tables }: MasterState, tx: Tx, changes: Partial<MetaRecord>): void {

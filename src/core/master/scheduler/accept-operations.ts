@@ -10,8 +10,8 @@ import { isOpen } from "../../registry/tables/operations.ts";
 import type { MasterState, Subscription } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 import type { Grant } from "../tasks/launch.ts";
-import { foreignReservationDenial, ownedReservations } from "../tasks/owned-reservations.ts";
-import { rightsOfOwner } from "../tasks/task-owners.ts";
+import { foreignReservationDenial, ownedReservations, ownerAndHeirs } from "../tasks/owned-reservations.ts";
+import { ownerDenial } from "../tasks/task-owners.ts";
 import { commit, prepare, rescindOffersWithVolumes } from "../operations/commit.ts";
 import * as feedback from "../operations/feedback.ts";
 import {
@@ -94,14 +94,15 @@ function operationDenial(state: MasterState, { caller, frameworkId }: Subscripti
     permissions.map(([action, about]) => denial(policy, by, action, { ...about, ...target })).find((each) => each !== undefined);
   const { principal } = tables.frameworks.get(frameworkId)!;
   const resources = request.conversion.consumed.toMesos().concat(request.conversion.converted.toMesos());
-  const denied = firstDenial(caller, {}) ?? foreignReservationDenial(resources, principal);
+  const denied = firstDenial(caller, {}) ?? foreignReservationDenial(tables, frameworkId, resources, principal);
   // The resources of an owner that has lost its rights must still be released.
   if (denied !== undefined || isRelease(request.info)) return denied;
   for (const owner of new Set(ownedReservations(resources).map((each) => each.owner))) {
     if (owner === principal) continue;
-    const rights = rightsOfOwner(state, caller, owner);
-    const ownerDenied = rights.ok ? firstDenial(launcherFor(rights.value, "").caller, { owner }) : rights.error;
-    if (ownerDenied !== undefined) return ownerDenied;
+    const denials = ownerAndHeirs(tables, owner).map((each) =>
+      ownerDenial(state, caller, each, (rights) => firstDenial(launcherFor(rights, "").caller, { owner: each })),
+    );
+    if (!denials.includes(undefined)) return denials.at(-1);
   }
   return undefined;
 }

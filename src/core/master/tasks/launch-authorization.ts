@@ -29,7 +29,12 @@ export function authorizeLaunch(
   const found = launcherOf(state, subscription, info, role);
   if (!found.ok) return refuse(`Not authorized: ${found.error}`);
   const launcher = found.value;
-  const foreign = foreignReservationDenial([...info.resources, ...(info.executor?.resources ?? [])], launcher.owner);
+  const foreign = foreignReservationDenial(
+    state.tables,
+    subscription.frameworkId,
+    [...info.resources, ...(info.executor?.resources ?? [])],
+    launcher.owner,
+  );
   if (foreign !== undefined) return refuse(`Not authorized: ${foreign}`);
   const tooHigh = priorityDenial(policy, state.tables.meta, launcher.caller, role, info.priority);
   if (tooHigh !== undefined) return refuse(`Not authorized: ${tooHigh}`);

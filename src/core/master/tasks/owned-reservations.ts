@@ -1,6 +1,7 @@
 /** A reservation that is labelled with an owner keeps its volumes from the other tenants of its role (6.11). */
 import type { Resource } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { labelledOwner, OWNER_LABEL } from "../../model/access/task-owner.ts";
+import type { Tables } from "../../registry/tables.ts";
 
 export interface OwnedReservation {
   readonly owner: string;
@@ -18,8 +19,20 @@ export function ownedReservations(resources: readonly Resource[]): OwnedReservat
   );
 }
 
-/** Returns why this principal may not use the resources, or undefined. */
-export function foreignReservationDenial(resources: readonly Resource[], principal: string): string | undefined {
-  const isForeign = ownedReservations(resources).some(({ owner, reserver }) => owner !== principal && reserver !== principal);
+/** The owner that a reservation names, and the principals to which volumes of that owner were transferred. */
+export function ownerAndHeirs({ owners }: Pick<Tables, "owners">, owner: string): string[] {
+  return [owner, ...(owners.get(owner)?.heirs ?? [])];
+}
+
+/**
+ * Returns why `principal` may not use the resources through the framework, or undefined. After a transfer, only the framework that has
+ * made a reservation knows whose it is.
+ */
+export function foreignReservationDenial(tables: Tables, frameworkId: string, resources: readonly Resource[], principal: string): string | undefined {
+  const isForeign = ownedReservations(resources).some(({ owner, reserver }) => {
+    if (reserver === principal) return false;
+    const entitled = ownerAndHeirs(tables, owner);
+    return !entitled.includes(principal) || (entitled.length > 1 && reserver !== tables.frameworks.get(frameworkId)!.principal);
+  });
   return isForeign ? `the resources are reserved for another principal (label ${OWNER_LABEL}): use others` : undefined;
 }

@@ -11,7 +11,7 @@ import type { AgentInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import * as lifetime from "../frameworks/lifetime.ts";
 import { isExpired } from "../agents/retention.ts";
 import * as history from "../tasks/history.ts";
-import { revocationOf } from "../tasks/task-owners.ts";
+import { withoutRevoked } from "../../authorization/owner-rights.ts";
 import { isExecutor } from "../../registry/tables.ts";
 import { isFrameworkRemoved } from "../../registry/task-view.ts";
 import { type MasterState, type Prunable, type Pruning, clusterClock } from "../state/state.ts";
@@ -156,11 +156,12 @@ function needsNoTombstone(state: MasterState, id: string): boolean {
 /** Each returns how many of `rows` are left to be written; 0: look at it again. */
 const prune = { agent: pruneAgent, framework: pruneFramework, ended: pruneEnded, over: endDetached, operation: operations.prune, owner: pruneOwner };
 
-/** A revocation expires after some time, so the row must be gone by then (6.11). */
+/** A revocation expires after some time, so the rights that it ends must be gone by then (6.11). */
 function pruneOwner({ tables }: MasterState, tx: Tx, { id }: Prunable, rows: number): number {
   const record = tables.owners.get(id);
-  if (record === undefined || revocationOf(tables, record) === undefined) return rows;
-  tx.put({ table: "owners", id, record: undefined });
+  const valid = record && withoutRevoked(record, tables.meta);
+  if (valid === record) return rows;
+  tx.put({ table: "owners", id, record: valid });
   return rows - 1;
 }
 

@@ -2,7 +2,8 @@
 import { isPrintable, printable } from "../../../util/base/printable.ts";
 import type { Caller } from "./caller.ts";
 
-type Named = Pick<Caller, "principal" | "holder">;
+/** Who has made a change. */
+export type Author = Pick<Caller, "principal" | "holder">;
 
 /** The longest email address has 254 characters. */
 const MAX_HOLDER_LENGTH = 254;
@@ -14,11 +15,16 @@ export function holderError(holder: string): string | undefined {
 }
 
 /** A credential that names no holder is held by its principal, such as an admin's personal one. */
-export function personOf({ principal, holder }: Named): string {
+export function personOf({ principal, holder }: Author): string {
   return holder ?? principal;
 }
 
+/** The part of a user to store with its change. Undefined on a cluster without authentication. */
+export function asAuthor({ principal, holder }: Author): Author | undefined {
+  return principal === "" ? undefined : { principal, ...(holder !== undefined && { holder }) };
+}
+
 /** How lists and events show a caller: `alice (shop)`, or `shop` without a holder. Undefined on a cluster without authentication. */
-export function authorOf({ principal, holder = principal }: Named): string | undefined {
+export function authorOf({ principal, holder = principal }: Author): string | undefined {
   return (holder === principal ? principal : `${holder} (${principal})`) || undefined;
 }

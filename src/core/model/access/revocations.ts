@@ -53,6 +53,11 @@ export function revokedReason(
     : undefined;
 }
 
+/** Everything that was issued to the principal with a lower stamp is revoked. */
+export function principalStamp(entries: readonly Revocation[], principal: string): number {
+  return indexOf(entries).byPrincipal.get(principal)?.stamp ?? 0;
+}
+
 /** Returns undefined if the list is full. The entry replaces an earlier one for the same id or principal, but never weakens it. */
 export function withRevocation(list: RevocationList, entry: Omit<Revocation, "stamp">, nowMs: number): RevocationList | undefined {
   const isSame = ({ id, principal }: Revocation): boolean => id === entry.id && principal === entry.principal;

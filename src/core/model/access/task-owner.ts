@@ -2,10 +2,16 @@
 import type { Labels, TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 
 export const OWNER_LABEL = "mesarch.owner";
+/** Selects among the rights that the owner's members have presented. */
+export const RIGHTS_LABEL = "mesarch.rights";
 
 /** Returns undefined if the task or executor runs for its framework's own principal. */
 export function labelledOwner(labels: Labels | undefined): string | undefined {
   return labels?.labels.find(({ key }) => key === OWNER_LABEL)?.value || undefined;
+}
+
+export function labelledRights(labels: Labels | undefined): string | undefined {
+  return labels?.labels.find(({ key }) => key === RIGHTS_LABEL)?.value;
 }
 
 /** Also for the row of an executor, whose TaskInfo has no labels of its own. */

@@ -20,9 +20,9 @@ export const limits = Object.freeze({
   hashedLength: 16_383,
   /** Characters of the message in a status that a master makes: it may quote the task, once for each task of a group. */
   statusMessageLength: 4_096,
-  /** Principals that trusted frameworks act for, and the row of each: 40 MiB at most, and about 2 MiB in practice. */
+  /** Principals that trusted frameworks act for, and the row of each: 80 MiB at most, and about 2 MiB in practice. */
   owners: 10_000,
-  ownerBytes: 4 * 1024,
+  ownerBytes: 8 * 1024,
   /** Permission checks in one request of a trusted framework. They are made in one step. */
   permissionChecks: 256,
   /** A FrameworkInfo or AgentInfo. */

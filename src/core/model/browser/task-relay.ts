@@ -23,7 +23,7 @@ export type TaskRequest = { readonly launchId: string } & (
 export type TaskOperation = TaskRequest["operation"];
 
 /** The reason why the caller may not do each of these with a task. An absent entry is allowed. */
-export type TaskDenials = { readonly [K in "sandbox" | "usage" | "terminal" | "kill"]?: string | undefined };
+export type TaskDenials = { readonly [K in "logs" | "sandbox" | "usage" | "terminal" | "kill"]?: string | undefined };
 
 /** One line of a `log`, `terminal` or `resume` response. `data` is base64. A response without a final `end` or `error` was interrupted. */
 export type StreamRecord =

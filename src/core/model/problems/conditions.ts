@@ -188,6 +188,13 @@ export const CONDITIONS = {
     meaning: "The rollout [has failed](../apps/releases.md#failed-rollouts), or was rolled back. It ends with the next rollout that succeeds" },
   canary_undecided: { kind: "rollout", severity: "warning",
     meaning: "A canary has been undecided for its `seconds`, and for at least 5 min" },
+  rights_revoked: {
+    kind: "service",
+    severity: "failure",
+    notifyAfterMs: undefined,
+    fails: ["workloads", "doctor"],
+    meaning: "The owner of these services or jobs was [revoked](../cluster/security.md#revoke-a-token-or-an-identity), so their new tasks are refused.",
+  },
   service_degraded: { kind: "degraded", severity: "warning",
     meaning: "The service is `degraded` or `waiting`, and no other problem is the reason" },
   job_degraded: { kind: "degraded", severity: "warning", notifyAfterMs: undefined, check: "jobs",

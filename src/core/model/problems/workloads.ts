@@ -27,10 +27,11 @@ const VOLUME_RULES: Readonly<Record<ProtectionWarning["code"], typeof COPY & { r
 export function workloadProblems(type: Workload["type"], reading: HealthReading | undefined): ProblemList {
   if (reading === undefined) return { problems: [], omitted: 0 };
   if ("error" in reading) return { problems: [problemOf(frameworkCondition(type, reading.error))], omitted: 0 };
-  const { problems, omittedProblems = 0, leftByRestore, warnings = [], telemetryFailure } = reading;
+  const { problems, omittedProblems = 0, leftByRestore, warnings = [], withoutRights, telemetryFailure } = reading;
   const own = problems === undefined ? derivedProblems(type, reading) : { problems, omitted: omittedProblems };
   const shared = [
     ...warnings.map(channelCondition),
+    ...(withoutRights === undefined ? [] : [revocationCondition(type, withoutRights)]),
     ...(leftByRestore === undefined ? [] : [restoreCondition(leftByRestore)]),
     ...(telemetryFailure === undefined ? [] : [telemetryCondition(type === "service" ? "services" : "cron", telemetryFailure)]),
   ];
@@ -74,6 +75,16 @@ export function protectionConditions({ service, index, warnings }: VolumeProtect
       index,
     };
   });
+}
+
+function revocationCondition(type: Workload["type"], { count, names }: NonNullable<HealthReport["withoutRights"]>): Condition {
+  return {
+    code: "rights_revoked",
+    subject: type === "service" ? "services" : "cron",
+    title: `${count} ${type}${count === 1 ? "" : "s"} cannot start new tasks`,
+    cause: `the owner's rights were revoked: ${names.join(", ")}${count > names.length ? ` and ${count - names.length} more` : ""}`,
+    remedy: "Apply each again with a valid credential of its owner, remove it, or give it to another owner with mesarch service transfer.",
+  };
 }
 
 export function restoreCondition(cause: string): Condition {

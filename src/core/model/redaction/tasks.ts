@@ -58,6 +58,11 @@ export function withoutSecrets<T>(message: T): T {
   return mapFields(message, redactField);
 }
 
+/** For the owner of all tasks in the message, which may see their commands. */
+export function withOwnCommands<T>(message: T): T {
+  return mapFields(message, (field, value) => (field === "command" ? withoutSecrets(value) : redactField(field, value)));
+}
+
 /** For the web UI's page of one task, which shows the command on request. The caller's permissions must have been applied. */
 export function taskForPage<T>(message: T): T {
   return mapFields(message, (field, value) => (field === "command" ? value : redactField(field, value)));

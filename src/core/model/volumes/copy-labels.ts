@@ -96,6 +96,7 @@ const ACTIONS: Readonly<Record<CopyInstruction["action"], Check>> = {
   seal: fields({}),
   read: fields({
     volumeId: id,
+    reservedFor: optional(shortText),
     paths: listOf(
       text((path) => path !== "" && path.length <= 1024 && !path.includes("\0")),
       COPY_LIMITS.paths,

@@ -103,6 +103,8 @@ export interface ReadInstruction {
   readonly volumeId: string;
   /** Where the volumes appear in the task's container, in their order. */
   readonly paths: readonly string[];
+  /** The owner that the volumes' reservation names, if the framework has given them to the task's owner since. */
+  readonly reservedFor?: string | undefined;
 }
 
 interface Expectation {

@@ -1,4 +1,5 @@
 /** Applies a caller's permissions to what the API shows and changes. The masters make each decision. */
+import { asAuthor } from "../../../core/model/access/holder.ts";
 import { definitionWithoutSecrets } from "../../../core/model/redaction/definitions.ts";
 import { type ApiRequest, MesarchError, type OwnedTarget, type Owner, systemClock, type User } from "../../../sdk/index.ts";
 import { describeProblem } from "../../common/documents/document.ts";
@@ -65,13 +66,19 @@ export async function visibleJob(context: ApiContext, user: User, name: string):
 }
 
 /** Runs a command on a job, if the caller may. `change` starts tasks, so the caller must also be able to launch them. */
-export async function commandAs<T>(context: ApiContext, user: User, action: "stop" | "change", name: string, run: () => Promise<T>): Promise<T> {
+export async function commandAs<T>(
+  context: ApiContext,
+  user: User,
+  action: "stop" | "change",
+  name: string,
+  run: (owner: Owner) => Promise<T>,
+): Promise<T> {
   const job = context.cron.view(name);
   if (job === undefined || !(await user.may("view", [targetOf(job)]))[0]) throw notFound(name);
   await user.require(action, targetOf(job));
-  if (action === "change") await user.authorizeLaunch(launchRequestOf(job.spec));
+  const owner = action === "change" ? await user.authorizeLaunch({ ...launchRequestOf(job.spec), owner: job.owner }) : job.owner;
   requireUnchanged(context, name, job);
-  return run();
+  return run(owner);
 }
 
 /** Creates or updates the job in the request's body. `isStrict` refuses unknown fields and invalid values. */
@@ -88,7 +95,7 @@ export async function applyAs(
   // The caller's own job may have appeared meanwhile, by a retry of this request.
   if (cron.view(name)?.owner.principal !== user.principal) requireUnchanged(context, name, existing);
   for (const parent of visible) requireUnchanged(context, parent.name, parent);
-  const action = await cron.apply(definition, owner, isCreateOnly);
+  const action = await cron.apply(definition, owner, isCreateOnly, asAuthor(user));
   const { nextDueAt, isPaused, runs = [], warning } = cron.view(name) ?? {};
   const warnings = definition.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`);
   const fieldWarnings = warnings.length;
@@ -128,7 +135,7 @@ export async function authorizeApply(
     (parent) => !visible.some((job) => job.name === parent) && !(planned.includes(parent) && cron.view(parent) === undefined),
   );
   if (hidden !== undefined) throw unknownParent(hidden);
-  const owner = await user.authorizeLaunch(launchRequestOf(definition.spec));
+  const owner = await user.authorizeLaunch({ ...launchRequestOf(definition.spec), owner: existing?.owner });
   const accessWarnings = await checkAccess(context, definition.spec, (existing?.owner ?? owner).principal);
   return { definition, existing, visible, owner, accessWarnings };
 }
@@ -156,7 +163,9 @@ export function runAs(context: ApiContext, { user, query, headers }: ApiRequest,
     throw new MesarchError("invalid", `arguments may have at most ${MAX_ARGUMENTS_LENGTH} characters, and no NUL`);
   }
   if ((key?.length ?? 0) > MAX_KEY_LENGTH) throw new MesarchError("invalid", `the idempotency key may have at most ${MAX_KEY_LENGTH} characters`);
-  return commandAs(context, user, "change", name, () => context.cron.runNow(name, { key, arguments: given }));
+  return commandAs(context, user, "change", name, (owner) =>
+    context.cron.runNow(name, { key, arguments: given, ...(given !== undefined && { owner }) }),
+  );
 }
 
 /** A name may have passed to another owner while the masters or the store were asked. */

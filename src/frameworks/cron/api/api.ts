@@ -6,8 +6,9 @@ import { chronosRoutes } from "./chronos.ts";
 import { nativeRoutes } from "./native.ts";
 import { pageRoutes } from "./pages.ts";
 import { secretUserRoutes } from "./secret-users.ts";
+import { transferRoutes } from "./transfer.ts";
 
-const routes: Routes<ApiContext> = { ...nativeRoutes, ...pageRoutes, ...secretUserRoutes, ...chronosRoutes };
+const routes: Routes<ApiContext> = { ...nativeRoutes, ...pageRoutes, ...secretUserRoutes, ...transferRoutes, ...chronosRoutes };
 
 export function handleRequest(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   return dispatch(routes, context, request);

@@ -2,10 +2,11 @@
 import type { HealthReport } from "../../../core/model/workload-health.ts";
 import { MesarchError, type User } from "../../../sdk/index.ts";
 import { reportedOf, surveyHealth, visibleExportFailure } from "../../common/health-survey.ts";
+import { namesWithoutRights } from "../../common/ended-rights.ts";
 import { json, jsonList, type RouteHandler, type Routes } from "../../common/routes.ts";
 import type { HistoryEntry } from "../machine/records.ts";
 import type { JobView } from "../machine/views.ts";
-import { type ApiContext, applyAs, commandAs, requireUnchanged, runAs, visibleJob, visibleJobs } from "./access.ts";
+import { type ApiContext, applyAs, commandAs, requireUnchanged, runAs, targetOf, visibleJob, visibleJobs } from "./access.ts";
 import { explainJobs, placementWarnings } from "./explain.ts";
 import { previewAs } from "./preview.ts";
 
@@ -44,8 +45,10 @@ export const nativeRoutes: Routes<ApiContext> = {
     const survey = await surveyHealth(await visibleJobs(context, user));
     const jobs = await explainJobs(context, user, reportedOf(survey, query));
     const workloads = jobs.map(({ name, health, last }) => ({ name, health, ...(health.state === "failing" && { failedTaskId: last?.taskId }) }));
+    const active = survey.workloads.filter(({ isPaused }) => !isPaused);
+    const withoutRights = await namesWithoutRights(user, active, ({ name }) => name, targetOf);
     const telemetryFailure = await visibleExportFailure("cron", context.exportFailure?.(), user);
-    return json({ counts: survey.counts, workloads, telemetryFailure } satisfies HealthReport);
+    return json({ counts: survey.counts, workloads, withoutRights, telemetryFailure } satisfies HealthReport);
   },
 };
 

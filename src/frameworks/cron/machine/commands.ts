@@ -1,6 +1,7 @@
 /** The changes that users make. Each throws `MesarchError` before it changes anything. Permissions are checked by the API. */
 import { MesarchError, type Owner } from "../../../sdk/index.ts";
 import { sameContent } from "../../../util/base/same-content.ts";
+import type { Author } from "../../../core/model/access/holder.ts";
 import { epsilonMsOf, type JobSpec } from "../jobs/job.ts";
 import { checkLaunchable } from "../jobs/launchable.ts";
 import type { JobDefinition } from "../jobs/read-job.ts";
@@ -8,6 +9,7 @@ import { checkNewSchedule, isInterval } from "../schedules/schedule.ts";
 import { link, markSeen, parentKeys, refuseCycle, triggerIfReady, unlink } from "./dependencies.ts";
 import { catchUp, continueAfter } from "./due-times.ts";
 import { record, trimHistory } from "./history.ts";
+import { storeDefinition } from "./owners.ts";
 import { parentsOf } from "./parents.ts";
 import { type DefinitionRecord, type JobState, keys } from "./records.ts";
 import { addRun, complete, forgetRun, hasRoomForRun, reviewRun, stopRuns, withdraw } from "./runs.ts";
@@ -35,12 +37,14 @@ export function unknownParent(name: string): MesarchError {
 }
 
 /** Creates or updates a job. Waiting runs and retries use the new definition. A schedule that is unchanged keeps its position. */
-export function apply(state: State, { spec, disabled }: JobDefinition, owner: Owner, isCreateOnly: boolean = false): ApplyAction {
+export function apply(state: State, { spec, disabled }: JobDefinition, owner: Owner, isCreateOnly: boolean = false, author?: Author): ApplyAction {
   const existing = state.jobs.get(spec.name);
   const before = existing?.definition;
   const isRescheduled = before === undefined || before.spec.schedule !== spec.schedule || before.spec.scheduleTimeZone !== spec.scheduleTimeZone;
-  const definition = definitionOf(state, before, spec, owner);
-  if (existing !== undefined && JSON.stringify(before) === JSON.stringify(definition)) {
+  const definition = { ...definitionOf(state, before, spec, owner), appliedBy: author };
+  if (existing !== undefined && isSameJob(existing.definition, definition)) {
+    if (!sameContent(existing.definition.owner, definition.owner))
+      storeDefinition(state, existing, { ...existing.definition, owner: definition.owner });
     return disabled !== undefined && setPaused(state, existing, disabled) ? "updated" : "unchanged";
   }
   if (before !== undefined && isCreateOnly) {
@@ -71,7 +75,7 @@ export function apply(state: State, { spec, disabled }: JobDefinition, owner: Ow
 export function checkApply(state: State, { spec }: JobDefinition, owner: Owner): void {
   const before = state.jobs.get(spec.name)?.definition;
   const definition = definitionOf(state, before, { ...spec, parents: spec.parents?.filter((name) => state.jobs.has(name)) }, owner);
-  if (JSON.stringify(before) !== JSON.stringify(definition)) checkDefinition(state, before, definition);
+  if (before === undefined || !isSameJob(before, definition)) checkDefinition(state, before, definition);
 }
 
 function definitionOf(state: State, before: DefinitionRecord | undefined, spec: JobSpec, owner: Owner): DefinitionRecord {
@@ -90,6 +94,12 @@ function checkDefinition(state: State, before: DefinitionRecord | undefined, def
   if (!sameContent(before && parentKeys(before), parentKeys(definition))) refuseCycle(state, definition);
   checkLaunchable(definition.spec, before?.spec);
   state.usage.checkDefinition(before, definition);
+}
+
+/** Another member of the owner's team may apply the same job with other rights. */
+function isSameJob(a: DefinitionRecord, b: DefinitionRecord): boolean {
+  const [first, second] = [a, b].map(({ owner: _owner, appliedBy: _author, ...rest }) => JSON.stringify(rest));
+  return first === second;
 }
 
 /** Kills the job's tasks, and deletes its history. Its dependent jobs wait until its owner defines it again. */
@@ -114,7 +124,11 @@ export function setPaused(state: State, job: Job, isPaused: boolean): boolean {
 }
 
 /** Returns the number of the run. It waits for earlier runs unless the job allows overlaps. A repeated `key` returns the same run. */
-export function runNow(state: State, job: Job, options: { readonly key?: string | undefined; readonly arguments?: string | undefined }): number {
+export function runNow(
+  state: State,
+  job: Job,
+  options: { readonly key?: string | undefined; readonly arguments?: string | undefined; readonly owner?: Owner | undefined },
+): number {
   const { requests = [] } = job.state;
   const repeated = requests.find(([key]) => key === options.key);
   if (repeated !== undefined) return repeated[1];
@@ -123,7 +137,7 @@ export function runNow(state: State, job: Job, options: { readonly key?: string 
     throw new MesarchError("exhausted", `too many runs of '${job.name}' have not ended`, { remedy: "Wait for them, or use mesarch cron kill." });
   }
   if (job.definition.spec.overlap === "replace") stopRuns(state, job, "a later run replaced it");
-  const { number } = addRun(state, job, { trigger: "manual", dueAt: state.now.wall, arguments: options.arguments }).run;
+  const { number } = addRun(state, job, { trigger: "manual", dueAt: state.now.wall, arguments: options.arguments, owner: options.owner }).run;
   if (options.key !== undefined) job.state.requests = [...requests, [options.key, number] as [string, number]].slice(-KEPT_REQUESTS);
   return number;
 }

@@ -84,7 +84,8 @@ function offer(state: State, active: ActiveRun): void {
 
 function requestOffer(state: State, active: ActiveRun, access: ServiceAccess | undefined): void {
   const { key, job, run } = active;
-  const { spec, owner } = job.definition;
+  const { spec } = job.definition;
+  const owner = run.owner?.principal === principalOf(job) ? run.owner : job.definition.owner;
   const role = roleOf(spec);
   const rules = rulesOf(state, spec, () => state.now.wall);
   active.isLastChoiceDue ??= afterWaiting(() => state.now.monotonic, epsilonMsOf(spec));

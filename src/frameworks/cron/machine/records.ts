@@ -10,6 +10,7 @@
  * The changes of one job in one step are one atomic write. So a run is created in the write that moves the job's next due time, and
  * it leaves the job's state in the write that adds it to the history.
  */
+import type { Author } from "../../../core/model/access/holder.ts";
 import type { Owner } from "../../../sdk/index.ts";
 import type { ClockStamp } from "../../common/clock-stamps.ts";
 import type { JobSpec } from "../jobs/job.ts";
@@ -36,6 +37,8 @@ export interface GenerationRecord {
 export interface DefinitionRecord {
   readonly spec: JobSpec;
   readonly owner: Owner;
+  /** Releases up to 0.9.0 do not store it. */
+  readonly appliedBy?: Author | undefined;
   /** Distinguishes this job from earlier ones with the same name. */
   readonly uid: string;
   /** When the schedule was last changed. */
@@ -69,6 +72,8 @@ export interface Run {
   readonly trigger: Trigger;
   readonly dueAt: number;
   readonly arguments?: string | undefined;
+  /** With `arguments`: the job's owner with the rights of the member who gave them. */
+  readonly owner?: Owner | undefined;
   /** From 1. */
   attempt: number;
   /** The launches of this attempt that provably never started. */

@@ -1,5 +1,6 @@
 /** Jobs and runs as the APIs show them. */
 import type { Health } from "../../../core/model/workload-health.ts";
+import type { Author } from "../../../core/model/access/holder.ts";
 import type { Owner } from "../../../sdk/index.ts";
 import { briefReason } from "../../common/waiting/brief-reason.ts";
 import type { Cause } from "../../common/waiting/explanation.ts";
@@ -42,6 +43,8 @@ export interface JobView extends Readonly<
 > {
   readonly name: string;
   readonly owner: Owner;
+  /** Who changed its definition last. */
+  readonly appliedBy?: Author | undefined;
   readonly spec: JobSpec;
   /** Absent in the responses of release 0.2.0. */
   readonly health: Health;
@@ -65,12 +68,13 @@ const HUNG_SKIPS = 2;
 const HUNG_FACTOR = 3;
 
 export function jobView(state: State, job: Job, wall: number): JobView {
-  const { spec, owner } = job.definition;
+  const { spec, owner, appliedBy } = job.definition;
   const { isPaused, nextDueAt, last, successCount, errorCount, errorsSinceLastSuccess, lastSuccessAt, lastErrorAt, durations } = job.state;
   const parents = parentsOf(state, job);
   return withHealth({
     name: job.name,
     owner,
+    ...(appliedBy && { appliedBy }),
     spec,
     isPaused,
     nextDueAt,

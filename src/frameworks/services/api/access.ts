@@ -1,11 +1,12 @@
 /** Applies a caller's permissions to what the API shows and changes. The masters make each decision. */
+import { asAuthor, authorOf } from "../../../core/model/access/holder.ts";
 import { definitionWithoutSecrets } from "../../../core/model/redaction/definitions.ts";
 import type { OutputStream } from "../../../core/model/last-output.ts";
 import { MesarchError, type OwnedTarget, type Owner, type User } from "../../../sdk/index.ts";
 import type { RequestTrace } from "../../common/framework.ts";
 import { takeTurn } from "../../common/turns.ts";
 import type { SnapshotCache } from "../../common/waiting/snapshot.ts";
-import { type App, isStateful } from "../definitions/app.ts";
+import { type App, isStateful, roleOf } from "../definitions/app.ts";
 import { differences } from "../definitions/difference.ts";
 import { resolveId, ROOT } from "../definitions/ids.ts";
 import { wantsImageVolumes, withImageVolumes } from "../definitions/image-volumes.ts";
@@ -140,7 +141,8 @@ export async function applyAs(
       definitions.apps.map(({ id }) => id),
       own.principal,
     );
-    return services.apply(definitions, { ...options, ...checked, owner: checked.renewedOwner ?? own }, run);
+    const owner = checked.owners?.values().find(({ principal }) => principal === own.principal) ?? own;
+    return services.apply(definitions, { ...options, ...checked, owner }, run);
   });
   return { ...result, warnings: [...result.warnings, ...names.warningsOf(definitions.apps.map(({ id }) => id))] };
 }
@@ -200,7 +202,7 @@ async function commandAs(
   try {
     const { project } = user;
     const admit = project && ((proposal: ChangeResult): void => admitChanges(context.services.queries, project, proposal));
-    const rights = { isAdmin: await isAdmin(user), author: user.principal || undefined, admit, project };
+    const rights = { isAdmin: await isAdmin(user), author: authorOf(user), caller: asAuthor(user), admit, project };
     await takeTurn();
     const launchChecks: (() => void)[] = [];
     const planned = await run({ ...rights, force: true, dryRun: true, deferLaunchCheck: (check) => void launchChecks.push(check) });
@@ -211,13 +213,13 @@ async function commandAs(
       planned.changes.flatMap(({ id }) => (named.has(id) ? [] : [id])),
     );
     for (const check of launchChecks) await takeTurn().then(check);
-    const withoutImageVolumes = await withoutRightToReserve(user, planned);
-    const renewedOwner = await authorize(user, planned);
+    const withoutImageVolumes = await withoutRightToReserve(context, user, planned);
+    const owners = await authorize(context, user, planned);
     const redacted = await unreadableServices(user, planned);
     await takeTurn();
     // The command fails if its effects are no longer those of the dry run.
     const commit = (): Promise<ChangeResult> =>
-      run({ ...options, ...rights, trace: context.trace, authorized: planned, renewedOwner, withoutImageVolumes, deferLaunchCheck: () => {} });
+      run({ ...options, ...rights, trace: context.trace, authorized: planned, owners, withoutImageVolumes, deferLaunchCheck: () => {} });
     // A dry run precedes the upload of the images.
     const uploads = options.dryRun === true ? undefined : context.uploads;
     const result = await (uploads?.withImagesOf(planned.changes, project?.owner ?? user.principal, project?.id, commit) ?? commit());
@@ -241,31 +243,34 @@ function redactChange(change: ServiceChange): ServiceChange {
   return { ...change, before, after, differences: before && after ? differences(before, after) : [] };
 }
 
-/** Authorizes each effect of a dry run. Returns the caller as an owner if the masters have recorded its rights. */
-async function authorize(user: User, planned: ChangeResult): Promise<Owner | undefined> {
+/** Authorizes each effect of a dry run. Returns the owners with the rights that the masters have recorded, by service id. */
+async function authorize(context: ApiContext, user: User, planned: ChangeResult): Promise<Map<string, Owner>> {
   const existing = (changes: readonly ServiceChange[]): OwnedTarget[] =>
     changes.flatMap(({ owner, before }) => (owner === undefined ? [] : [targetOf({ owner, app: before })]));
   const starting = planned.changes.filter((change) => !onlyStops(change));
   const groups = planned.groups.flatMap(({ id, owner }) => (owner === undefined || id === ROOT ? [] : [{ owner, id }]));
   await requireAll(user, "stop", [...existing(planned.changes), ...groups]);
   await requireAll(user, "change", existing(starting));
-  let owner: Owner | undefined;
-  // An unchanged definition is checked too: applying it again is how an owner renews revoked rights.
+  const owners = new Map<string, Owner>();
+  const succeedsAdmins = await isAdmin(user);
+  // An unchanged definition is checked too: applying it again is how revoked rights are renewed.
+  const renews = ({ principal, defaultUser }: Owner): boolean =>
+    principal === user.principal || (succeedsAdmins && principal !== "" && defaultUser === undefined);
   for (const change of planned.changes) {
-    const { after, action } = change;
-    const isOwnAgain = action === "none" && change.owner?.principal === user.principal;
-    if (after !== undefined && (isOwnAgain || !onlyStops(change))) owner = await authorizeLaunch(user, after);
+    const { id, after, action, owner } = change;
+    const isRenewal = action === "none" && renews(owner!);
+    if (after !== undefined && (isRenewal || !onlyStops(change))) owners.set(id, await authorizeLaunch(context, user, after, owner));
   }
-  return user.project === undefined ? owner : undefined;
+  return owners;
 }
 
 /** The framework adds a volume for an image's `VOLUME` at the first launch, so the caller's right to that is checked in advance. */
-async function withoutRightToReserve(user: User, { changes }: ChangeResult): Promise<Set<string>> {
+async function withoutRightToReserve(context: ApiContext, user: User, { changes }: ChangeResult): Promise<Set<string>> {
   const refused = new Set<string>();
   for (const change of changes) {
     const { id, after } = change;
     if (after === undefined || onlyStops(change) || isStateful(after) || !wantsImageVolumes(after)) continue;
-    await authorizeLaunch(user, withImageVolumes(after, [])).catch((error: unknown) => {
+    await authorizeLaunch(context, user, withImageVolumes(after, []), change.owner).catch((error: unknown) => {
       if (!(error instanceof MesarchError) || error.code !== "refused") throw error;
       refused.add(id);
     });
@@ -274,10 +279,11 @@ async function withoutRightToReserve(user: User, { changes }: ChangeResult): Pro
 }
 
 /** The default role of a service with volumes is not among the roles that a tenant has by default. */
-async function authorizeLaunch(user: User, app: App): Promise<Owner> {
+async function authorizeLaunch({ services }: ApiContext, user: User, app: App, existing: Owner | undefined): Promise<Owner> {
   await takeTurn();
+  const owner = existing ?? (user.project && requireProject(services.queries, user.project, roleOf(app)));
   try {
-    return await user.authorizeLaunch(launchRequestOf(app));
+    return await user.authorizeLaunch({ ...launchRequestOf(app), owner });
   } catch (error) {
     if (!(error instanceof MesarchError) || error.code !== "refused") throw error;
     const needsRole = isStateful(app) && app.role === undefined;

@@ -1,4 +1,5 @@
 /** The endpoints for the standby copies of a service's volumes. A move, a recovery or a purge needs the right to change the service. */
+import { authorOf } from "../../../core/model/access/holder.ts";
 import { randomUUID } from "node:crypto";
 import { type ApiRequest, MesarchError, type User } from "../../../sdk/index.ts";
 import { documentOf } from "../../common/documents/document.ts";
@@ -72,7 +73,7 @@ async function authorize(context: ApiContext, user: User, name: string, newId: s
     else if (existing.owner.principal !== source.owner.principal)
       throw new MesarchError("conflict", `${newId} already exists`, { remedy: "Use another id." });
   }
-  const options = { author: user.principal || undefined, isAdmin: await isAdmin(user) };
+  const options = { author: authorOf(user), isAdmin: await isAdmin(user) };
   const confirm = (): void => {
     if (facts() === before) return;
     throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });

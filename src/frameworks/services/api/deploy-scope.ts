@@ -1,7 +1,7 @@
 /** Limits the holder of a deploy token to its project. The masters deny it every permission, so only this file grants any (6.11). */
 import { MesarchError, type OwnedTarget, type Owner, type Project, type User } from "../../../sdk/index.ts";
 import { printable } from "../../../util/base/printable.ts";
-import type { App } from "../definitions/app.ts";
+import { type App, roleOf } from "../definitions/app.ts";
 import { ancestorsOf, isWithin } from "../definitions/ids.ts";
 import { dependencyPrivileges, privilegeForOutput, privilegesOf } from "../definitions/privileges.ts";
 import type { Definitions } from "../definitions/read-definitions.ts";
@@ -39,9 +39,10 @@ export function outsideProject({ id, owner }: Project, what: string, remedy?: st
   });
 }
 
-/** Returns the owner for the project's new services. Throws if the project is removed, or has another owner. */
-export function requireProject(queries: Queries, project: Project): Owner {
-  const [first] = liveServices(queries, project);
+/** Returns the owner for the project's new services, with the rights of one that has this role. Throws if the project is removed, or has another owner. */
+export function requireProject(queries: Queries, project: Project, role?: string): Owner {
+  const services = liveServices(queries, project);
+  const first = services.find(({ app }) => roleOf(app) === role) ?? services[0];
   if (first !== undefined && (queries.groupOwner(project.id)?.principal ?? project.owner) === project.owner) return first.owner;
   throw new MesarchError("refused", `this token is for the project ${project.id} of '${printable(project.owner)}', which does not exist`, {
     remedy: "Its owner must apply the project once. If it has a new owner, an admin must create a new token.",

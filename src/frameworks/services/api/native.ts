@@ -18,7 +18,7 @@ import { explainServices, forecast, unopenedPortWarnings } from "./explain.ts";
 import { servicesWithin } from "./hidden-names.ts";
 import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag, requestIdIn } from "./requests.ts";
-import { listSecrets, removeSecret, storeSecret } from "./secrets.ts";
+import { listSecrets, removeSecret, storeForOwners, storeSecret } from "./secrets.ts";
 import { compareSizes } from "./volume-sizes.ts";
 import { volumeRoutes } from "./volumes.ts";
 
@@ -110,6 +110,7 @@ export const nativeRoutes: Routes<ApiContext> = {
   "PUT /mesarch/v1/secrets/*": async (context, request, name) => {
     const { principal } = request.user;
     await request.user.require("change", { owner: { principal } });
+    await storeForOwners(context, request, name);
     return storeSecret(context, request, principal, name);
   },
   "DELETE /mesarch/v1/secrets/*": async (context, request, name) => {

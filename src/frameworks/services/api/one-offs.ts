@@ -26,12 +26,13 @@ export const oneOffRoutes: Routes<ApiContext> = {
     await user.require("readSecrets", targetOf(definition));
     const app = oneOffAppOf(definition.app, command);
     const variants = flag(request, "volumes") && keepsOwnData(definition.app) ? volumeVariantsOf(definition.app, app) : undefined;
+    let { owner } = definition;
     for (const each of variants === undefined ? [app] : [variants.shared, variants.lent, variants.none, variants.absent]) {
-      if (each !== undefined) await user.authorizeLaunch(launchRequestOf(each));
+      if (each !== undefined) owner = await user.authorizeLaunch({ ...launchRequestOf(each), owner: definition.owner });
     }
     await takeTurn();
     const { version } = definition;
-    const view = await context.services.startOneOff({ app, version, timeLimitSeconds: command.timeLimitSeconds, variants });
+    const view = await context.services.startOneOff({ app, version, timeLimitSeconds: command.timeLimitSeconds, variants, owner });
     return json({ ...view, earlierVersion: version === latest?.version ? undefined : version }, 201);
   },
   "GET /mesarch/v1/runs/:task": async (context, { user }, taskId) => {

@@ -2,9 +2,10 @@
 import type { ApiRequest, ApiResponse, User } from "../../../sdk/index.ts";
 import { json, jsonList } from "../../common/routes.ts";
 import { inTurns } from "../../common/turns.ts";
+import { resolveId } from "../definitions/ids.ts";
 import { findOutdatedServices, secretChangedAt } from "../machine/secrets/secret-history.ts";
 import { secretName } from "../machine/records.ts";
-import { type ApiContext, visibleServices } from "./access.ts";
+import { type ApiContext, targetOf, visibleServices } from "./access.ts";
 import { flag } from "./requests.ts";
 
 export interface SecretView {
@@ -35,6 +36,15 @@ export async function storeSecret(context: ApiContext, request: ApiRequest, owne
   if (!wantsDetails) return { status: 204 };
   const [view] = await viewsOf(context, request.user, owner, [secretName(name)]);
   return json({ ...view!, isChanged } satisfies StoredSecret);
+}
+
+/** An admin who applies the file of another owner's project names its services, which read their owner's secrets. */
+export async function storeForOwners(context: ApiContext, request: ApiRequest, name: string): Promise<void> {
+  const { user, query } = request;
+  const definitions = query.getAll("service").flatMap((id) => context.services.queries.definition(resolveId(id)) ?? []);
+  const mayChange = await user.may("change", definitions.map(targetOf));
+  const owners = new Set(definitions.filter((_, i) => mayChange[i]).map(({ owner }) => owner.principal));
+  for (const owner of owners.difference(new Set([user.principal]))) await storeSecret(context, request, owner, name);
 }
 
 export async function removeSecret({ services, jobsUsingSecret }: ApiContext, request: ApiRequest, name: string): Promise<ApiResponse> {

@@ -1,4 +1,5 @@
 /** The endpoints for the volumes of a service. Those that change something need the right to change the service. */
+import { authorOf } from "../../../core/model/access/holder.ts";
 import { MesarchError, type User } from "../../../sdk/index.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
 import { resolveId } from "../definitions/ids.ts";
@@ -40,7 +41,7 @@ export const volumeRoutes: Routes<ApiContext> = {
     const id = await changeable(context, user, name);
     const [index, agentId] = [query.get("index") ?? "", query.get("agent")];
     if (!/^\d{1,9}$/.test(index) || !agentId) throw new MesarchError("invalid", "the request needs the index and the agent of an entry in hostPaths");
-    await context.services.releaseHome(id, { index: Number(index), agentId, author: user.principal || undefined });
+    await context.services.releaseHome(id, { index: Number(index), agentId, author: authorOf(user) });
     return { status: 204 };
   },
   "POST /mesarch/v1/accept/*": async (context, request, name) => {
@@ -48,7 +49,7 @@ export const volumeRoutes: Routes<ApiContext> = {
     const index = query.get("index");
     if (index !== null && !/^\d{1,9}$/.test(index)) throw new MesarchError("invalid", "the index must be a whole number");
     const id = await changeable(context, user, name);
-    const options = { author: user.principal || undefined, isHostOff: flag(request, "hostIsOff") };
+    const options = { author: authorOf(user), isHostOff: flag(request, "hostIsOff") };
     const accepted = await context.services.accept(id, index === null ? undefined : Number(index), options);
     const named = new Set(index === null ? accepted : [Number(index)]);
     const { copies = [], notices = [] } = context.services.queries.service(id) ?? {};

@@ -15,6 +15,7 @@ import { routingRoutes } from "../features/routes/endpoints.ts";
 import { type UsageContext, usageRoutes } from "../features/usage/endpoints.ts";
 import { type ApplyContext, applyRoutes } from "./apply.ts";
 import { healthRoutes } from "./health.ts";
+import { transferRoutes } from "./transfer.ts";
 
 type Context = ApplyContext & ChannelsContext & FailingJobsContext & ImagesContext & NamesContext & UsageContext;
 
@@ -22,6 +23,7 @@ export const allRoutes: Routes<Context> = {
   ...coreRoutes,
   ...applyRoutes,
   ...healthRoutes,
+  ...transferRoutes,
   ...backupRoutes,
   ...canaryRoutes,
   ...discoveryRoutes,

@@ -1,9 +1,10 @@
 /** The endpoint for the health of the caller's services, with the problems of ingresses and channels. */
 import type { HealthReport } from "../../../core/model/workload-health.ts";
 import { systemClock } from "../../../sdk/index.ts";
+import { namesWithoutRights } from "../../common/ended-rights.ts";
 import { reportedOf, surveyHealth, visibleExportFailure } from "../../common/health-survey.ts";
 import { json, type Routes } from "../../common/routes.ts";
-import { maySeeAll } from "../api/access.ts";
+import { maySeeAll, targetOf } from "../api/access.ts";
 import { type ChannelsContext, channelWarnings } from "../features/notifications/endpoints.ts";
 import { explainServices } from "../api/explain.ts";
 import { visibleViews } from "../api/health.ts";
@@ -29,6 +30,7 @@ export const healthRoutes: Routes<ChannelsContext> = {
     const all = survey.workloads.values().map((view) => explained.get(view.id) ?? view);
     const { problems, omitted: omittedProblems } = await surveyProblems(all, shared, MAX_PROBLEMS, systemClock.wall());
     const telemetryFailure = await visibleExportFailure("services", context.exportFailure?.(), user);
+    const active = survey.workloads.filter(({ status }) => status !== "removing" && status !== "suspended");
     return json({
       counts: survey.counts,
       workloads,
@@ -37,6 +39,7 @@ export const healthRoutes: Routes<ChannelsContext> = {
       warnings,
       problems,
       omittedProblems,
+      withoutRights: await namesWithoutRights(user, active, ({ id }) => id, targetOf),
       telemetryFailure,
     } satisfies HealthReport);
   },

@@ -65,6 +65,10 @@ interface ChangeHooks {
   /** Throws to refuse the change, and changes no state. Its result is called when the state has the new value, and before that is stored. */
   prepareSecret(state: State, change: SecretChange): () => void;
   secretChanged(state: State, key: string): void;
+  /** Throws to refuse that these services get the owner `to`. It changes no state. */
+  checkTransfer(state: State, services: ReadonlySet<Service>, to: string): void;
+  /** The service's record has its new owner. `serviceChanged` follows. */
+  transferred(state: State, service: Service, from: string): void;
   /** The routes of all services on this host name, for the checks of deploy tokens. */
   routesOn(state: State, host: string): readonly { readonly serviceId: string; readonly route: Route }[];
 }

@@ -24,6 +24,7 @@
  *     secret/<owner>/<name>      the value, encrypted
  *     changed/<owner>/<name>     SecretHistory, encrypted; releases up to 0.3.0 ignore it
  */
+import type { Author } from "../../../core/model/access/holder.ts";
 import type { HealthState } from "../../../core/model/workload-health.ts";
 import type { DiskFailure, LaunchOrigin, Owner, Project, Silence } from "../../../sdk/index.ts";
 import type { ClockStamp } from "../../common/clock-stamps.ts";
@@ -56,7 +57,13 @@ export interface VersionRecord {
 
 export interface ServiceRecord {
   readonly id: string;
+  /** It has the rights of the current version. */
   readonly owner: Owner;
+  /** By run version: the owner as it was for the stored versions that were applied with other rights. */
+  readonly earlierOwners?: Readonly<Record<string, Owner>> | undefined;
+  /** Who changed its definition last, and who made the latest change of any kind. Releases up to 0.9.0 store neither. */
+  readonly appliedBy?: Author | undefined;
+  readonly changedBy?: Author | undefined;
   readonly version: string;
   /** Its first version. Undefined if release 0.2.0 created the service. */
   readonly createdAt?: string | undefined;
@@ -359,6 +366,8 @@ export interface VolumeRecord extends Location {
   /** The principal in the reservation, and the service's owner. */
   readonly principal?: string | undefined;
   readonly owner: string;
+  /** The owner that the reservation names, if the volume was transferred since. A reservation cannot change. */
+  readonly reservedFor?: string | undefined;
   /** The scalars that are reserved in addition to the disks. */
   readonly amounts: Readonly<Record<string, number>>;
   /** The host ports that are reserved, by `portKey`. */

@@ -90,8 +90,7 @@ function Views({
       <Outcome task={task} />
       <Tabs tabs={TABS} />
       {tab === "overview" && <Summary task={task} />}
-      {tab === "logs" &&
-        ifPermitted("sandbox", <Logs launchId={launchId} hasEnded={task.finished} />)}
+      {tab === "logs" && ifPermitted("logs", <Logs launchId={launchId} hasEnded={task.finished} />)}
       {tab === "files" && ifPermitted("sandbox", <Files launchId={launchId} />)}
       {tab === "resources" && ifPermitted("usage", <Usage live={usage} />)}
       {/* It stays mounted, so that a look at the logs does not end the shell. */}

@@ -1,8 +1,9 @@
 import test from "ava";
 import { execFileSync } from "node:child_process";
-import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { prepareAccountFiles } from "../../../../src/agent/containers/oci/account-files.ts";
 import { findContainerUser } from "../../../../src/agent/containers/oci/users.ts";
 
 /** Creates an image layer with these account files. */
@@ -28,6 +29,20 @@ test("a user and its groups are resolved in the image, by name or by number", as
   t.deepEqual(await of(":logs"), { uid: 0, gid: 40, groups: [] });
   await t.throwsAsync(of("nobody"), { code: "invalid", message: /no user "nobody"/ });
   await t.throwsAsync(of("web:nobody"), { code: "invalid", message: /no group "nobody"/ });
+});
+
+test("a host account is added to the account files that lack its id, after the image's own accounts", async (t) => {
+  const user = { uid: 1_900, gid: 40, groups: [], login: { name: "web" } };
+  const filesOf = async (passwd, group, given = user) => {
+    const root = { layers: [await layer(t, passwd, group)] };
+    const files = await prepareAccountFiles(await layer(t, ""), { root, sandbox: "/sandbox" }, given);
+    return Object.fromEntries(await Array.fromAsync(Object.entries(files), async ([path, file]) => [path, await readFile(file, "utf8")]));
+  };
+  const line = "web:*:1900:40::/sandbox:/bin/sh\n";
+  t.deepEqual(await filesOf("web:x:33:34::/:", "logs:x:40:\n"), { "/etc/passwd": `web:x:33:34::/:\n${line}` });
+  t.deepEqual(await filesOf(undefined, ""), { "/etc/passwd": line, "/etc/group": "web:*:40:\n" });
+  t.deepEqual(await filesOf("other:x:1900:40::/:\n", "logs:x:40:\n"), {});
+  t.deepEqual(await filesOf("", "", { ...user, login: undefined }), {});
 });
 
 test("without a user, root has the groups that the image gives it", async (t) => {

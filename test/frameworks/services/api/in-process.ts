@@ -14,7 +14,7 @@ const RIGHTS = { admin: ["view", "stop", "change", "readSecrets"], editor: ["vie
 export function userOf(principal: string): User {
   if (principal === "ci")
     return { ...userOf("nobody"), principal, project: { id: "/shop", owner: "admin" }, authorizeLaunch: async () => ({ principal }) };
-  const may = (action, { owner }) => owner.principal === principal || (RIGHTS[principal] ?? []).includes(action);
+  const may = (action, { owner }) => owner.principal === principal || (RIGHTS[principal] ?? []).includes(action === "launch" ? "view" : action);
   return {
     principal,
     may: async (action, targets) => targets.map((target) => may(action, target)),

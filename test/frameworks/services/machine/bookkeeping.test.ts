@@ -107,15 +107,6 @@ test("three dropped launches are repeated without a failure, and a reset ends th
   t.is(cluster.liveTasks().length, 1);
 });
 
-test("a renewed credential changes the default user of its owner's services only", (t) => {
-  const cluster = new SimulatedCluster(1);
-  for (const principal of ["alice", "bob"]) cluster.apply({ id: principal }, { owner: { principal, defaultUser: "old" } });
-  const owner = { principal: "alice", defaultUser: "new" };
-  cluster.apply({}, { owner, renewedOwner: owner });
-  cluster.takeOver();
-  t.deepEqual([cluster.service("/alice").owner, cluster.service("/bob").owner.defaultUser], [owner, "old"]);
-});
-
 test("scaling down gives up an unhealthy instance first", (t) => {
   const cluster = running({ instances: 2, ...CHECKED });
   cluster.report(cluster.liveTasks()[0], { healthy: false });

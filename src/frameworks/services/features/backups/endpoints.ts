@@ -1,4 +1,5 @@
 /** The endpoints for backups of volumes. All of them launch tasks with the owner's secrets, so they need the right to change the service. */
+import { authorOf } from "../../../../core/model/access/holder.ts";
 import { type ApiRequest, MesarchError } from "../../../../sdk/index.ts";
 import { json, type Routes } from "../../../common/routes.ts";
 import { type BackupChoice, isBackupChoice } from "../../definitions/backup.ts";
@@ -61,5 +62,5 @@ function indexIn({ query }: ApiRequest): number {
 }
 
 function optionsOf(request: ApiRequest): ChangeOptions {
-  return { requestId: changeOptions(request).requestId, author: request.user.principal || undefined };
+  return { requestId: changeOptions(request).requestId, author: authorOf(request.user) };
 }

@@ -2,7 +2,7 @@
 import type { Feature } from "../../machine/feature.ts";
 import { parseTimedRecord } from "../../machine/past-times.ts";
 import type { BackupRecord } from "./machine/backup-state.ts";
-import { applyBackupChange, dropBackups, loadBackups } from "./machine/backup-tasks.ts";
+import { applyBackupChange, dropBackups, loadBackups, transferBackups } from "./machine/backup-tasks.ts";
 import { backupViews, restoreWaits } from "./machine/backup-views.ts";
 import { holdAddedIndexes } from "./machine/first-starts.ts";
 import { awaitsRestore } from "./machine/restores.ts";
@@ -15,6 +15,7 @@ export const backups: Feature = {
   review: reviewBackups,
   awaitsData: awaitsRestore,
   serviceRemoving: dropBackups,
+  transferred: transferBackups,
   view: (state, service) => ({ volumeBackups: backupViews(state, service) }),
   waits: restoreWaits,
 };

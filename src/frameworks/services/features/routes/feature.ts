@@ -6,7 +6,7 @@ import { keys, parseRecord } from "../../machine/records.ts";
 import type { State } from "../../machine/state.ts";
 import { pruneCertificates, rememberCertificate } from "./machine/acme-orders.ts";
 import { RouteAdmission } from "./machine/admission.ts";
-import { indexRoutes } from "./machine/claims.ts";
+import { checkRouteTransfer, indexRoutes } from "./machine/claims.ts";
 import { isAppliedEverywhere, isAwaitingIngresses, mayBeInIngress } from "./machine/ingresses.ts";
 import { loadIngresses, reviewIngresses } from "./machine/known-ingresses.ts";
 import { noteKeptRoutes } from "./machine/leftovers.ts";
@@ -69,6 +69,7 @@ export const routes: Feature = {
   },
   deploymentFields: (state, service, change, { rollbackTo, author }) => ({ released: releasedAfter(state, service, change, rollbackTo, author) }),
   prepareSecret,
+  checkTransfer: checkRouteTransfer,
   secretChanged(state, key) {
     const { servicesByPasswords, log } = state.of(RoutingState);
     reviewStandbys(state, key);

@@ -22,7 +22,7 @@ import { skipFutileRestarts } from "../volumes/volume-constraints.ts";
 import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
 import { summarizeChange } from "./change-summary.ts";
 import { pinVersion } from "./image-digests.ts";
-import { renewOwner } from "./owners.ts";
+import { recordCaller } from "./owners.ts";
 import { onlyGivesUp, type Proposed, propose, type Request } from "./proposal.ts";
 import { storeReceipt, unlessRepeated, withEarlierEffects } from "./repeats.ts";
 import { indexesFor, onlyScales } from "./scaling.ts";
@@ -55,7 +55,6 @@ export function change(state: State, request: Request, options: ChangeOptions): 
   if (options.dryRun === true) return result;
   const changes = withEarlierEffects(state, result.changes, options);
   storeReceipt(state, result.changes, options);
-  if (options.renewedOwner !== undefined) renewOwner(state, options.renewedOwner);
   for (const [id, group] of request.groups ?? []) {
     const record = group && { ...group, owner: state.groups.get(id)?.owner ?? request.owner! };
     setGroup(state, id, record);
@@ -100,8 +99,9 @@ function commit(state: State, proposed: Proposed, identity: DeploymentIdentity, 
   const { id, action, after, edit } = proposed;
   const { version, requestId } = identity;
   const existing = state.services.get(id);
-  if (action === "none") return confirm(state, existing!, requestId);
   const service = existing ?? addService(state, { id, owner: creator!, version, createdAt: version, indexes: [], proven: [], seed: edit.seed });
+  recordCaller(state, service, proposed, options);
+  if (action === "none") return confirm(state, service, requestId);
   // The removal may not have stopped them yet, and they run on the volumes that it keeps.
   if (isRemoving(service)) for (const instance of service.instances.values()) stopInstance(state, instance, "removed");
 
@@ -124,7 +124,7 @@ function buildDeployment(
   state: State,
   { service, existing, proposed }: ChangedService,
   { id, version, requestId }: DeploymentIdentity,
-  { author, project, trace }: ChangeOptions,
+  { caller, author, project, trace }: ChangeOptions,
 ): NextDeployment {
   const { action, after, runVersion, edit } = proposed;
   const previousVersion = existing?.record.version;
@@ -140,7 +140,7 @@ function buildDeployment(
   const isStepPending = after !== undefined && pendingSteps?.includes(runVersion) === true;
   const attempt = attemptFor(state, service, proposed, isStepPending);
   const progress = scalesUpdate(service, proposed) ? progressAfterScaling(service, indexes) : undefined;
-  const origin = { ...attempt, deploymentId: id, author, request: trace };
+  const origin = { ...attempt, deploymentId: id, author: caller?.principal ?? author, request: trace };
   const ofFeatures = state.features.map((feature) => feature.deploymentFields?.(state, service, proposed, origin));
   const deployment: DeploymentPart = {
     ...rules,

@@ -34,8 +34,8 @@ export function unlessRepeated(state: State, edit: Edit, { requestId }: ChangeOp
 }
 
 /** Returns the services that an earlier copy of the request has removed. */
-export function removedEarlier(state: State, { author = "", requestId }: ChangeOptions): readonly string[] {
-  const receipt = state.of(Receipts).byAuthor.get(author);
+export function removedEarlier(state: State, { caller, author = "", requestId }: ChangeOptions): readonly string[] {
+  const receipt = state.of(Receipts).byAuthor.get(caller?.principal ?? author);
   return receipt !== undefined && receipt.requestId === requestId ? receipt.removed : [];
 }
 
@@ -52,7 +52,9 @@ export function withEarlierEffects(state: State, changes: readonly ServiceChange
   ];
 }
 
-export function storeReceipt(state: State, changes: readonly ServiceChange[], { author = "", requestId }: ChangeOptions): void {
+export function storeReceipt(state: State, changes: readonly ServiceChange[], { caller, author: name = "", requestId }: ChangeOptions): void {
+  // The receipt counts against the limits of a principal, which a person does not have.
+  const author = caller?.principal ?? name;
   const removed = changes.flatMap(({ id, action }) => (action === "stop" ? [id] : [])).slice(0, MAX_RECEIPT_IDS);
   if (requestId === undefined || removed.length === 0) return;
   const receipt = { author, requestId, at: state.now, removed };

@@ -1,5 +1,5 @@
 /** The part of the machine's state that concerns instances, other tasks of services, and the silence of their hosts. */
-import { type Silence, SilentHosts, type TaskInfo, type TaskStatus } from "../../../../sdk/index.ts";
+import { type Owner, type Silence, SilentHosts, type TaskInfo, type TaskStatus } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
 import type { Diagnosis } from "../../launch/diagnosis.ts";
 import type { Launch } from "../../launch/launch.ts";
@@ -105,6 +105,8 @@ export interface OneOff {
   readonly role?: string;
   /** Undefined if an earlier term launched it. */
   launched?: Pick<VersionRecord, "app" | "version">;
+  /** With the rights of the member who runs it. Default: those of the service. */
+  readonly owner?: Owner | undefined;
   /** It reads the repository of the backups. Undefined if an earlier term launched it. */
   readonly isForBackups?: boolean;
   /** Set if it has asked this term for its service's volumes. */

@@ -45,7 +45,7 @@ import { addInstance, emitInstance } from "../instances/instances.ts";
 import { afterPredecessors } from "../placement/singletons.ts";
 import { newTaskId } from "../instances/task-ids.ts";
 import { isolationOf } from "../instances/task-isolation.ts";
-import { launchContextOf, originOf, requestTask, type Requirements } from "./task-requests.ts";
+import { launchContextOf, launchOwner, originOf, requestTask, type Requirements } from "./task-requests.ts";
 import { homeFirstRule, soleUseRule, withoutGrouping } from "../placement/home-rules.ts";
 import { requiredHome } from "./required-homes.ts";
 import { afterWaiting, isCutOff, withLastChoice } from "../../../common/placement/last-choice.ts";
@@ -188,6 +188,7 @@ function withNewVolume(state: State, instance: Instance, reservesOnly: boolean):
       // An agent gives a snapshot only to a volume with the same principal (21.1).
       principal: (sourceOf(state, service) ?? state.settings).principal,
       owner: service.record.owner.principal,
+      reservedFor: sourceOf(state, service)?.reservedFor,
       amounts: Object.fromEntries(scalars.map(({ name, scalar }) => [name, scalar!.value])),
       ports: canReservePorts ? portsByKey(app, context.ports) : undefined,
       disks,
@@ -256,7 +257,7 @@ export function resourcesOn(volume: VolumeRecord, app: App): Resource[] {
 /** Records the launch. It throws before it changes anything if a secret or a value for a template is missing. */
 function place(state: State, instance: Instance, { offer, ports }: LaunchContext, volume?: VolumeRecord): TaskInfo {
   const { app, service, record } = instance;
-  const { owner } = service.record;
+  const owner = launchOwner(state, service, record.taskId, record.runVersion);
   const location = locationOf(app, offer);
   const hostPorts = assignHostPorts(withReservedPorts(app, volume), ports);
   const reservesOnly = volume?.isUnused === true;

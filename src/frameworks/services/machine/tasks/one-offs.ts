@@ -33,6 +33,7 @@ export interface OneOffRequest {
   readonly app: App;
   readonly version: string;
   readonly timeLimitSeconds: number;
+  readonly owner?: OneOff["owner"];
   /** `app` is the result of `backupAppOf` instead, which has network groups of its own. */
   readonly isForBackups?: boolean;
   /** If the command asks for its service's volumes, one of these runs instead of `app`. */
@@ -50,7 +51,7 @@ export function startOneOff(state: State, request: OneOffRequest): OneOffView {
   }
   checkCount(state, service.record.owner.principal);
   const taskId = newOneOffTaskId(state, app.id);
-  const oneOff: OneOff = { service, role: roleOf(app), launched: { app, version }, isForBackups };
+  const oneOff: OneOff = { service, role: roleOf(app), launched: { app, version }, isForBackups, owner: request.owner };
   state.instances.oneOffs.set(taskId, oneOff);
   const { runVersion } = service.versions.get(version)!;
   const build = (launch: Launch): TaskInfo =>

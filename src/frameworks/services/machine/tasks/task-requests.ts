@@ -2,6 +2,7 @@
 import {
   type DesiredTask,
   forOwner,
+  type Owner,
   type LaunchContext,
   type LaunchOrigin,
   type Offer,
@@ -22,6 +23,7 @@ import type { Service, State } from "../state.ts";
 import { readPeer } from "../volumes/peers.ts";
 import { hostPathsOf } from "../../definitions/host-paths.ts";
 import { homeFirstRule } from "../placement/home-rules.ts";
+import { ownerFor } from "../rules/version-owner.ts";
 import { homeOfCommands } from "./required-homes.ts";
 import { afterWaiting, withLastChoice } from "../../../common/placement/last-choice.ts";
 import { HomeLack } from "./full-homes.ts";
@@ -75,9 +77,15 @@ export function requestSingleTask(state: State, service: Service, { taskId, app,
         hostPorts: assignHostPorts(app, context.ports),
         readPeer: (reference) => readPeer(state, { service, app }, undefined, reference),
       };
-      return forOwner(build(launch, location, context), service.record.owner);
+      return forOwner(build(launch, location, context), launchOwner(state, service, taskId, service.versions.get(launch.version)?.runVersion ?? ""));
     },
   });
+}
+
+/** A one-off command has the rights of the member who runs it, which may be fewer than those of the service. */
+export function launchOwner(state: State, service: Service, taskId: string, runVersion: string): Owner {
+  const ofCommand = state.instances.oneOffs.get(taskId)?.owner;
+  return ofCommand?.principal === service.record.owner.principal ? ofCommand : ownerFor(service, runVersion);
 }
 
 function defaultTerms(state: State, service: Service, app: App): PlacementTerms {

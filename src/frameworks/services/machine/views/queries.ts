@@ -96,6 +96,7 @@ export class Queries {
     return withHealth({
       id,
       owner: record.owner,
+      ...(record.changedBy && { appliedBy: record.appliedBy, changedBy: record.changedBy }),
       ...(tenant !== record.owner.principal && { tenant }),
       app,
       version,

@@ -40,8 +40,14 @@ export function volumeResources(record: VolumeRecord, app: App): Resource[] {
   });
 }
 
+/** The owner in the reservation, by which agents know the volume. */
+export function labelledOwnerOf({ owner, reservedFor = owner }: VolumeRecord): string {
+  return reservedFor;
+}
+
 export function reservedScalar(record: VolumeRecord, name: string, amount: number): Resource {
-  const { token, role, principal, owner, serviceId } = record;
+  const { token, role, principal, serviceId } = record;
+  const owner = labelledOwnerOf(record);
   const labels = labelsOf({ [TOKEN_LABEL]: token, [SERVICE_ID_LABEL]: serviceId, ...(owner !== "" && { "mesarch.owner": owner }) });
   return { ...scalarResource(name, amount), allocationInfo: { role }, reservations: [{ type: ReservationType.DYNAMIC, role, principal, labels }] };
 }

@@ -55,7 +55,11 @@ export interface PermissionCheck {
   /** The user that its tasks run as. */
   user: string;
   /** Only for ACTION_VIEW_ROLE. */
-  role?: string | undefined;
+  role?:
+    | string
+    | undefined;
+  /** Only for ACTION_LAUNCH. See AuthorizeResponse. */
+  rights?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -70,6 +74,8 @@ export const PermissionCheck_Action = {
   ACTION_READ_SECRETS: 4,
   /** ACTION_VIEW_ROLE - See the reservations and the quota of `role`. */
   ACTION_VIEW_ROLE: 10,
+  /** ACTION_LAUNCH - Whether `rights` of the owner are still valid, so that its tasks can be launched. The user must be allowed to view them. */
+  ACTION_LAUNCH: 11,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -82,6 +88,7 @@ export namespace PermissionCheck_Action {
   export type ACTION_CHANGE = typeof PermissionCheck_Action.ACTION_CHANGE;
   export type ACTION_READ_SECRETS = typeof PermissionCheck_Action.ACTION_READ_SECRETS;
   export type ACTION_VIEW_ROLE = typeof PermissionCheck_Action.ACTION_VIEW_ROLE;
+  export type ACTION_LAUNCH = typeof PermissionCheck_Action.ACTION_LAUNCH;
   export type UNRECOGNIZED = typeof PermissionCheck_Action.UNRECOGNIZED;
 }
 
@@ -96,6 +103,26 @@ export interface LaunchCheck {
   usesVolumes: boolean;
   /** FrameworkInfo.user of the calling framework. */
   frameworkUser: string;
+  /** The framework stores `rights` of the response with the definition, and names them in its launches. */
+  keepsRights?:
+    | boolean
+    | undefined;
+  /** With `keeps_rights`: the definition stays with this owner, even if the user is a deployer or an admin. */
+  owner?: StoredOwner | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface StoredOwner {
+  principal: string;
+  rights?:
+    | string
+    | undefined;
+  /** Empty if its tasks may run as the framework's user. */
+  defaultUser: string;
+  /** Only for an admin: the definition is being given to this principal, and needs rights of that principal. */
+  isNew: boolean;
+  /** With `is_new`: the owners that the reservations of its volumes name. The principal becomes their heir. */
+  predecessors: string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -131,7 +158,11 @@ export interface AuthorizeResponse {
     | string
     | undefined;
   /** The id of the user's token or identity. Absent for a password or an external token. */
-  credentialId?: string | undefined;
+  credentialId?:
+    | string
+    | undefined;
+  /** With `keeps_rights`: the value for the label `mesarch.rights`. Absent if the definition keeps the rights that it has. */
+  rights?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -252,7 +283,7 @@ export const AuthorizeRequest: MessageFns<AuthorizeRequest> = {
 };
 
 function createBasePermissionCheck(): PermissionCheck {
-  return { action: 0, owner: "", user: "", role: undefined };
+  return { action: 0, owner: "", user: "", role: undefined, rights: undefined };
 }
 
 export const PermissionCheck: MessageFns<PermissionCheck> = {
@@ -268,6 +299,9 @@ export const PermissionCheck: MessageFns<PermissionCheck> = {
     }
     if (message.role !== undefined) {
       writer.uint32(82).string(message.role);
+    }
+    if (message.rights !== undefined) {
+      writer.uint32(90).string(message.rights);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -301,6 +335,11 @@ export const PermissionCheck: MessageFns<PermissionCheck> = {
             message.role = reader.string();
             continue;
           }
+          case 11: {
+            if (tag !== 90) break;
+            message.rights = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -320,12 +359,20 @@ export const PermissionCheck: MessageFns<PermissionCheck> = {
     message.owner = object.owner ?? "";
     message.user = object.user ?? "";
     message.role = object.role ?? undefined;
+    message.rights = object.rights ?? undefined;
     return message;
   },
 };
 
 function createBaseLaunchCheck(): LaunchCheck {
-  return { role: "", task: undefined, usesVolumes: false, frameworkUser: "" };
+  return {
+    role: "",
+    task: undefined,
+    usesVolumes: false,
+    frameworkUser: "",
+    keepsRights: undefined,
+    owner: undefined,
+  };
 }
 
 export const LaunchCheck: MessageFns<LaunchCheck> = {
@@ -341,6 +388,12 @@ export const LaunchCheck: MessageFns<LaunchCheck> = {
     }
     if (message.frameworkUser !== "") {
       writer.uint32(34).string(message.frameworkUser);
+    }
+    if (message.keepsRights !== undefined) {
+      writer.uint32(40).bool(message.keepsRights);
+    }
+    if (message.owner !== undefined) {
+      StoredOwner.encode(message.owner, writer.uint32(50).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -374,6 +427,16 @@ export const LaunchCheck: MessageFns<LaunchCheck> = {
             message.frameworkUser = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 40) break;
+            message.keepsRights = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) break;
+            message.owner = StoredOwner.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -393,6 +456,92 @@ export const LaunchCheck: MessageFns<LaunchCheck> = {
     message.task = (object.task !== undefined && object.task !== null) ? TaskInfo.fromPartial(object.task) : undefined;
     message.usesVolumes = object.usesVolumes ?? false;
     message.frameworkUser = object.frameworkUser ?? "";
+    message.keepsRights = object.keepsRights ?? undefined;
+    message.owner = (object.owner !== undefined && object.owner !== null)
+      ? StoredOwner.fromPartial(object.owner)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseStoredOwner(): StoredOwner {
+  return { principal: "", rights: undefined, defaultUser: "", isNew: false, predecessors: [] };
+}
+
+export const StoredOwner: MessageFns<StoredOwner> = {
+  encode(message: StoredOwner, writer: Writer = new Writer()): Writer {
+    if (message.principal !== "") {
+      writer.uint32(10).string(message.principal);
+    }
+    if (message.rights !== undefined) {
+      writer.uint32(18).string(message.rights);
+    }
+    if (message.defaultUser !== "") {
+      writer.uint32(26).string(message.defaultUser);
+    }
+    if (message.isNew !== false) {
+      writer.uint32(32).bool(message.isNew);
+    }
+    for (const v of message.predecessors) {
+      writer.uint32(42).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): StoredOwner {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseStoredOwner();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.principal = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.rights = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.defaultUser = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) break;
+            message.isNew = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) break;
+            message.predecessors = appended(message.predecessors, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<StoredOwner>): StoredOwner {
+    return StoredOwner.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<StoredOwner>): StoredOwner {
+    const message = createBaseStoredOwner();
+    message.principal = object.principal ?? "";
+    message.rights = object.rights ?? undefined;
+    message.defaultUser = object.defaultUser ?? "";
+    message.isNew = object.isNew ?? false;
+    message.predecessors = object.predecessors?.map((e) => e) || [];
     return message;
   },
 };
@@ -410,6 +559,7 @@ function createBaseAuthorizeResponse(): AuthorizeResponse {
     agent: undefined,
     holder: undefined,
     credentialId: undefined,
+    rights: undefined,
   };
 }
 
@@ -447,6 +597,9 @@ export const AuthorizeResponse: MessageFns<AuthorizeResponse> = {
     }
     if (message.credentialId !== undefined) {
       writer.uint32(330).string(message.credentialId);
+    }
+    if (message.rights !== undefined) {
+      writer.uint32(338).string(message.rights);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -515,6 +668,11 @@ export const AuthorizeResponse: MessageFns<AuthorizeResponse> = {
             message.credentialId = reader.string();
             continue;
           }
+          case 42: {
+            if (tag !== 338) break;
+            message.rights = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -541,6 +699,7 @@ export const AuthorizeResponse: MessageFns<AuthorizeResponse> = {
     message.agent = object.agent ?? undefined;
     message.holder = object.holder ?? undefined;
     message.credentialId = object.credentialId ?? undefined;
+    message.rights = object.rights ?? undefined;
     return message;
   },
 };

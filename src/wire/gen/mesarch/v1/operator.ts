@@ -154,7 +154,15 @@ export interface SetAuthorities {
 }
 
 export interface RecordOwner {
-  record?: OwnerRecord | undefined;
+  record?:
+    | OwnerRecord
+    | undefined;
+  /** Add it to the owner's kept rights, instead of replacing those of the launches that name none. */
+  keeps?:
+    | boolean
+    | undefined;
+  /** Add this principal to the owner's heirs instead. Only the principal of `record` is used. */
+  heir?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1861,13 +1869,19 @@ export const SetAuthorities: MessageFns<SetAuthorities> = {
 };
 
 function createBaseRecordOwner(): RecordOwner {
-  return { record: undefined };
+  return { record: undefined, keeps: undefined, heir: undefined };
 }
 
 export const RecordOwner: MessageFns<RecordOwner> = {
   encode(message: RecordOwner, writer: Writer = new Writer()): Writer {
     if (message.record !== undefined) {
       OwnerRecord.encode(message.record, writer.uint32(10).fork()).join();
+    }
+    if (message.keeps !== undefined) {
+      writer.uint32(16).bool(message.keeps);
+    }
+    if (message.heir !== undefined) {
+      writer.uint32(26).string(message.heir);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1884,6 +1898,16 @@ export const RecordOwner: MessageFns<RecordOwner> = {
           case 1: {
             if (tag !== 10) break;
             message.record = OwnerRecord.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.keeps = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.heir = reader.string();
             continue;
           }
         }
@@ -1904,6 +1928,8 @@ export const RecordOwner: MessageFns<RecordOwner> = {
     message.record = (object.record !== undefined && object.record !== null)
       ? OwnerRecord.fromPartial(object.record)
       : undefined;
+    message.keeps = object.keeps ?? undefined;
+    message.heir = object.heir ?? undefined;
     return message;
   },
 };

@@ -80,7 +80,11 @@ export interface MetaRecord {
     | boolean
     | undefined;
   /** Set by a restore, until an operator accepts it: the drains and the maintenance of the backup have no effect (17.10). */
-  holdsMaintenance?: boolean | undefined;
+  holdsMaintenance?:
+    | boolean
+    | undefined;
+  /** The token generation before a release after 0.9.0 first raised it. Later ones do not end the rights of owners (6.11). */
+  ownerTokenGeneration?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -766,11 +770,14 @@ export interface WeightRecord {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/** Row `u/<principal>`: the credential that a user last presented to a trusted framework. Launches for that user are judged by it (6.11). */
+/**
+ * Row `u/<principal>`: the rights that the principal's members have presented to a trusted framework (6.11). A launch that names none
+ * of `kept` is judged by the first six fields.
+ */
 export interface OwnerRecord {
   /** As a URI: "mesarch:framework/ads?role=ads". */
   grant: string;
-  /** These three decide which revocations apply. A password or an external token has no id, and the stamp of the time it was recorded. */
+  /** These four decide which revocations apply. Only releases up to 0.9.0 store a credential's id, parents and token generation. */
   credentialId: string;
   parents: string[];
   stamp: number;
@@ -779,6 +786,24 @@ export interface OwnerRecord {
     | number
     | undefined;
   /** The rights are those in the credentials file at the time of each launch. */
+  hasPassword: boolean;
+  kept: KeptRights[];
+  /** `grant` only names the principal, and a launch must name one of `kept`. */
+  hasOnlyKept?:
+    | boolean
+    | undefined;
+  /** The principals to which an admin has transferred volumes whose reservations name this one. */
+  heirs: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The rights with which some workloads were applied. Only a later revocation of the whole principal ends them. */
+export interface KeptRights {
+  /** Unique for the principal, also over time: "<stamp of the revocations>.<number>". */
+  id: string;
+  /** These are as in OwnerRecord. */
+  grant: string;
+  stamp: number;
   hasPassword: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -903,6 +928,7 @@ function createBaseMetaRecord(): MetaRecord {
     policy: undefined,
     prefixesJwts: undefined,
     holdsMaintenance: undefined,
+    ownerTokenGeneration: undefined,
   };
 }
 
@@ -955,6 +981,9 @@ export const MetaRecord: MessageFns<MetaRecord> = {
     }
     if (message.holdsMaintenance !== undefined) {
       writer.uint32(1680).bool(message.holdsMaintenance);
+    }
+    if (message.ownerTokenGeneration !== undefined) {
+      writer.uint32(1840).uint64(message.ownerTokenGeneration);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1048,6 +1077,11 @@ export const MetaRecord: MessageFns<MetaRecord> = {
             message.holdsMaintenance = reader.bool();
             continue;
           }
+          case 230: {
+            if (tag !== 1840) break;
+            message.ownerTokenGeneration = reader.uint64Number();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1099,6 +1133,7 @@ export const MetaRecord: MessageFns<MetaRecord> = {
       : undefined;
     message.prefixesJwts = object.prefixesJwts ?? undefined;
     message.holdsMaintenance = object.holdsMaintenance ?? undefined;
+    message.ownerTokenGeneration = object.ownerTokenGeneration ?? undefined;
     return message;
   },
 };
@@ -4988,6 +5023,9 @@ function createBaseOwnerRecord(): OwnerRecord {
     stamp: 0,
     tokenGeneration: undefined,
     hasPassword: false,
+    kept: [],
+    hasOnlyKept: undefined,
+    heirs: [],
   };
 }
 
@@ -5010,6 +5048,15 @@ export const OwnerRecord: MessageFns<OwnerRecord> = {
     }
     if (message.hasPassword !== false) {
       writer.uint32(48).bool(message.hasPassword);
+    }
+    for (const v of message.kept) {
+      KeptRights.encode(v!, writer.uint32(58).fork()).join();
+    }
+    if (message.hasOnlyKept !== undefined) {
+      writer.uint32(64).bool(message.hasOnlyKept);
+    }
+    for (const v of message.heirs) {
+      writer.uint32(74).string(v!);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -5053,6 +5100,21 @@ export const OwnerRecord: MessageFns<OwnerRecord> = {
             message.hasPassword = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) break;
+            message.kept = appended(message.kept, KeptRights.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) break;
+            message.hasOnlyKept = reader.bool();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) break;
+            message.heirs = appended(message.heirs, reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -5073,6 +5135,82 @@ export const OwnerRecord: MessageFns<OwnerRecord> = {
     message.parents = object.parents?.map((e) => e) || [];
     message.stamp = object.stamp ?? 0;
     message.tokenGeneration = object.tokenGeneration ?? undefined;
+    message.hasPassword = object.hasPassword ?? false;
+    message.kept = object.kept?.map((e) => KeptRights.fromPartial(e)) || [];
+    message.hasOnlyKept = object.hasOnlyKept ?? undefined;
+    message.heirs = object.heirs?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseKeptRights(): KeptRights {
+  return { id: "", grant: "", stamp: 0, hasPassword: false };
+}
+
+export const KeptRights: MessageFns<KeptRights> = {
+  encode(message: KeptRights, writer: Writer = new Writer()): Writer {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.grant !== "") {
+      writer.uint32(18).string(message.grant);
+    }
+    if (message.stamp !== 0) {
+      writer.uint32(24).uint64(message.stamp);
+    }
+    if (message.hasPassword !== false) {
+      writer.uint32(32).bool(message.hasPassword);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): KeptRights {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseKeptRights();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.grant = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.stamp = reader.uint64Number();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) break;
+            message.hasPassword = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<KeptRights>): KeptRights {
+    return KeptRights.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<KeptRights>): KeptRights {
+    const message = createBaseKeptRights();
+    message.id = object.id ?? "";
+    message.grant = object.grant ?? "";
+    message.stamp = object.stamp ?? 0;
     message.hasPassword = object.hasPassword ?? false;
     return message;
   },

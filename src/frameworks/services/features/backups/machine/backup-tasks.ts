@@ -114,6 +114,7 @@ function readInstruction(service: Service, volume: VolumeRecord): CopyInstructio
   const { lineage, generation } = volume.set!;
   return {
     action: "read",
+    ...(volume.reservedFor !== undefined && { reservedFor: volume.reservedFor }),
     lineage,
     generation,
     reached: reachedBy(volume.set!),
@@ -201,6 +202,17 @@ export function endTask(state: State, entry: IndexBackups, { isSuccess, problem,
   saveVolume(state, service, { ...volume!, restoreFrom: undefined });
   updateBackups(state, entry, { task: undefined, attempt, restore: undefined, restored: { requestId: restore!.requestId, token } });
   note("its volumes were restored from a backup");
+}
+
+/** A running backup counts for the new owner from now on. */
+export function transferBackups(state: State, service: Service, from: string): void {
+  const { byService, active, queued } = state.of(BackupState);
+  queued.delete(from, service);
+  for (const entry of byService.get(service.record.id)?.values() ?? []) {
+    if (!active.get(from).has(entry)) continue;
+    active.delete(from, entry);
+    active.add(service.record.owner.principal, entry);
+  }
 }
 
 function register(state: State, entry: IndexBackups, { taskId, action }: BackupTask): void {

@@ -1,4 +1,5 @@
 /** Keeps the index of host names and public ports in step with the definitions. */
+import { MesarchError } from "../../../../../sdk/index.ts";
 import { sameContent } from "../../../../../util/base/same-content.ts";
 import { claimedName, routesOf } from "../../../definitions/routes.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../../../machine/state.ts";
@@ -9,7 +10,7 @@ import { keepIfNeeded, reviewStandbysSoon, servedCertificate, sourceOf } from ".
 
 /** Call it when the service's current version has changed, or its removal has begun. */
 export function indexRoutes(state: State, service: Service): void {
-  const { claimsByService, routeCounts, names, servicesByPasswords, log } = state.of(RoutingState);
+  const { claimsByService, names, servicesByPasswords, log } = state.of(RoutingState);
   const { id, owner, createdAt = "" } = service.record;
   const defined = routesOf(currentVersion(service).app);
   const routes = isRemoving(service) ? [] : defined;
@@ -19,14 +20,33 @@ export function indexRoutes(state: State, service: Service): void {
   if (sameContent(before, after)) return;
   if (after.length > 0) claimsByService.set(id, after);
   else claimsByService.delete(id);
-  routeCounts.add(owner.principal, after.length - before.length);
-  state.of(RoutingState).passwordRouteCounts.add(owner.principal, passwordKeysOf(after).length - passwordKeysOf(before).length);
+  for (const claim of before) countClaim(state, claim, -1);
+  for (const claim of after) countClaim(state, claim, 1);
   for (const key of passwordKeysOf(before)) servicesByPasswords.delete(key, id);
   for (const key of passwordKeysOf(after)) servicesByPasswords.add(key, id);
   for (const name of new Set([...before, ...after].map(({ route }) => claimedName(route)))) {
     const others = names.get(name)?.claims.filter(({ serviceId }) => serviceId !== id) ?? [];
     setClaims(state, name, [...others, ...after.filter(({ route }) => claimedName(route) === name)]);
     for (const { serviceId } of others) log.record("services", serviceId);
+  }
+}
+
+function countClaim(state: State, { principal, route }: Claim, sign: 1 | -1): void {
+  const { routeCounts, passwordRouteCounts } = state.of(RoutingState);
+  routeCounts.add(principal, sign);
+  if (route.basicAuth !== undefined) passwordRouteCounts.add(principal, sign);
+}
+
+/** A host name or a public port has one owner, so it can be transferred only with all of its routes. */
+export function checkRouteTransfer(state: State, services: ReadonlySet<Service>, to: string): void {
+  const { claimsByService, names } = state.of(RoutingState);
+  const own = [...services].flatMap(({ record }) => claimsByService.get(record.id) ?? []);
+  for (const name of new Set(own.map(({ route }) => claimedName(route)))) {
+    const other = names.get(name)!.claims.find(({ serviceId, principal }) => principal !== to && !services.has(state.services.get(serviceId)!));
+    if (other === undefined) continue;
+    throw new MesarchError("conflict", `${other.serviceId} has a route on ${name} too, and that can have only one owner`, {
+      remedy: "Remove one of the routes first, or transfer a group that has both services.",
+    });
   }
 }
 

@@ -29,10 +29,10 @@ export function targetOf({ set }: Writer): CopyRecord | undefined {
 
 /** The copy as an ordinary volume of the writer's holder. */
 export function volumeOf(writer: VolumeRecord, copy: CopyRecord): VolumeRecord {
-  const { serviceId, index, role, principal, owner, runVersion } = writer;
+  const { serviceId, index, role, principal, owner, reservedFor, runVersion } = writer;
   const { token, agentId, host, hostAddress, zone, fields, amounts, ports, disks } = copy;
   const location = { agentId, host, hostAddress, zone, fields };
-  return { ...location, token, serviceId, index, role, principal, owner, runVersion, amounts, ports, disks, isConfirmed: true };
+  return { ...location, token, serviceId, index, role, principal, owner, reservedFor, runVersion, amounts, ports, disks, isConfirmed: true };
 }
 
 export function copyVolumes(volume: VolumeRecord): VolumeRecord[] {

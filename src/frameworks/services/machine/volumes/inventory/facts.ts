@@ -1,4 +1,5 @@
 /** Collects the facts from which decision.ts decides. It changes nothing. */
+import { labelledOwnerOf } from "../volume-resources.ts";
 import { currentLineage } from "../../instances/task-ids.ts";
 import type { VolumeRecord } from "../../records.ts";
 import type { State } from "../../state.ts";
@@ -26,13 +27,15 @@ export function factsOf(state: State, recorded: Writer): Facts {
 }
 
 export function listedSetsOf(state: State, writer: Writer): FoundSet[] {
-  return state.copies.inventory.setsOf(writer.set.lineage).filter(({ role, owner }) => role === writer.role && owner === writer.owner);
+  return state.copies.inventory.setsOf(writer.set.lineage).filter(({ role, owner }) => role === writer.role && owner === labelledOwnerOf(writer));
 }
 
 /** The set with the highest generation of each other lineage that this index has had, the latest first. */
 export function latestOfOthers(state: State, volume: VolumeRecord): FoundSet[] {
   const named = [false, true].flatMap((isHeld) => state.copies.inventory.setsNamed(setNameOf(volume, isHeld)));
-  const others = named.filter((set) => set.role === volume.role && set.owner === volume.owner && set.state.lineage !== volume.set?.lineage);
+  const others = named.filter(
+    (set) => set.role === volume.role && set.owner === labelledOwnerOf(volume) && set.state.lineage !== volume.set?.lineage,
+  );
   others.sort((a, b) => b.state.generation - a.state.generation || Number(b.state.role === "writer") - Number(a.state.role === "writer"));
   return Array.from(Map.groupBy(others, (set) => set.state.lineage).values(), ([latest]) => latest!);
 }

@@ -97,7 +97,11 @@ export namespace Event_Type {
 export interface Event_Subscribed {
   frameworkId?: FrameworkID | undefined;
   heartbeatIntervalSeconds?: number | undefined;
-  masterInfo?: MasterInfo | undefined;
+  masterInfo?:
+    | MasterInfo
+    | undefined;
+  /** mesarch's own: the framework's stored user, if it differs from the one in a SUBSCRIBE with `user_choice`. */
+  user?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -513,7 +517,28 @@ export interface Call_Subscribe {
     | undefined;
   /** mesarch's own: asks for AGENTS events in this subscription. */
   watchAgents?: boolean | undefined;
+  userChoice?: Call_Subscribe_UserChoice | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** mesarch's own: what `FrameworkInfo.user` means to the client (10.1). It also asks for `Subscribed.user`. */
+export const Call_Subscribe_UserChoice = {
+  /** PREFERRED - As in Mesos: a known framework keeps its stored user. */
+  PREFERRED: 0,
+  /** DEFAULT - It is only the client's default. A new framework that may not run tasks as this user gets the user of its credential. */
+  DEFAULT: 1,
+  /** REQUIRED - A known framework with another user is refused, unless it has tasks. */
+  REQUIRED: 2,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type Call_Subscribe_UserChoice = typeof Call_Subscribe_UserChoice[keyof typeof Call_Subscribe_UserChoice];
+
+export namespace Call_Subscribe_UserChoice {
+  export type PREFERRED = typeof Call_Subscribe_UserChoice.PREFERRED;
+  export type DEFAULT = typeof Call_Subscribe_UserChoice.DEFAULT;
+  export type REQUIRED = typeof Call_Subscribe_UserChoice.REQUIRED;
+  export type UNRECOGNIZED = typeof Call_Subscribe_UserChoice.UNRECOGNIZED;
 }
 
 /** Uses offers of one agent for a list of operations; what is left over is declined. */
@@ -841,7 +866,12 @@ export const Event: MessageFns<Event, "mesos.v1.scheduler.Event"> = {
 };
 
 function createBaseEvent_Subscribed(): Event_Subscribed {
-  return { frameworkId: undefined, heartbeatIntervalSeconds: undefined, masterInfo: undefined };
+  return {
+    frameworkId: undefined,
+    heartbeatIntervalSeconds: undefined,
+    masterInfo: undefined,
+    user: undefined,
+  };
 }
 
 export const Event_Subscribed: MessageFns<Event_Subscribed, "mesos.v1.scheduler.Event.Subscribed"> = {
@@ -856,6 +886,9 @@ export const Event_Subscribed: MessageFns<Event_Subscribed, "mesos.v1.scheduler.
     }
     if (message.masterInfo !== undefined) {
       MasterInfo.encode(message.masterInfo, writer.uint32(26).fork()).join();
+    }
+    if (message.user !== undefined) {
+      writer.uint32(8162).string(message.user);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -884,6 +917,11 @@ export const Event_Subscribed: MessageFns<Event_Subscribed, "mesos.v1.scheduler.
             message.masterInfo = MasterInfo.decode(reader, reader.uint32());
             continue;
           }
+          case 1020: {
+            if (tag !== 8162) break;
+            message.user = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -906,6 +944,7 @@ export const Event_Subscribed: MessageFns<Event_Subscribed, "mesos.v1.scheduler.
     message.masterInfo = (object.masterInfo !== undefined && object.masterInfo !== null)
       ? MasterInfo.fromPartial(object.masterInfo)
       : undefined;
+    message.user = object.user ?? undefined;
     return message;
   },
 };
@@ -3130,6 +3169,7 @@ function createBaseCall_Subscribe(): Call_Subscribe {
     offerConstraints: undefined,
     watchHosts: undefined,
     watchAgents: undefined,
+    userChoice: undefined,
   };
 }
 
@@ -3151,6 +3191,9 @@ export const Call_Subscribe: MessageFns<Call_Subscribe, "mesos.v1.scheduler.Call
     }
     if (message.watchAgents !== undefined) {
       writer.uint32(8080).bool(message.watchAgents);
+    }
+    if (message.userChoice !== undefined) {
+      writer.uint32(8160).int32(message.userChoice);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3189,6 +3232,11 @@ export const Call_Subscribe: MessageFns<Call_Subscribe, "mesos.v1.scheduler.Call
             message.watchAgents = reader.bool();
             continue;
           }
+          case 1020: {
+            if (tag !== 8160) break;
+            message.userChoice = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -3213,6 +3261,7 @@ export const Call_Subscribe: MessageFns<Call_Subscribe, "mesos.v1.scheduler.Call
       : undefined;
     message.watchHosts = object.watchHosts ?? undefined;
     message.watchAgents = object.watchAgents ?? undefined;
+    message.userChoice = object.userChoice ?? undefined;
     return message;
   },
 };
