@@ -255,7 +255,7 @@ inBrowser("a secret is set, and a service that uses it shows its logs and events
   await follow(tab, "Instances");
   await follow(tab, "/talk #1");
   await tab.unfold();
-  t.is(await page.locator("dd pre").innerText(), "(hidden)", "only admins see the command of a task");
+  t.is(await page.locator("dd pre").innerText(), cmd);
   await follow(tab, "‹ /talk");
   await follow(tab, "Usage");
   await page.getByRole("group", { name: "Memory" }).getByText("64 MiB reserved").waitFor();

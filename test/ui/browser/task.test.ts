@@ -47,7 +47,7 @@ inBrowser("a task's page shows its timeline, its fields as text, and charts that
   await tab.unfold();
   await tab.shows(`${HOSTILE}=${HOSTILE}`);
   await page.getByRole("link", { name: HOSTILE }).waitFor();
-  t.regex(await page.locator("dd pre").innerText(), /^(touch )?\(hidden\)$/, "only admins see the arguments");
+  await tab.shows(`${ECHO} # ${HOSTILE}`);
   t.deepEqual(await tab.accessibilityViolations(), []);
   const chunks = () =>
     page.evaluate(`performance.getEntriesByType("resource").flatMap(({ name }) => /usage-chart|terminal-screen/.exec(name) ?? [])`);

@@ -2,7 +2,7 @@
 import { isPrintable, printable } from "../../../util/base/printable.ts";
 import type { Caller } from "./caller.ts";
 
-/** Who has made a change. */
+/** The caller that has made a change. */
 export type Author = Pick<Caller, "principal" | "holder">;
 
 /** The longest email address has 254 characters. */
