@@ -71,7 +71,8 @@ const job = (fields: object = {}) => ({ name: "report", command: "true", schedul
 /** `stored` counts the changes of the request that a new term finds. */
 const requests = [
   { route: "PUT /mesarch/v1/services?force=true&requestId=1", body: shop(2, { mem: 77 }), all: 2 },
-  { route: "PUT /mesarch/v1/services?force=true&requestId=1", body: shop(45, { mem: 77 }), all: 45, size: 45 },
+  // With this many services, a write ends between the entries and the deletion of the journal's mark.
+  { route: "PUT /mesarch/v1/services?force=true&requestId=1", body: shop(52, { mem: 77 }), all: 52, size: 52 },
   {
     route: "POST /mesarch/v1/restart/shop?force=true&requestId=1",
     all: 2,

@@ -11,7 +11,7 @@ export const historyBugs: readonly TestBug[] = [
     file: "src/core/master/stores/change-history.ts",
     find: 'if (key !== "" && log',
     replace: 'if (key === "never" && log',
-    title: "on 45 services",
+    title: "on 52 services",
   },
   {
     ...ACROSS_TAKEOVERS,
