@@ -23,9 +23,15 @@ export interface TaskSources {
   readonly terminals: TerminalSessions;
 }
 
+/** A browser always sends UTF-8. If the task's locale is another one, or is not installed, bash would take `ü` for editing keys. */
+const START_SHELL = `stty iutf8 2> /dev/null
+command -v bash > /dev/null || exec sh
+bash -c '[ \${#0} = 1 ]' ü 2> /dev/null || export LC_CTYPE=C.UTF-8 \${LC_ALL:+LC_ALL=C.UTF-8}
+exec bash`;
+
 const SHELL: CommandInfo = {
   shell: true,
-  value: "if command -v bash > /dev/null; then exec bash; else exec sh; fi",
+  value: START_SHELL,
   arguments: [],
   uris: [],
   environment: { variables: [{ name: "TERM", value: "xterm-256color" }] },

@@ -103,9 +103,12 @@ function execLine(args: readonly string[]): string {
   return `exec ${args.map(quote).join(" ")}`;
 }
 
+/** Without a locale, readline takes the bytes of `ü` for editing keys. */
+export const TERMINAL_DEFAULTS = { TERM: "xterm", LANG: "C.UTF-8" } as const;
+
 /** Adds the default variables, which the run's environment can override. */
 export function withDefaults({ environment, terminal }: Pick<RunSpec, "environment" | "terminal">): RunSpec["environment"] {
-  return { PATH: SYSTEM_PATH, ...(terminal && { TERM: "xterm" }), ...environment };
+  return { PATH: SYSTEM_PATH, ...(terminal && TERMINAL_DEFAULTS), ...environment };
 }
 
 /** A script that joins the control groups listed in $0 and then execs its arguments. */

@@ -18,7 +18,7 @@ import { CapabilityInfo_Capability as Capability } from "../../../wire/gen/mesos
 import type { RuntimeGroups, ExecGroup } from "../cgroups/control-groups.ts";
 import type { Account } from "../host/account.ts";
 import type { RunDevices } from "../host/gpus.ts";
-import { quote } from "../monitor/launch-script.ts";
+import { quote, TERMINAL_DEFAULTS } from "../monitor/launch-script.ts";
 import { makeSandbox } from "../monitor/prepare-run.ts";
 import { blockAbsentVolumes } from "./absent-volumes.ts";
 import { findAddedGroups } from "./added-groups.ts";
@@ -297,6 +297,7 @@ export class ContainerRuntime {
       cwd: nestedSandbox ?? process.cwd,
       args: processArguments(command),
       env: [
+        ...(terminal === undefined ? [] : processEnvironment(TERMINAL_DEFAULTS)),
         ...process.env,
         ...processEnvironment(environment),
         ...preservedVariables,

@@ -95,7 +95,10 @@ function Views({
       {tab === "resources" && ifPermitted("usage", <Usage live={usage} />)}
       {/* It stays mounted, so that a look at the logs does not end the shell. */}
       <div hidden={tab !== "terminal"}>
-        {ifPermitted("terminal", <TaskTerminal launchId={launchId} isRunning={isRunning} />)}
+        {ifPermitted(
+          "terminal",
+          <TaskTerminal launchId={launchId} isRunning={isRunning} isShown={tab === "terminal"} />,
+        )}
       </div>
     </>
   );

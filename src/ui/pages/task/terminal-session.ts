@@ -19,6 +19,7 @@ export async function runShell(
   const signal = AbortSignal.any([outer, own.signal]);
   let [session, offset, lostAt] = ["", 0, undefined as number | undefined];
   const close = (): void => void taskRequest({ launchId, operation: "close", session }, { keepalive: true }).catch(() => {});
+  const startInput = collectInput(launchId, terminal, signal, (error) => own.abort(error));
   try {
     for (; ; await pause()) {
       const call: TaskRequest =
@@ -29,7 +30,7 @@ export async function runShell(
         for await (const record of taskRecords(call, signal)) {
           if (record.type === "end") return record.status;
           if (record.type === "session") {
-            if (session === "") forwardInput(launchId, (session = record.id), terminal, signal, (error) => own.abort(error));
+            if (session === "") startInput((session = record.id));
             addEventListener("pagehide", close, { signal });
             lostAt = undefined;
             onConnection(true);
@@ -54,14 +55,18 @@ export async function runShell(
   }
 }
 
-/** One request at a time keeps the input in order, and it is repeated until it succeeds or is refused, or the signal aborts. */
-function forwardInput(launchId: string, session: string, terminal: Terminal, signal: AbortSignal, onRefused: (error: Error) => void): void {
+/**
+ * Collects what is typed, and forwards it once the returned function is called with the session. One request at a time keeps the input
+ * in order, and it is repeated until it succeeds or is refused, or the signal aborts.
+ */
+function collectInput(launchId: string, terminal: Terminal, signal: AbortSignal, onRefused: (error: Error) => void): (session: string) => void {
+  let session = "";
   let pending: Uint8Array<ArrayBuffer> = new Uint8Array();
   // The size may have changed while the shell was starting.
   let [offset, isResized, isSending] = [0, true, false];
 
   async function send(): Promise<void> {
-    if (isSending) return;
+    if (isSending || session === "") return;
     isSending = true;
     while (!signal.aborted && (isResized || pending.length > 0)) {
       const body = pending.slice(0, isResized ? 0 : MAX_INPUT_BYTES);
@@ -90,5 +95,8 @@ function forwardInput(launchId: string, session: string, terminal: Terminal, sig
     terminal.onResize(() => ((isResized = true), void send())),
   ];
   signal.addEventListener("abort", () => listeners.forEach((listener) => listener.dispose()));
-  void send();
+  return (id) => {
+    session = id;
+    void send();
+  };
 }

@@ -1,10 +1,11 @@
 /** A shell in a task's environment, as with `mesarch task exec -it`. It starts only when the user asks, never from a link. */
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Badge, Notice, type Tone } from "../../components/badge.tsx";
 import { Card } from "../../components/page.tsx";
 import { Empty } from "../../components/states.tsx";
 import { loadChunk } from "../../data/chunks.ts";
+import { useLive } from "../../data/use-live.ts";
 import type { Screen } from "./terminal-screen.ts";
 import { runShell } from "./terminal-session.ts";
 
@@ -21,9 +22,11 @@ const BADGES = {
 export function TaskTerminal({
   launchId,
   isRunning,
+  isShown,
 }: {
   readonly launchId: string;
   readonly isRunning: boolean;
+  readonly isShown: boolean;
 }): JSX.Element {
   const [phase, setPhase] = useState<Phase>({ kind: "idle" });
   const element = useRef<HTMLDivElement>(null);
@@ -31,18 +34,19 @@ export function TaskTerminal({
   const screen = useRef<Screen | undefined>(undefined);
   const shell = useRef<AbortController | undefined>(undefined);
   useEffect(() => () => (shell.current?.abort(), screen.current?.dispose()), []);
+  // The screen's code is loaded beforehand, so that the screen gets every key that is pressed after the button.
+  const code = useLive(
+    async () =>
+      isShown ? loadChunk("terminal-screen", () => import("./terminal-screen.ts")) : undefined,
+    [isShown],
+  );
+  useLayoutEffect(() => void (phase.kind === "opening" && open()), [phase.kind]);
 
   async function open(): Promise<void> {
     const { signal } = (shell.current = new AbortController());
-    setPhase({ kind: "opening" });
     try {
-      const { openScreen } = await loadChunk(
-        "terminal-screen",
-        () => import("./terminal-screen.ts"),
-      );
-      signal.throwIfAborted();
       screen.current?.dispose();
-      const { terminal } = (screen.current = openScreen(element.current!));
+      const { terminal } = (screen.current = code.data!.openScreen(element.current!));
       // A shell needs Tab and Escape, so the keyboard leaves the terminal with another key.
       terminal.attachCustomKeyEventHandler((event) => {
         const leaves = event.key === "Tab" && event.shiftKey;
@@ -76,7 +80,8 @@ export function TaskTerminal({
           ref={button}
           type="button"
           class={isActive ? "button" : "button primary"}
-          onClick={() => (isActive ? shell.current?.abort() : void open())}
+          disabled={!isActive && code.data === undefined}
+          onClick={() => (isActive ? shell.current?.abort() : setPhase({ kind: "opening" }))}
         >
           {isActive ? "Close terminal" : "Open terminal"}
         </button>
@@ -85,6 +90,9 @@ export function TaskTerminal({
   );
   return (
     <Card title="Terminal" aside={controls}>
+      {code.data === undefined && code.error !== undefined && (
+        <Notice tone="warn">{code.error.message}</Notice>
+      )}
       {phase.kind === "idle" && (
         <Empty
           icon="task"

@@ -87,12 +87,16 @@ test("the run's limits are applied, and an infinite limit is written in the kern
   t.is(configuration({}, { spec: { limits: { memoryBytes: Infinity } } }).linux.resources.memory.limit, undefined);
 });
 
-test("PATH and TERM have defaults that the run can override", (t) => {
+test("PATH, TERM and LANG have defaults that the run can override", (t) => {
   const terminal = { rows: 24, columns: 80 };
   const usual = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
   t.deepEqual(configuration().process.env, [usual, "A=b"]);
-  t.deepEqual(configuration({}, { spec: { terminal, environment: {} } }).process.env, [usual, "TERM=xterm"]);
-  t.deepEqual(configuration({}, { spec: { terminal, environment: { PATH: "/opt", TERM: "vt100" } } }).process.env, ["PATH=/opt", "TERM=vt100"]);
+  t.deepEqual(configuration({}, { spec: { terminal, environment: {} } }).process.env, [usual, "TERM=xterm", "LANG=C.UTF-8"]);
+  t.deepEqual(configuration({}, { spec: { terminal, environment: { PATH: "/opt", TERM: "vt100" } } }).process.env, [
+    "PATH=/opt",
+    "TERM=vt100",
+    "LANG=C.UTF-8",
+  ]);
 });
 
 test("the GPUs of other runs are withheld even from a privileged container", (t) => {
