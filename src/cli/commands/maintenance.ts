@@ -14,6 +14,9 @@ import { reportImpact, serviceImpact } from "../maintenance/service-impact.ts";
 import { agentMaintenance, agentMaintenanceRow, isoTime, machines, machineState } from "../output/maintenance.ts";
 import { counted } from "../output/render.ts";
 
+/** The services framework examines this many agents in one request. */
+const MAX_EXPLAINED = 200;
+
 const windowOptions = {
   start: text({
     doc: "When the window begins: now, a duration from now such as 2h, or a time such as 2030-01-31T22:00Z",
@@ -36,7 +39,13 @@ export const define: Define = (command, io) => {
 
   const status = command.command("status").description("list the agents that are scheduled, down or draining, and what still runs on them");
   clientCommand(status).action(() =>
-    withClient(status, io, async (client) => client.list(agentMaintenance, (await client.operator.maintenance.agents()).map(agentMaintenanceRow))),
+    withClient(status, io, async (client) => {
+      const rows = (await client.operator.maintenance.agents()).map(agentMaintenanceRow);
+      await client.list(agentMaintenance, rows);
+      if (client.config.output === "json" || client.config.output === "yaml") return;
+      const waiting = rows.filter(({ drain, safe, tasks }) => drain === "draining" && safe && tasks > 0).map(({ id }) => id);
+      reportImpact(client, await serviceImpact(client, waiting.slice(0, MAX_EXPLAINED), false), "the drains wait for these services:");
+    }),
   );
 
   const add = command.command("add <hosts...>").description("schedule a maintenance window for hosts, by name or IP address; no task is killed");

@@ -102,10 +102,7 @@ export function screen(status: Status, pc: Colors, workloads: Workloads = {}): s
     ["Cluster", printable(status.clusterId)],
     ["Leader", leader],
     ["Masters", `${status.masters}`],
-    [
-      "Agents",
-      `${status.agentsIn} registered, ${status.agentsConnected} connected, ${status.agentsConfirmed} confirmed, ${status.agentsUnreachable} unreachable`,
-    ],
+    ["Agents", agentsText(status)],
     ...versionLines(status.versions),
     ["Frameworks", `${status.frameworksActive} active, ${status.frameworksKnown} known`],
     ["Tasks", tasks.length === 0 ? "none" : printable(tasks.join(", "))],
@@ -119,6 +116,14 @@ export function screen(status: Status, pc: Colors, workloads: Workloads = {}): s
     ...workloadLines(workloads, pc),
   ];
   return lines.map(([name, value]) => `${pc.bold(name.padEnd(11))} ${value}\n`).join("");
+}
+
+function agentsText({ agentsIn, agentsConnected, agentsConfirmed, agentsUnreachable, agentsDeactivated = 0, agentsDown = 0 }: Status): string {
+  return [
+    `${agentsIn} registered, ${agentsConnected} connected, ${agentsConfirmed} confirmed, ${agentsUnreachable - agentsDown} unreachable`,
+    ...(agentsDeactivated > 0 ? [`${agentsDeactivated} deactivated`] : []),
+    ...(agentsDown > 0 ? [`${agentsDown} down for maintenance`] : []),
+  ].join(", ");
 }
 
 function networkLines(settings: NonNullable<Status["network"]>["settings"]): [string, string][] {

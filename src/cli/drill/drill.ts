@@ -73,6 +73,7 @@ const ROUND_MARGIN_MS = 30_000;
 export async function runDrill(options: DrillOptions): Promise<DrillReport> {
   const { kind, operator, note, signal } = options;
   const strength = await readiness(options);
+  const agents = await usableAgents(options, strength);
   const recorder = new TimelineRecorder();
   const facts: DrillFacts = {
     kind,
@@ -87,8 +88,8 @@ export async function runDrill(options: DrillOptions): Promise<DrillReport> {
     objective_ms: options.objectiveMs,
   };
   await using canaries = await Canaries.connect(options);
-  note(`launching ${counted(options.canaries, "test task")} on ${counted(strength.agents, "agent")}`);
-  const placed = await canaries.launch(options.canaries, strength.agents, signal);
+  note(`launching ${counted(options.canaries, "test task")} on ${counted(agents, "agent")}`);
+  const placed = await canaries.launch(options.canaries, agents, signal);
   // Also when a drill before this one, or an upgrade, has just ended.
   await whenWhole(operator, strength, signal);
   await using application = await Application.watch(options.application, { operator, note, signal, now: recorder.now });
@@ -134,6 +135,20 @@ async function readiness({ kind, operator, signal }: DrillOptions): Promise<Stre
     throw new MesarchError("conflict", "there is no standby that can take over from the leader", { remedy: "See: mesarch master list" });
   }
   return strength;
+}
+
+/** Counts the agents that take new tasks. Rejects with "conflict" if there is none. */
+async function usableAgents({ operator, canaries, signal }: DrillOptions, strength: Strength): Promise<number> {
+  let count = 0;
+  for await (const page of operator.searchAgents({ states: ["active"] }, { signal })) {
+    count += page.length;
+    // Each test task can have an agent of its own, so the rest of a large cluster need not be listed.
+    if (count > canaries) return strength.agents;
+  }
+  if (count > 0) return count;
+  throw new MesarchError("conflict", "no agent can run test tasks, because each is deactivated, drained or silent", {
+    remedy: "Find one with mesarch agent list, and run mesarch agent activate.",
+  });
 }
 
 async function oneRound(options: DrillOptions, setting: Setting, round: number): Promise<RoundReport> {

@@ -6,7 +6,7 @@ import type { Attribute, Resource } from "../../wire/gen/mesos/v1/mesos.ts";
 import { printable } from "../../util/base/printable.ts";
 import { type Column, table } from "./render.ts";
 import { type TaskRow, tasks as taskKind } from "./tasks.ts";
-import { type AgentRow, agentRow } from "./views.ts";
+import { type AgentRow, agentRow, agentStateText } from "./views.ts";
 
 export interface AgentDescription extends AgentRow {
   readonly httpPort: number | undefined;
@@ -59,7 +59,7 @@ export function agentText(agent: AgentDescription, isWide: boolean): string {
   const facts: readonly (readonly [label: string, value: string | number | undefined])[] = [
     ["Agent", agent.id],
     ["Host", agent.hostname],
-    ["State", [agent.state, ...(agent.active ? [] : ["inactive"]), ...agent.maintenance].join(", ")],
+    ["State", agentStateText(agent)],
     ["Version", agent.version],
     ["Address", agent.address],
     ["HTTP port", agent.httpPort],

@@ -1,4 +1,5 @@
 /** Tables and progress lines for maintenance and draining. */
+import { type WindowPhase, windowPhase } from "../../core/model/machines.ts";
 import { printable } from "../../util/base/printable.ts";
 import { timeWindowOf } from "../../sdk/operator/maintenance.ts";
 import type { AgentMaintenance, FrameworkMaintenance } from "../../wire/gen/mesarch/v1/maintenance.ts";
@@ -19,7 +20,7 @@ export const machines: Kind<MachineRow> = {
   columns: [
     { header: "HOST", value: (row) => row.hostname },
     { header: "IP", value: (row) => row.ip },
-    { header: "STATE", value: (row) => row.state },
+    { header: "STATE", value: ({ state, start, durationMs }) => (state === "down" ? state : windowPhase(Date.parse(start), durationMs, Date.now())) },
     { header: "START", value: (row) => row.start },
     { header: "DURATION", value: ({ durationMs }) => (durationMs === undefined ? "no end" : age(durationMs)) },
   ],
@@ -30,6 +31,8 @@ export interface AgentMaintenanceRow {
   readonly hostname: string;
   readonly connection: string;
   readonly machine: "scheduled" | "down" | "";
+  /** Empty without a window, or if the deadline of a drain comes before it. */
+  readonly window: WindowPhase | "";
   readonly drain: "draining" | "drained" | "";
   readonly markGone: boolean;
   readonly safe: boolean;
@@ -45,16 +48,19 @@ export interface AgentMaintenanceRow {
 
 export function agentMaintenanceRow(agent: AgentMaintenance): AgentMaintenanceRow {
   const { agentId, hostname, connection, machine, drain, unavailability, tasks, executors, pendingOperations, frameworks } = agent;
+  const from = unavailability && timeWindowOf(unavailability);
+  const isWindow = from !== undefined && machine !== undefined && from.start.getTime() !== drain?.deadlineMs;
   return {
     id: agentId,
     hostname,
     connection,
     machine: machine === undefined ? "" : machineState(machine.down),
+    window: isWindow ? windowPhase(from.start.getTime(), from.durationMs, Date.now()) : "",
     drain: drain === undefined ? "" : drainState(drain.drained),
     markGone: drain?.markGone === true,
     safe: drain?.safe !== undefined,
     held: agent.isHeld === true,
-    unavailableFrom: unavailability === undefined ? "" : isoTime(timeWindowOf(unavailability).start),
+    unavailableFrom: from === undefined ? "" : isoTime(from.start),
     tasks,
     executors,
     pendingOperations,
@@ -67,8 +73,12 @@ export const agentMaintenance: Kind<AgentMaintenanceRow> = {
   columns: [
     { header: "AGENT", value: (row) => row.id },
     { header: "HOST", value: (row) => row.hostname },
-    { header: "STATE", value: (row) => [row.machine, row.drain, row.safe && "safe", row.held && "held"].filter(Boolean).join(", ") },
-    { header: "UNAVAILABLE FROM", value: (row) => row.unavailableFrom },
+    {
+      header: "STATE",
+      value: (row) =>
+        [(row.machine === "scheduled" && row.window) || row.machine, row.drain, row.safe && "safe", row.held && "held"].filter(Boolean).join(", "),
+    },
+    { header: "WINDOW OR DEADLINE", value: (row) => row.unavailableFrom },
     { header: "TASKS", value: (row) => row.tasks, align: "right" },
     { header: "FRAMEWORKS", value: (row) => row.frameworks.map(({ name, response }) => `${name} (${response})`).join(", ") },
     { header: "CONNECTION", value: (row) => row.connection, wide: true },

@@ -76,12 +76,18 @@ export function agentRow(view: AgentView): AgentRow {
   };
 }
 
+/** An agent that is down for maintenance is unreachable as planned, so that is left out. */
+export function agentStateText({ state, silence, active, maintenance }: AgentRow): string {
+  const connection = silence === "diskFailed" ? "disk failed" : silence || state;
+  return [...(maintenance.includes("down") ? [] : [connection]), ...(active ? [] : ["inactive"]), ...maintenance].join(", ");
+}
+
 export const agents: Kind<AgentRow> = {
   name: "Agent",
   columns: [
     { header: "ID", value: (row) => row.id },
     { header: "HOST", value: (row) => row.hostname },
-    { header: "STATE", value: (row) => [row.silence === "diskFailed" ? "disk failed" : row.silence || row.state, ...(row.active ? [] : ["inactive"]), ...row.maintenance].join(", ") },
+    { header: "STATE", value: agentStateText },
     { header: "TASKS", value: (row) => row.tasks, align: "right" },
     { header: "CPUS", value: (row) => `${amount(row.used, "cpus")}/${amount(row.total, "cpus")}`, align: "right" },
     { header: "MEM", value: (row) => `${amount(row.used, "mem")}/${amount(row.total, "mem")}`, align: "right" },

@@ -23,3 +23,11 @@ export function machineId({ hostname, ip }: MachineID): MachineID {
 
 /** On a task without an executor, with any value: a drain kills it only after everything else on the agent has ended (17.9). */
 export const STOPS_LAST_LABEL = "mesarch.stops_last";
+
+export type WindowPhase = "scheduled" | "in progress" | "ended";
+
+/** A window without a duration never ends. */
+export function windowPhase(startMs: number, durationMs: number | undefined, nowMs: number): WindowPhase {
+  if (nowMs < startMs) return "scheduled";
+  return nowMs < startMs + (durationMs ?? Infinity) ? "in progress" : "ended";
+}

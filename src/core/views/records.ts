@@ -17,6 +17,7 @@ import { holdsAnything } from "../registry/held-maintenance.ts";
 import type { Tables } from "../registry/tables.ts";
 import { concluded, shownState, shownStates } from "../registry/task-view.ts";
 import { agentDetails, frameworkDetails, taskDetails } from "./details.ts";
+import { downAgents } from "./down-agents.ts";
 import { faultsOf } from "./faults.ts";
 import type { LiveFacts } from "./live-facts.ts";
 import { overviewOf, readOnlyWarning, warning } from "./overview.ts";
@@ -132,6 +133,8 @@ export function statusView(tables: Tables, live?: LiveFacts, withOverview = fals
     agentsConfirmed: live?.agents.confirmed.size ?? 0,
     agentsUnreachable: tables.agents.standings.get("unreachableAt") ?? 0,
     agentsSilent: live?.hosts.silences.size,
+    agentsDeactivated: tables.agents.deactivated.size,
+    agentsDown: downAgents(tables),
     frameworksActive,
     frameworksKnown: tables.frameworks.present.size,
     versions: { masters: {}, agents: Object.fromEntries(tables.agents.versions.entries().take(MAX_VERSIONS)) },

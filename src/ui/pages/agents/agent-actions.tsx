@@ -8,7 +8,7 @@ import { type Agent, agentName } from "./agent-state.tsx";
 import { DrainFields } from "./drain-fields.tsx";
 
 export function AgentActions({ agent }: { readonly agent: Agent }): JSX.Element | null {
-  const { id: agentId, record, drainState, tasks } = agent;
+  const { id: agentId, record, drainState, tasks, connected } = agent;
   if (record?.standing?.$case === "goneAt") return null;
   const name = agentName(agent);
 
@@ -27,7 +27,7 @@ export function AgentActions({ agent }: { readonly agent: Agent }): JSX.Element 
 
   async function activate(): Promise<string> {
     await command("setAgentActive", { agentId, active: true });
-    return `${name} is active`;
+    return connected ? `${name} is active` : `${name} is activated, but it is not connected`;
   }
 
   const mayActivate = may(drainState === "drained" ? "reactivateDrained" : "reactivateAgent");
@@ -39,7 +39,10 @@ export function AgentActions({ agent }: { readonly agent: Agent }): JSX.Element 
         permitted={mayActivate && drainState !== "draining" && record?.deactivated === true}
         run={activate}
       >
-        <p>Its resources are offered to frameworks again.</p>
+        <p>
+          Its resources are offered to frameworks again
+          {!connected && " once it is connected, which it is not now"}.
+        </p>
       </Action>
       <Action
         label="Cancel drain"

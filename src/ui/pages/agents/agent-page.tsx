@@ -19,10 +19,29 @@ import { TaskList } from "../tasks/task-list.tsx";
 import { AgentActions } from "./agent-actions.tsx";
 import { type Agent, agentName, AgentState } from "./agent-state.tsx";
 
+/** A host name stands for that host's agent, or for its last one if all are gone. */
+async function findByHost(name: string, signal: AbortSignal): Promise<Agent | undefined> {
+  const { agents } = await query(
+    "listAgents",
+    { query: { search: name, sort: "hostname" } },
+    signal,
+  );
+  const ofHost = agents.filter((agent) => agentName(agent) === name);
+  const lastIn = (state: string): Agent | undefined =>
+    ofHost.findLast(({ record }) => record?.standing?.$case === state);
+  return lastIn("in") ?? lastIn("unreachableAt") ?? ofHost.at(-1);
+}
+
 async function loadAgent(id: string, signal: AbortSignal): Promise<Agent> {
-  const [agent] = (await query("listAgents", { query: { id } }, signal)).agents;
+  const agent =
+    (await query("listAgents", { query: { id } }, signal)).agents[0] ??
+    (await findByHost(id, signal));
   if (agent === undefined)
-    throw new ApiError("not-found", "not_found", "The cluster has no agent with this id.");
+    throw new ApiError(
+      "not-found",
+      "not_found",
+      "The cluster has no agent with this id or host name.",
+    );
   return agent;
 }
 
@@ -53,7 +72,7 @@ function AgentDetails({ agent }: { readonly agent: Agent }): JSX.Element {
   const [reservations, volumes] = [reservationsOf(agent), volumesOf(agent)];
   return (
     <>
-      {record?.standing?.$case === "unreachableAt" && (
+      {machineState !== "down" && record?.standing?.$case === "unreachableAt" && (
         <Notice tone="bad" title="This agent is unreachable">
           It was declared unreachable <Time ms={record.unreachableTimeMs} />. Its tasks may still be
           running. If the host is lost for good, first recover the services that have volumes on it.

@@ -23,14 +23,11 @@ export function AgentState({
 }): JSX.Element {
   const standing = record?.standing?.$case;
   if (standing === "goneAt") return <Badge>Gone</Badge>;
+  // Such an agent is unreachable as planned.
+  if (machineState === "down") return <Badge tone="info">Down for maintenance</Badge>;
   // Only a leader knows which agents are connected.
   const isUnknown = !connected && isStale.value;
-  const isActive =
-    connected &&
-    !silence &&
-    drainState === undefined &&
-    !record?.deactivated &&
-    machineState !== "down";
+  const isActive = connected && !silence && drainState === undefined && !record?.deactivated;
   return (
     <span class="row">
       {standing === "unreachableAt" ? (
@@ -46,8 +43,7 @@ export function AgentState({
       {drainState === "draining" && <Badge tone="warn">Draining</Badge>}
       {drainState === "drained" && <Badge tone="info">Drained</Badge>}
       {drainState === undefined && record?.deactivated && <Badge>Deactivated</Badge>}
-      {machineState === "scheduled" && <Badge tone="info">Maintenance scheduled</Badge>}
-      {machineState === "down" && <Badge tone="warn">Down for maintenance</Badge>}
+      {machineState === "scheduled" && <Badge tone="info">Maintenance window</Badge>}
     </span>
   );
 }

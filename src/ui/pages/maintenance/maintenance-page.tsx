@@ -17,26 +17,35 @@ import { formatEnum, formatTime } from "../../format.ts";
 import { links } from "../../links.ts";
 import {
   type AgentMaintenance,
+  deadlineOf,
   durationText,
   FrameworkResponses,
-  progressText,
+  phaseOf,
+  Progress,
   startOf,
+  windowOf,
 } from "./agent-maintenance.tsx";
 
 type Machine = Json<ScheduledMachine & Pick<MaintenanceWindow, "unavailability">>;
 
 const TONES = {
   scheduled: "info",
+  "in progress": "warn",
+  ended: "neutral",
   down: "warn",
   draining: "warn",
   drained: "info",
 } as const satisfies Record<string, Tone>;
 type State = keyof typeof TONES;
 
-const machineState = (machine: { readonly down: boolean } | undefined): State =>
-  machine?.down ? "down" : "scheduled";
-const agentState = ({ drain, machine }: AgentMaintenance): State =>
-  drain === undefined ? machineState(machine) : drain.drained ? "drained" : "draining";
+const machineState = ({ down, unavailability }: Partial<Machine>): State =>
+  down ? "down" : phaseOf(unavailability);
+const agentState = ({ drain, machine, unavailability }: AgentMaintenance): State =>
+  drain === undefined || machine?.down
+    ? machineState({ ...machine, unavailability })
+    : drain.drained
+      ? "drained"
+      : "draining";
 const badge = (state: State): JSX.Element => <Badge tone={TONES[state]}>{formatEnum(state)}</Badge>;
 
 const agentColumns: readonly Column<AgentMaintenance>[] = [
@@ -49,12 +58,18 @@ const agentColumns: readonly Column<AgentMaintenance>[] = [
     ),
   },
   { header: "State", id: "state", sortBy: agentState, cell: (agent) => badge(agentState(agent)) },
-  { header: "Progress", cell: progressText },
+  { header: "Progress", cell: (agent) => <Progress agent={agent} /> },
   {
-    header: "Unavailable",
+    header: "Window",
     id: "start",
-    sortBy: ({ unavailability }) => startOf(unavailability) ?? 0,
-    cell: ({ unavailability }) => <Time ms={startOf(unavailability)} />,
+    sortBy: (agent) => startOf(windowOf(agent)) ?? 0,
+    cell: (agent) => <Time ms={startOf(windowOf(agent))} />,
+  },
+  {
+    header: "Deadline for kills",
+    id: "deadline",
+    sortBy: (agent) => deadlineOf(agent) ?? 0,
+    cell: (agent) => <Time ms={deadlineOf(agent)} />,
   },
   {
     header: "Frameworks",

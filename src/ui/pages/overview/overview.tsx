@@ -49,6 +49,8 @@ export function Overview(): JSX.Element {
               <Card title="Allocated resources">
                 {Object.values(data.overview?.capacity ?? {}).some((amount) => amount > 0) ? (
                   <Capacity total={data.overview!.capacity} used={data.overview!.used} large />
+                ) : data.agentsUnreachable > 0 ? (
+                  <Empty icon="agent" title="Every agent is unreachable or down" />
                 ) : (
                   <Empty icon="agent" title="No agents">
                     Run <code>mesarch agent</code> on a host to add it.
@@ -146,6 +148,7 @@ function Figures({
     agentsIn,
     agentsConnected,
     agentsUnreachable,
+    agentsDown = 0,
     frameworksActive,
     frameworksKnown,
     tasks,
@@ -179,9 +182,19 @@ function Figures({
           href={links.agents({ state: "silent" })}
         />
         <Exception
-          count={agentsUnreachable}
+          count={agentsUnreachable - agentsDown}
           text="unreachable"
           href={links.agents({ state: "unreachable" })}
+        />
+        <Exception
+          count={agentsDown}
+          text="down for maintenance"
+          href={links.agents({ state: "maintenance" })}
+        />
+        <Exception
+          count={status.agentsDeactivated}
+          text="deactivated"
+          href={links.agents({ state: "deactivated" })}
         />
         <Exception
           count={overview?.agentsDraining}

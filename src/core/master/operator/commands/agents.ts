@@ -3,6 +3,7 @@ import { Call_Type as CallType } from "../../../../wire/gen/mesos/v1/master/mast
 import { findKey } from "../../../registry/lookup.ts";
 import * as agents from "../../agents/sessions.ts";
 import { requestReview } from "../../state/review-queue.ts";
+import { confirmedStream } from "../../state/state.ts";
 import { badRequest, type CommandEntry, done, refuse, unknownId } from "../command.ts";
 
 export const markAgentGone: CommandEntry<"markAgentGone"> = {
@@ -44,7 +45,8 @@ export const setAgentActive: CommandEntry<"setAgentActive"> = {
     const row = state.tables.agents.get(agentId);
     const mesosError = badRequest(active ? "Agent is not deactivated" : "Unknown agent");
     if (row === undefined) return unknownId("agent", agentId, mesosError);
-    const message = `agent ${agentId} ${active ? "is offered again" : "is no longer offered"}`;
+    const condition = confirmedStream(state, agentId) === undefined ? " once it is connected, which it is not now" : "";
+    const message = `agent ${agentId} ${active ? `is offered again${condition}` : "is no longer offered"}`;
     if (row.standing?.$case === "goneAt") return done(`agent ${agentId} has been marked as gone, so it is never offered again`, mesosError);
     if (active && !row.deactivated) return done(message, mesosError);
     if (active && row.drain?.drained === false) {

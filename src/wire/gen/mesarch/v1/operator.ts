@@ -515,6 +515,14 @@ export interface Status {
   agentsSilent?:
     | number
     | undefined;
+  /** Registered agents that are deactivated, and have no drain. This and the next are absent in the responses of release 0.9.0. */
+  agentsDeactivated?:
+    | number
+    | undefined;
+  /** Those of the unreachable agents whose machines are down for maintenance. */
+  agentsDown?:
+    | number
+    | undefined;
   /** Absent in the response of a master that does not know the cluster network. */
   network?:
     | NetworkStatus
@@ -4188,6 +4196,8 @@ function createBaseStatus(): Status {
     registryFormat: undefined,
     tenantUser: undefined,
     agentsSilent: undefined,
+    agentsDeactivated: undefined,
+    agentsDown: undefined,
     network: undefined,
     backups: undefined,
     missingMasters: undefined,
@@ -4270,6 +4280,12 @@ export const Status: MessageFns<Status> = {
     }
     if (message.agentsSilent !== undefined) {
       writer.uint32(1056).uint32(message.agentsSilent);
+    }
+    if (message.agentsDeactivated !== undefined) {
+      writer.uint32(1064).uint32(message.agentsDeactivated);
+    }
+    if (message.agentsDown !== undefined) {
+      writer.uint32(1072).uint32(message.agentsDown);
     }
     if (message.network !== undefined) {
       NetworkStatus.encode(message.network, writer.uint32(1122).fork()).join();
@@ -4425,6 +4441,16 @@ export const Status: MessageFns<Status> = {
             message.agentsSilent = reader.uint32();
             continue;
           }
+          case 133: {
+            if (tag !== 1064) break;
+            message.agentsDeactivated = reader.uint32();
+            continue;
+          }
+          case 134: {
+            if (tag !== 1072) break;
+            message.agentsDown = reader.uint32();
+            continue;
+          }
           case 140: {
             if (tag !== 1122) break;
             message.network = NetworkStatus.decode(reader, reader.uint32());
@@ -4508,6 +4534,8 @@ export const Status: MessageFns<Status> = {
     message.registryFormat = object.registryFormat ?? undefined;
     message.tenantUser = object.tenantUser ?? undefined;
     message.agentsSilent = object.agentsSilent ?? undefined;
+    message.agentsDeactivated = object.agentsDeactivated ?? undefined;
+    message.agentsDown = object.agentsDown ?? undefined;
     message.network = (object.network !== undefined && object.network !== null)
       ? NetworkStatus.fromPartial(object.network)
       : undefined;
