@@ -3,7 +3,8 @@
 /** Stands for a value that is absent. */
 export const NONE = "–";
 
-const numbers = new Intl.NumberFormat("en-US", { maximumFractionDigits: 2 });
+/** Resources are counted in thousandths, and a weight may be smaller still. */
+const numbers = new Intl.NumberFormat("en-US", { maximumFractionDigits: 3, maximumSignificantDigits: 6, roundingPriority: "morePrecision" });
 
 export function formatNumber(value: number): string {
   return numbers.format(value);

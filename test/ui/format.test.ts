@@ -1,10 +1,24 @@
 import test from "ava";
-import { formatAmount, formatDuration, formatEnum, formatMeasured, formatRelative, formatSize, formatTime, NONE } from "../../src/ui/format.ts";
+import {
+  formatAmount,
+  formatDuration,
+  formatEnum,
+  formatMeasured,
+  formatNumber,
+  formatRelative,
+  formatSize,
+  formatTime,
+  NONE,
+} from "../../src/ui/format.ts";
 import { links } from "../../src/ui/links.ts";
 
 test("sizes use the largest binary unit, and memory is counted in mebibytes", (t) => {
   t.deepEqual([0, 1023, 1536, 150 * 2 ** 20, 2 ** 62].map(formatSize), ["0 B", "1023 B", "1.5 KiB", "150 MiB", "4096 PiB"]);
   t.deepEqual([formatAmount("mem", 2048), formatAmount("cpus", 0.1 + 0.2), formatAmount("cpus", 1200)], ["2 GiB", "0.3", "1,200"]);
+});
+
+test("a small weight or amount keeps its digits", (t) => {
+  t.deepEqual([0.004, 0.005, 0.00025, 1234.567, 3 * 0.1].map(formatNumber), ["0.004", "0.005", "0.00025", "1,234.567", "0.3"]);
 });
 
 test("durations show their two largest units", (t) => {

@@ -1,6 +1,16 @@
 import test from "ava";
 import * as fc from "fast-check";
-import { BLOCK_LENGTH, LogText, matchingLines, MAX_BLOCKS, visibleName, visibleText, withoutColours } from "../../src/ui/pages/task/log-text.ts";
+import {
+  BLOCK_LENGTH,
+  LogText,
+  matchingLines,
+  MAX_BLOCKS,
+  visibleName,
+  visibleText,
+  wholeCharacters,
+  withoutColours,
+} from "../../src/ui/pages/task/log-text.ts";
+import { LineReader } from "../../src/ui/pages/services/merged-log.ts";
 import { runs } from "../support/property-runs.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -24,7 +34,7 @@ test("the text is the same however its bytes are split into chunks, and however 
       log.append(data.subarray(start, at), start, false);
     }
     log.flush();
-    t.is(shown(log), visibleText(new TextDecoder().decode(data)));
+    t.is(shown(log), visibleText(new TextDecoder().decode(data).replace(/\r+\n?/g, "\n")));
   });
   await fc.assert(property, runs(200));
 });
@@ -54,4 +64,28 @@ test("blocks end with whole lines, so that a filter finds each of them", (t) => 
   log.append(bytes(Array.from({ length: 3_000 }, (_, i) => `Line ${i}\n`).join("")), 0, false);
   t.true(log.blocks.length > 1 && log.blocks.every(({ text }) => text.endsWith("\n")));
   t.is(log.blocks.map(({ text }) => matchingLines(text, "line 2999")).join(""), "Line 2999\n");
+});
+
+test("each step of a progress display is a line of a merged log", (t) => {
+  const reader = new LineReader();
+  t.deepEqual([reader.read(bytes("10%\r20%\r"), 0), reader.read(bytes("\ndone\r\r\n"), 8)], [["10%"], ["20%", "done"]]);
+});
+
+test("the parts of a file have whole characters, and lose none, in both directions", (t) => {
+  const text = "aé€😀".repeat(4);
+  const file = bytes(text);
+  const partAt = (offset: number, length: number) => {
+    const part = file.subarray(offset, offset + length);
+    const { from, to } = wholeCharacters(part, offset === 0, offset + length >= file.length);
+    return { start: offset + from, end: offset + to, text: new TextDecoder().decode(part.subarray(from, to)) };
+  };
+  for (let length = 4; length < 12; length++) {
+    let [forwards, backwards] = ["", ""];
+    for (let end = 0; end < file.length; end = partAt(end, length).end) forwards += partAt(end, length).text;
+    for (let start = file.length; start > 0;) {
+      const part = partAt(Math.max(0, start - length), Math.min(start, length));
+      [backwards, start] = [part.text + backwards, part.start];
+    }
+    t.deepEqual([forwards, backwards], [text, text]);
+  }
 });

@@ -364,7 +364,7 @@ export interface InstanceView {
   /** The task's own addresses, as its agent reports them. */
   readonly addresses: readonly string[];
   readonly ports: readonly InstancePort[];
-  /** How many earlier instances of its index have ended unexpectedly. Absent in the responses of release 0.2.0. */
+  /** How many earlier instances of its index and run version have ended unexpectedly. Absent in the responses of release 0.2.0. */
   readonly restarts?: number;
   readonly stagedAt: number | undefined;
   readonly startedAt: number | undefined;

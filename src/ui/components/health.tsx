@@ -7,6 +7,8 @@ import type { Filter } from "./list.tsx";
 
 interface HealthProps {
   readonly health: Health;
+  /** A job in the state `suspended` is called paused, as its action is. */
+  readonly isJob?: boolean;
 }
 
 export const HEALTH_TONES: Readonly<Record<HealthState, Tone>> = {
@@ -20,24 +22,28 @@ export const HEALTH_TONES: Readonly<Record<HealthState, Tone>> = {
   suspended: "neutral",
 };
 
-export const HEALTH_FILTER: Filter<unknown> = {
-  id: "health",
-  label: "Health",
-  options: {
-    unhealthy: "Needs attention",
-    ...Object.fromEntries(Object.keys(HEALTH_TONES).map((state) => [state, formatEnum(state)])),
-  },
-};
+function titleOf(state: string, isJob = false): string {
+  return isJob && state === "suspended" ? "Paused" : formatEnum(state);
+}
 
-export function HealthBadge({ health }: HealthProps): JSX.Element {
-  return <Badge tone={HEALTH_TONES[health.state]}>{formatEnum(health.state)}</Badge>;
+export function healthFilter({ isJob }: Pick<HealthProps, "isJob"> = {}): Filter<unknown> {
+  const states = Object.keys(HEALTH_TONES).map((state) => [state, titleOf(state, isJob)]);
+  return {
+    id: "health",
+    label: "Health",
+    options: { unhealthy: "Needs attention", ...Object.fromEntries(states) },
+  };
+}
+
+export function HealthBadge({ health, isJob }: HealthProps): JSX.Element {
+  return <Badge tone={HEALTH_TONES[health.state]}>{titleOf(health.state, isJob)}</Badge>;
 }
 
 /** The state, with its whole reason if it is unhealthy. */
-export function HealthCell({ health }: HealthProps): JSX.Element {
+export function HealthCell({ health, isJob }: HealthProps): JSX.Element {
   return (
     <>
-      <HealthBadge health={health} />
+      <HealthBadge health={health} isJob={isJob} />
       {isUnhealthy(health.state) && <small class="reason">{health.reason}</small>}
     </>
   );

@@ -117,7 +117,7 @@ export async function readFramework<T>(name: FrameworkName, path: string, signal
 /** Sends a command once. */
 export function commandFramework<T>(
   name: FrameworkName,
-  method: "POST" | "PUT",
+  method: "POST" | "PUT" | "DELETE",
   path: string,
   headers: Record<string, string> = {},
   body?: string,

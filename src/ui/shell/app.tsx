@@ -11,6 +11,7 @@ import { LoginPage } from "../login/login-page.tsx";
 import { info, notice, state } from "../login/session.ts";
 import { ConnectionBanner } from "./connection-status.tsx";
 import { routes } from "./routes.ts";
+import { Shortcuts } from "./shortcuts.tsx";
 import { Sidebar } from "./sidebar.tsx";
 
 export function App(): JSX.Element {
@@ -49,6 +50,7 @@ function Shell(): JSX.Element {
         <ConnectionBanner />
         <CurrentPage key={path} path={path} />
       </main>
+      <Shortcuts />
       <Toasts />
     </div>
   );

@@ -1,5 +1,6 @@
+import { signal } from "@preact/signals";
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { useLocation } from "preact-iso/router";
 import { Dialog } from "../components/dialog.tsx";
 import { Facts } from "../components/page.tsx";
@@ -8,10 +9,20 @@ import { navigation } from "./routes.ts";
 
 const items = navigation.flatMap((group) => group.items);
 
-/** Handles the keyboard shortcuts, and renders the button that lists them. */
-export function Shortcuts(): JSX.Element {
+const isListOpen = signal(false);
+const setOpen = (isOpen: boolean): void => void (isListOpen.value = isOpen);
+
+export function ShortcutsButton(): JSX.Element {
+  return (
+    <button type="button" class="button small" aria-haspopup="dialog" onClick={() => setOpen(true)}>
+      Keyboard shortcuts
+    </button>
+  );
+}
+
+/** Handles the keyboard shortcuts, and lists them on request. It must not be inside a part that a narrow window hides. */
+export function Shortcuts(): JSX.Element | null {
   const { route } = useLocation();
-  const [isOpen, setOpen] = useState(false);
   useEffect(() => {
     let previous = "";
     function onKeyDown(event: KeyboardEvent): void {
@@ -38,32 +49,21 @@ export function Shortcuts(): JSX.Element {
       ))}
     </span>
   );
+  if (!isListOpen.value) return null;
   return (
-    <>
-      <button
-        type="button"
-        class="button small"
-        aria-haspopup="dialog"
-        onClick={() => setOpen(true)}
-      >
-        Keyboard shortcuts
-      </button>
-      {isOpen && (
-        <Dialog title="Keyboard shortcuts" onClose={() => setOpen(false)}>
-          <Facts
-            facts={[
-              ["Search", keys("/")],
-              ...items.map(({ title, key }) => [title, keys("g", key)] as const),
-              ["This list", keys("?")],
-            ]}
-          />
-          <div class="row dialog-buttons">
-            <button type="button" class="button" onClick={() => setOpen(false)}>
-              Close
-            </button>
-          </div>
-        </Dialog>
-      )}
-    </>
+    <Dialog title="Keyboard shortcuts" onClose={() => setOpen(false)}>
+      <Facts
+        facts={[
+          ["Search", keys("/")],
+          ...items.map(({ title, key }) => [title, keys("g", key)] as const),
+          ["This list", keys("?")],
+        ]}
+      />
+      <div class="row dialog-buttons">
+        <button type="button" class="button" onClick={() => setOpen(false)}>
+          Close
+        </button>
+      </div>
+    </Dialog>
   );
 }

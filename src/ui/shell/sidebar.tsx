@@ -6,7 +6,7 @@ import { links, ROOT } from "../links.ts";
 import { Account } from "./account.tsx";
 import { ConnectionStatus } from "./connection-status.tsx";
 import { navigation } from "./routes.ts";
-import { Shortcuts } from "./shortcuts.tsx";
+import { ShortcutsButton } from "./shortcuts.tsx";
 import { ThemeSelect } from "./theme.tsx";
 
 /** The navigation. In a narrow window it folds into a menu. */
@@ -55,7 +55,7 @@ export function Sidebar(): JSX.Element {
         <ConnectionStatus />
         <Account />
         <ThemeSelect />
-        <Shortcuts />
+        <ShortcutsButton />
       </div>
     </header>
   );

@@ -123,6 +123,36 @@ test.serial.skipIf(Chromium.missing)("the leader steps down after a confirmation
   t.deepEqual(await tab.accessibilityViolations(), []);
 });
 
+test.serial.skipIf(Chromium.missing)("all figures of Leadership cover the chosen time, and selecting a failover keeps the filters", async (t) => {
+  const { leader } = await roles();
+  const tab = await ui.open(t, "/leadership?range=10m&cause=handover", { master: leader });
+  const { page } = tab;
+  const figures = async () => {
+    const names = ["Failovers", "Median gap", "Longest gap", "Availability"];
+    return Promise.all(names.map((name) => page.getByRole("group", { name, exact: true }).locator(".stat-value").innerText()));
+  };
+  await tab.confirm("Step down");
+  await rowsOf(tab, `${leader.name} →`).first().getByRole("link").click();
+  t.regex(page.url(), /\?range=10m&cause=handover&failover=\d+$/);
+  await eventually("the handover's figures", async () => /^[1-9]\d*,.*s,.*s,\d\d?(\.\d+)? %$/.test(String(await figures())));
+
+  await page.clock.setFixedTime(Date.now() + 1_800_000);
+  await eventually("ten minutes without a failover", async () => String(await figures()) === "0,–,–,100 %");
+  await page.getByLabel("Time range").selectOption("Last hour");
+  await eventually("the hour's failovers", async () => !(await figures()).some((figure) => ["0", "–", "100 %"].includes(figure)));
+});
+
+test.serial.skipIf(Chromium.missing)("a drill is refused by its check while every agent is deactivated", async (t) => {
+  const { operator } = ui.cluster;
+  const [agent] = await operator.agents();
+  await operator.setAgentActive(agent!.id, false);
+  t.teardown(() => operator.setAgentActive(agent!.id, true).then(() => {}));
+  const tab = await ui.open(t, "/drills");
+  await tab.confirm("Run handover drill");
+  await tab.shows("No agent can run test tasks");
+  t.is(await tab.page.getByText("Launching").count(), 0);
+});
+
 test.serial.skipIf(Chromium.missing)("a crash drill that is started on the leader's own page runs to its report", async (t) => {
   const { leader } = await roles();
   const tab = await ui.open(t, "/drills", { master: leader });
@@ -162,11 +192,10 @@ test.serial.skipIf(Chromium.missing)("a master runs one drill at a time, never a
   t.is(await refusal(standby, "{"), "the body is not valid JSON");
   t.regex(await refusal(standby, handover, "text/plain"), /application\/json/);
 
-  // With its only agent deactivated, the drill waits for room for its canaries.
+  // With this quota, the drill waits for room for its canaries.
   const { operator } = ui.cluster;
-  const [agent] = await operator.agents();
-  await operator.setAgentActive(agent!.id, false);
-  t.teardown(() => operator.setAgentActive(agent!.id, true).then(() => {}));
+  await operator.setQuota("hoarder", { guarantees: { cpus: 4 }, limits: {} });
+  t.teardown(() => operator.setQuota("hoarder", { guarantees: {}, limits: {} }).then(() => {}));
   const running = await post(standby, handover);
   const drills = async () =>
     (await operator.frameworks()).filter(({ record }) => record?.info?.name === "mesarch drill" && record.standing?.$case !== "removedAt");

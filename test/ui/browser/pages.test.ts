@@ -101,7 +101,7 @@ test.serial.skipIf(Chromium.missing)("each page of an empty cluster explains how
 async function openReport(t, report, options = {}) {
   await ui.cluster.operator.call({ $case: "storeDrillReport", value: { json: JSON.stringify(report) } });
   const tab = await ui.open(t, "/drills", options);
-  await rowsOf(tab, report.name).getByRole("button", { name: "Show" }).click();
+  await rowsOf(tab, report.name).getByRole("link", { name: "Show" }).click();
   await tab.shows(`Report ${report.id}`);
   return tab;
 }
@@ -147,6 +147,7 @@ test.serial.skipIf(Chromium.missing)("a drill without an effect says so beside i
 test.serial.skipIf(Chromium.missing)("a drill's report of release 0.7.0 is shown without a timeline", async (t) => {
   const tab = await openReport(t, sampleReport("old", [{}], { name: "of an earlier release", version: "0.7.0" }));
   await tab.shows("0 lost, 0 killed, 0 restarted, 0 duplicated");
+  await tab.page.reload();
   await tab.shows("The services were not compared.");
   t.is(await tab.page.getByRole("group", { name: "Timeline of the drill" }).count(), 0);
   t.is(await tab.page.getByText("Held: no effect").count(), 0);
@@ -156,7 +157,11 @@ test.serial.skipIf(Chromium.missing)("an address that leads nowhere shows a mess
   const tab = await ui.open(t, "/nowhere");
   await tab.shows("There is no page at this address");
   await tab.page.goto("/ui/agents/unknown");
-  await tab.shows("The cluster has no agent with this id.");
+  await tab.shows("The cluster has no agent with this id or host name.");
+  await tab.page.goto("/ui/drills?report=unknown");
+  await tab.shows("Report unknown was not found");
+  await tab.page.goto("/ui/leadership?failover=99");
+  await tab.shows("Failover 99 was not found");
   await tab.page.goto("/ui/tasks?sort=nonsense");
   await tab.shows("This could not be loaded");
   t.pass();
@@ -259,6 +264,27 @@ test.serial.skipIf(Chromium.missing)("each page shows its objects and hostile te
   await rowsOf(tab, ID_MARKUP).getByRole("link").click();
   await rowsOf(tab, MARKUP, "Running").waitFor();
   t.is(await rowsOf(tab).count(), 1);
+});
+
+test.serial.skipIf(Chromium.missing)("small weights and reservations keep their digits, and Roles is a table on a laptop", async (t) => {
+  const { plainId } = await filledCluster();
+  await run("weight", "set", "tiny", "0.004");
+  await run("reserve", plainId, "cpus:0.005;mem:1500", "--role=tiny");
+  await ui.cluster.operator.setQuota("tiny", { guarantees: { cpus: 0.005, mem: 1500 }, limits: { cpus: 0.125, mem: 1800, disk: 1800 } });
+  const tab = await ui.open(t, "/roles", { viewport: { width: 1280, height: 800 } });
+  t.regex(await rowsOf(tab, "tiny").innerText(), /\b0\.004\s.*CPU\s0\.005\s/s);
+  await tab.page.evaluate(`document.documentElement.style.setProperty("--font", "DejaVu Sans, monospace")`);
+  await tab.page.evaluate("new Promise(requestAnimationFrame).then(() => new Promise(requestAnimationFrame))");
+  t.not(await tab.page.locator(".table-scroll").getAttribute("data-layout"), "stacked");
+});
+
+test.serial.skipIf(Chromium.missing)("the list of shortcuts is visible in a narrow window", async (t) => {
+  const { page } = await ui.open(t, "/", { viewport: { width: 700, height: 800 } });
+  await page.keyboard.press("?");
+  await page.getByRole("dialog", { name: "Keyboard shortcuts" }).getByRole("button", { name: "Close" }).click();
+  await page.getByRole("button", { name: "Menu" }).click();
+  await page.getByRole("button", { name: "Keyboard shortcuts" }).click();
+  await t.notThrowsAsync(page.getByRole("dialog").waitFor());
 });
 
 test.serial.skipIf(Chromium.missing)("a framework's page explains why it gets no offers", async (t) => {

@@ -93,7 +93,7 @@ test.serial.skipIf(Chromium.missing)("an admin runs a drill with the rights of t
 
   const viewer = await openAs(t, "viewer", "victor");
   await navigate(viewer, "Drills");
-  await viewer.page.getByRole("table", { name: "reports" }).getByRole("button", { name: "Show" }).click();
+  await viewer.page.getByRole("table", { name: "reports" }).getByRole("link", { name: "Show" }).click();
   await viewer.shows("0 lost, 0 killed, 0 restarted, 0 duplicated");
   t.deepEqual(await viewer.accessibilityViolations(), []);
 });

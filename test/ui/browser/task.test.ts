@@ -5,6 +5,8 @@ import { join } from "node:path";
 import test from "ava";
 import { workPaths } from "../../../src/agent/checkpoint/paths.ts";
 import { commandTask } from "../../../src/sdk/index.ts";
+import { buildImage, makeLayer, missingPrerequisite, TestRegistry } from "../../agent/images/image-world.ts";
+import { Runc } from "../../support/hosts/host-programs.ts";
 import { eventually } from "../../support/time/eventually.ts";
 import { Chromium } from "../chromium.ts";
 import { browserTenants, follow, HOSTILE, statusOf, TASK_USER } from "../tenants.ts";
@@ -12,6 +14,7 @@ import { browserTenants, follow, HOSTILE, statusOf, TASK_USER } from "../tenants
 const inBrowser = test.serial.skipIf(Chromium.missing);
 /** The task copies this file to its stdout, so a test decides what it prints and when. */
 const ECHO = "touch text; exec tail -c +1 -f text";
+const Images = { missing: Chromium.missing ?? Runc.missing ?? missingPrerequisite };
 let site;
 let scheduler;
 let web;
@@ -132,6 +135,96 @@ inBrowser("a terminal runs a shell as the task's user, follows the window's size
   await page.keyboard.press("Enter");
   await tab.shows("The terminal was closed.");
   await eventually("the shell's end", () => !existsSync(`/proc/${pid}`));
+});
+
+/** Opens a terminal, and returns a function that waits for a line on its screen. */
+async function openTerminal({ page }) {
+  await page.getByRole("button", { name: "Open terminal" }).click();
+  return (line: string) =>
+    page
+      .locator(".xterm-rows > div")
+      .filter({ hasText: new RegExp(`^${line}\\s*$`) })
+      .waitFor();
+}
+
+/** Playwright types other characters than ASCII without key events, so that xterm.js ignores them. */
+async function pressKeys({ page }, text: string): Promise<void> {
+  const session = await page.context().newCDPSession(page);
+  for (const key of text) {
+    if (key <= "~") await page.keyboard.type(key);
+    else for (const type of ["keyDown", "keyUp"]) await session.send("Input.dispatchKeyEvent", { type, key, text: key });
+  }
+}
+
+inBrowser("a terminal takes `ü` as a letter, whatever the task's locale is", async (t) => {
+  await launch("ascii", "exec sleep 600", { env: { LC_ALL: "C" } });
+  for (const id of ["web", "ascii"]) {
+    const tab = await site.open(t, "bob", `tasks/${id}?tab=terminal`);
+    const shown = await openTerminal(tab);
+    await pressKeys(tab, "echo old$((1+1))\n");
+    await shown("old2");
+    await pressKeys(tab, "echo Müller é\n");
+    await t.notThrowsAsync(shown("Müller é"));
+  }
+});
+
+inBrowser("all keys that are typed while a terminal connects arrive", async (t) => {
+  const tab = await site.open(t, "bob", "tasks/web?tab=terminal");
+  const typed = Promise.withResolvers<void>();
+  await tab.page.route(/\/terminal\?/, (route) => typed.promise.then(() => route.continue()), { times: 1 });
+  const shown = await openTerminal(tab);
+  await tab.page.keyboard.type("echo all of ");
+  await tab.shows("Connecting");
+  typed.resolve();
+  await tab.shows("Connected");
+  await tab.page.keyboard.type("it\n");
+  await t.notThrowsAsync(shown("all of it"));
+});
+
+inBrowser("a long file name is shown whole, a page of a file splits no character, and a progress display has lines", async (t) => {
+  const name = `${"report-of-the-quarter-".repeat(3)}final.txt`;
+  writeFileSync(join(web.sandbox, name), `${"a".repeat(65_535)}üb`, { mode: 0o644 });
+  const tab = await site.open(t, "bob", "tasks/web?tab=files");
+  const { page } = tab;
+  t.true(await page.getByRole("link", { name }).evaluate((link) => link.scrollWidth <= link.clientWidth && link.clientHeight < 30));
+  t.deepEqual(await tab.clippedParts(), []);
+  await follow(tab, name);
+  const contents = page.getByRole("group", { name: "Contents" });
+  t.regex(await contents.textContent(), /^a+$/);
+  await page.getByRole("button", { name: "Next" }).click();
+  await contents.getByText("üb", { exact: true }).waitFor();
+
+  await web.print("10%\r50%\r100%\n");
+  await follow(tab, "Logs");
+  await tab.shows("100%");
+  t.true((await logOf(tab)).endsWith("10%\n50%\n100%\n"));
+});
+
+test.serial.skipIf(Images.missing)("a tenant has the terminal and the files of a task in an image, and a viewer has neither", async (t) => {
+  await using registry = await TestRegistry.start();
+  const root =
+    "chmod 755 .; mkdir bin; cp $BUSYBOX bin/busybox; for name in sh cat id sleep; do ln -s busybox bin/$name; done; echo in-the-image > mark";
+  const image = await registry.push("tools", buildImage([await makeLayer(root)], { Env: ["PATH=/bin"] }));
+  const { launchId } = await launch("boxed", `echo by-the-task > "$MESOS_SANDBOX/note"; exec sleep 600`, { mem: 64, container: { image } });
+  t.teardown(() => scheduler.kill("boxed").then(() => scheduler.until("boxed", "TASK_KILLED")));
+
+  const bob = await site.open(t, "bob", "tasks/boxed?tab=terminal");
+  const shown = await openTerminal(bob);
+  await pressKeys(bob, `echo Müller > "$MESOS_SANDBOX/typed"; echo $(cat /mark) $LANG $(($(id -u) > 0))\n`);
+  await shown("in-the-image C.UTF-8 1");
+  for (const [name, text] of Object.entries({ note: "by-the-task", typed: "Müller" })) {
+    await follow(bob, "Files");
+    await follow(bob, name);
+    await bob.page.getByRole("group", { name: "Contents" }).getByText(text).waitFor();
+  }
+
+  const vic = await site.open(t, "vic", "tasks/boxed?tab=files");
+  await vic.shows(/^Viewer 'vic' may not read .*this sandbox/);
+  await follow(vic, "Terminal");
+  await vic.shows("may not run commands beside this task");
+  t.is(await vic.page.locator("main").getByRole("button").count(), 0);
+  const url = `${site.origins[0]}/mesarch/v1/tasks/${launchId}`;
+  t.deepEqual([await statusOf(vic, "GET", `${url}/download?path=note`), await statusOf(vic, "POST", `${url}/terminal`)], [403, 403]);
 });
 
 inBrowser("a viewer sees the task but not its sandbox, and another tenant does not find it", async (t) => {

@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import type { JobSummary } from "../../../frameworks/cron/api/pages.ts";
 import { Badge } from "../../components/badge.tsx";
 import { FrameworkState } from "../../components/framework-state.tsx";
-import { HEALTH_FILTER, HealthCell } from "../../components/health.tsx";
+import { HealthCell, healthFilter } from "../../components/health.tsx";
 import { PagedList } from "../../components/list.tsx";
 import { Card, Page } from "../../components/page.tsx";
 import { Empty } from "../../components/states.tsx";
@@ -25,7 +25,7 @@ const COLUMNS: readonly Column<JobSummary>[] = [
       </a>
     ),
   },
-  { id: "health", header: "Health", cell: (job) => <HealthCell {...job} /> },
+  { id: "health", header: "Health", cell: (job) => <HealthCell {...job} isJob /> },
   { header: "Schedule", cell: (job) => <Schedule {...job} /> },
   { id: "next", header: "Next run", cell: ({ nextDueAt }) => <Time ms={nextDueAt} /> },
   {
@@ -67,7 +67,7 @@ export function JobsPage(): JSX.Element {
               list={list}
               live={live}
               columns={COLUMNS}
-              filters={[HEALTH_FILTER]}
+              filters={[healthFilter({ isJob: true })]}
               rowKey={({ name }) => name}
               empty={empty}
             />

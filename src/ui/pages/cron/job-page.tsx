@@ -1,6 +1,7 @@
 /** One cron job: its definition, and its next, current and past runs. */
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
+import { jobCommandText } from "../../../core/model/command-text.ts";
 import { isUnhealthy } from "../../../core/model/workload-health.ts";
 import type { JobReport } from "../../../frameworks/cron/api/pages.ts";
 import { Action } from "../../components/action.tsx";
@@ -13,7 +14,13 @@ import { Loaded } from "../../components/states.tsx";
 import { Time } from "../../components/time.tsx";
 import { commandFramework, pathSegment, readFramework } from "../../data/framework-api.ts";
 import { useLive } from "../../data/use-live.ts";
-import { formatAmount, formatCount, formatNumber, formatTime } from "../../format.ts";
+import {
+  formatAmount,
+  formatCount,
+  formatDuration,
+  formatNumber,
+  formatTime,
+} from "../../format.ts";
 import { pageUrl } from "../../links.ts";
 import { LastOutput } from "../task/last-output.tsx";
 import { Schedule } from "./job-status.tsx";
@@ -39,7 +46,7 @@ export function JobPage({ name }: { readonly name: string }): JSX.Element {
     <Page
       title={name}
       parent={{ title: "Cron", href: pageUrl(["cron"]) }}
-      badges={data && <HealthBadge {...data} />}
+      badges={data && <HealthBadge {...data} isJob />}
       description={data?.spec.description}
       actions={data && <Actions job={data} />}
     >
@@ -79,7 +86,7 @@ function Problem({ job: { health, runs, history } }: Props): JSX.Element | null 
   );
 }
 
-function Actions({ job: { name, may, isPaused } }: Props): JSX.Element {
+function Actions({ job: { name, may, isPaused, runs } }: Props): JSX.Element {
   const path = `jobs/${pathSegment(name)}`;
   // The key changes only after a success, so confirming again after a lost reply starts no second run.
   const key = useRef<string | undefined>(undefined);
@@ -98,8 +105,24 @@ function Actions({ job: { name, may, isPaused } }: Props): JSX.Element {
     await commandFramework("cron", "PUT", `${path}/${action}`);
     return `${name} is ${action}d.`;
   };
+  const stopRuns = async (): Promise<string> => {
+    await commandFramework("cron", "DELETE", `${path}/runs`);
+    return `The runs of ${name} are being stopped.`;
+  };
   return (
     <>
+      <Action
+        label="Stop runs"
+        title={`Stop the runs of ${name}?`}
+        permitted={may.stop && runs.length > 0}
+        danger
+        run={stopRuns}
+      >
+        <p>
+          Waiting runs are cancelled, and running ones are killed. None is retried. The schedule
+          does not change.
+        </p>
+      </Action>
       <Action
         label="Pause"
         title={`Pause ${name}?`}
@@ -141,7 +164,7 @@ function Definition({
           [
             "Command",
             <Folded>
-              <pre>{[spec.command, ...(spec.arguments ?? [])].join(" ")}</pre>
+              <pre>{jobCommandText(spec)}</pre>
             </Folded>,
           ],
           ["Image", spec.container?.image],
@@ -150,6 +173,12 @@ function Definition({
             `${formatCount(spec.cpus, "CPU")}, ${formatAmount("mem", spec.mem)} of memory`,
           ],
           ["During a run", OVERLAPS[spec.overlap]],
+          [
+            "Time limit",
+            spec.maxCompletionTime === undefined
+              ? "None"
+              : formatDuration(spec.maxCompletionTime * 1_000),
+          ],
           ["Retries", formatNumber(spec.retries)],
           ["Owner", owner.principal],
           [

@@ -1,15 +1,16 @@
 /** The reports that the cluster keeps, wherever their drills were started. */
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
 import { describeFailedShare, type DrillReport } from "../../../core/model/drill-report.ts";
 import { decodeReport } from "../../../core/model/stored-drill-report.ts";
-import { Badge } from "../../components/badge.tsx";
+import { Badge, Notice } from "../../components/badge.tsx";
 import { Card } from "../../components/page.tsx";
 import { Empty, Loaded } from "../../components/states.tsx";
 import { type Column, Table } from "../../components/table.tsx";
 import { query } from "../../data/client.ts";
+import { useList } from "../../data/use-list.ts";
 import { useLive } from "../../data/use-live.ts";
 import { formatMeasured, formatTime, NONE } from "../../format.ts";
+import { pageUrl } from "../../links.ts";
 import { NO_EFFECT, Report, Verdict, VERDICTS } from "./drill-progress.tsx";
 import { drillRun } from "./drill-run.ts";
 
@@ -59,16 +60,16 @@ function reveal(element: HTMLElement | null): void {
 
 export function StoredReports(): JSX.Element {
   const live = useLive(load, [drillRun.value?.outcome !== undefined], { keep: true });
-  const [selectedId, select] = useState<string>();
+  const selectedId = useList().filters["report"];
   const selected = live.data?.find(({ id }) => id === selectedId);
   const details: Column<DrillReport> = {
     header: "Details",
     hideHeader: true,
     align: "right",
     cell: ({ id }) => (
-      <button type="button" class="button small" onClick={() => select(id)}>
+      <a class="button small" href={pageUrl(["drills"], { report: id })}>
         Show
-      </button>
+      </a>
     ),
   };
   return (
@@ -80,6 +81,11 @@ export function StoredReports(): JSX.Element {
           </div>
           <Report report={selected} />
         </Card>
+      )}
+      {selectedId && live.data && !selected && (
+        <Notice tone="warn" title={`Report ${selectedId} was not found`}>
+          The cluster keeps only its recent reports.
+        </Notice>
       )}
       <Card title="Reports" flush>
         <Loaded live={live}>

@@ -2,23 +2,23 @@ import type { JSX } from "preact";
 import { failoverGap, gapsOf } from "../../../core/model/availability.ts";
 import { epochText, NO_EPOCH } from "../../../util/base/epoch.ts";
 import { Action } from "../../components/action.tsx";
-import { Badge } from "../../components/badge.tsx";
+import { Badge, Notice } from "../../components/badge.tsx";
 import { LocalList } from "../../components/list.tsx";
 import { Card, Page, Stat } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import type { Column } from "../../components/table.tsx";
-import { Time } from "../../components/time.tsx";
+import { now, Time } from "../../components/time.tsx";
 import { command } from "../../data/client.ts";
 import { may } from "../../data/permissions.ts";
 import { useList } from "../../data/use-list.ts";
 import type { Live } from "../../data/use-live.ts";
 import { formatCount, formatNumber, formatTime } from "../../format.ts";
-import { links } from "../../links.ts";
 import { isFailover, type Leadership, phasesOf } from "./failovers.ts";
 import { AvailabilityStat, gapText, StallsCard } from "./gaps.tsx";
 import { type Leaders, type Master, useLeaders } from "./masters.tsx";
 import { CauseBadge, CAUSES, PhaseBar, Waterfall } from "./phases.tsx";
 import { Timeline } from "./timeline.tsx";
+import { useFailoverLink } from "./use-failover-link.ts";
 
 const HISTORY_LIMIT = 200;
 const MINUTE_MS = 60_000;
@@ -64,11 +64,15 @@ function StepDown({ masters }: { readonly masters: readonly Master[] }): JSX.Ele
 
 function LeadershipDetails({ masters, history }: Leaders): JSX.Element {
   const { filters, update } = useList();
-  const selected =
-    history.find(({ number }) => String(number) === filters["failover"]) ?? history[0];
-  const gaps = history.flatMap(gapsOf).sort((a, b) => a.durationMs - b.durationMs);
+  const wanted = filters["failover"];
+  const selected = wanted ? history.find(({ number }) => String(number) === wanted) : history[0];
   const spanMs = RANGES.get(filters["range"] ?? "")?.spanMs;
-  const failovers = history.filter(isFailover);
+  const sinceMs = spanMs === undefined ? 0 : now.value - spanMs;
+  const gaps = history
+    .flatMap(gapsOf)
+    .filter(({ beganAtMs, durationMs }) => beganAtMs + durationMs >= sinceMs)
+    .sort((a, b) => a.durationMs - b.durationMs);
+  const failovers = history.filter((each) => isFailover(each) && each.electedAtMs >= sinceMs);
   const leader = masters.find(({ role }) => role === "leader");
   const range = (
     <select
@@ -110,15 +114,14 @@ function LeadershipDetails({ masters, history }: Leaders): JSX.Element {
         <AvailabilityStat history={history} spanMs={spanMs} />
       </div>
       <Card title="Timeline" aside={range}>
-        <Timeline
-          history={history}
-          masters={masters}
-          spanMs={spanMs}
-          selected={selected?.number}
-          onSelect={(number) => update({ failover: String(number) })}
-        />
+        <Timeline history={history} masters={masters} spanMs={spanMs} selected={selected?.number} />
       </Card>
       {selected && <FailoverCard leadership={selected} />}
+      {wanted && !selected && (
+        <Notice tone="warn" title={`Failover ${wanted} was not found`}>
+          This page has at most the last {HISTORY_LIMIT} leaders. Select one below.
+        </Notice>
+      )}
       <Card title="History" flush>
         <FailoverList
           label="leaders"
@@ -180,6 +183,7 @@ interface FailoverListProps {
 }
 
 export function FailoverList({ label, history, selected, empty }: FailoverListProps): JSX.Element {
+  const linkTo = useFailoverLink();
   const lengthOf = ({ phases }: Leadership): number =>
     Math.max(phases?.loadedMs ?? 0, phases?.agentsConfirmedMs ?? 0);
   const scaleMs = Math.max(0, ...history.filter(isFailover).map(lengthOf));
@@ -189,11 +193,7 @@ export function FailoverList({ label, history, selected, empty }: FailoverListPr
       id: "time",
       sortBy: ({ number }) => number,
       cell: ({ number, electedAtMs }) => (
-        <a
-          class="nowrap"
-          href={links.leadership({ failover: String(number) })}
-          onClick={() => scrollTo(0, 0)}
-        >
+        <a class="nowrap" href={linkTo(number)} onClick={() => scrollTo(0, 0)}>
           {formatTime(electedAtMs)}
         </a>
       ),

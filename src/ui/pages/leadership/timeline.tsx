@@ -2,10 +2,10 @@
 import type { JSX } from "preact";
 import { now } from "../../components/time.tsx";
 import { formatClock, formatDuration, formatTime } from "../../format.ts";
-import { links } from "../../links.ts";
 import { type Leadership, termsOf, ticksOf } from "./failovers.ts";
 import type { Master } from "./masters.tsx";
 import { CAUSES } from "./phases.tsx";
+import { useFailoverLink } from "./use-failover-link.ts";
 
 interface TimelineProps {
   /** Newest first. */
@@ -14,19 +14,13 @@ interface TimelineProps {
   /** How far back it reaches. Default: to the oldest term. */
   readonly spanMs?: number | undefined;
   readonly selected?: number | undefined;
-  readonly onSelect?: (number: number) => void;
 }
 
 const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000];
 const SPAN_MIN_MS = 10_000;
 
-export function Timeline({
-  history,
-  masters,
-  spanMs,
-  selected,
-  onSelect,
-}: TimelineProps): JSX.Element {
+export function Timeline({ history, masters, spanMs, selected }: TimelineProps): JSX.Element {
+  const linkTo = useFailoverLink();
   const hasLeader = masters.some(({ role }) => role === "leader");
   const all = termsOf(history, now.value, hasLeader);
   const endMs = all.at(-1)?.endMs ?? now.value;
@@ -88,15 +82,9 @@ export function Timeline({
                     {term.startMs >= startMs && (
                       <a
                         class={`marker tone-${CAUSES[cause]?.tone ?? "neutral"}`}
-                        href={links.leadership({ failover: String(number) })}
+                        href={linkTo(number)}
                         title={title}
                         aria-current={number === selected ? "true" : undefined}
-                        onClick={(event) => {
-                          if (onSelect === undefined) return;
-                          event.preventDefault();
-                          event.stopPropagation();
-                          onSelect(number);
-                        }}
                       />
                     )}
                   </div>

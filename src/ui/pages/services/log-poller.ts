@@ -18,6 +18,7 @@ interface Followed extends LogSource, Readonly<Record<Stream, LineReader>> {
   readonly flooded: Set<Stream>;
 }
 
+const MAX_LEFT = 50;
 const TAIL_BYTES = 8 * 1024;
 const MAX_READ_BYTES = 128 * 1024;
 /** An agent that does not respond delays the other logs by this much. */
@@ -26,11 +27,14 @@ const TIMEOUT_MS = 5_000;
 export class LogPoller {
   readonly log: MergedLog = new MergedLog();
   readonly #tasks = new Map<string, Followed>();
+  /** The last tasks that were no longer listed. If one is listed again, its log continues, and is not repeated. */
+  readonly #left: Followed[] = [];
 
   /** Reads what is new, and returns the errors by the names of their sources. A task that is no longer listed is read one last time. */
   async poll(sources: readonly LogSource[], signal: AbortSignal): Promise<Map<string, Error>> {
     for (const source of sources.filter(({ taskId }) => !this.#tasks.has(taskId))) {
-      this.#tasks.set(source.taskId, { ...source, stdout: new LineReader(), stderr: new LineReader(), flooded: new Set() });
+      const known = this.#left.find(({ taskId }) => taskId === source.taskId);
+      this.#tasks.set(source.taskId, known ?? { ...source, stdout: new LineReader(), stderr: new LineReader(), flooded: new Set() });
     }
     const errors = new Map<string, Error>();
     for (const task of this.#tasks.values()) {
@@ -44,7 +48,9 @@ export class LogPoller {
         signal.throwIfAborted();
         if (!isLast) errors.set(task.name, timeout.aborted ? new Error("Its agent does not respond.") : (error as Error));
       }
-      if (isLast) this.#tasks.delete(task.taskId);
+      if (!isLast) continue;
+      this.#tasks.delete(task.taskId);
+      if (this.#left.push(task) > MAX_LEFT) this.#left.shift();
     }
     return errors;
   }

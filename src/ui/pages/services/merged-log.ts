@@ -1,5 +1,5 @@
 /** Merges several logs by whole lines. Logs have no times, so the order is that in which their chunks arrive. */
-import { LogText } from "../task/log-text.ts";
+import { LogText, withLineFeeds } from "../task/log-text.ts";
 
 /** A longer line is shown in parts. */
 const MAX_LINE_LENGTH = 4_096;
@@ -26,7 +26,7 @@ export class LineReader {
     const hasGap = offset !== (this.position ?? 0);
     const before = hasGap ? this.flush() : [];
     this.position = offset + data.length;
-    const lines = `${hasGap ? "[…] " : this.#rest}${this.#decoder.decode(data, { stream: true })}`.split("\n");
+    const lines = withLineFeeds(`${hasGap ? "[…] " : this.#rest}${this.#decoder.decode(data, { stream: true })}`).split("\n");
     this.#rest = lines.at(-1)!.length > MAX_LINE_LENGTH ? "" : lines.pop()!;
     return [...before, ...lines];
   }

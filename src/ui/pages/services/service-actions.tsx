@@ -1,11 +1,55 @@
-import type { JSX } from "preact";
+import type { ComponentProps, JSX } from "preact";
+import { useState } from "preact/hooks";
 import type { ChangeReport } from "../../../frameworks/services/api/native.ts";
-import type { ServiceReport } from "../../../frameworks/services/api/pages.ts";
+import type { ServiceReport, VersionSummary } from "../../../frameworks/services/api/pages.ts";
 import { Action } from "../../components/action.tsx";
+import { ApiError } from "../../data/api-error.ts";
 import { commandFramework, pathSegment } from "../../data/framework-api.ts";
 import { formatCount, formatTime } from "../../format.ts";
 
-/** The field `force` exists only if the dialog warns that a rollout is replaced. */
+interface ServiceActionProps extends ComponentProps<typeof Action> {
+  readonly service: ServiceReport;
+  /** It only changes the number of instances, which leaves a rollout running. */
+  readonly scales?: boolean;
+}
+
+/** A rollout blocks this action, unless the request is forced. It is forced only if the dialog shows the effect on the rollout. */
+function ServiceAction({
+  service,
+  scales,
+  run,
+  children,
+  ...props
+}: ServiceActionProps): JSX.Element {
+  // While a dialog is open, the page keeps its data, so only a refusal reveals a new rollout.
+  const [outdated, setOutdated] = useState<ServiceReport>();
+  async function runOrWarn(fields: FormData): Promise<string | undefined> {
+    try {
+      return await run(fields);
+    } catch (cause) {
+      if (!(cause instanceof ApiError && "deployments" in cause.details)) throw cause;
+      setOutdated(service);
+      throw new Error(
+        "Nothing was changed, because a rollout has just begun. To proceed, confirm again.",
+        { cause },
+      );
+    }
+  }
+  return (
+    <Action {...props} run={runOrWarn}>
+      {children}
+      {(service.deploymentId !== undefined || outdated === service) && (
+        <p>
+          {scales
+            ? "The rollout that is in progress continues with the new number of instances."
+            : "This replaces the rollout that is in progress."}
+          <input type="hidden" name="force" value="true" />
+        </p>
+      )}
+    </Action>
+  );
+}
+
 function change(
   method: "POST" | "PUT",
   action: string,
@@ -16,16 +60,6 @@ function change(
     "services",
     method,
     `${action}/${pathSegment(id)}?${new URLSearchParams([...fields] as [string, string][])}`,
-  );
-}
-
-function ReplacesRollout({ service }: { readonly service: ServiceReport }): JSX.Element | null {
-  if (service.deploymentId === undefined) return null;
-  return (
-    <p>
-      This replaces the rollout that is in progress.
-      <input type="hidden" name="force" value="true" />
-    </p>
   );
 }
 
@@ -46,7 +80,9 @@ export function Scale({ service }: { readonly service: ServiceReport }): JSX.Ele
     return `Scaling ${id} to ${formatCount(Number(fields.get("instances")), "instance")}.`;
   };
   return (
-    <Action
+    <ServiceAction
+      service={service}
+      scales
       label="Scale"
       title={`Scale ${id}?`}
       permitted={
@@ -83,19 +119,19 @@ export function Scale({ service }: { readonly service: ServiceReport }): JSX.Ele
           definition.
         </p>
       )}
-      <ReplacesRollout service={service} />
-    </Action>
+    </ServiceAction>
   );
 }
 
 /** Without a version, it returns to the last other one that has worked, and is hidden if there is none. */
 export function RollBack({
   service,
-  version,
+  to,
 }: {
   readonly service: ServiceReport;
-  readonly version?: string;
+  readonly to?: VersionSummary;
 }): JSX.Element {
+  const { version, instances = 0 } = to ?? {};
   const { id, may, status, app, rollbackTarget } = service;
   const target = version ?? rollbackTarget;
   const run = async (fields: FormData): Promise<string> => {
@@ -104,10 +140,17 @@ export function RollBack({
     return [`Rolling back ${id}.`, ...warnings].join(" ");
   };
   // A request that names a version resumes a suspended service. Every other one names it, so that it deploys what the dialog shows.
-  const resumes = version !== undefined && app.instances === 0;
+  const namesVersion = version !== undefined || app.instances > 0;
+  const outcome =
+    app.instances > 0
+      ? "keeps its number of instances"
+      : instances === 0
+        ? "stays suspended"
+        : `is resumed: it starts ${app.everyHost ? "an instance on every host" : formatCount(instances, "instance")}`;
   const permitted = may.change && target !== undefined && status !== "removing";
   return (
-    <Action
+    <ServiceAction
+      service={service}
       label={version === undefined ? "Roll back" : "Restore"}
       title={`Roll back ${id}?`}
       permitted={permitted}
@@ -120,12 +163,10 @@ export function RollBack({
           <time dateTime={target} title={target}>
             {formatTime(Date.parse(target))}
           </time>
-          {resumes ? ", and is resumed." : ", and keeps its number of instances."}
-          {(resumes || app.instances > 0) && <input type="hidden" name="version" value={target} />}
+          , and {outcome}.{namesVersion && <input type="hidden" name="version" value={target} />}
         </p>
       )}
-      <ReplacesRollout service={service} />
-    </Action>
+    </ServiceAction>
   );
 }
 
@@ -156,15 +197,15 @@ export function Restart({ service }: { readonly service: ServiceReport }): JSX.E
     return `Restarting ${id}.`;
   };
   return (
-    <Action
+    <ServiceAction
+      service={service}
       label="Restart"
       title={`Restart ${id}?`}
       permitted={may.change && app.instances > 0 && status !== "removing"}
       run={run}
     >
       <p>A rolling update replaces all of its instances.</p>
-      <ReplacesRollout service={service} />
-    </Action>
+    </ServiceAction>
   );
 }
 
@@ -181,7 +222,8 @@ export function SuspendOrResume({ service }: { readonly service: ServiceReport }
   const isScalable = status !== "removing" && !service.isStep;
   return (
     <>
-      <Action
+      <ServiceAction
+        service={service}
         label="Suspend"
         title={`Suspend ${id}?`}
         permitted={may.stop && isScalable && app.instances > 0}
@@ -189,9 +231,10 @@ export function SuspendOrResume({ service }: { readonly service: ServiceReport }
         run={scaleTo(0, `Suspending ${id}.`)}
       >
         <p>All of its instances stop. It keeps its definition and its volumes.</p>
-        <ReplacesRollout service={service} />
-      </Action>
-      <Action
+      </ServiceAction>
+      <ServiceAction
+        service={service}
+        scales
         label="Resume"
         title={`Resume ${id}?`}
         permitted={may.change && isScalable && app.instances === 0}
@@ -201,8 +244,7 @@ export function SuspendOrResume({ service }: { readonly service: ServiceReport }
           It starts{" "}
           {app.everyHost ? "an instance on every host" : formatCount(resumesWith, "instance")}.
         </p>
-        <ReplacesRollout service={service} />
-      </Action>
+      </ServiceAction>
     </>
   );
 }

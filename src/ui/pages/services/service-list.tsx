@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import type { ServiceSummary } from "../../../frameworks/services/api/pages.ts";
 import { NameLink } from "../../components/cells.tsx";
 import { FrameworkState } from "../../components/framework-state.tsx";
-import { HEALTH_FILTER, HealthCell } from "../../components/health.tsx";
+import { HealthCell, healthFilter } from "../../components/health.tsx";
 import { PagedList } from "../../components/list.tsx";
 import { Card, Page } from "../../components/page.tsx";
 import { Empty } from "../../components/states.tsx";
@@ -88,7 +88,7 @@ export function ServicesPage(): JSX.Element {
               list={list}
               live={live}
               columns={COLUMNS}
-              filters={[HEALTH_FILTER]}
+              filters={[healthFilter()]}
               rowKey={({ id }) => id}
               empty={empty}
             />

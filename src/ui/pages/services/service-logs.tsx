@@ -2,14 +2,19 @@
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { ServiceReport } from "../../../frameworks/services/api/pages.ts";
+import type { PastInstances } from "../../../frameworks/services/machine/history/past-instances.ts";
 import { Notice } from "../../components/badge.tsx";
 import { Card } from "../../components/page.tsx";
 import { Empty, Loading } from "../../components/states.tsx";
+import { pathSegment, readFramework } from "../../data/framework-api.ts";
 import { useList } from "../../data/use-list.ts";
 import { useLive } from "../../data/use-live.ts";
 import { matchingBlocks } from "../task/log-text.ts";
 import { LineFilter, LogView } from "../task/logs.tsx";
 import { LogPoller, type LogSource } from "./log-poller.ts";
+
+/** By the name of the source. */
+type Errors = ReadonlyMap<string, Error>;
 
 const MAX_SOURCES = 12;
 const POLL_MS = 1_500;
@@ -18,12 +23,21 @@ export function ServiceLogs({ service }: { readonly service: ServiceReport }): J
   const list = useList();
   const chosen = list.filters["instance"] ?? "";
   const [isPaused, setPaused] = useState(false);
-  const all = sourcesOf(service);
+  const isIdle = service.instances.length === 0 && !service.isStep;
+  const past = useLive(
+    async (signal) => (isIdle ? lastInstances(service.id, signal) : []),
+    [service.id, isIdle],
+  );
+  const all = sourcesOf(service, past.data ?? []);
   const sources = all.filter(({ name }) => chosen === "" || name === chosen);
   const poller = useMemo(() => new LogPoller(), [service.id, chosen]);
-  const poll = async (signal: AbortSignal): Promise<Map<string, Error>> =>
-    isPaused ? new Map() : poller.poll(sources.slice(0, MAX_SOURCES), signal);
-  const { data: errors } = useLive(poll, [service.id, chosen], { everyMs: POLL_MS });
+  // A log that is chosen during a pause is still read once.
+  const poll = async (signal: AbortSignal): Promise<Errors> =>
+    (isPaused && errors) || poller.poll(sources.slice(0, MAX_SOURCES), signal);
+  const errors: Errors | undefined = useLive(poll, [service.id, chosen, past.data?.length], {
+    everyMs: POLL_MS,
+  }).data;
+  const isLoading = errors === undefined || (past.data === undefined && past.error === undefined);
   const blocks = matchingBlocks(poller.log.text.blocks, list.search);
   const names = [...new Set(["", ...all.map(({ name }) => name), chosen])];
   return (
@@ -51,9 +65,22 @@ export function ServiceLogs({ service }: { readonly service: ServiceReport }): J
         </div>
       )}
       {blocks.length > 0 && <LogView label="Logs of the instances" blocks={blocks} />}
-      {blocks.length === 0 && errors === undefined && <Loading />}
-      {blocks.length === 0 && errors?.size === 0 && (
-        <Empty title={list.search === "" ? "No output yet" : "No matching lines"} />
+      {blocks.length === 0 && isLoading && <Loading />}
+      {blocks.length === 0 && !isLoading && errors.size === 0 && (
+        <Empty
+          title={
+            sources.length === 0
+              ? "No instance is running"
+              : list.search === ""
+                ? "No output yet"
+                : "No matching lines"
+          }
+        />
+      )}
+      {isIdle && sources.length > 0 && (
+        <p class="table-footer muted">
+          No instance is running. This is the output of the last ones.
+        </p>
       )}
       {sources.length > MAX_SOURCES && (
         <p class="table-footer muted">
@@ -64,13 +91,23 @@ export function ServiceLogs({ service }: { readonly service: ServiceReport }): J
   );
 }
 
-function sourcesOf({
-  instances,
-  lastFailure,
-  unstable,
-  releaseStep,
-  rollout,
-}: ServiceReport): LogSource[] {
+type Task = Pick<LogSource, "taskId" | "index">;
+
+/** Returns the instance that ended last at each index. */
+async function lastInstances(id: string, signal: AbortSignal): Promise<Task[]> {
+  const { instances } = await readFramework<PastInstances>(
+    "services",
+    `past-instances/${pathSegment(id)}`,
+    signal,
+  );
+  const byIndex = new Map(instances.map((instance) => [instance.index, instance]));
+  return [...byIndex.values()].sort((a, b) => a.index - b.index);
+}
+
+function sourcesOf(
+  { instances, lastFailure, unstable, releaseStep, rollout }: ServiceReport,
+  past: readonly Task[],
+): LogSource[] {
   const running = instances.filter(
     ({ phase, hostState }) => (phase === "running" || phase === "ended") && hostState === undefined,
   );
@@ -78,7 +115,7 @@ function sourcesOf({
     lastFailure?.host && (running.length === 0 || unstable?.restarting.includes(lastFailure.index))
       ? [lastFailure]
       : [];
-  const sources = [...failed, ...running].map(({ taskId, index }) => ({
+  const sources = (past.length > 0 ? past : [...failed, ...running]).map(({ taskId, index }) => ({
     taskId,
     index,
     name: `#${index}`,

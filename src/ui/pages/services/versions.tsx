@@ -36,11 +36,11 @@ export function Versions({ service }: { readonly service: ServiceReport }): JSX.
       header: "Action",
       hideHeader: true,
       align: "right",
-      cell: ({ version }) =>
-        version === current ? (
+      cell: (summary) =>
+        summary.version === current ? (
           <Badge tone="accent">Current</Badge>
         ) : (
-          <RollBack service={service} version={version} />
+          <RollBack service={service} to={summary} />
         ),
     },
   ];

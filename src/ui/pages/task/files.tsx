@@ -11,7 +11,7 @@ import { useLive } from "../../data/use-live.ts";
 import { formatNumber, formatSize, NONE } from "../../format.ts";
 import { links } from "../../links.ts";
 import { Download } from "./download.tsx";
-import { visibleName, visibleText } from "./log-text.ts";
+import { visibleName, visibleText, wholeCharacters } from "./log-text.ts";
 import { fromBase64, taskJson } from "./task-api.ts";
 
 interface PathProps {
@@ -70,12 +70,12 @@ function Directory({ launchId, path }: PathProps): JSX.Element {
   const nameCell = ({ name, type }: FileEntry): JSX.Element =>
     type === "other" ? (
       <>
-        <span class="mono truncate">{visibleName(name)}</span>
+        <span class="mono file-name">{visibleName(name)}</span>
         <small>Not a regular file in this sandbox</small>
       </>
     ) : (
       <a
-        class="mono truncate"
+        class="mono file-name"
         href={links.task(launchId, {
           tab: "files",
           [type === "file" ? "file" : "dir"]: pathOf(name),
@@ -137,11 +137,13 @@ function FileView({ launchId, path }: PathProps): JSX.Element {
       signal,
     );
     const bytes = fromBase64(data);
+    const { from, to } = wholeCharacters(bytes, offset === 0, offset + bytes.length >= size);
     return {
       size,
-      end: offset + bytes.length,
+      start: offset + from,
+      end: offset + to,
       isBinary: bytes.includes(0),
-      text: visibleText(new TextDecoder().decode(bytes)),
+      text: visibleText(new TextDecoder().decode(bytes.subarray(from, to))),
     };
   };
   const live = useLive(load, [launchId, path, offset], { everyMs: 10_000 });
@@ -157,7 +159,7 @@ function FileView({ launchId, path }: PathProps): JSX.Element {
   );
   return (
     <Loaded live={live}>
-      {({ size, end, isBinary, text }) => (
+      {({ size, start, end, isBinary, text }) => (
         <>
           {text === "" ? (
             <Empty
@@ -177,14 +179,14 @@ function FileView({ launchId, path }: PathProps): JSX.Element {
           <div class="table-footer row">
             <small>
               {offset > 0 || end < size
-                ? `Bytes ${formatNumber(offset)}–${formatNumber(end)} of ${formatSize(size)}`
+                ? `Bytes ${formatNumber(start)}–${formatNumber(end)} of ${formatSize(size)}`
                 : formatSize(size)}
               {isBinary && " · binary data, shown as text"}
             </small>
             {(offset > 0 || end < size) && (
               <div class="row">
                 {button("Start", 0, offset === 0)}
-                {button("Previous", offset - PART_BYTES, offset === 0)}
+                {button("Previous", start - PART_BYTES, offset === 0)}
                 {button("Next", end, end >= size)}
                 {button("End", size - PART_BYTES, end === size)}
               </div>

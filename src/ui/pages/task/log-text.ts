@@ -19,6 +19,24 @@ function symbolOf(character: string): string {
   return code < 0x20 ? `^${String.fromCharCode(0x40 + code)}` : `<U+${code.toString(16).toUpperCase().padStart(4, "0")}>`;
 }
 
+/**
+ * Ends a line at each carriage return, so that every step of a progress display has its own line, and none hides another.
+ * A final one stays, because the next chunk may begin with its line feed.
+ */
+export function withLineFeeds(text: string): string {
+  return text.replace(/\r+/g, "\r").replace(/\r(?!$)\n?/g, "\n");
+}
+
+/** Returns the bounds of a part of a file without the pieces of characters at its ends, which belong to the neighbouring parts. */
+export function wholeCharacters(bytes: Uint8Array, isFirst: boolean, isLast: boolean): { readonly from: number; readonly to: number } {
+  const continues = (at: number): boolean => (bytes[at] ?? 0) >> 6 === 0b10;
+  const from = isFirst ? 0 : ([0, 1, 2, 3].find((at) => !continues(at)) ?? 0);
+  const lastLength = [1, 2, 3].find((length) => !continues(bytes.length - length)) ?? 0;
+  // The first byte of a character begins with as many set bits as the character has bytes.
+  const wantedLength = Math.clz32(~((bytes[bytes.length - lastLength] ?? 0) << 24));
+  return { from, to: bytes.length - (!isLast && wantedLength > lastLength ? lastLength : 0) };
+}
+
 /** Removes the sequences that set colours from visible text. */
 export function withoutColours(text: string): string {
   return text.replace(/\^\[\[[\d;:]*m/g, "");
@@ -67,14 +85,14 @@ export class LogText {
     const known = rotated ? 0 : Math.max(0, expected - offset);
     if (known >= data.length) return;
     this.#position = offset + data.length;
-    const text = this.#pending + this.#decoder.decode(data.subarray(known), { stream: true });
+    const text = withLineFeeds(this.#pending + this.#decoder.decode(data.subarray(known), { stream: true }));
     this.#pending = text.endsWith("\r") ? "\r" : "";
     this.#write(visibleText(text.slice(0, text.length - this.#pending.length)));
   }
 
   /** Shows what is left of an incomplete character or line end. */
   flush(): void {
-    this.#write(visibleText(this.#pending + this.#decoder.decode()));
+    this.#write(visibleText(this.#pending.replace("\r", "\n") + this.#decoder.decode()));
     this.#pending = "";
   }
 
