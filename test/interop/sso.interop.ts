@@ -78,6 +78,7 @@ class Keycloak {
 }
 
 test.skipIf(Keycloak.missing)("1.14 people log in through Keycloak with the rights of their groups, which outlast the issuer", async (t) => {
+  t.timeout(2 * START_MS);
   using directory = mkdtempDisposableSync(join(tmpdir(), "mesarch-keycloak-"));
   await using keycloak = await Keycloak.start(directory.path);
   const [settings, ca] = [join(directory.path, "sso.yaml"), join(directory.path, "ca.pem")];

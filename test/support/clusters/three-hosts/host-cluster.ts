@@ -64,7 +64,7 @@ export class HostCluster implements AsyncDisposable {
   }
 
   /** Signals a daemon. Its supervisor restarts it a second after it has exited. */
-  async signal(host: IsolatedHost, daemon: string, signal: "STOP" | "CONT" | "TERM" | "KILL"): Promise<void> {
+  async signal(host: IsolatedHost, daemon: string, signal: "STOP" | "CONT" | "TERM" | "KILL" | "HUP"): Promise<void> {
     const children = `grep -ls "^PPid:.$(cat /run/mesarch/${daemon}.pid)$" /proc/[0-9]*/status | cut -d/ -f3`;
     await host.sh(`kill -${signal} $(${children})`);
   }
