@@ -49,7 +49,7 @@ const LOGIN_LIFE_MS = { default: 8 * 60 * MINUTE_MS, max: 24 * 60 * MINUTE_MS };
 const DEPLOY_LIFE_MS = { default: 15 * MINUTE_MS, max: 120 * MINUTE_MS };
 const DEFAULT_SCOPES: readonly string[] = ["email", "profile"];
 
-/** A hosted CI system has one issuer for all its customers. Only these claims tell one customer from another. */
+/** A hosted CI system has one issuer for all its customers. Only these claims identify the customer. */
 const OWNER_CLAIMS: readonly string[] = [
   ...["repository", "repository_id", "repository_owner", "repository_owner_id"],
   ...["project_path", "project_id", "namespace_path", "namespace_id", "sub"],

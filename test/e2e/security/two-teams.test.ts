@@ -31,7 +31,7 @@ const RELEASES = [1, 2, 3, 4];
 let cluster: ThreeHosts;
 let issuers: Remote<typeof Issuers>;
 let started: Awaited<ReturnType<typeof Issuers.start>>;
-/** The responses of the two teams' sites, which nobody changes. */
+/** The responses of the two teams' sites, which must keep their first instances. */
 let sites: string[];
 /** The people whose logins have succeeded. */
 const logins: string[] = [];

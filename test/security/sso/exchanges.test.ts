@@ -203,7 +203,7 @@ test("1.14 the credentials of agents, CI and other people outlive the admin's lo
   }
 });
 
-test("a client does not try to renew a login, and says when it has ended", async (t) => {
+test("a client does not try to renew a login, and reports when it has ended", async (t) => {
   const master = await openMaster(t);
   const [path, identity] = [join(master.HOME, "ann.pem"), await master.logIn()];
   await saveIdentity(path, identity);
