@@ -340,6 +340,7 @@ export const restrictions: readonly ModuleRestriction[] = [
   { name: "option-syntax", modules: ["smol-toml"], paths: ["cli/config", "agent/images"] },
   { name: "acme", modules: ["acme-client"], paths: ["frameworks/services/features/routes/acme/order-worker"] },
   { name: "mail", modules: ["nodemailer"], paths: ["frameworks/services/features/notifications/channels/send-mail"] },
+  { name: "device-flow", modules: ["openid-client"], paths: ["cli/security/device-flow"] },
   { name: "password-hashes", modules: ["bcryptjs", "apache-md5"], paths: ["ingress/passwords/hash-worker"] },
   { name: "protobuf", modules: ["@bufbuild/protobuf"], paths: ["wire/protobuf"] },
   { name: "encodings", modules: ["@exodus/bytes"], paths: ["util/text"] },

@@ -55,7 +55,7 @@ const OWNER_CLAIMS: readonly string[] = [
   ...["project_path", "project_id", "namespace_path", "namespace_id", "sub"],
 ];
 /** A wildcard may only follow the owner's complete name, as in `acme/*` or `organization:acme:*`. */
-const NAMES_OWNER = /^[^*]+$|^[^*]+\/|^[^*]+:[^*]+:/;
+const NAMES_OWNER = /^[^*]+$|^[^*]+\/|^[^*:]+:[^*:]+:/;
 
 export function readSsoSettings(value: unknown): Checked<SsoSettings> {
   return readConfigTree(value, (whole) => {

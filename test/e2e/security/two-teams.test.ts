@@ -72,7 +72,11 @@ const runningTasks = async (id: string) => (await get(`/v2/apps/${id}/tasks`)).t
 function siteResponses(): Promise<string[]> {
   const respond = async (team: string): Promise<string> => {
     const [{ ports }] = await runningTasks(`${team}/site`);
-    return Promise.any(cluster.addresses.map((address) => cluster.client.request(`${address}:${ports[0]}`).then((id) => (id.includes(team) ? id : Promise.reject(new Error(id))))));
+    return Promise.any(
+      cluster.addresses.map((address) =>
+        cluster.client.request(`${address}:${ports[0]}`).then((id) => (id.includes(team) ? id : Promise.reject(new Error(id)))),
+      ),
+    );
   };
   return Promise.all(["shop", "ads"].map((team) => eventually(`the site of ${team}`, () => respond(team))));
 }
@@ -151,10 +155,15 @@ step("both teams keep releasing, and a person logs in, while the leader and the 
       await eventually(`release ${number} of ${team}`, () => as(name, `mesarch service apply ${team}.yaml --note release-${number}`));
     }
   };
-  const untilStored = (number: number) => eventually(`release ${number}`, async () => Number((await get("/v2/apps/shop/worker")).app.env.RELEASE) >= number);
+  const untilStored = (number: number) =>
+    eventually(`release ${number}`, async () => Number((await get("/v2/apps/shop/worker")).app.env.RELEASE) >= number);
   const kill = async (daemon: string, find: () => Promise<string | undefined>): Promise<void> => {
     const address = await eventually(`the host of ${daemon}`, find);
-    await cluster.signal(cluster.hosts.find((host) => host.address === address)!, daemon, "KILL");
+    await cluster.signal(
+      cluster.hosts.find((host) => host.address === address)!,
+      daemon,
+      "KILL",
+    );
   };
   const injectFaults = async (): Promise<void> => {
     await untilStored(1);
@@ -189,7 +198,10 @@ step("1.14 the jobs of GitHub Actions and GitLab deploy, also for a team without
   await as("pat", `mesarch identity revoke --holder ${email("dan")}`);
   for (const team of ["shop", "ads"]) writeProject(team, "from-ci");
   const github = runJob({ ...GITHUB_JOB.env, ...started.githubVariables }, GITHUB_JOB.steps.at(-1).run);
-  const gitlab = runJob({ ...GITLAB_JOB.variables, ID_TOKEN: await issuers.gitlabJwt(GITLAB_JOB.id_tokens.ID_TOKEN.aud) }, GITLAB_JOB.script.join("\n"));
+  const gitlab = runJob(
+    { ...GITLAB_JOB.variables, ID_TOKEN: await issuers.gitlabJwt(GITLAB_JOB.id_tokens.ID_TOKEN.aud) },
+    GITLAB_JOB.script.join("\n"),
+  );
   await Promise.all([github, gitlab]);
   for (const team of ["shop", "ads"]) t.is((await get(`/v2/apps/${team}/worker`)).app.env.RELEASE, "from-ci");
   await as("pat", "mesarch identity revoke --holder gitlab:dan");
@@ -206,16 +218,31 @@ step("every stored change is in the history once, with its author, and no team s
   };
   for (const [team, authors] of Object.entries(expected)) {
     const entries = all.filter(({ subject, action }) => subject === `/${team}/worker` && action.startsWith("service."));
-    t.deepEqual(entries.map(({ holder, note }) => [holder, note]), authors);
-    t.deepEqual(entries.map(({ version }) => version), (await get(`/v2/apps/${team}/worker/versions`)).versions.toSorted());
+    t.deepEqual(
+      entries.map(({ holder, note }) => [holder, note]),
+      authors,
+    );
+    t.deepEqual(
+      entries.map(({ version }) => version),
+      (await get(`/v2/apps/${team}/worker/versions`)).versions.toSorted(),
+    );
     t.deepEqual(new Set(entries.map(({ team: each, address }) => `${each} ${address}`)), new Set([`${team} ${cluster.outside.address}`]));
   }
   const holdersOf = (action: string): string[] => all.filter((entry) => entry.action === action).map(({ holder }) => holder);
-  t.deepEqual(holdersOf("credential.login").filter((holder) => holder.includes("@") && holder !== email("pat")).toSorted(), logins.filter((each) => each !== email("pat")).toSorted());
+  t.deepEqual(
+    holdersOf("credential.login")
+      .filter((holder) => holder.includes("@") && holder !== email("pat"))
+      .toSorted(),
+    logins.filter((each) => each !== email("pat")).toSorted(),
+  );
   t.deepEqual([holdersOf("secret.set"), holdersOf("job.create")], [[email("ann")], [email("ann")]]);
-  for (const holder of ["github:ann", "gitlab:dan"]) t.is(all.filter((entry) => entry.holder === holder && entry.action.startsWith("credential.")).length, 1);
+  for (const holder of ["github:ann", "gitlab:dan"])
+    t.is(all.filter((entry) => entry.holder === holder && entry.action.startsWith("credential.")).length, 1);
 
-  t.deepEqual(ofShop, all.filter(({ owner, team }) => owner === "shop" || team === "shop"));
+  t.deepEqual(
+    ofShop,
+    all.filter(({ owner, team }) => owner === "shop" || team === "shop"),
+  );
   t.notRegex(JSON.stringify(ofShop), /\b(ads|dan|gus|gitlab)\b/);
   t.notRegex(JSON.stringify(all), /swordfish/);
 });
