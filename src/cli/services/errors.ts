@@ -35,6 +35,7 @@ export async function listErrors(client: Client, id: string): Promise<void> {
   noteSilentIngresses(client, view);
   if (output === "json" || output === "yaml") return client.document({ kind: "FailedRequests", ...view });
   if (thinned > 0) client.note(`not recorded, because they came too fast: ${counted(thinned, "further failure")}`);
+  for (const warning of gapWarnings(view)) client.note(warning);
   if (requests.length > 0) {
     client.io.stdout.write(table(COLUMNS, requests.toReversed(), output === "wide"));
     return client.note("For the details of one, and its instance's output, run: mesarch trace request REQUEST");
@@ -45,6 +46,13 @@ export async function listErrors(client: Client, id: string): Promise<void> {
 
 export function noteSilentIngresses(client: Client, { silentIngresses }: FailedRequestsView): void {
   for (const host of silentIngresses) client.note(printable(`warning: the ingress on ${host} did not answer, so its failed requests are missing`));
+}
+
+/** Names the ingresses that may lack failures in the period of the list, because they started or fell behind in it. */
+export function gapWarnings({ requests, ingresses }: FailedRequestsView): string[] {
+  const oldest = requests.at(-1)?.endTime ?? Infinity;
+  const incomplete = ingresses.filter(({ since }) => since > oldest);
+  return incomplete.map(({ host, since }) => printable(`warning: the ingress on ${host} may lack failed requests from before ${timeText(since)}`));
 }
 
 /** The time from which all ingresses that answered have their records. */
