@@ -4,6 +4,7 @@ import { PLACEHOLDER_REMEDY, placeholderField } from "../../core/model/redaction
 import { isLoopback, parseHostPort } from "../../core/model/network/host-port.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { App } from "../../frameworks/services/definitions/app.ts";
+import { resolveId } from "../../frameworks/services/definitions/ids.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import type { Client } from "../client.ts";
@@ -128,19 +129,22 @@ async function prepareCompose(
   if (secrets.size === 0) return common;
   const storeSecrets = async (note?: string): Promise<void> => {
     const query = new URLSearchParams({ release: "true", ...(note && { note }) });
-    // The secrets also go to the owners of these, if an admin applies another owner's project.
-    const named = deployed
-      .slice(0, MAX_NAMED_SERVICES)
-      .map(({ id }) => `&service=${encodeURIComponent(id)}`)
-      .join("");
+    const named = (secret: string): string => secretUsersQuery(translation.group, deployed, secret);
     // If one is refused, none is stored.
-    for (const [name, body] of secrets) await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?dryRun=true${named}`, body });
+    for (const [name, body] of secrets) await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?dryRun=true${named(name)}`, body });
     for (const [name, body] of secrets) {
-      await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?${query}${named}`, body });
+      await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?${query}${named(name)}`, body });
       client.note(`secret ${name} is stored`);
     }
   };
   return { ...common, dryRunBody: encode(withoutSecrets(group, missing)), storeSecrets };
+}
+
+/** Names the deployed services to which the file gives the secret. If an admin applies the file, only their owners get its value too. */
+export function secretUsersQuery({ id, apps }: Translation["group"], deployed: readonly Pick<App, "id">[], secret: string): string {
+  const users = (apps as readonly Partial<App>[]).filter(({ secrets = {} }) => Object.values(secrets).some(({ source }) => source === secret));
+  const ids = new Set(users.map((app) => resolveId(app.id!, id))).intersection(new Set(deployed.map((app) => app.id)));
+  return Array.from(ids.values().take(MAX_NAMED_SERVICES), (each) => `&service=${encodeURIComponent(each)}`).join("");
 }
 
 /** A trial must not be refused for what the real request accepts, such as data that it leaves behind. */
