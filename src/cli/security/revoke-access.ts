@@ -25,10 +25,9 @@ export async function revokePerson(client: Client, person: string, { dryRun = fa
   const held = credentials.filter((each) => personOf(each) === person);
   if (held.length === 0)
     client.note(printable(`warning: no listed token or identity is held by '${person}'. Compare the name with mesarch identity list.`));
-  const creators = new Set([person, ...held.map(authorOf)]);
-  const created = tokens.credentials.filter(
-    (each) => !each.revoked && personOf(each) !== person && each.createdBy !== undefined && creators.has(each.createdBy),
-  );
+  // The person's own login may have expired, and is then no longer listed.
+  const isCreator = (author = ""): boolean => author === person || author.startsWith(`${person} (`);
+  const created = tokens.credentials.filter((each) => !each.revoked && personOf(each) !== person && isCreator(each.createdBy));
   const createdNames = created.map((each) => `${each.id} ${each.kind} ${authorOf(each) ?? ""}`);
   noteList(client, `${person} has created these tokens for others; they stay valid until mesarch token revoke ID:`, createdNames);
   const stops = stopWorkloads && !dryRun;
