@@ -127,8 +127,12 @@ export class Delegation {
     return { defaultUser: isOwn ? defaultUser : "", rights };
   }
 
-  /** Takes the latest rights of the new owner that permit the launch, or else those of a token with only the definition's role. */
-  async #authorizeTransfer(launch: LaunchCheck, { principal, predecessors }: StoredOwner, user: EdgeCaller): Promise<Partial<AuthorizeResponse>> {
+  /**
+   * Takes the latest rights of the new owner that permit the launch, or else those of a token with only the definition's role. A tenant's
+   * definition gets rights that include root only if no others permit it, because its tasks would begin to run as root.
+   */
+  async #authorizeTransfer(launch: LaunchCheck, owner: StoredOwner, user: EdgeCaller): Promise<Partial<AuthorizeResponse>> {
+    const { principal, predecessors } = owner;
     if (user.kind !== "admin") return { launchDenial: `${nameOf(user)} may not give a definition to another owner: only an authenticated admin may` };
     const recorded = [...(this.#recordOf(principal)?.kept ?? []).map(({ id }) => id).toReversed(), undefined].map((id) =>
       this.#rightsOf(principal, id),
@@ -139,8 +143,9 @@ export class Delegation {
       ...recorded.flatMap((each) => (each.ok ? [each.value] : [])),
       { kind: "framework", principal, roles: [launch.role] } as const,
     ];
+    const gainsRoot = (grant: Grant): number => Number(owner.defaultUser !== "" && defaultUserOf(this.#policy, grant, launch.frameworkUser) === "");
     let launchDenial: string | undefined;
-    for (const grant of candidates) {
+    for (const grant of candidates.toSorted((a, b) => gainsRoot(a) - gainsRoot(b))) {
       const defaultUser = defaultUserOf(this.#policy, grant, launch.frameworkUser);
       launchDenial = this.#launchDenial(grant, launch, defaultUser);
       if (launchDenial !== undefined) continue;

@@ -229,12 +229,14 @@ class AuthorizedUser implements User {
     };
     const present: Owner | undefined = this.#keepsRights && (transfer === undefined ? given : { principal: transfer.to });
     const succession = { isNew: transfer !== undefined, predecessors: [...(transfer?.reservedFor ?? [])] };
-    const stored = present && { principal: present.principal, rights: present.rights, defaultUser: present.defaultUser ?? "", ...succession };
+    const stored = present && { principal: present.principal, rights: present.rights, defaultUser: given?.defaultUser ?? "", ...succession };
     const launch = { role, task, usesVolumes, frameworkUser: this.#frameworkUser, keepsRights: this.#keepsRights, owner: stored };
     const key = JSON.stringify(launch);
     if (this.#launch?.key === key) return this.#launch.owner;
     const { launchDenial, defaultUser, rights } = await this.#ask({ launch });
     if (launchDenial !== "") throw new MesarchError("refused", launchDenial);
+    if (transfer !== undefined && rights === undefined)
+      throw new MesarchError("conflict", "the leading master is too old for a transfer", { remedy: "Upgrade all masters first." });
     const renewed = {
       principal: present?.principal ?? this.principal,
       ...(defaultUser !== "" && { defaultUser }),

@@ -11,8 +11,8 @@ export const transferRoutes: Routes<ApiContext> = {
     const to = await newOwnerIn(request);
     const jobs = await Array.fromAsync(new Set(query.getAll("job")), (name) => visibleJob(context, user, name));
     const owners = new Map<string, Owner>();
-    for (const { name, spec } of jobs)
-      owners.set(name, await authorizeTransfer(user, `the job ${name}`, { ...launchRequestOf(spec), transfer: { to, reservedFor: [] } }));
+    for (const { name, spec, owner } of jobs)
+      owners.set(name, await authorizeTransfer(user, `the job ${name}`, { ...launchRequestOf(spec), owner, transfer: { to, reservedFor: [] } }));
     for (const job of jobs) requireUnchanged(context, job.name, job);
     await context.cron.transfer(owners, to, query.get("dryRun") === "true");
     return json(Object.fromEntries(owners));

@@ -40,9 +40,9 @@ export const transferRoutes: Routes<ImagesContext> = {
     const [isDryRun, isPreparation] = [flag(request, "dryRun"), flag(request, "prepare")];
     const reservedFor = isDryRun || isPreparation ? [] : plan.reservedFor;
     const owners = new Map<string, Owner>();
-    for (const { app } of plan.services.map(currentVersion)) {
+    for (const { app, owner } of plan.services.map((each) => ({ app: currentVersion(each).app, owner: each.record.owner }))) {
       await takeTurn();
-      owners.set(app.id, await authorizeTransfer(user, app.id, { ...launchRequestOf(app), transfer: { to, reservedFor } }));
+      owners.set(app.id, await authorizeTransfer(user, app.id, { ...launchRequestOf(app), owner, transfer: { to, reservedFor } }));
     }
     const report: TransferReport = { services: Object.fromEntries(owners), secrets: [...plan.secrets.keys()] };
     if (isDryRun) return json(report);

@@ -9,6 +9,7 @@ import { move, recover } from "../../../../src/frameworks/services/machine/comma
 import { putSecret } from "../../../../src/frameworks/services/machine/secrets/secrets.ts";
 import { startOneOff } from "../../../../src/frameworks/services/machine/tasks/one-offs.ts";
 import { Users } from "../../../../src/sdk/index.ts";
+import { AuthorizeResponse } from "../../../../src/wire/gen/mesarch/v1/delegation.ts";
 import { SimulatedCluster } from "../driver.ts";
 import { CopyCluster, VOLUME as COPIED_VOLUME } from "../machine/volumes/copies/copy-cluster.ts";
 
@@ -204,4 +205,22 @@ test("a transfer changes nothing if a secret, a host name or the new owner's rig
     await t.throwsAsync(call(ADMIN, `POST transfer-project/${project}?to=sales`), { message });
     t.is(cluster.service(`/${project}/web`).owner.principal, "shop");
   }
+});
+
+test("6.11: a transfer to an admin does not let a tenant's service run as root, and an admin's service keeps its user", async (t) => {
+  const { call, deploy, launched } = start();
+  await deploy(ANN, app("shop/web"));
+  await deploy({ kind: "admin", principal: "dora" }, app("tools/web"));
+  for (const project of ["shop", "tools"]) await call(ADMIN, `POST transfer-project/${project}?to=root`);
+  t.deepEqual(
+    ["/shop/web", "/tools/web"].map((id) => launched(id)[0].command.user),
+    ["nobody", undefined],
+  );
+});
+
+test("a transfer is refused if the leader does not know transfers", async (t) => {
+  const operator = { authorize: async () => AuthorizeResponse.create({ principal: "root" }) };
+  const user = await new Users({ operator, keepsRights: true }).authenticate({ authorization: "Bearer token" });
+  const launch = { role: "shop", task: { resources: [] }, transfer: { to: "sales", reservedFor: ["shop"] } };
+  await t.throwsAsync(user.authorizeLaunch(launch), { message: /too old for a transfer/ });
 });
