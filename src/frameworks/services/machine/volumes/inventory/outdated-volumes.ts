@@ -2,16 +2,16 @@
  * A plain volume shows neither its index nor its age, so the one that a restored backup of etcd has may have been replaced since (21.7).
  * Only an instance that was launched on a volume shows its index.
  *
- *   when the restore settles                                       the index
- *   an instance of the index has a volume that no record has       is held
- *   an instance from before the restore runs on the volume         keeps serving
- *   a disk has a volume that no record has, of an unknown index    is held
- *   another host has not reported                                  is held
- *   otherwise                                                      serves
+ *   when the restore settles                                            the index
+ *   an instance could serve it from a volume that no record has         is held
+ *   an instance from before the restore runs on the volume              keeps serving
+ *   a disk has a volume that no record has, and that may be its own     is held
+ *   another host has not reported                                       is held
+ *   otherwise                                                           serves
  */
 import { TaskState } from "../../../../../sdk/index.ts";
 import { reviewInstance } from "../../instances/instances.ts";
-import { ownedOrphans } from "../../instances/orphan-traffic.ts";
+import { isStillHeld, ownedOrphans } from "../../instances/orphan-traffic.ts";
 import { hasUnrecordedVolume } from "../../instances/orphans.ts";
 import { parseTaskId, predatesRestore } from "../../instances/task-ids.ts";
 import type { VolumeRecord } from "../../records.ts";
@@ -41,21 +41,26 @@ export function holdOutdatedVolumes(state: State): void {
 
 /** The volumes that no record has, and on which an instance was launched. */
 interface LaterVolumes {
-  readonly tokens: ReadonlySet<string>;
-  readonly indexes: ReadonlySet<number>;
+  readonly indexByToken: ReadonlyMap<string, number>;
+  /** Omits the indexes whose instance was held, because no client has written to such a volume. */
+  readonly served: ReadonlySet<number>;
 }
 
 function laterVolumes(state: State, { record: { id, owner } }: Service): LaterVolumes {
   const orphans = [...ownedOrphans(state, id, owner.principal), ...endedOrphans(state, id, owner.principal)];
-  const launches = orphans.map(({ record }) => record.launch).filter((launch) => hasUnrecordedVolume(state, launch));
-  return { tokens: new Set(launches.map(({ volumeToken }) => volumeToken!)), indexes: new Set(launches.map(({ index }) => index)) };
+  const later = orphans.filter(({ record }) => hasUnrecordedVolume(state, record.launch));
+  return {
+    indexByToken: new Map(later.map(({ record: { launch } }) => [launch.volumeToken!, launch.index])),
+    served: new Set(later.flatMap((orphan) => (isStillHeld(orphan) ? [] : [orphan.record.launch.index]))),
+  };
 }
 
 function mayBeOutdated(state: State, service: Service, volume: VolumeRecord, later: LaterVolumes, silent: readonly string[]): boolean {
-  if (later.indexes.has(volume.index)) return true;
+  if (later.served.has(volume.index)) return true;
   if (isInUse(state, service, volume)) return false;
   if (keptFinds(state, volume).length > 0) return true;
-  if (unrecordedVolumes(state, volume).some(({ volumeId }) => !later.tokens.has(tokenOf(volumeId)))) return true;
+  const indexes = unrecordedVolumes(state, volume).map(({ volumeId }) => later.indexByToken.get(tokenOf(volumeId)));
+  if (indexes.some((index) => index === undefined || index === volume.index)) return true;
   return silent.some((agentId) => agentId !== volume.agentId);
 }
 
