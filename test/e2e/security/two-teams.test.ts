@@ -13,7 +13,7 @@ import { COMMANDS, documentedSettings, GITHUB_JOB, GITLAB_JOB } from "../../supp
 import { TestAuthority } from "../../support/test-authority.ts";
 import { eventually } from "../../support/time/eventually.ts";
 
-const MISSING = Isolation.missing ?? missingProgram("curl", "jq");
+const Hosts = { missing: Isolation.missing ?? missingProgram("curl", "jq") };
 /** Long timeouts keep a busy machine from causing elections. */
 const CONFIGS = {
   master: "warm-up: false\npeer-heartbeat: 400ms\npeer-silence: 3s\nlease-ttl: 12s\n",
@@ -36,7 +36,7 @@ let sites: string[];
 /** The people whose logins have succeeded. */
 const logins: string[] = [];
 
-const step = (title: string, body: (t: ExecutionContext) => Promise<void>) => test.serial.skipIf(MISSING)(title, body);
+const step = (title: string, body: (t: ExecutionContext) => Promise<void>) => test.serial.skipIf(Hosts.missing)(title, body);
 const email = (name: string): string => `${name}@example.com`;
 const inHome = (name: string, script: string): string => `mkdir -p ${name}; export HOME=/root/${name} MESARCH_TIMEOUT=2m\n${script}`;
 const attempt = (name: string, script: string): Promise<Outcome> => cluster.outside.run(inHome(name, script));
@@ -94,7 +94,7 @@ async function runJob(variables: Record<string, string>, script: string): Promis
 }
 
 test.before(async () => {
-  if (MISSING) return;
+  if (Hosts.missing) return;
   cluster = await ThreeHosts.start(CONFIGS);
   const { hosts, outside } = cluster;
   await using authority = await TestAuthority.create();
