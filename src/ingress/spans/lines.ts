@@ -53,7 +53,8 @@ export interface RequestLine extends Attempts {
 
 /** A header of RFC 5424, and the structured data. The access log's text may follow. */
 const LINE = /^<\d+>1 (?:\S+ ){5}\[ (.*?) \](?: |$)/;
-const DROP_NOTICE = /^<\d+>1 (?:\S+ ){6}\d+ events? dropped$/;
+/** HAProxy 3.5 ends it with a NUL. */
+const DROP_NOTICE = /^<\d+>1 (?:\S+ ){6}\d+ events? dropped\0?$/;
 const VALID_TRACEPARENT = new RegExp(TRACEPARENT);
 const REROUTING_BACKENDS = new Set([SECOND_STEP, SUCCESSOR, PASSWORD_BACKEND]);
 /** Any other method is the client's own text. */
