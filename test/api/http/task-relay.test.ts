@@ -118,7 +118,7 @@ test("a caller without permission is refused by the master, which does not call 
   }
   t.is((await call("terminal", BOB)).status, 400, "a GET must not start a shell");
   t.is(requests.length, 0);
-  t.deepEqual(Object.keys((await (await call("access", "mesarch:viewer/vic")).json()) as any), ["sandbox", "terminal", "kill"]);
+  t.deepEqual(Object.keys((await (await call("access", "mesarch:viewer/vic")).json()) as any), ["logs", "sandbox", "terminal", "kill"]);
   t.deepEqual(await (await call("access", BOB)).json(), {});
   t.is((await call("files", "mesarch:viewer/vic?role=web")).status, 200);
 });

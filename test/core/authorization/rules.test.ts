@@ -11,6 +11,7 @@ import type { ServiceError } from "@grpc/grpc-js";
 import { ENROLL_PATH } from "../../../src/api/http/endpoints/enroll.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
 import { type Action, type Rule, rules, type Scope } from "../../../src/core/authorization/rules.ts";
+import { newEntry } from "../../../src/core/model/change-history.ts";
 import { makeRequest } from "../../../src/security/certificates.ts";
 import { KINDS } from "../../../src/core/model/access/caller.ts";
 import { LEADER_PATH } from "../../../src/core/model/sdk-http.ts";
@@ -595,6 +596,13 @@ const tries: Readonly<Record<string, Tries | string>> = {
     grpc: {
       listDrillReports: order(() => ({ $case: "listDrillReports", value: {} })),
       "listDrillReports at a standby": order(() => ({ $case: "listDrillReports", value: {} }), isAllowed, "standby"),
+    },
+    http: {},
+  },
+  viewHistory: "needs entries of several teams: see test/core/master/stores/change-history.test.ts",
+  reportChange: {
+    grpc: {
+      recordChange: order(() => ({ $case: "recordChange", value: { key: "k", entry: newEntry({ action: "host.prune-images" }), ageMs: 0 } })),
     },
     http: {},
   },
