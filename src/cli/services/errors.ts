@@ -1,5 +1,6 @@
 /** `mesarch service errors`: a service's latest failed requests. */
 import type { Command } from "commander";
+import { ingressesWithGaps } from "../../core/model/request-gaps.ts";
 import type { FailedRequestsView, FailedRequestView } from "../../frameworks/services/features/requests/views.ts";
 import { MAX_LISTED } from "../../frameworks/routing/failed-requests.ts";
 import { printable } from "../../util/base/printable.ts";
@@ -48,11 +49,8 @@ export function noteSilentIngresses(client: Client, { silentIngresses }: FailedR
   for (const host of silentIngresses) client.note(printable(`warning: the ingress on ${host} did not answer, so its failed requests are missing`));
 }
 
-/** Names the ingresses that may lack failures in the period of the list, because they started or fell behind in it. */
-export function gapWarnings({ requests, ingresses }: FailedRequestsView): string[] {
-  const oldest = requests.at(-1)?.endTime ?? Infinity;
-  const incomplete = ingresses.filter(({ since }) => since > oldest);
-  return incomplete.map(({ host, since }) => printable(`warning: the ingress on ${host} may lack failed requests from before ${timeText(since)}`));
+export function gapWarnings(view: FailedRequestsView): string[] {
+  return ingressesWithGaps(view).map(({ host, since }) => printable(`warning: the ingress on ${host} may lack failed requests from before ${timeText(since)}`));
 }
 
 /** The time from which all ingresses that answered have their records. */

@@ -72,7 +72,7 @@ export interface ApiServerOptions {
   readonly otherStandbys?: () => readonly string[];
   /**
    * Whether `handle` only waits for a change on this path. The caller is then authenticated again before it gets the response, and not
-   * periodically during the wait. Default: no path.
+   * periodically during the wait. Each such path has its own limit of open requests, so there must be few. Default: no path.
    */
   readonly isLongPoll?: ((path: string) => boolean) | undefined;
   /** Receives unexpected errors, of which the client learns no details. */
@@ -147,6 +147,8 @@ class RequestHandler {
   readonly #options: ApiServerOptions;
   readonly #identity: StoredIdentity | undefined;
   readonly #requests = new Shares(REQUESTS);
+  /** By path. All ingresses are one caller, so their polls of one kind must not use up their share for another. */
+  readonly #longPolls = new Map<string, Shares>();
   readonly #bodyBytes = new Shares(BODY_BYTES);
   readonly #agentRequests = new Shares(AGENT_REQUESTS, REQUESTS_PER_AGENT);
   readonly #connections = new Shares(CONNECTIONS);
@@ -236,7 +238,9 @@ class RequestHandler {
     const authenticate = (): Promise<User> => (isForAgents ? agents.users.authenticateAgent(credentials) : users.authenticate(credentials));
     let user = await authenticate().finally(authenticating);
     const consumer: Consumer = user.principal === "" ? { key: address, tier: "open" } : { key: shareKeyOf(user), tier: "user" };
-    held.defer(acquire(isForAgents ? this.#agentRequests : this.#requests, consumer, 1, "requests"));
+    const isLongPoll = this.#options.isLongPoll?.(path) === true;
+    const ofUsers = isLongPoll ? this.#longPolls.getOrInsertComputed(path, () => new Shares(REQUESTS)) : this.#requests;
+    held.defer(acquire(isForAgents ? this.#agentRequests : ofUsers, consumer, 1, "requests"));
     if (isForAgents && !this.#keepsAgentConnection(incoming, consumer)) outgoing.setHeader("connection", "close");
     const declared = headers["transfer-encoding"] === undefined ? Number(headers["content-length"] ?? 0) : MAX_BODY_BYTES;
     if (declared > MAX_BODY_BYTES) return tooLarge();
@@ -247,7 +251,6 @@ class RequestHandler {
     const { signal } = end;
     const keepChecking = (): void =>
       void this.#recheck(authenticate, isForAgents ? AGENT_RECHECK_MS : RECHECK_MS, end, (current) => void (user = current));
-    const isLongPoll = this.#options.isLongPoll?.(path) === true;
     if (!isLongPoll) keepChecking();
     const isDetour = FORWARD_TO_HEADER in headers;
     const clientAddress = clientAddressOf(incoming, this.#identity?.identity?.grant?.principal);

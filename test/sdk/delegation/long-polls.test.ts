@@ -68,6 +68,17 @@ test("18.12 a caller that is revoked during its long poll does not get the chang
   await t.throwsAsync(client.call({ path: "/?revoke" }), { code: "unauthenticated" });
 });
 
+test("13.17 a caller's long polls on one path leave its share of other requests free", async (t) => {
+  const handle = (request) => (request.path === "/full" ? hang(request) : answer("ok")());
+  const ingresses = { authenticate: async () => ({ principal: "ingress" }) };
+  await using server = await serve(handle, { users: ingresses, isLongPoll: (path) => path !== "/plain" });
+  const stop = new AbortController();
+  t.teardown(() => stop.abort());
+  const statusOf = async (path) => (await fetch(server.url + path, { signal: stop.signal })).status;
+  t.is(await Promise.any(Array.from({ length: 400 }, () => statusOf("/full"))), 429);
+  t.deepEqual([await statusOf("/other"), await statusOf("/plain")], [200, 200]);
+});
+
 /** A link to a server, which counts its connections. `onData` replaces the forwarding of requests on those that exist now. */
 async function linkTo(t, url) {
   const sockets = [];

@@ -1,5 +1,6 @@
 /** The tab with a service's latest failed requests. */
 import type { JSX } from "preact";
+import { ingressesWithGaps } from "../../../core/model/request-gaps.ts";
 import type {
   FailedRequestsView,
   FailedRequestView,
@@ -72,6 +73,11 @@ export function ServiceErrors({ id }: { readonly id: string }): JSX.Element {
           No answer came from the ingress on {silentIngresses.join(", ")}.
         </Notice>
       )}
+      {ingressesWithGaps({ requests: requests ?? [], ingresses }).map(({ host, since }) => (
+        <Notice key={host} tone="info" title="Earlier failed requests may be missing">
+          The records of the ingress on {host} began <Time ms={since} />.
+        </Notice>
+      ))}
       {thinned > 0 && (
         <Notice tone="info" title="Some failures came too fast to be recorded">
           The ingresses have counted {formatCount(thinned, "further failure")}.
