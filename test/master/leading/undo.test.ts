@@ -42,11 +42,11 @@ const setWeight = (role: string, weight: number): Input => ({
 });
 
 /** Everything of the tables that shows, derived or not; how its records were made does not. */
-function contents({ meta, head, agentsIn, timed, states, ...tables }: Tables): object {
+function contents({ meta, head, agentsIn, timed, states, changeLogs, ...tables }: Tables): object {
   const rows = Object.entries(tables).map(([name, table]) => [name, [...(table as Map<string, unknown>)].sort(([a], [b]) => (a < b ? -1 : 1))]);
   const ordered = [tables.agents, tables.frameworks, tables.tasks, tables.history].map((table) => table.idsAfter("", Infinity));
   const counts = Object.values(states).map((each) => [...each].sort(([a], [b]) => a - b));
-  const shown = { ordered, counts, meta, head, present: [...tables.frameworks.present].sort(), agentsIn, timed, rows };
+  const shown = { ordered, counts, meta, head, present: [...tables.frameworks.present].sort(), agentsIn, timed, rows, logs: [...changeLogs.byId] };
   return JSON.parse(JSON.stringify(shown, (key, value: unknown) => (key === "_unknownFields" ? undefined : value))) as object;
 }
 
