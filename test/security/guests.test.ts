@@ -32,7 +32,7 @@ test("an error in the credentials file gives its location and reveals no passwor
     [readCredentials({ credentials: [{ secret: "s" }] }), "credentials[0]: principal is missing"],
     [
       readCredentials({ credentials: [{ principal: "a", secret: "s", kind: "master" }] }),
-      "credentials[0].kind: must be one of framework, viewer, operator, admin",
+      "credentials[0].kind: must be one of framework, viewer, operator, admin, reader",
     ],
     [
       readCredentials({

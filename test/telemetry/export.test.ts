@@ -142,7 +142,7 @@ test.serial("31.7 an entry of the history arrives as a log record with its deplo
   const { telemetry, log } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: collector.url("http/protobuf"), OTEL_LOGS_EXPORTER: "otlp" });
   log.level = "error";
   const [traceId, spanId] = ["a".repeat(32), "b".repeat(16)];
-  const change = { holder: "alice", action: "service.update", subject: "/shop/web", traceparent: `00-${traceId}-${spanId}-01` };
+  const change = { holder: "alice", action: "service.update", subject: "/shop/web", fields: ["cpus"], traceparent: `00-${traceId}-${spanId}-01` };
   exportEntries([{ ...newEntry(change), id: 7 }], undefined, telemetry);
   await telemetry[Symbol.asyncDispose]();
   const line = collector.lines.find(({ body }) => body === "service.update /shop/web");

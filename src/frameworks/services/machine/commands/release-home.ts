@@ -1,9 +1,10 @@
 /** `mesarch data release`. It throws `MesarchError` before it changes anything. The caller checks permissions. */
 import { MesarchError } from "../../../../sdk/index.ts";
 import { recordEvent } from "../history/history.ts";
-import { instancesAt, saveHome } from "../instances/home-records.ts";
+import { instancesAt, orphansAt, saveHome } from "../instances/home-records.ts";
 import { forgetInstance, stopInstance } from "../instances/instances.ts";
 import { isOutOfContact } from "../instances/lifecycle.ts";
+import { stopOrphan } from "../instances/orphans.ts";
 import type { State } from "../state.ts";
 import { liveService, resetBackoff } from "./commands.ts";
 
@@ -32,6 +33,7 @@ export function releaseHome(state: State, id: string, { index, agentId, author }
     if (isOutOfContact(instance)) forgetInstance(state, instance);
     else stopInstance(state, instance, "requested");
   }
+  for (const orphan of orphansAt(state, home)) if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
   saveHome(state, service, { ...home, isReleased: true });
   recordEvent(state, service, { kind: "move", message: `was released from its host paths on ${home.host}`, indexes: [index], author });
   resetBackoff(state, id);

@@ -10,6 +10,7 @@ import { currentVersion, type Service, type State } from "../state.ts";
 import { staysEnded } from "./ended.ts";
 import type { Instance } from "./instance-state.ts";
 import { isOutOfContact, isStaying } from "./lifecycle.ts";
+import type { DescribedOrphan } from "./orphan-state.ts";
 import { ownedOrphans } from "./orphan-traffic.ts";
 
 /** For the removed services of one owner. */
@@ -75,8 +76,11 @@ export function instancesAt(state: State, { serviceId, index, agentId }: HomeRec
 
 /** Whether an instance of the home's index is there, or one that a restored store lacks. */
 export function isHomeInUse(state: State, home: HomeRecord): boolean {
-  const orphans = ownedOrphans(state, home.serviceId, home.owner).map(({ record }) => record.launch);
-  return instancesAt(state, home).length > 0 || orphans.some(({ agentId, index }) => agentId === home.agentId && index === home.index);
+  return instancesAt(state, home).length > 0 || orphansAt(state, home).length > 0;
+}
+
+export function orphansAt(state: State, { serviceId, owner, agentId, index }: HomeRecord): DescribedOrphan[] {
+  return ownedOrphans(state, serviceId, owner).filter(({ record: { launch } }) => launch.agentId === agentId && launch.index === index);
 }
 
 /** Besides instances, the first release step writes to the paths, and so does an instance that a restored store lacks. */
@@ -88,8 +92,11 @@ export function recordHomes(state: State, service: Service): void {
   const launches = ownedOrphans(state, id, owner.principal).flatMap(({ record }) => (record.isStopping === true ? [] : [record.launch]));
   for (const { index, agentId, host } of new Map(launches.map((launch) => [launch.index, launch])).values()) {
     const isTaken = service.instances.values().some(({ record }) => record.index === index && record.launch !== undefined);
-    if (isTaken || service.homes.get(index)?.agentId === agentId) continue;
-    setHome(state, service, { index, agentId, host: state.roster.get(agentId)?.hostname ?? host, app });
+    const [home, hostname] = [service.homes.get(index), state.roster.get(agentId)?.hostname];
+    if (isTaken) continue;
+    // An orphan has only its agent's address, which stands in for the name until the agents are listed.
+    if (home?.agentId !== agentId) setHome(state, service, { index, agentId, host: hostname ?? host, app });
+    else if (hostname !== undefined && hostname !== home.host) saveHome(state, service, { ...home, host: hostname });
   }
   if (service.homes.size === 0 && step?.state === "succeeded" && step.runVersion === runVersion) {
     setHome(state, service, { index: firstIndexOf(service), agentId: step.agentId!, host: step.host!, app });

@@ -1,13 +1,13 @@
 /** Decides whether a task must start on a home, or may start anywhere; see rules/homes.ts. */
-import type { AgentReport } from "../../../../sdk/index.ts";
+import { type AgentReport, TaskState } from "../../../../sdk/index.ts";
 import { firstObstacle } from "../../../common/placement/rule.ts";
 import { agentRules } from "../../../common/placement/rules.ts";
 import { type App, isStateful } from "../../definitions/app.ts";
-import { instancesAt } from "../instances/home-records.ts";
+import { instancesAt, orphansAt } from "../instances/home-records.ts";
 import { withoutGrouping } from "../placement/home-rules.ts";
 import { siblingsOf } from "../placement/placement.ts";
 import type { HomeRecord } from "../records.ts";
-import { firstIndexOf, homeOf, waitsForHome } from "../rules/homes.ts";
+import { firstIndexOf, homeOf, needsSoleUse, waitsForHome } from "../rules/homes.ts";
 import { isSingle } from "../rules/unset-policy.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { guestsOf, holderOf, sharedVolumeOf } from "../volumes/guests/holders.ts";
@@ -36,8 +36,15 @@ export function homeOfCommands(state: State, service: Service): HomeRecord | und
 }
 
 function ownHome(state: State, service: Service, index: number, runVersion: string): HomeRecord | undefined {
-  const home = homeOf(service, index, service.versions.get(runVersion)!.app);
+  const home = homeOf(service, index, service.versions.get(runVersion)!.app) ?? occupiedHome(state, service, index);
   return home !== undefined && (waitsForHome(service) || obstacleAt(state, service, home, runVersion) === undefined) ? home : undefined;
+}
+
+/** A release takes effect when the orphans there have ended, because the next instance could otherwise start beside one. */
+function occupiedHome(state: State, service: Service, index: number): HomeRecord | undefined {
+  const home = service.homes.get(index);
+  if (home?.isReleased !== true || !needsSoleUse(service) || isLost(state, home)) return undefined;
+  return orphansAt(state, home).some(({ status }) => status.state !== TaskState.TASK_UNREACHABLE) ? home : undefined;
 }
 
 export function obstacleAt(state: State, service: Service, home: HomeRecord, runVersion: string): HomeObstacle | undefined {

@@ -519,3 +519,13 @@ test("21.7 an outdated plain volume is also held if it gets snapshots before the
   t.is(play({ steps: [...conversion, ["back up etcd", 0, 0], ["wipe", 0, 12], ["restore etcd", 0, 12]] }, marks), undefined);
   t.true(marks.has("a held outdated plain volume"));
 });
+
+test("I90: after a restore of etcd, a released directory gets no second writer, and its host keeps its name", (t) => {
+  const [backUp, restore, release] = [["back up etcd", 0, 0], ["restore etcd", 0, 12], ["release the directory", 0, 12]];
+  const stories = [
+    [["apply the directory's service", 0, 0], backUp, ["rename the directory's service", 0, 12], restore, release],
+    [backUp, release, restore, release],
+    [backUp, release, restore, ["lose while the masters are away", 2, 12]],
+  ];
+  for (const steps of stories) t.is(play({ steps, hasDirectory: true, recoversAutomatically: false, hasBackups: false }), undefined);
+});
