@@ -191,8 +191,9 @@ onHost("6.11: only the owner and admins restore, wipe or purge volumes, and anot
   t.like(await data("eve", "purge", "mine", "--yes"), { code: 0 });
 });
 
-onHost("6.11: an owner whose new credential lists another user gets its services running as that user", async (t) => {
+onHost("6.11: an owner whose new credential lists another user gets that user for the services that it applies again", async (t) => {
   await secured.login("framework", "bob", "--user=nobody");
+  t.like(await apply("bob", { id: "bob", apps: [DATABASE] }), { code: 0 });
   t.like(await service("bob", "restart", "bob/db"), { code: 0 });
   await eventually("the output", async () => (await service("bob", "logs", "bob/db")).out === "0 | nobody swordfish\n");
 });

@@ -230,7 +230,7 @@ test.serial.skipIf(Images.missing)("a tenant has the terminal and the files of a
 inBrowser("a viewer sees the task but not its sandbox, and another tenant does not find it", async (t) => {
   const urlOf = (rest: string) => `${site.origins[1]}/mesarch/v1/tasks/${web.launchId}/${rest}`;
   const vic = await site.open(t, "vic", "tasks/web?tab=logs");
-  await vic.shows("Viewer 'vic' may not read this sandbox.");
+  await vic.shows("Viewer 'vic' may not read the logs in this sandbox.");
   await follow(vic, "Terminal");
   await vic.shows("may not run commands beside this task");
   t.is(await vic.page.locator("main").getByRole("button").count(), 0);
