@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from "ava";
 import { AppCluster } from "../../support/clusters/app-cluster/cluster.ts";
 
 const page = readFileSync(join(import.meta.dirname, "../../../docs/apps/deploy-from-ci.md"), "utf8");
-const [CREATE, DEPLOY, ROLL_BACK, REVOKE] = Array.from(page.matchAll(/^```sh\n(.*?)\n```/gms), ([, block]) => block!);
+const [CREATE, DEPLOY, ROLL_BACK, COMPARE, REVOKE] = Array.from(page.matchAll(/^```sh\n(.*?)\n```/gms), ([, block]) => block!);
 
 const quick = { minReadySeconds: 0 };
 const WEB = { image: "plain:1", command: "httpd -f -p 8000", init: true, ports: ["80:8000"], secrets: ["password"], "x-mesarch": quick };
@@ -66,6 +66,10 @@ step("the token gets nothing else from the masters or the framework", async (t) 
     ...["service forward shop/web 0:8000", "service cp shop/web:/etc/passwd /root/copied"],
   ];
   for (const command of commands) t.regex(await asCi(`mesarch ${command}`), /(may not|gets no certificate).*exit [1-9]/s, command);
+});
+
+step("a comparison with the file names each difference, and exits with 8", async (t) => {
+  t.regex(await asAdmin(`${COMPARE!}; echo exit $?`), /privileged.*\/shop\/broken is deployed, but not in the file.*exit 8/s);
 });
 
 step("a revoked token is rejected, and the project still starts instances", async (t) => {
