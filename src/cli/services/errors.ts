@@ -50,7 +50,9 @@ export function noteSilentIngresses(client: Client, { silentIngresses }: FailedR
 }
 
 export function gapWarnings(view: FailedRequestsView): string[] {
-  return ingressesWithGaps(view).map(({ host, since }) => printable(`warning: the ingress on ${host} may lack failed requests from before ${timeText(since)}`));
+  return ingressesWithGaps(view).map(({ host, since }) =>
+    printable(`warning: the ingress on ${host} may lack failed requests from before ${timeText(since)}`),
+  );
 }
 
 /** The time from which all ingresses that answered have their records. */

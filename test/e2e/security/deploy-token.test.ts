@@ -69,7 +69,7 @@ step("the token gets nothing else from the masters or the framework", async (t) 
 });
 
 step("a comparison with the file names each difference, and exits with 8", async (t) => {
-  t.regex(await asAdmin(`${COMPARE!}; echo exit $?`), /privileged.*\/shop\/broken is deployed, but not in the file.*exit 8/s);
+  t.regex(await asAdmin(`${COMPARE!} || echo exit $?`), /privileged.*\/shop\/broken is deployed, but not in the file.*exit 8/s);
 });
 
 step("a revoked token is rejected, and the project still starts instances", async (t) => {

@@ -521,7 +521,11 @@ test("21.7 an outdated plain volume is also held if it gets snapshots before the
 });
 
 test("I90: after a restore of etcd, a released directory gets no second writer, and its host keeps its name", (t) => {
-  const [backUp, restore, release] = [["back up etcd", 0, 0], ["restore etcd", 0, 12], ["release the directory", 0, 12]];
+  const [backUp, restore, release] = [
+    ["back up etcd", 0, 0],
+    ["restore etcd", 0, 12],
+    ["release the directory", 0, 12],
+  ];
   const stories = [
     [["apply the directory's service", 0, 0], backUp, ["rename the directory's service", 0, 12], restore, release],
     [backUp, release, restore, release],
