@@ -22,6 +22,8 @@ export type Strike = (cluster: SimCluster, fault: Fault) => Struck | undefined;
 const nothing = (): void => {};
 const WALL_JUMP_MS = 3_600_000;
 const SLOW_MS = 150;
+/** Several times the base limit of a stuck leader (2.11), and less than the lease. */
+const STARVED_MS = 2_500;
 /** More than a fold is waited for (2.5). */
 const LATE_MS = 700;
 const LATE_ALONE_MS = 3_000;
@@ -158,6 +160,11 @@ export const strikes: { readonly [K in FaultName]: Strike } = {
     const stores = cluster.masters.map(({ store }) => store);
     for (const store of stores) if (store !== undefined) store.slowMs = SLOW_MS;
     return { targets: ["etcd"], undo: () => stores.forEach((store) => store && (store.slowMs = 0)) };
+  },
+  starveMasters: (cluster) => {
+    const stores = cluster.masters.map(({ store }) => store);
+    for (const store of stores) if (store !== undefined) store.batchLagMs = STARVED_MS;
+    return { targets: ["etcd"], undo: () => stores.forEach((store) => store && (store.batchLagMs = 0)) };
   },
   storeFull: (cluster, fault) => {
     cluster.server[fault.forMs % 2 === 0 ? "full" : "brimming"] = true;

@@ -59,7 +59,7 @@ export const faultNames = [
   "failMasterDisk",
 ] as const;
 
-export type FaultName = (typeof faultNames)[number] | BuiltInFaultName | CloneFaultName | CopyFaultName | DiskFaultName | "cutAgentOneWay";
+export type FaultName = (typeof faultNames)[number] | BuiltInFaultName | CloneFaultName | CopyFaultName | DiskFaultName | "cutAgentOneWay" | "starveMasters";
 
 /** What frameworks do to their executors. */
 const dealingNames = ["shutdown", "message", "killUnheard"] as const;

@@ -116,6 +116,15 @@ export const leadershipBugs: readonly PlantedBug[] = [
     plan: "crossed-quota",
   },
   {
+    name: "a starved leader gets no more time than its predecessors",
+    file: "src/core/election/slow-leaders.ts",
+    find: "baseMs * 2 ** predecessors",
+    replace: "baseMs",
+    breaks: ["I29"],
+    seeds: 2,
+    plan: "starved-masters",
+  },
+  {
     name: "a vote counts however old it is",
     file: "src/core/election/vote.ts",
     find: "heartbeatAt === undefined || now - heartbeatAt >= silenceMs",

@@ -182,6 +182,8 @@ export class SimStore extends MemoryStore {
   slowMs = 0;
   /** Extra time of what its registry watch brings, in milliseconds. */
   watchLagMs = 0;
+  /** The time until a starved master reads the answer to a batch. Its barriers cost little, and are not delayed. */
+  batchLagMs = 0;
   readonly #options: SimStoreOptions;
   #ttlMs = 0;
   #cancelExpiry: () => void = () => {};
@@ -205,8 +207,11 @@ export class SimStore extends MemoryStore {
   }
 
   override commit(batch: Batch, signal: AbortSignal, onAttempt?: (error: unknown) => void): Promise<BatchResult> {
-    this.#options.server.batches.set(batch.head, batch);
-    return super.commit(batch, signal, onAttempt);
+    const { server, time, process } = this.#options;
+    server.batches.set(batch.head, batch);
+    const result = super.commit(batch, signal, onAttempt);
+    if (this.batchLagMs === 0) return result;
+    return result.finally(() => new Promise<void>((resolve) => void time.after(this.batchLagMs, () => process.deliver(resolve))));
   }
 
   override watch(from: number, onChanges: (changes: readonly RevisionChanges[]) => void, signal: AbortSignal): Promise<WatchEnd> {

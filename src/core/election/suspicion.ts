@@ -8,6 +8,7 @@
  */
 import { type HeardHeartbeat, Heartbeats, type Suspect } from "./heartbeats.ts";
 import { type ClusterSize, pauseAllowanceMs } from "./pause-allowance.ts";
+import { SlowLeaders } from "./slow-leaders.ts";
 import { isAccusation, type OwnFacts, timeoutMs, type VerdictKind, verdictOn } from "./verdict.ts";
 import { countVotes, type OtherCandidate, type Vote, votesOf } from "./vote.ts";
 
@@ -40,6 +41,7 @@ export class Suspicion implements OwnFacts {
   readonly #self: string;
   readonly #settings: SuspicionSettings;
   readonly #heartbeats = new Heartbeats();
+  readonly #slowLeaders: SlowLeaders;
   #candidates: readonly Suspect[] = [];
   /** The candidates other than this master. */
   #others: readonly Suspect[] = [];
@@ -48,8 +50,9 @@ export class Suspicion implements OwnFacts {
   #calledStuckAt = -Infinity;
   #pauseAllowanceMs = 0;
 
-  constructor(self: string, settings: SuspicionSettings) {
+  constructor(self: string, settings: SuspicionSettings, leaseMs: number) {
     this.#self = self;
+    this.#slowLeaders = new SlowLeaders(leaseMs);
     this.#settings = settings;
     this.stuckProofMs = settings.stuckProofMs;
   }
@@ -70,10 +73,21 @@ export class Suspicion implements OwnFacts {
   }
 
   heard(now: number, beat: HeardHeartbeat): void {
+    const peer = this.#heartbeats.record(now, beat, this.#stuckAfterMs(now, beat), this.#candidates);
+    if (peer === undefined) return;
+    if (this.#ownKey !== undefined && peer.verdicts.get(this.#ownKey) === "stuck") this.#calledStuckAt = now;
+    this.#noteStuck(now, peer.verdicts);
+  }
+
+  #stuckAfterMs(now: number, beat: HeardHeartbeat): number {
     // A leader that pauses does not read the response to its transaction either.
-    const stuckAfterMs = Math.max(this.#settings.stuckMs, this.#pauseAllowanceMs, beat.distanceAllowanceMs ?? 0);
-    const peer = this.#heartbeats.record(now, beat, stuckAfterMs, this.#candidates);
-    if (this.#ownKey !== undefined && peer?.verdicts.get(this.#ownKey) === "stuck") this.#calledStuckAt = now;
+    const baseMs = Math.max(this.#settings.stuckMs, this.#pauseAllowanceMs, beat.distanceAllowanceMs ?? 0);
+    if (beat.stuckMs >= baseMs) this.#slowLeaders.noteSlow(now);
+    return this.#slowLeaders.limitMs(beat.candidateKey, baseMs);
+  }
+
+  #noteStuck(now: number, verdicts: ReadonlyMap<string, VerdictKind>): void {
+    for (const [key, verdict] of verdicts) if (verdict === "stuck") this.#slowLeaders.noteStuck(now, key);
   }
 
   /** The link to that process has closed, and its port has refused a new connection. */
@@ -120,10 +134,11 @@ export class Suspicion implements OwnFacts {
     return verdictOn(this.#heartbeats.heardFrom(suspect), suspect.deposals, this, now);
   }
 
-  /** This master's verdicts on all other candidates, for its heartbeat. */
+  /** This master's verdicts on all other candidates, for its heartbeat. A leader that it calls stuck raises the limit for the next (2.11). */
   verdicts(now: number): ReadonlyMap<string, VerdictKind> {
     const verdicts = new Map<string, VerdictKind>();
     for (const suspect of this.#others) verdicts.set(suspect.key, this.verdict(now, suspect));
+    this.#noteStuck(now, verdicts);
     return verdicts;
   }
 

@@ -32,8 +32,8 @@ export interface WatchtowerOptions {
   readonly clock: Clock;
   readonly heartbeatMs: number;
   readonly suspicion: SuspicionSettings;
-  /** Bounds the waits that grow with the leader's distance (3.23). */
-  readonly leaseMs?: number;
+  /** Bounds the waits that grow with the leader's distance (3.23), or with its predecessors' slowness (2.11). */
+  readonly leaseMs: number;
   readonly clusterSize: () => ClusterSize;
   readonly log: Logger;
   readonly ownState: () => OwnState;
@@ -76,7 +76,7 @@ export class Watchtower implements AsyncDisposable {
 
   constructor(options: WatchtowerOptions) {
     this.#options = options;
-    this.#suspicion = new Suspicion(options.self.master, options.suspicion);
+    this.#suspicion = new Suspicion(options.self.master, options.suspicion, options.leaseMs);
     const { links, clock, log } = options;
     this.#probes = new DeathProbes({ links, clock, log, onDead: (master, incarnation) => this.#provedDead(master, incarnation) });
     this.#timer = new Timer(options.clock, () => this.#reconsider());

@@ -26,7 +26,7 @@ function beat(from: Suspect, verdicts: Record<string, VerdictKind> = {}, extra: 
 }
 
 function trio(candidates: Suspect[] = [m1, m2, m3]): Suspicion {
-  const suspicion = new Suspicion("m2", defaultSuspicionSettings);
+  const suspicion = new Suspicion("m2", defaultSuspicionSettings, 5_000);
   suspicion.candidatesAre(0, candidates);
   suspicion.heard(0, beat(m1));
   suspicion.heard(0, beat(m3, { [m1.key]: "alive" }));
@@ -85,7 +85,7 @@ test("2.10 two hosts lost in silence at once wait for the lease", (t) => {
 });
 
 test("2.9 who never heard the accused on its present key may not accuse it", (t) => {
-  const s = new Suspicion("m2", defaultSuspicionSettings);
+  const s = new Suspicion("m2", defaultSuspicionSettings, 5_000);
   s.candidatesAre(0, [m1, m2]);
   t.is(s.verdict(10_000, m1), "neverHeard");
   t.false(deposes(s, 10_000, m1));
@@ -182,7 +182,7 @@ test("2.11 a leader that says it is stuck is deposed once two barriers of mine p
 });
 
 function withSlowHeartbeats(): Suspicion {
-  const suspicion = new Suspicion("m2", { ...defaultSuspicionSettings, silenceMs: 4_000 });
+  const suspicion = new Suspicion("m2", { ...defaultSuspicionSettings, silenceMs: 4_000 }, 5_000);
   suspicion.candidatesAre(0, [m1, m2]);
   suspicion.heard(1_000, beat(m1, {}, { stuckMs: 600 }));
   suspicion.barrierPassed(1_100);
@@ -205,7 +205,7 @@ test("2.11 barriers that passed between two stalls do not make the leader stuck"
 
 test("2.12 deposals double the patience and turn dead into silent", (t) => {
   const wronged = suspect("m1", "m1-i1", 2);
-  const s = new Suspicion("m2", defaultSuspicionSettings);
+  const s = new Suspicion("m2", defaultSuspicionSettings, 5_000);
   s.candidatesAre(0, [wronged, m2]);
   s.heard(0, beat(wronged));
   s.provedDead(10, "m1", wronged.incarnation);
