@@ -127,7 +127,7 @@ export const leadershipBugs: readonly PlantedBug[] = [
   {
     name: "a vote counts however old it is",
     file: "src/core/election/vote.ts",
-    find: "heartbeatAt === undefined || now - heartbeatAt >= silenceMs",
+    find: "heartbeatAt === undefined || now - heartbeatAt >= restedMs + silenceMs",
     replace: "heartbeatAt === undefined",
     breaks: ["I29"],
     seeds: 10,

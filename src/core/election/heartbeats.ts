@@ -1,4 +1,5 @@
 /** Records what this master has received from the other masters (2.9). verdict.ts draws the conclusions. */
+import { type Pace, REST_MS } from "./pace.ts";
 import type { Heard, PeerFacts, VerdictKind } from "./verdict.ts";
 
 /** A key in the queue of candidates. */
@@ -22,6 +23,8 @@ export interface HeardHeartbeat {
   /** How long it may be unanswered at the sender's distance from etcd (3.23). */
   readonly distanceAllowanceMs?: number;
   readonly handingOver: boolean;
+  /** By default `alert`. */
+  readonly pace?: Pace | undefined;
   /** The sender's verdicts on the other candidates, by key. */
   readonly verdicts: ReadonlyMap<string, VerdictKind>;
 }
@@ -43,6 +46,10 @@ export class Peer implements PeerFacts {
   key = "";
   heartbeatAt: number;
   silentSince: number;
+  /** Until when its silence was a rest that this master accepted (2.24). */
+  restedUntil = -Infinity;
+  pace: Pace = "alert";
+  isLeading = false;
   refusedAt: number | undefined;
   stuckSince: number | undefined;
   isHandingOver = false;
@@ -64,6 +71,7 @@ export class Peer implements PeerFacts {
   }
 
   addInterval(ms: number): void {
+    if (this.pace === "resting") return;
     const dropped = this.#intervals.push(ms) > MAX_INTERVALS ? this.#intervals.shift()! : Infinity;
     // Usually one short interval replaces another, which leaves the percentile as it is.
     if (Math.max(ms, dropped) >= (this.#slowIntervalMs ?? 0)) this.#slowIntervalMs = undefined;
@@ -90,6 +98,8 @@ export class Heartbeats {
     peer.key = beat.candidateKey;
     peer.heartbeatAt = now;
     peer.silentSince = now;
+    peer.pace = beat.pace ?? "alert";
+    peer.isLeading = beat.leading;
     peer.refusedAt = undefined;
     peer.verdicts = beat.verdicts.size <= MAX_VERDICTS ? beat.verdicts : NO_VERDICTS;
     peer.isHandingOver = beat.handingOver;
@@ -109,6 +119,15 @@ export class Heartbeats {
   restartSilence(now: number): void {
     for (const peer of this.#peers.values()) {
       if (peer.refusedAt === undefined) peer.silentSince = now;
+    }
+  }
+
+  /** The time until now is no silence of the peers that have announced a rest, as long as that rest lasts (2.24). */
+  acceptRest(now: number): void {
+    for (const peer of this.#peers.values()) {
+      if (peer.pace !== "resting") continue;
+      peer.restedUntil = Math.min(now, peer.heartbeatAt + REST_MS);
+      peer.silentSince = Math.max(peer.silentSince, peer.restedUntil);
     }
   }
 

@@ -7,6 +7,7 @@
  * A candidate that hands over consents, and needs no vote. A wrong result costs only a change of leader, because every write is fenced (3.2).
  */
 import { type HeardHeartbeat, Heartbeats, type Suspect } from "./heartbeats.ts";
+import type { PaceFacts } from "./pace.ts";
 import { type ClusterSize, pauseAllowanceMs } from "./pause-allowance.ts";
 import { SlowLeaders } from "./slow-leaders.ts";
 import { isAccusation, type OwnFacts, timeoutMs, type VerdictKind, verdictOn } from "./verdict.ts";
@@ -100,6 +101,11 @@ export class Suspicion implements OwnFacts {
     this.#heartbeats.restartSilence(now);
   }
 
+  /** Call it in each interval in which this master is not alert (2.24). */
+  acceptRest(now: number): void {
+    this.#heartbeats.acceptRest(now);
+  }
+
   /** The store has answered this master (2.11). */
   barrierPassed(now: number): void {
     this.barriersAt.push(now);
@@ -124,7 +130,8 @@ export class Suspicion implements OwnFacts {
   #votesOn(now: number, { key }: Suspect): Vote[] {
     const describe = (other: Suspect): OtherCandidate => {
       const peer = this.#heartbeats.holderOf(other);
-      return { isDead: this.verdict(now, other) === "dead", heartbeatAt: peer?.heartbeatAt, verdict: peer?.verdicts.get(key) };
+      const restedMs = peer && Math.max(0, peer.restedUntil - peer.heartbeatAt);
+      return { isDead: this.verdict(now, other) === "dead", heartbeatAt: peer?.heartbeatAt, restedMs, verdict: peer?.verdicts.get(key) };
     };
     const others = this.#others.filter((other) => other.key !== key);
     return votesOf(others.map(describe), this.silenceMs, now);
@@ -155,6 +162,13 @@ export class Suspicion implements OwnFacts {
       for (const verdict of peer.verdicts.values()) if (isAccusation(verdict)) return false;
     }
     return true;
+  }
+
+  /** Describes the other candidates, for this master's pace (2.24). */
+  paceOfOthers(now: number): Pick<PaceFacts, "leaderSilenceMs" | "isAnyPeerAlert"> {
+    const peers = this.#others.map((suspect) => this.#heartbeats.holderOf(suspect));
+    const leader = peers.find((peer) => peer?.isLeading === true);
+    return { leaderSilenceMs: now - (leader?.heartbeatAt ?? -Infinity), isAnyPeerAlert: peers.some((peer) => (peer?.pace ?? "alert") === "alert") };
   }
 
   /** The next time at which a verdict or a vote can change without a new heartbeat. */

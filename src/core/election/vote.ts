@@ -31,6 +31,8 @@ export interface OtherCandidate {
   readonly isDead: boolean;
   /** When its latest heartbeat arrived. Undefined if that did not have its current key. */
   readonly heartbeatAt: number | undefined;
+  /** For how long it has rested since then, with this master's consent (2.24). */
+  readonly restedMs?: number | undefined;
   /** That heartbeat's verdict on the accused. */
   readonly verdict: VerdictKind | undefined;
 }
@@ -50,12 +52,12 @@ export interface Ballot {
   readonly contradictionMs: number;
 }
 
-/** A heartbeat is recent for `silenceMs`. */
+/** A heartbeat is recent for `silenceMs`, beyond its sender's rest. */
 export function votesOf(others: readonly OtherCandidate[], silenceMs: number, now: number): Vote[] {
   const votes: Vote[] = [];
-  for (const { isDead, heartbeatAt, verdict } of others) {
+  for (const { isDead, heartbeatAt, restedMs = 0, verdict } of others) {
     if (isDead) continue;
-    if (heartbeatAt === undefined || now - heartbeatAt >= silenceMs) votes.push({ verdict: undefined, at: now });
+    if (heartbeatAt === undefined || now - heartbeatAt >= restedMs + silenceMs) votes.push({ verdict: undefined, at: now });
     else if (verdict !== "neverHeard") votes.push({ verdict, at: heartbeatAt });
   }
   return votes;

@@ -2,15 +2,17 @@
  * Watches the other masters: sends heartbeats from the main loop, hears theirs, probes those whose link closed, and
  * says whom this master may depose. The judgement is `core/election/suspicion`; here are only its clock and its wires.
  */
+import { isDeepStrictEqual } from "node:util";
 import { type Clock, untilTick } from "../../util/async/clock.ts";
 import { Timer } from "../../util/async/timer.ts";
 import { waitOverDistance } from "../../core/model/network/distance.ts";
 import { type HeardHeartbeat, type Suspect, Suspicion, type SuspicionSettings, type VerdictKind } from "../../core/election/suspicion.ts";
 import type { Candidate } from "../../core/interfaces/registry.ts";
 import type { PeerLinks } from "../../core/interfaces/peers.ts";
+import { mayOmit, type Pace, paceOf } from "../../core/election/pace.ts";
 import type { ClusterSize } from "../../core/election/pause-allowance.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
-import { type PeerHeartbeat, Verdict_Kind } from "../../wire/gen/mesarch/v1/peers.ts";
+import { Pace as WirePace, type PeerHeartbeat, Verdict_Kind } from "../../wire/gen/mesarch/v1/peers.ts";
 import type { CandidateRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { decodeCandidate } from "../registry-codec.ts";
 import { DeathProbes } from "./death-probes.ts";
@@ -24,7 +26,7 @@ export interface KnownCandidate {
 }
 
 /** The part of a heartbeat that the master's present state decides. */
-export type OwnState = Omit<PeerHeartbeat, "verdicts" | "challenge" | "proof">;
+export type OwnState = Omit<PeerHeartbeat, "verdicts" | "challenge" | "proof" | "pace">;
 
 export interface WatchtowerOptions {
   readonly self: { readonly master: string; readonly incarnation: string; readonly address: string };
@@ -53,6 +55,8 @@ const toWire: { readonly [K in VerdictKind]: Verdict_Kind } = {
   neverHeard: Verdict_Kind.KIND_NEVER_HEARD,
 };
 const fromWire = new Map<Verdict_Kind, VerdictKind>(Object.entries(toWire).map(([kind, wire]) => [wire, kind as VerdictKind]));
+const paceToWire = { alert: undefined, calm: WirePace.PACE_CALM, resting: WirePace.PACE_RESTING } as const;
+const paceFromWire = new Map<WirePace | undefined, Pace>(Object.entries(paceToWire).map(([pace, wire]) => [wire, pace as Pace]));
 
 const none = new Uint8Array(0);
 /** After a pause of this length, the age of a heartbeat that has waited matters to the record of a gap (5.6). */
@@ -64,9 +68,10 @@ export class Watchtower implements AsyncDisposable {
   readonly #probes: DeathProbes;
   readonly #timer: Timer;
   #candidates: readonly KnownCandidate[] = [];
-  /** By incarnation of a candidate, when a link to it closed: the first sign of its death. */
+  /** By incarnation of a candidate, when a link to it closed: the first sign of its death, until it is heard again. */
   readonly #closedAt = new Map<string, number>();
   #lastVerdicts = "";
+  #lastSent: { readonly state?: OwnState; readonly pace: Pace; readonly sentAt: number } = { pace: "alert", sentAt: -Infinity };
   /** Whether nothing was suspected when `onChange` was last called. */
   #wasCalm = false;
   #lastBeatAt: number;
@@ -186,11 +191,22 @@ export class Watchtower implements AsyncDisposable {
 
   /** Sends a heartbeat now: something changed. */
   beat(): void {
+    const state = this.#options.ownState();
+    this.#send(state, this.#pace(state, true));
+  }
+
+  #pace(state: OwnState, hasNews: boolean): Pace {
+    const others = this.#suspicion.paceOfOthers(this.#present());
+    return paceOf({ heartbeatMs: this.heartbeatMs, isCalm: this.isCalm, isLeading: state.leading !== undefined, hasNews, ...others });
+  }
+
+  #send(state: OwnState, pace: Pace): void {
     const now = this.#present();
+    this.#lastSent = { state, pace, sentAt: now };
     const said = [...this.#suspicion.verdicts(now)];
     this.#lastVerdicts = String(said);
     const verdicts = said.map(([candidateKey, kind]) => ({ candidateKey, kind: toWire[kind] }));
-    this.#options.links.broadcast({ ...this.#options.ownState(), verdicts, challenge: none, proof: none });
+    this.#options.links.broadcast({ ...state, pace: paceToWire[pace], verdicts, challenge: none, proof: none });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -204,8 +220,13 @@ export class Watchtower implements AsyncDisposable {
   #beatLoop(): void {
     const { clock, heartbeatMs } = this.#options;
     this.#suspicion.setClusterSize(this.#options.clusterSize());
-    this.#lastBeatAt = this.#present();
-    this.beat();
+    const now = this.#present();
+    this.#lastBeatAt = now;
+    const state = this.#options.ownState();
+    // An observation of a link is reported only once, so an equal one is news too.
+    const pace = this.#pace(state, state.links !== undefined || !isDeepStrictEqual(state, this.#lastSent.state));
+    if (pace !== "alert") this.#suspicion.acceptRest(now);
+    if (!mayOmit(pace, this.#lastSent, now + heartbeatMs)) this.#send(state, pace);
     this.#afterHeartbeat();
     this.#cancelBeat = clock.after(untilTick(clock, heartbeatMs), () => this.#beatLoop());
   }
@@ -236,10 +257,12 @@ export class Watchtower implements AsyncDisposable {
       stuckMs: beat.stuckMs,
       distanceAllowanceMs: waitOverDistance("stall", 0, beat.roundTripMs ?? 0, this.#options.leaseMs),
       handingOver: beat.handingOver,
+      pace: paceFromWire.get(beat.pace),
       verdicts: new Map(beat.verdicts.map(({ candidateKey, kind }) => [candidateKey, fromWire.get(kind) ?? "neverHeard"])),
     };
     if (beat.leading !== undefined) this.#probes.roundTripMs = beat.roundTripMs ?? 0;
     this.#suspicion.heard(this.#present(), heartbeat);
+    this.#closedAt.delete(beat.incarnation);
     const queued = this.#queued(beat.master, beat.incarnation, beat.candidateKey);
     if (queued !== undefined) this.#options.onPeer(asQueued(beat, queued), queued.record);
     this.#afterHeartbeat();

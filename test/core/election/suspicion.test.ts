@@ -294,3 +294,12 @@ test("2.11 the leader of a large cluster is stuck only after a longer wait for e
   s.heard(2_000, beat(m1, {}, { stuckMs: 2_000 }));
   t.true(s.leaderStuck());
 });
+
+test("2.24 a resting voter's objection counts for as long as its rest is accepted", (t) => {
+  const s = trio();
+  s.heard(0, beat(m3, { [m1.key]: "alive" }, { pace: "resting" }));
+  s.heard(900, beat(m1));
+  s.acceptRest(900);
+  s.provedDead(950, "m1", m1.incarnation);
+  t.deepEqual([deposes(s, 950, m1), deposes(s, 1_000, m1)], [false, true]);
+});

@@ -30,6 +30,24 @@ export const protobufFileName = "mesarch/v1/peers.proto";
 
 /** Master to master: heartbeats and verdicts (rule 2.9). Says nothing durable. */
 
+export const Pace = {
+  PACE_UNSPECIFIED: 0,
+  /** PACE_CALM - The sender accepts that standbys rest. */
+  PACE_CALM: 1,
+  /** PACE_RESTING - It rests itself too, so its next heartbeat may take a second. */
+  PACE_RESTING: 2,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type Pace = typeof Pace[keyof typeof Pace];
+
+export namespace Pace {
+  export type PACE_UNSPECIFIED = typeof Pace.PACE_UNSPECIFIED;
+  export type PACE_CALM = typeof Pace.PACE_CALM;
+  export type PACE_RESTING = typeof Pace.PACE_RESTING;
+  export type UNRECOGNIZED = typeof Pace.UNRECOGNIZED;
+}
+
 export interface PeerHeartbeat {
   master: string;
   incarnation: string;
@@ -86,6 +104,10 @@ export interface PeerHeartbeat {
   /** To the majority and the leader of etcd (3.23). Absent from 0.8.0 and earlier. */
   roundTripMs?:
     | number
+    | undefined;
+  /** Absent while the sender is alert, and expects every heartbeat of the others (2.24). */
+  pace?:
+    | Pace
     | undefined;
   /** Each is sent once. Absent while all tests of links pass. */
   links?: LinkObservations | undefined;
@@ -175,6 +197,7 @@ function createBasePeerHeartbeat(): PeerHeartbeat {
     failingChores: undefined,
     etcdCompactedMsAgo: undefined,
     roundTripMs: undefined,
+    pace: undefined,
     links: undefined,
   };
 }
@@ -252,6 +275,9 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     }
     if (message.roundTripMs !== undefined) {
       writer.uint32(200).uint32(message.roundTripMs);
+    }
+    if (message.pace !== undefined) {
+      writer.uint32(208).int32(message.pace);
     }
     if (message.links !== undefined) {
       LinkObservations.encode(message.links, writer.uint32(402).fork()).join();
@@ -388,6 +414,11 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
             message.roundTripMs = reader.uint32();
             continue;
           }
+          case 26: {
+            if (tag !== 208) break;
+            message.pace = reader.int32() as any;
+            continue;
+          }
           case 50: {
             if (tag !== 402) break;
             message.links = LinkObservations.decode(reader, reader.uint32());
@@ -448,6 +479,7 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
       : undefined;
     message.etcdCompactedMsAgo = object.etcdCompactedMsAgo ?? undefined;
     message.roundTripMs = object.roundTripMs ?? undefined;
+    message.pace = object.pace ?? undefined;
     message.links = (object.links !== undefined && object.links !== null)
       ? LinkObservations.fromPartial(object.links)
       : undefined;
