@@ -14,6 +14,7 @@ import { serveMetrics } from "../../src/telemetry/metrics/prometheus-server.ts";
 import { LogRecorder } from "../../src/telemetry/recorder.ts";
 import { observeRuntime } from "../../src/telemetry/metrics/runtime.ts";
 import { Prometheus } from "../support/monitoring/prometheus.ts";
+import { eventually } from "../support/time/eventually.ts";
 
 const root = join(import.meta.dirname, "../..");
 const folder = join(root, "examples/monitoring");
@@ -85,5 +86,6 @@ test.skipIf(Prometheus.missing)("Prometheus scrapes the page and evaluates the r
   serveMetrics({ host: "127.0.0.1", port: page }, () => prometheusPage(all, {}), new LogRecorder());
   await using prometheus = await Prometheus.scrape([`127.0.0.1:${page}`]);
   await prometheus.until('mesarch_launches_total{job="mesarch"} == 7');
-  t.like(await prometheus.query("job:mesarch_leader_available:max"), [{ value: 1 }]);
+  // A scrape that times out marks the series as stale until the next one.
+  t.like(await eventually("the recorded series", async () => (await prometheus.query("job:mesarch_leader_available:max"))[0]), { value: 1 });
 });
