@@ -11,6 +11,7 @@ import { historyBugs } from "./tests/history.ts";
 import { homeBugs } from "./tests/homes.ts";
 import { idBugs } from "./tests/ids.ts";
 import { machineBugs } from "./tests/machines.ts";
+import { restBugs } from "./tests/rest.ts";
 import { rollbackBugs } from "./tests/rollbacks.ts";
 import { roomBugs } from "./tests/room.ts";
 import { secretBugs } from "./tests/secrets.ts";
@@ -29,6 +30,6 @@ export const LISTS: Readonly<Record<string, readonly KnownBug[]>> = {
   room: [...roomBugs, ...homeBugs].map(byTest),
   history: historyBugs.map(byTest),
   clocks: clockBugs.map(byTest),
-  machines: [...machineBugs, ...taskOutputBugs, ...idBugs, ...secretBugs, ...traceBugs, ...rollbackBugs, ...teamBugs].map(byTest),
+  machines: [...machineBugs, ...taskOutputBugs, ...idBugs, ...secretBugs, ...traceBugs, ...rollbackBugs, ...teamBugs, ...restBugs].map(byTest),
   real: [...clusterBugs, ...frameworkBugs, ...userFrameworkBugs].map(byRealRun),
 };

@@ -29,7 +29,14 @@ test("I29: what was not healed, asked or waited for is untested", (t) => {
 test("I29: starved masters may change their leader four times, unless another fault explains more", (t) => {
   const starved = (): Story => calm().phase("chaos").fault("starveMasters", "etcd");
   const change = (story: Story, count: number): Story =>
-    Array.from({ length: count }).reduce((each, _, index) => each.after(2_000).failsOver(`m${2 + (index % 2)}`, `1-${30 + index}`).commit(), story);
+    Array.from({ length: count }).reduce(
+      (each, _, index) =>
+        each
+          .after(2_000)
+          .failsOver(`m${2 + (index % 2)}`, `1-${30 + index}`)
+          .commit(),
+      story,
+    );
   accepted(t, change(starved(), 4), "I29");
   rejected(t, change(starved(), 5), "I29", /the leader changed 5 times while all masters were starved/);
   untested(t, change(starved().fault("killMaster", "master/m1"), 5), "I29");

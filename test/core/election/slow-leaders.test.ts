@@ -8,7 +8,7 @@ function after(...keys) {
 }
 
 test("2.11 the limit doubles with each predecessor that was stuck, up to the lease", (t) => {
-  const limits = [0, 1, 2, 3, 4, 5].map((count) => after(..."abcde".slice(0, count)).limitMs("next", 500));
+  const limits = [0, 1, 2, 3, 4, 5].map((count) => after(...["a", "b", "c", "d", "e"].slice(0, count)).limitMs("next", 500));
   t.deepEqual(limits, [500, 1_000, 2_000, 4_000, 5_000, 5_000]);
 });
 
