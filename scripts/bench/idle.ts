@@ -7,6 +7,8 @@ import { round, spread, summarize } from "./kit/samples.ts";
 import { AGENTS, openScene, TASKS } from "./kit/takeovers.ts";
 
 export const MEASURED_MS = 20_000;
+/** V8 is still compiling and collecting for so long after the launches. */
+const SETTLE_MS = 45_000;
 const LAUNCHES = 30;
 export const PAUSE_MS = 200;
 
@@ -15,6 +17,8 @@ export const idle: Benchmark = async (context) => {
   await using scene = await openScene(context);
   const { cluster, prober } = scene;
   await prober.releaseOffers();
+  progress(`waiting ${SETTLE_MS / 1_000} s for the masters to settle`);
+  await delay(SETTLE_MS);
   const roles = { masters: cluster.masters.map(({ child }) => child.pid), etcd: cluster.etcd.members.map(({ pid }) => pid ?? 0) };
   const before = { masters: totalProcessorSeconds(roles.masters), etcd: totalProcessorSeconds(roles.etcd) };
   progress(`measuring for ${MEASURED_MS / 1_000} s`);
@@ -37,7 +41,7 @@ export const idle: Benchmark = async (context) => {
       { name: "  a launch until TASK_RUNNING", value: spread(latency), samples: rounds },
     ],
     conditions: [
-      `idle: ${MEASURED_MS / 1_000} s with ${AGENTS} agents and ${TASKS} running tasks; then launches, each ${PAUSE_MS} ms after the last task ended`,
+      `idle: ${MEASURED_MS / 1_000} s with ${AGENTS} agents and ${TASKS} running tasks, after ${SETTLE_MS / 1_000} s of rest; then launches, each ${PAUSE_MS} ms after the last task ended`,
     ],
   };
 };

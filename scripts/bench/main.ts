@@ -60,7 +60,7 @@ const benchmarks: Readonly<Record<string, Entry>> = {
   "lives-traced": { run: livesTraced, optional: true },
   everyday: { run: everyday },
   processes: { run: processes },
-  idle: { run: idle },
+  idle: { run: idle, order: "together" },
   services: { run: services },
   traffic: { run: onIsolatedHosts(async () => (await import("./traffic/traffic.ts")).traffic) },
   cron: { run: cron },
