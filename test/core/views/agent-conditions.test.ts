@@ -3,7 +3,7 @@ import test from "ava";
 import { checkCluster } from "../../../src/cli/diagnostics/cluster-checks.ts";
 import { affectsExitCode } from "../../../src/cli/diagnostics/finding.ts";
 import { clusterProblems } from "../../../src/core/model/problems/cluster.ts";
-import { fails } from "../../../src/core/model/problems/problem.ts";
+import { fails, problemSeries } from "../../../src/core/model/problems/problem.ts";
 import { agentView } from "../../../src/core/views/records.ts";
 import { findClusterProblems } from "../../../src/frameworks/services/features/notifications/alerts/cluster-problems.ts";
 import { FailedLinks } from "../../../src/wire/gen/mesarch/v1/links.ts";
@@ -61,6 +61,15 @@ test("a hung agent is listed without a gap until it answers, and is notified onc
   t.deepEqual([await run(6), listed()], [[], ["agent_disconnected h0"]]);
   t.deepEqual([await run(60), listed()], [[], ["agent_disconnected h0"]]);
   t.deepEqual([await run(30), listed()], [["problem host_lost h0"], ["host_lost h0"]]);
+});
+
+test("an agent that is only disconnected is not in the metric of problems, whose alerts would take its host for lost", (t) => {
+  const { world, listed, problems } = watch(t);
+  world.set(world.agents[0], "accepted");
+  world.run(12_000);
+  t.deepEqual([listed(), problemSeries(problems())], [["agent_disconnected h0"], []]);
+  world.run(90_000);
+  t.deepEqual(problemSeries(problems()), [{ kind: "host", subject: "h0", severity: "warning" }]);
 });
 
 test("a failover lists no agent, unless one stays away", async (t) => {

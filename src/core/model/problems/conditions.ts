@@ -37,6 +37,8 @@ export interface Traits {
   readonly isImpaired?: true;
   /** Every occurrence is expected; see `Condition.isExpected`. */
   readonly isExpected?: true;
+  /** The metric `mesarch.problems` omits it. That has no label for the code, so alerts would take it for a serious problem of its kind. */
+  readonly skipsMetric?: true;
 }
 
 type KindTraits = Pick<Traits, "notifyAfterMs" | "fails" | "check">;
@@ -95,7 +97,7 @@ export const CONDITIONS = {
     meaning: "The host counts as lost, because the [disk of its work directory has failed](../recover/failed-disks.md)" },
   agent_expired: { kind: "host", severity: "warning",
     meaning: "The host counts as lost, because its agent's certificate has expired" },
-  agent_disconnected: { kind: "host", severity: "warning", isImpaired: true, notifyAfterMs: undefined,
+  agent_disconnected: { kind: "host", severity: "warning", isImpaired: true, notifyAfterMs: undefined, skipsMetric: true,
     meaning: "The agent is [not connected, or hangs](#hosts-that-take-no-tasks), but is not unreachable yet" },
   host_in_maintenance: { kind: "host", severity: "warning", isImpaired: true, ...ONLY_LISTED,
     meaning: "The agent is not connected, and was drained or [taken down for maintenance](../cluster/maintenance.md)" },

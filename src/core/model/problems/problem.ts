@@ -112,6 +112,8 @@ export function isLocal(line: string): boolean {
 
 /** Returns the attributes of the metric `mesarch.problems` for each problem that should raise an alert, without duplicates. */
 export function problemSeries(problems: readonly Problem[]): Record<"kind" | "subject" | "severity", string>[] {
-  const series = problems.flatMap(({ kind, subject, severity, isExpected }) => (isExpected === true ? [] : [{ kind, subject, severity }]));
+  const series = problems
+    .filter((problem) => problem.isExpected !== true && traitsOf(problem).skipsMetric !== true)
+    .map(({ kind, subject, severity }) => ({ kind, subject, severity }));
   return [...new Map(series.map((each) => [Object.values(each).join("\n"), each])).values()];
 }
