@@ -18,6 +18,7 @@ import type { ReadToken } from "../token-callers.ts";
 import { isSignedByMaster, PasswordSigner, signAsMaster, trustedKeys } from "./signatures.ts";
 
 const PREFIX = "mesarch-session.";
+/** The page renews its token well before this time, until the session ends. */
 export const TOKEN_LIFE_MS: number = 15 * 60_000;
 export const CODE_LIFE_MS: number = 2 * 60_000;
 /** Verification is synchronous. A token with an EC certificate takes about 1.5 KiB. */

@@ -47,6 +47,7 @@ export async function serveUi(exchange: Exchange, load: UiFiles, origins: () => 
   sendFile(exchange, asset, rest.slice(rest.lastIndexOf(".") + 1), { "Cache-Control": "public, max-age=31536000, immutable" });
 }
 
+/** Allows no inline script or style, and no framing. Scripts come only from masters, and the page connects only to the given origins. */
 export function contentSecurityPolicy({ masters, frameworks }: PageOrigins): string {
   // The grammar of a policy has no IPv6 addresses.
   const listed = (origins: readonly string[], path = ""): string[] =>
