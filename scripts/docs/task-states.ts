@@ -1,9 +1,7 @@
-/** The meanings of task states and reasons. A state without a meaning does not compile, and a test compares the reasons with src/core. */
+/** The rows for task states and reasons. A state without a meaning does not compile. */
 import { isTerminal, stateFor } from "../../src/core/model/task-state.ts";
-import { TaskState, type TaskStatus_Reason } from "../../src/wire/gen/mesos/v1/mesos.ts";
-
-type WithoutPrefix<Name> = Name extends `TASK_${infer Rest}` ? Rest : never;
-type State = WithoutPrefix<keyof typeof TaskState>;
+import { REASONS, type StateName as State } from "../../src/ui/pages/task/reasons.ts";
+import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 
 const STATES: Readonly<Record<State, string>> = {
   STAGING: "The leader has stored the launch, and the agent has not reported yet",
@@ -25,38 +23,6 @@ const STATES: Readonly<Record<State, string>> = {
 /** The cluster treats these states as final, but has not seen the process end. */
 const UNCONFIRMED_ENDS: readonly State[] = ["GONE_BY_OPERATOR", "LOST"];
 
-/** "any" stands for a reason that accompanies many states. */
-export const REASONS: Readonly<Partial<Record<keyof typeof TaskStatus_Reason, readonly [states: readonly State[] | "any", meaning: string]>>> = {
-  REASON_TASK_INVALID: [["ERROR"], "Its definition is invalid, or its id is taken"],
-  REASON_TASK_GROUP_INVALID: [["ERROR"], "Its task group is invalid"],
-  REASON_TASK_UNAUTHORIZED: [["ERROR"], "Its framework may not launch it"],
-  REASON_TASK_GROUP_UNAUTHORIZED: [["ERROR"], "Its framework may not launch its group"],
-  REASON_INVALID_OFFERS: [["DROPPED"], "The offer was no longer valid, as after a failover"],
-  REASON_RESOURCES_UNKNOWN: [["DROPPED"], "Its resources or ports were not free on the agent"],
-  REASON_TASK_KILLED_DURING_LAUNCH: [["KILLED"], "It was killed before it started"],
-  REASON_CONTAINER_LAUNCH_FAILED: [
-    ["FAILED", "DROPPED"],
-    "The agent could not start it: FAILED for its image, files or container, DROPPED for a cause on the host",
-  ],
-  REASON_CONTAINER_LIMITATION_MEMORY: [["FAILED", "KILLED"], "It or its executor exceeded the memory limit"],
-  REASON_CONTAINER_LIMITATION_DISK: [["FAILED", "KILLED"], "It or its executor exceeded its `disk`"],
-  REASON_CONTAINER_LIMITATION: [["FAILED"], "It listened on a [forbidden port](containers.md#host-ports)"],
-  REASON_MAX_COMPLETION_TIME_REACHED: [["FAILED"], "It reached its time limit"],
-  REASON_EXECUTOR_TERMINATED: [["FAILED", "KILLED", "DROPPED", "GONE"], "Its executor or monitor ended first"],
-  REASON_EXECUTOR_REGISTRATION_TIMEOUT: [["FAILED"], "Its executor did not subscribe in time"],
-  REASON_EXECUTOR_REREGISTRATION_TIMEOUT: [["GONE"], "Its executor did not subscribe again in time"],
-  REASON_AGENT_RESTARTED: [["GONE", "DROPPED"], "Its host shut down or restarted, or its agent lost contact before the executor had the task"],
-  REASON_TASK_UNKNOWN: ["any", "Its agent no longer has it, so it has ended"],
-  REASON_AGENT_DRAINING: [["KILLING", "KILLED", "GONE_BY_OPERATOR"], "A [drain](maintenance.md) kills it"],
-  REASON_CONTAINER_PREEMPTED: ["any", "It is [preempted](placement.md#preemption), so it is ending or has ended"],
-  REASON_AGENT_REMOVED: [["UNREACHABLE", "DROPPED"], "Its agent became unreachable: DROPPED if the task had not started"],
-  REASON_AGENT_REMOVED_BY_OPERATOR: [["GONE_BY_OPERATOR", "DROPPED"], "Its agent was marked as gone"],
-  REASON_AGENT_REREGISTERED: [["STAGING", "STARTING", "RUNNING", "KILLING"], "Its agent is back"],
-  REASON_TASK_HEALTH_CHECK_STATUS_UPDATED: [["RUNNING"], "Its health check failed, or has begun to pass"],
-  REASON_TASK_CHECK_STATUS_UPDATED: [["RUNNING", "KILLING"], "A check's result, or a label that the agent reports, has changed"],
-  REASON_RECONCILIATION: ["any", "The leader repeats what it knows, usually on request"],
-};
-
 const valueOf = (state: State): TaskState => TaskState[`TASK_${state}`];
 const mayRun = (state: State): boolean => !isTerminal(valueOf(state)) || UNCONFIRMED_ENDS.includes(state);
 const isShownAsLost = (state: State): boolean => state !== "LOST" && stateFor({ partitionAware: false }, valueOf(state)) === TaskState.TASK_LOST;
@@ -68,5 +34,9 @@ export function stateRows(): string[][] {
 }
 
 export function reasonRows(): string[][] {
-  return Object.entries(REASONS).map(([reason, [states, meaning]]) => [`\`${reason}\``, states === "any" ? states : states.join(", "), meaning]);
+  return Object.entries(REASONS).map(([reason, { states, title, detail }]) => [
+    `\`${reason}\``,
+    states === "any" ? states : states.join(", "),
+    detail === undefined ? title : `${title}. ${detail}`,
+  ]);
 }

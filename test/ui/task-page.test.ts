@@ -9,6 +9,8 @@ test("an ending is explained by its reason first, then by its exit status, then 
   const title = (state: string, status?: object) => explainEnding(state, status).title;
   t.is(title("TASK_FAILED", { ...exited(137), reason: Reason.REASON_CONTAINER_LIMITATION_MEMORY }), "It used more memory than its limit");
   t.is(title("TASK_KILLED", { reason: Reason.REASON_AGENT_DRAINING }), "Its agent was drained");
+  t.is(title("TASK_KILLED", { reason: Reason.REASON_CONTAINER_PREEMPTED }), "It was preempted");
+  t.is(title("TASK_FAILED", { ...exited(3), reason: Reason.REASON_RECONCILIATION }), "Its command exited with status 3");
   t.is(title("TASK_FAILED", exited(127)), "Its command was not found (status 127)");
   t.is(title("TASK_FAILED", exited(3)), "Its command exited with status 3");
   t.is(title("TASK_KILLED", exited(143)), "It was killed on request");

@@ -1,6 +1,6 @@
 /** Explains in plain words why a task has ended, from its last status. */
 import { EXIT_STATUS_LABEL, HOST_FAULT_LABEL, MEMORY_SHORTAGE_LABEL } from "../../../core/model/labels.ts";
-import type { TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
+import { FIX_REQUEST, READ_STDERR, REASONS, RELAUNCH } from "./reasons.ts";
 
 export interface Explanation {
   readonly title: string;
@@ -13,38 +13,6 @@ export interface LastStatus {
   readonly healthy?: boolean | undefined;
   readonly labels?: { readonly labels: readonly { readonly key?: string | undefined; readonly value?: string | undefined }[] } | undefined;
 }
-
-const READ_STDERR = "Its stderr usually has the cause.";
-const RELAUNCH = "Its framework can launch it again.";
-const FIX_REQUEST = "Correct the task's definition.";
-const ASK_ADMIN = "Use a role and a user that the framework is permitted, or ask an admin.";
-
-type Reasons = typeof Reason;
-
-/** The generated enum cannot be imported without its codecs, so the numbers are repeated here. The compiler checks them. */
-const REASONS: { readonly [Name in keyof Reasons]?: readonly [number: Reasons[Name], title: string, advice?: string] } = {
-  REASON_CONTAINER_LIMITATION_MEMORY: [8, "It used more memory than its limit", "Request more memory, or reduce what it uses."],
-  REASON_CONTAINER_LIMITATION_DISK: [20, "It used more disk space than its limit", "Request more disk, or write less to the sandbox."],
-  REASON_CONTAINER_LIMITATION: [19, "It used a resource that it had not requested", "Request the resource that the message names."],
-  REASON_CONTAINER_LAUNCH_FAILED: [21, "Its agent could not start it", "Check the image, the files to fetch, the volumes and the user."],
-  REASON_CONTAINER_PREEMPTED: [17, "Its revocable resources were taken back", RELAUNCH],
-  REASON_MAX_COMPLETION_TIME_REACHED: [33, "It ran longer than its time limit", "Raise its maximum completion time."],
-  REASON_EXECUTOR_TERMINATED: [1, "Its executor or monitor ended before it did", READ_STDERR],
-  REASON_EXECUTOR_REGISTRATION_TIMEOUT: [23, "Its executor did not connect to the agent in time", READ_STDERR],
-  REASON_EXECUTOR_REREGISTRATION_TIMEOUT: [24, "Its executor did not reconnect to the agent in time", READ_STDERR],
-  REASON_FRAMEWORK_REMOVED: [3, "Its framework was removed"],
-  REASON_AGENT_DRAINING: [34, "Its agent was drained", RELAUNCH],
-  REASON_AGENT_REMOVED: [11, "Its agent left the cluster", RELAUNCH],
-  REASON_AGENT_REMOVED_BY_OPERATOR: [31, "An operator marked its agent as gone", RELAUNCH],
-  REASON_AGENT_RESTARTED: [12, "Its host or its agent restarted", RELAUNCH],
-  REASON_INVALID_OFFERS: [6, "The offer was no longer valid when it was launched", RELAUNCH],
-  REASON_RESOURCES_UNKNOWN: [18, "Its agent did not have the resources that it named", RELAUNCH],
-  REASON_TASK_KILLED_DURING_LAUNCH: [30, "It was killed before it had started"],
-  REASON_TASK_INVALID: [14, "Its definition is invalid", FIX_REQUEST],
-  REASON_TASK_GROUP_INVALID: [25, "The definition of its group is invalid", FIX_REQUEST],
-  REASON_TASK_UNAUTHORIZED: [15, "Its framework may not launch it", ASK_ADMIN],
-  REASON_TASK_GROUP_UNAUTHORIZED: [26, "Its framework may not launch its group", ASK_ADMIN],
-};
 
 const BY_STATE: Readonly<Record<string, Explanation>> = {
   TASK_FINISHED: { title: "It completed successfully" },
@@ -72,8 +40,8 @@ export function explainEnding(state: string, { reason, healthy, labels }: LastSt
   if (labels?.labels.some(({ key }) => key === HOST_FAULT_LABEL) === true) {
     return { title: "Its host could not start a container", advice: "Repair the host. The task itself needs no change." };
   }
-  const [, title, advice] = Object.values(REASONS).find(([number]) => number === reason) ?? [];
-  if (title !== undefined) return { title, advice };
+  const known = Object.values(REASONS).find(({ code }) => code === reason);
+  if (known !== undefined && known.isAboutUpdate !== true) return { title: known.title, advice: known.advice };
   if (state === "TASK_KILLED" && healthy === false) {
     return { title: "It was killed while its health check was failing", advice: "Check the health check, and its grace period." };
   }
