@@ -1,17 +1,10 @@
 /**
  * Tables of the manual that come from the code's declarations. A page has each of them between two comments:
  *
- *     <!-- table: master options -->
+ *     <!-- table: master metrics -->
  *     …
  *     <!-- end of table -->
  */
-import { agentOptions } from "../../src/cli/config/agent-options.ts";
-import { clientOptions } from "../../src/cli/config/client-options.ts";
-import { kebab, type Declarations, type Option } from "../../src/cli/config/declare.ts";
-import { masterOptions } from "../../src/cli/config/master-options.ts";
-import { ingressOptions } from "../../src/cli/config/ingress-options.ts";
-import { cronOptions } from "../../src/cli/config/cron-options.ts";
-import { servicesOptions } from "../../src/cli/config/services-options.ts";
 import { type Rule, rules, type Scope } from "../../src/core/authorization/rules.ts";
 import { KINDS } from "../../src/core/model/access/caller.ts";
 import { agentMetrics, daemonMetrics, type Declaration, frameworkMetrics, ingressMetrics, masterMetrics, taskStates } from "../../src/telemetry/metrics/instruments.ts";
@@ -23,16 +16,7 @@ import { conditionRows, noticeRows } from "./conditions.ts";
 import { attributeMeanings, spanMeanings } from "./meanings.ts";
 import { reasonRows, stateRows } from "./task-states.ts";
 
-/** Options whose default is the name of the host that the page is written on. */
-const NAMED_LIKE_HOST = ["name", "hostname"];
-
 const tables: Readonly<Record<string, () => string>> = {
-  "master options": () => optionTable(masterOptions),
-  "agent options": () => optionTable(agentOptions),
-  "services options": () => optionTable(servicesOptions),
-  "cron options": () => optionTable(cronOptions),
-  "ingress options": () => optionTable(ingressOptions),
-  "client options": () => optionTable(clientOptions),
   commands: () => commandOverview(table),
   "shared options": () => sharedOptionTable(table),
   "option groups": () => optionGroupTable(table),
@@ -61,18 +45,6 @@ export function fill(page: string): string {
     if (make === undefined) throw new Error(`there is no table "${name}"; there are: ${Object.keys(tables).join(", ")}`);
     return `${start}\n${make()}\n\n${end}`;
   });
-}
-
-/** One row for each group of the help, which has the descriptions. */
-function optionTable(options: Declarations): string {
-  const groups = Map.groupBy(Object.entries(options), ([, { group }]) => group);
-  const rows = [...groups].map(([group, members]) => [group, members.map(([key, option]) => optionWithDefault(key, option)).join(", ")]);
-  return table(["subject", "options"], rows);
-}
-
-function optionWithDefault(key: string, option: Option<unknown>): string {
-  const shown = option.default == null || NAMED_LIKE_HOST.includes(key) ? "" : option.show(option.default);
-  return code(shown === "" ? kebab(key) : `${kebab(key)}=${shown}`);
 }
 
 const scopes: Readonly<Record<Scope, string>> = { any: "yes", own: "own", roles: "listed roles", ownInRoles: "own, in listed roles", allRoles: "with the role `%`", users: "listed users" };

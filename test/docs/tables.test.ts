@@ -2,8 +2,9 @@
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
+import { topCommands } from "../../scripts/docs/command-reference.ts";
 import { fill } from "../../scripts/docs/tables.ts";
-import { REASONS } from "../../scripts/docs/task-states.ts";
+import { REASONS } from "../../src/ui/pages/task/reasons.ts";
 
 const root = join(import.meta.dirname, "../..");
 
@@ -36,5 +37,21 @@ test("docs/reference/metrics.md lists every variable that is read", (t) => {
 test("docs/reference/task-states.md explains exactly the reasons that masters and agents use", (t) => {
   const sources = globSync("src/core/**/*.ts", { cwd: root }).map((file) => readFileSync(join(root, file), "utf8"));
   const used = new Set(sources.flatMap((source) => source.match(/(?<=Reason\.)REASON_\w+/g) ?? []));
-  t.deepEqual(Object.keys(REASONS).sort(), [...used].sort(), "scripts/docs/task-states.ts has the meanings");
+  t.deepEqual(Object.keys(REASONS).sort(), [...used].sort(), "src/ui/pages/task/reasons.ts has the meanings");
+});
+
+test("the entry of each command in docs/reference/commands.md has its options, unless they are shared", (t) => {
+  const [shared, list] = readFileSync(join(root, "docs/reference/commands.md"), "utf8").split("\n## Every command and option\n");
+  const entries = new Map(list.split(/^####? /m).map((entry) => [entry.split("\n")[0], entry]));
+  const names = (text: string, flag: string): boolean => new RegExp(`[\` ]${flag}[\` ]`).test(text);
+  function missingOf(command, name: string): string[] {
+    const flags = command.options.filter(({ hidden }) => !hidden).map(({ long }) => long);
+    const missing = flags.filter((flag) => !names(entries.get(name), flag) && !names(shared, flag));
+    const children = command.createHelp().visibleCommands(command);
+    return [...missing.map((flag) => `${name} ${flag}`), ...children.flatMap((child) => missingOf(child, `${name} ${child.name()}`))];
+  }
+  t.deepEqual(
+    topCommands.flatMap((command) => missingOf(command, `mesarch ${command.name()}`)),
+    [],
+  );
 });

@@ -1,4 +1,4 @@
-/** The commands of docs/reference/commands.md and the probes, on one secured cluster of real processes. */
+/** The commands of docs/start/command-line.md and docs/apps/tasks.md, and the probes, on one secured cluster of real processes. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
@@ -78,8 +78,8 @@ function watch(t, address: string, service: string): number[] {
   return statuses;
 }
 
-test.serial.skipIf(Host.missingPython)("the examples of docs/reference/commands.md work as written", async (t) => {
-  const page = readFileSync(join(import.meta.dirname, "../../docs/reference/commands.md"), "utf8");
+test.serial.skipIf(Host.missingPython)("the examples of the command line and of tasks work as written", async (t) => {
+  const page = ["start/command-line.md", "apps/tasks.md"].map((name) => readFileSync(join(import.meta.dirname, "../../docs", name), "utf8")).join("");
   const lines = [...page.matchAll(/^```sh\n([^]*?)^```/gm)].flatMap(([, block]) => block!.split("\n")).filter((line) => line.startsWith("mesarch "));
   const HOME = secured.file("home");
   mkdirSync(HOME);

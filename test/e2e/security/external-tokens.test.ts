@@ -10,7 +10,7 @@ import { ownCluster } from "../own-cluster.ts";
 const ISSUER = "https://sso.example/realms/main";
 const DENY_OTHERS = { principals: { type: "ANY" }, flags: { type: "NONE" } };
 
-test("1.12 masters and agents of a new cluster prefix the names in JWTs, and enforce the example of docs/reference/configuration.md", async (t) => {
+test("1.12 masters and agents of a new cluster prefix the names in JWTs, and enforce the example of docs/cluster/external-tokens.md", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "external-tokens-"));
   t.teardown(() => rmSync(directory, { recursive: true }));
   const { privateKey, publicKey } = await generateKeyPair("ES256");
@@ -38,7 +38,7 @@ test("1.12 masters and agents of a new cluster prefix the names in JWTs, and enf
   t.deepEqual(await statusCodes({ sub: "jwt:1" }), [403, 403]);
   t.deepEqual(await statusCodes({ iss: "another" }), [401, 401]);
 
-  const page = readFileSync(join(import.meta.dirname, "../../../docs/reference/configuration.md"), "utf8");
+  const page = readFileSync(join(import.meta.dirname, "../../../docs/cluster/external-tokens.md"), "utf8");
   writeFileSync(config, `jwt-keys: ${keys}\nacls: none\n${/^jwt-issuer:[^`]+/m.exec(page)![0]}`);
   for (const daemon of [master, agent]) {
     await daemon.end("SIGTERM");
