@@ -124,7 +124,8 @@ test.skipIf(Tools.missing)("a service and a job move to mesarch and back, with n
 
   writeFileSync(join(directory, "mesarch"), `#!/bin/sh\nexec "${process.execPath}" "${join(root, "dist/src/cli/main.js")}" "$@"\n`);
   chmodSync(join(directory, "mesarch"), 0o755);
-  const blocks = Array.from(guide.matchAll(/^```sh\n([^]*?)^```/gm), ([, block]) => block);
+  const steps = guide.slice(guide.indexOf("\n## 2. "));
+  const blocks = Array.from(steps.matchAll(/^```sh\n([^]*?)^```/gm), ([, block]) => block);
   const env = {
     PATH: `${directory}:${process.env.PATH}`,
     HOME: directory,

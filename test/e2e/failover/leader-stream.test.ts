@@ -1,4 +1,4 @@
-/** Reads /mesarch/v1/leader with nothing but its description in docs/mesos/compatibility.md. */
+/** Reads /mesarch/v1/leader with nothing but its description in docs/protocol/mesos-api.md. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -12,7 +12,7 @@ import { RecordDecoder } from "../../../src/wire/recordio.ts";
 import { Collector } from "../../support/collector.ts";
 import { ownCluster } from "../own-cluster.ts";
 
-const [section] = /^### The leader stream$[^]*?^## /m.exec(readFileSync(join(import.meta.dirname, "../../../docs/mesos/compatibility.md"), "utf8"));
+const [section] = /^### The leader stream$[^]*?^## /m.exec(readFileSync(join(import.meta.dirname, "../../../docs/protocol/mesos-api.md"), "utf8"));
 const fields = [...section.matchAll(/^\| `(\w+)` \| (\d+) \| `(\w+)` \| `(repeated )?(\w+)` \|/gm)];
 
 /** Decodes a message by the manual's table. Throws on a field that the table lacks. */
