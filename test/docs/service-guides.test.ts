@@ -15,7 +15,7 @@ function examplesOf(name: string): string[] {
 const isCompose = (text: string): boolean => /^services:/m.test(text);
 
 test("the definitions in the guides on services and secrets are valid", (t) => {
-  const examples = [...examplesOf("services.md"), ...examplesOf("secrets.md")].filter((text) => !isCompose(text));
+  const examples = ["services.md", "volumes.md", "restarts.md", "resources.md", "secrets.md"].flatMap(examplesOf).filter((text) => !isCompose(text));
   t.true(examples.length >= 7);
   for (const text of examples) {
     const fields = plainValueOf(parseDocument(text));

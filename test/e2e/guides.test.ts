@@ -77,17 +77,58 @@ guide("apps/services.md", async (page) => {
   await page.run("mesarch service rollback web", /env.TAG: \(hidden\) -> \(none\)[^]*^\/web: 3\/3 ready$/m);
   await page.run("mesarch service scale ID NUMBER", /1\/1 ready/, { values: { ID: "web", NUMBER: "1" } });
   await page.run("mesarch service restart web", /1\/1 ready/);
+  page.save("shop.yaml", "dependencies: [db]", (text) => text.replaceAll("cmd:", "cpus: 0.1, cmd:"));
+  await sh("mesarch service apply shop.yaml");
 
-  const volume = "container: { volumes: [{ containerPath: data, persistent: { size: 64 } }] }";
-  page.save("shop.yaml", "dependencies: [db]", (text) => text.replaceAll("cmd:", "cpus: 0.1, cmd:").replace("id: db,", `id: db, ${volume},`));
-  await sh("mesarch service apply shop.yaml; mesarch service exec shop/db -- sh -c 'echo order > data/orders'");
+  // Its shutdown takes longer than the default grace period.
+  const slow = "id: slow\ncpus: 0.1\ncmd: trap 'sleep 5; touch /root/stopped; exit' TERM; sleep infinity & wait\n";
+  page.save("slow.yaml", "taskKillGracePeriodSeconds", (text) => slow + text);
+  await sh("mesarch service apply slow.yaml; mesarch service scale slow 0");
+  await eventually("the end of the shutdown", () => sh("test -e /root/stopped"));
+});
+
+guide("apps/one-off-commands.md", async (page) => {
+  saveService("id: shop/web\ncpus: 0.1\ncmd: exec sleep infinity");
+  await sh("mesarch service apply web.yaml");
   await page.run("mesarch service run shop/web -- ./manage.py clearsessions", /manage: clearsessions/);
-  await sh("mesarch service remove --yes shop");
+  return ["mesarch service run -it shop/web -- bin/rails console"];
+});
+
+guide("apps/reach-in.md", async (page) => {
+  saveService("id: shop/db\ncpus: 0.1\ncmd: exec sleep infinity");
+  await sh("mesarch service apply web.yaml");
+  // `script` provides the user's terminal. That repeats the input, which therefore must not contain the expected output.
+  const typed = "echo 'test -t 0 && echo terminal$((1 + 1)); exit'";
+  const values = { mesarch: `${typed} | script -qec 'mesarch`, ID: "shop/db", "-- sh": "-- sh' /dev/null" };
+  await page.run("mesarch service exec -it shop/db -- sh", /terminal2/, { values });
+  await page.run("mesarch service run -it ID -- sh", /terminal2/, { values });
+  return [
+    "mesarch service forward shop/db 15432:5432",
+    "mesarch service cp shop/db:/tmp/dump.sql .",
+    "mesarch service exec shop/web -- ls -l",
+    "mesarch service exec -i shop/db -- psql -U shop < dump.sql",
+    "mesarch service cp ./uploads shop/web:/data",
+    "mesarch service cp ./uploads/. shop/web:/data/uploads",
+  ];
+});
+
+guide("apps/volumes.md", async (page) => {
+  for (const name of ["db", "store"]) {
+    page.save(`${name}.yaml`, "persistent", (text) => {
+      const volumes = text.replace("1024", "64").replace(/.*hostPath.*\n/, "");
+      return `id: shop/${name}\ncpus: 0.1\ncmd: sleep infinity\n${volumes}`;
+    });
+    await sh(`mesarch service apply ${name}.yaml`);
+  }
+  await sh("mesarch service exec shop/db -- sh -c 'echo order > data/orders'");
+  await page.run("mesarch service cp shop/db:data ./saved", /^/);
+  await page.run("mesarch service cp ./saved/. shop/store:data", /^/);
+  await page.run("mesarch service remove shop/db", /shop\/db/, { values: { remove: "remove --yes" } });
+  await sh("mesarch service restart shop/store; mesarch service exec shop/store -- grep order data/orders");
   await page.run("mesarch data kept", /shop\/db/);
   await page.run("mesarch service restore shop/db", /1\/1 ready/);
   await sh("mesarch service exec shop/db -- grep order data/orders; mesarch service remove --yes shop/db");
   await page.run("mesarch data purge shop/db", /destroyed/, { values: { purge: "purge --yes" } });
-  return ["mesarch service run -it shop/web -- bin/rails console"];
 });
 
 guide("apps/releases.md", async (page) => {
