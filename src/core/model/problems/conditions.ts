@@ -42,7 +42,7 @@ export interface Traits {
 }
 
 type KindTraits = Pick<Traits, "notifyAfterMs" | "fails" | "check">;
-/** `meaning` is Markdown for docs/monitor/problems.md. */
+/** `meaning` is Markdown for docs/reference/conditions.md. */
 type Row = Pick<Traits, "kind" | "severity"> & Partial<Traits> & { readonly meaning: string };
 
 const [SECOND, MINUTE] = [1_000, 60_000];
@@ -98,7 +98,7 @@ export const CONDITIONS = {
   agent_expired: { kind: "host", severity: "warning",
     meaning: "The host counts as lost, because its agent's certificate has expired" },
   agent_disconnected: { kind: "host", severity: "warning", isImpaired: true, notifyAfterMs: undefined, skipsMetric: true,
-    meaning: "The agent is [not connected, or hangs](#hosts-that-take-no-tasks), but is not unreachable yet" },
+    meaning: "The agent is not connected, or hangs, but is not unreachable yet" },
   host_in_maintenance: { kind: "host", severity: "warning", isImpaired: true, ...ONLY_LISTED,
     meaning: "The agent is not connected, and was drained or [taken down for maintenance](../cluster/maintenance.md)" },
   host_impaired: { kind: "host", severity: "warning", isImpaired: true,
@@ -114,7 +114,7 @@ export const CONDITIONS = {
     meaning: "Only TCP 6051 or 5050 is closed between hosts" },
 
   master_missing: { kind: "master", severity: "warning",
-    meaning: "A [master is missing](#a-missing-master). The cause says if the etcd member on its host is down too" },
+    meaning: "A [master is missing](../monitor/problems.md#missing-masters). The cause says if the etcd member on its host is down too" },
 
   etcd_full: { kind: "etcd", severity: "failure",
     meaning: "etcd is so full that launches, or all changes, are refused" },
@@ -132,9 +132,9 @@ export const CONDITIONS = {
     meaning: "etcd refuses to let the masters compact its history, and has not been seen to compact by itself" },
 
   disk_full: { kind: "disk", severity: "failure",
-    meaning: "A [disk of a host](#disks) is full" },
+    meaning: "A [disk of a host](../monitor/problems.md#disks) is full" },
   disk_filling: { kind: "disk", severity: "warning",
-    meaning: "A [disk of a host](#disks) is almost full" },
+    meaning: "A [disk of a host](../monitor/problems.md#disks) is almost full" },
   disk_failed: { kind: "disk", severity: "warning",
     meaning: "A [disk of a master](../recover/troubleshooting.md#a-failed-disk-of-etcd-or-a-master), or a [disk for volumes](../recover/failed-disks.md), takes no writes" },
 
@@ -143,7 +143,7 @@ export const CONDITIONS = {
   no_agent_connected: { kind: "cluster", severity: "failure",
     meaning: "Agents are registered, but none is connected" },
   no_agent_active: { kind: "cluster", severity: "failure", notifyAfterMs: 5 * MINUTE,
-    meaning: "[No agent can take a task](#hosts-that-take-no-tasks), and at least one is deactivated, drained or down for maintenance" },
+    meaning: "No agent can take a task, and at least one is deactivated, drained or down for maintenance. During a drain or maintenance, the notification waits for 15 min" },
   duplicate_with_tasks: { kind: "cluster", severity: "failure",
     meaning: "A host has a duplicate that had running tasks" },
   duplicate_host: { kind: "cluster", severity: "warning",
@@ -153,27 +153,27 @@ export const CONDITIONS = {
   unsupervised_tasks: { kind: "cluster", severity: "warning",
     meaning: "[Tasks of an earlier agent](../cluster/hosts.md#an-agent-has-lost-its-work-directory) still run" },
   no_spare_master: { kind: "cluster", severity: "warning", fails: ["doctor"],
-    meaning: "[No master is spare](#no-spare-master) after a removal" },
+    meaning: "[No master is spare](../monitor/problems.md#missing-masters) after a removal" },
   maintenance_held: { kind: "cluster", severity: "warning",
     meaning: "Drains or maintenance from a restored backup wait for your decision" },
   zookeeper_path_taken: { kind: "cluster", severity: "warning",
     meaning: "Another cluster uses the masters' path in ZooKeeper" },
   master_warning: { kind: "cluster", severity: "warning",
-    meaning: "Any other [warning of the masters](../reference/warnings.md)" },
+    meaning: "Any other [warning of the masters](warnings.md)" },
   libmesos_client: { kind: "cluster", severity: "warning", ...ONLY_LISTED, check: "clients",
     meaning: "A program uses the old protocol of `libmesos`. Any peer can cause this without authenticating" },
   leader_stalling: { kind: "cluster", severity: "warning", ...ONLY_LISTED, check: "stalls",
     meaning: "The leader [keeps stalling](../protocol/failover.md#5.10). The cause names the likely reason" },
 
   framework_unavailable: { kind: "framework", severity: "warning",
-    meaning: "The services framework or cron does not answer. A [heartbeat](notifications.md#a-heartbeat) reports that for the services framework" },
+    meaning: "The services framework or cron does not answer. A [heartbeat](../monitor/notifications.md#a-heartbeat) reports that for the services framework" },
   channel_failing: { kind: "channel", severity: "warning",
-    meaning: "A [notification channel fails](notifications.md#when-a-channel-fails). Only admins see it" },
+    meaning: "A [notification channel fails](../monitor/notifications.md#when-a-channel-fails). Only admins see it" },
   definitions_lost: { kind: "restore", severity: "warning",
     meaning: "Routes or instances have [lost their definitions in a restore](../recover/cluster-state.md#services-after-a-restore)" },
 
   service_down: { kind: "service", severity: "failure",
-    meaning: "The service's [health](health.md) is `down`, also if it has routes and all its instances have ended. While an instance is starting, the notification waits for 2 min" },
+    meaning: "The service's [health](../monitor/problems.md#health-of-services-and-jobs) is `down`, also if it has routes and all its instances have ended. While an instance is starting, the notification waits for 2 min" },
   service_failing: { kind: "service", severity: "failure",
     meaning: "The service's health is `failing`" },
   recovery_failed: { kind: "unrecovered", severity: "failure",
@@ -235,14 +235,14 @@ export const CONDITIONS = {
   host_path_left: { kind: "recovery", severity: "warning",
     meaning: "An instance was replaced in the last hour, and has left a [host path](../data/host-paths.md) behind" },
   no_spare_room: { kind: "capacity", severity: "warning",
-    meaning: "The [loss of one host](#room-for-the-loss-of-a-host) would leave the service without room" },
+    meaning: "The [loss of one host](../monitor/problems.md#room-for-the-loss-of-a-host) would leave the service without room" },
 
   route_certificate: { kind: "certificate", severity: "warning",
     meaning: "A route's certificate expires soon, or cannot be used or ordered" },
   daemon_certificate: { kind: "certificate", severity: "warning", ...OF_CLUSTER, notifyAfterMs: MINUTE,
     meaning: "A certificate of the leading master or of an agent expires soon" },
   daemon_telemetry: { kind: "telemetry", severity: "warning", ...OF_CLUSTER,
-    meaning: "The [exports to OpenTelemetry](traces.md#when-nothing-arrives) of `masters` or `agents` fail" },
+    meaning: "The [exports to OpenTelemetry](../monitor/traces.md#when-nothing-arrives) of `masters` or `agents` fail" },
   ingress_telemetry: { kind: "telemetry", severity: "warning",
     meaning: "The exports of `ingresses` fail" },
   framework_telemetry: { kind: "telemetry", severity: "warning", notifyAfterMs: undefined, fails: ["status"],

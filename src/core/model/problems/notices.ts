@@ -5,7 +5,7 @@
 export interface NoticeTraits {
   /** `info` is no fault. */
   readonly severity: "warning" | "info";
-  /** Markdown for docs/monitor/problems.md. */
+  /** Markdown for docs/reference/conditions.md. */
   readonly meaning: string;
 }
 

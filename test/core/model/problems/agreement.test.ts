@@ -185,7 +185,7 @@ test("the scenes cover every kind", (t) => {
 
 /** From the table in the manual. */
 function alertsByKind(): Map<string, string[]> {
-  const rows = readFileSync(join(root, "docs/monitor/problems.md"), "utf8").matchAll(/^\| `?([\w ]+)`? \| (`Mesarch.*) \|$/gm);
+  const rows = readFileSync(join(root, "docs/reference/conditions.md"), "utf8").matchAll(/^\| `?([\w ]+)`? \| (`Mesarch.*) \|$/gm);
   const named = new Map(Array.from(rows, ([, kind, alerts]) => [kind!, alerts!.match(/Mesarch\w+/g)!]));
   return new Map(PROBLEM_KINDS.map((kind) => [kind, named.get(kind) ?? named.get("any other")!]));
 }
