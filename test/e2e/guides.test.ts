@@ -215,26 +215,6 @@ guide("apps/priorities.md", async (page) => {
   ];
 });
 
-guide("monitor/causes.md", async (page) => {
-  saveService("id: web\ncpus: 0.1\nmem: 64000000\ncmd: sleep infinity");
-  await page.run("mesarch service apply --dry-run web.yaml", /warning: \/web would wait: not enough memory[^]*\/web: create/);
-  saveService("id: shop/web\ncpus: 0.1\ncmd: echo no database >&2; exit 3");
-  await sh("mesarch service apply web.yaml || true");
-  await page.run("mesarch service status shop/web", /status 3/);
-  await page.run("mesarch service logs shop/web --stderr", /no database/, { soon: true });
-  await page.run("mesarch service events shop/web", /status 3/);
-});
-
-guide("monitor/health.md", async (page) => {
-  await page.run("mesarch status", /^Leader +m\d/m, { soon: true });
-  await page.run("mesarch status --workloads", /^Leader +m\d/m, { soon: true });
-  saveService("id: web\ncpus: 0.1\ncmd: exit 3");
-  await sh("mesarch service apply web.yaml || true");
-  await page.run("mesarch status --workloads", /\/web.*status 3/, { code: 5, soon: true });
-  await page.run("mesarch service events ID", /status 3/, { values: { ID: "web" } });
-  return ["mesarch events --workloads -f"];
-});
-
 guide("monitor/notifications.md", async (page, t) => {
   host.write("/root/slack-url.txt", "http://127.0.0.1:9000/slack\n");
   host.write("/root/webhook-url.txt", "http://127.0.0.1:9000/webhook\n");
@@ -373,7 +353,24 @@ guide("monitor/traces.md", async (page) => {
   return ["otelcol-contrib --config collector.yaml", "sudo mesarch host restart"];
 });
 
-guide("monitor/diagnostics.md", async (page) => {
+guide("monitor/problems.md", async (page) => {
   await page.run("sudo mesarch doctor", /no backups are scheduled[^]*^0 failures/m, { values: { "sudo ": "" }, code: 5 });
   await page.run("sudo mesarch debug bundle", /mesarch-debug-.*\.tar\.gz/, { values: { "sudo ": "" } });
+
+  await page.run("mesarch status", /^Leader +m\d/m, { soon: true });
+  await page.run("mesarch status --workloads", /^Leader +m\d/m, { soon: true });
+  saveService("id: web\ncpus: 0.1\ncmd: exit 3");
+  await sh("mesarch service apply web.yaml || true");
+  await page.run("mesarch status --workloads", /\/web.*status 3/, { code: 5, soon: true });
+  await page.run("mesarch service events ID", /status 3/, { values: { ID: "web" } });
+  await sh("mesarch service remove --yes web");
+
+  saveService("id: web\ncpus: 0.1\nmem: 64000000\ncmd: sleep infinity");
+  await page.run("mesarch service apply --dry-run web.yaml", /warning: \/web would wait: not enough memory[^]*\/web: create/);
+  saveService("id: shop/web\ncpus: 0.1\ncmd: echo no database >&2; exit 3");
+  await sh("mesarch service apply web.yaml || true");
+  await page.run("mesarch service status shop/web", /status 3/);
+  await page.run("mesarch service logs shop/web --stderr", /no database/, { soon: true });
+  await page.run("mesarch service events shop/web", /status 3/);
+  return ["mesarch events --workloads -f"];
 });
