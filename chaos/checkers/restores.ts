@@ -1,4 +1,4 @@
-/** I66: what a restore loses ends as docs/recover/cluster-state.md describes. I13 and I41 check running tasks and volumes. */
+/** I66: what a restore loses ends as docs/recover/after-a-restore.md describes. I13 and I41 check running tasks and volumes. */
 import type { EventOf } from "../history/event.ts";
 import type { Branch, Evidence } from "./evidence.ts";
 import type { LostWrites } from "./lost-writes.ts";

@@ -89,7 +89,7 @@ export const COMPOSE_DIFFERENCES: readonly ComposeDifference[] = [
   },
   {
     keys: "`user`, `cap_add`, `privileged`, host paths",
-    here: "A tenant's containers are [restricted](../cluster/security.md#restricted-tasks). They run as the tenant's user, so choose images that need no root, such as `nginxinc/nginx-unprivileged`",
+    here: "A tenant's containers are [restricted](../cluster/tenants.md#restricted-tasks). They run as the tenant's user, so choose images that need no root, such as `nginxinc/nginx-unprivileged`",
   },
   {
     keys: "`networks`",

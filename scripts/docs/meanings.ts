@@ -70,7 +70,7 @@ export const attributeMeanings: Readonly<Record<AttributeName, string>> = {
   "mesarch.drill.id": "drill that caused the failover",
   "mesarch.ingress.instance": "address and port of the instance that was tried last",
   "mesarch.ingress.failed_instance":
-    "the same for a failed first attempt; known only for requests that may [reuse a connection](ingress.md#reuse-of-connections)",
+    "the same for a failed first attempt; known only for requests that may [reuse a connection](../network/retries.md#reuse-of-connections)",
   "mesarch.ingress.failed_host": "its host",
   "mesarch.ingress.failed_task": "its task",
   "mesarch.ingress.no_ready_instance": "`true` if the service had none",

@@ -73,10 +73,15 @@ test("a reference in a message is checked with its anchor or heading", (t) => {
   t.deepEqual(brokenReferences([...wrong, ...right].join(" ")), wrong);
 });
 
-test("the manual's index lists every page", (t) => {
-  const index = text("docs/README.md");
-  const missing = globSync("*/*.md", { cwd: join(root, "docs") }).filter((name) => !name.startsWith("protocol/") && !index.includes(`](${name})`));
-  t.deepEqual(missing, []);
+test("the manual's index has one row for each of the users' pages, and for no other", (t) => {
+  const listed = [...text("docs/README.md").matchAll(/^\| \[.+?\]\((.+?)\)/gm)].map(([, name]) => name!);
+  const forUsers = globSync("*/*.md", { cwd: join(root, "docs") }).filter((name) => !/^(protocol|internals)\//.test(name));
+  t.deepEqual(listed.toSorted(), forUsers.toSorted());
+});
+
+test("CONTRIBUTING.md leads to the protocol, and to each page on the internals", (t) => {
+  const expected = ["docs/protocol/README.md", ...globSync("docs/internals/*.md", { cwd: root })];
+  t.deepEqual(expected.filter((page) => !text("CONTRIBUTING.md").includes(`](${page})`)), []);
 });
 
 test("the README shows examples/web.yaml as it is", (t) => {

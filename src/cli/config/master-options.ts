@@ -156,7 +156,7 @@ export const masterOptions = {
     group: frameworks,
   }),
   taskPrivileges: text({
-    doc: "Host paths, capabilities and other privileges for frameworks that may not run tasks as root: inline JSON or the path of a file; default: none (see docs/cluster/security.md)",
+    doc: "Host paths, capabilities and other privileges for frameworks that may not run tasks as root: inline JSON or the path of a file; default: none (see docs/cluster/tenants.md)",
     rewrite: fromHome,
     compose: JSON.stringify,
     placeholder: "json",
@@ -170,7 +170,7 @@ export const masterOptions = {
     group: frameworks,
   }),
   separateUsers: onOff({
-    doc: "Give each principal whose credential lists no users its own user, mesarch-t-NAME, instead of nobody; agents create the accounts (see docs/cluster/security.md); default: as the last leader had it, and on in a new cluster",
+    doc: "Give each principal whose credential lists no users its own user, mesarch-t-NAME, instead of nobody; agents create the accounts (see docs/cluster/tenants.md); default: as the last leader had it, and on in a new cluster",
     group: frameworks,
   }),
   requireMemoryLimit: onOff({

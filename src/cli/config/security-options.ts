@@ -25,7 +25,7 @@ const jwtOptions = {
   }),
   jwtPrincipalClaim: text({ doc: "Claim of a JWT that names the principal; default: sub", placeholder: "claim", group }),
   jwtPrincipalPrefix: text({
-    doc: "Prefix for the principals of JWTs, which keeps them apart from the cluster's own principals, or none; default: jwt:, but none in a cluster that a release up to 0.9.0 has created",
+    doc: "Prefix for the principals of JWTs, which keeps them apart from the cluster's own principals, or none; default: jwt:, but none in a cluster that is older than this default",
     check: (prefix) => newNameError("the prefix", prefix),
     placeholder: "prefix",
     group,
@@ -41,7 +41,7 @@ const jwtOptions = {
 
 const serverOptions = {
   acls: text({
-    doc: "Authorization rules in the ACL format of Apache Mesos: inline JSON, the path of a file, or none for permissions by kind of caller (see docs/cluster/security.md); default: none, but a master keeps those of the last leader",
+    doc: "Authorization rules in the ACL format of Apache Mesos: inline JSON, the path of a file, or none for permissions by kind of caller (see docs/reference/permissions.md); default: none, but a master keeps those of the last leader",
     rewrite: fromHome,
     compose: JSON.stringify,
     placeholder: "json",

@@ -5,7 +5,7 @@ import type { DaemonFlags } from "./tenant-checks.ts";
 const SET_ISSUER =
   "Before you upgrade, set jwt-issuer to the iss claim of your tokens on each master and agent that has jwt-keys. They do not start without it.";
 const SET_PREFIX =
-  'Set jwt-principal-prefix: "jwt:" on all masters and agents. The holders of JWTs then no longer own what they have created, so first see docs/reference/configuration.md. If you control the names that the issuer gives out, set it to none, but not for a daemon of release 0.9.0, which takes that word for a prefix.';
+  'Set jwt-principal-prefix: "jwt:" on all masters and agents. The holders of JWTs then no longer own what they have created, so first see docs/cluster/external-tokens.md. If you control the names that the issuer gives out, set it to none, but not for a daemon of release 0.9.0, which takes that word for a prefix.';
 
 /** `leaderWarning` also covers the agents whose options are not read. */
 export function checkJwts(daemons: readonly DaemonFlags[], leaderWarning: string | undefined): readonly Finding[] {

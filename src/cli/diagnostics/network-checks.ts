@@ -55,7 +55,7 @@ function checkAgents(agents: readonly AgentView[]): Finding[] {
   byProblem.delete(undefined);
   return [...byProblem].slice(0, MAX_PROBLEMS).map(([problem, some]) => {
     const message = `containers cannot join the cluster network on ${someOf(some.map(nameOf))}: ${problem}`;
-    return warning("network", message, "See docs/reference/network.md, Requirements.");
+    return warning("network", message, "See docs/network/cluster-network.md, Requirements.");
   });
 }
 

@@ -51,6 +51,6 @@ function checkPasswords(services: readonly ServiceView[]): Finding[] {
   const ids = services.filter(({ app }) => app.routes?.some(({ basicAuth }) => basicAuth !== undefined)).map(({ id }) => id);
   if (ids.length === 0) return [];
   const message = `after the upgrade, a plain password that resembles a hash no longer opens a route. Check the passwords of ${someOf(ids, MAX_NAMED)}`;
-  const remedy = "Put {PLAIN} before such a password, for example one of 13 letters and digits; see docs/reference/routes.md#formats-of-passwords.";
+  const remedy = "Put {PLAIN} before such a password, for example one of 13 letters and digits; see docs/network/protected-routes.md#passwords.";
   return [warning("upgrade", message, remedy)];
 }

@@ -10,7 +10,7 @@ export interface DaemonFlags {
 }
 
 const SEPARATE_USERS =
-  "Set separate-users: true in each master.yaml, and restart the masters. These tenants must then apply their services and jobs again: see docs/cluster/security.md.";
+  "Set separate-users: true in each master.yaml, and restart the masters. These tenants must then apply their services and jobs again: see docs/cluster/tenants.md.";
 const ACL_USERS = "Check that its run_tasks entries allow each tenant only a user of its own.";
 const OPERATOR_EXEC = "Set operator-exec: false in agent.yaml on the hosts of masters, and restart those agents.";
 

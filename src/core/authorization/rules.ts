@@ -1,5 +1,5 @@
 /**
- * The permission table. `docs/reference/security.md` shows it, and the tests check every cell. If a Mesos ACL file is configured, the file alone
+ * The permission table. `docs/reference/permissions.md` shows it, and the tests check every cell. If a Mesos ACL file is configured, the file alone
  * decides the actions that have an ACL name (see `acls.ts`).
  */
 import type { Kind } from "../model/access/caller.ts";

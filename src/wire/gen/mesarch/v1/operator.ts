@@ -317,7 +317,7 @@ export interface HangLeader {
 
 /** The cluster keeps up to 50 reports. Masters up to release 0.6.0 know neither this call nor the next. */
 export interface StoreDrillReport {
-  /** As in docs/reference/drills.md. At most 16 KiB. */
+  /** As in docs/cluster/drills.md. At most 16 KiB. */
   json: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }

@@ -142,7 +142,7 @@ export interface ReportedConditions {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/** docs/monitor/problems.md lists the codes. */
+/** docs/reference/conditions.md lists the codes. */
 export interface ReportedCondition {
   code: string;
   subject: string;
