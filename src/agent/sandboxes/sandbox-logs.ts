@@ -7,7 +7,7 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { inTurn, LogCursor, type LogPart, movedParts } from "../util/log-parts.ts";
 import { isLaunchId } from "../../core/model/ids.ts";
 import { isOwnLog, type TaskLogs } from "../../core/interfaces/task-logs.ts";
-import type { LogChunk, ReadLogRequest } from "../../wire/gen/mesarch/v1/agent_operator.ts";
+import type { LogChunk, LogSpan, ReadLogRequest } from "../../wire/gen/mesarch/v1/agent_operator.ts";
 import { backoffMs } from "../../util/base/backoff.ts";
 import type { LogTimes } from "./log-times.ts";
 
@@ -23,6 +23,10 @@ export interface SandboxLogsOptions {
 }
 
 const CHUNK_BYTES = 64 * 1024;
+/** Examining a log's files costs far more than reading one chunk, so a reader takes this much at a time. */
+const READ_AHEAD_BYTES = 2 * 1024 * 1024;
+/** Further readers take single chunks, which bounds the memory that stalled readers hold. */
+const MAX_READING_AHEAD = 8;
 /** Who asks for the last lines with an older version wants ever more, until something begins at 0. */
 const ALL_OF_IT = -(2 ** 40);
 /** A line that ends after `sinceMs` may begin this far before the output of that time. */
@@ -34,6 +38,7 @@ const SILENT_POLLS = 8;
 /** Reads logs where the monitors write them. */
 export class SandboxLogs implements TaskLogs {
   readonly #options: SandboxLogsOptions;
+  #readingAhead = 0;
 
   constructor(options: SandboxLogsOptions) {
     this.#options = options;
@@ -56,7 +61,8 @@ export class SandboxLogs implements TaskLogs {
       const last = !follow || !mayStillWrite(launchId);
       let emptied = false;
       for (let again = false; ; again = true) {
-        const look = await inTurn(() => lookAt(path, cursor.position ?? request.offset, cursor.position === undefined, skipped));
+        using room = this.#reserveRoom(again);
+        const look = await inTurn(() => lookAt(path, cursor.position ?? request.offset, cursor.position === undefined, skipped, room.bytes));
         if (look === undefined && !mayStillWrite(launchId)) {
           throw new MesarchError("not_found", `this agent has no ${stream} of launch ${launchId}`);
         }
@@ -68,17 +74,33 @@ export class SandboxLogs implements TaskLogs {
         cursor.position = offset + data.length;
         if (data.length === 0) break;
         const spans = request.withTimes === true ? await times?.spans(runId, stream, offset, cursor.position) : undefined;
-        yield {
-          data,
-          offset: offset - shift,
-          rotated,
-          ...(spans && { times: { spans: spans.map((span) => ({ ...span, end: span.end - shift })) } }),
-        };
+        yield* chunksOf(
+          { data, offset: offset - shift, rotated },
+          spans?.map((span) => ({ ...span, end: span.end - shift })),
+        );
         emptyPolls = 0;
       }
       if (!follow || (last && !emptied)) return;
       await delay(backoffMs(emptyPolls, pollMs, SILENT_POLLS * pollMs), signal, clock);
     }
+  }
+
+  /** Most reads need only one chunk, so only a reader that continues may read ahead. */
+  #reserveRoom(isContinued: boolean): Disposable & { readonly bytes: number } {
+    if (!isContinued || this.#readingAhead >= MAX_READING_AHEAD) return { bytes: CHUNK_BYTES, [Symbol.dispose]: () => {} };
+    this.#readingAhead += 1;
+    return { bytes: READ_AHEAD_BYTES, [Symbol.dispose]: () => void (this.#readingAhead -= 1) };
+  }
+}
+
+/** Splits what was read into chunks. Each gets the spans that cover it. */
+function* chunksOf({ data, offset, rotated }: LogChunk, spans: readonly LogSpan[] | undefined): Generator<LogChunk> {
+  for (let at = 0; at < data.length; at += CHUNK_BYTES) {
+    const chunk = { data: data.subarray(at, at + CHUNK_BYTES), offset: offset + at, rotated: rotated && at === 0 };
+    const indexOf = (position: number): number => spans!.findIndex(({ end }) => end > position);
+    yield spans === undefined
+      ? chunk
+      : { ...chunk, times: { spans: spans.slice(indexOf(chunk.offset), indexOf(chunk.offset + chunk.data.length - 1) + 1) } };
   }
 }
 
@@ -120,7 +142,7 @@ export interface Look extends LogChunk {
  * The next of what a task has written, empty at its end; undefined if there is no log. Files are closed meanwhile: a reader may
  * take its time. `first`: the position is as it was asked for, except that the first `skipped` bytes are left out.
  */
-export async function lookAt(path: string, from: number, first: boolean, skipped = 0): Promise<Look | undefined> {
+export async function lookAt(path: string, from: number, first: boolean, skipped = 0, maxBytes = CHUNK_BYTES): Promise<Look | undefined> {
   await using log = await openLog(path);
   if (log === undefined) return undefined;
   const { parts, end: begin } = await movedParts(path);
@@ -138,7 +160,7 @@ export async function lookAt(path: string, from: number, first: boolean, skipped
   // Not the part that was moved there: what comes after it is there all the same.
   if (file === undefined) return { ...(await lookAt(path, part.begin + part.size, false))!, rotated: true };
   const offset = position - part.begin;
-  const room = Math.min(CHUNK_BYTES, part.size - offset);
+  const room = Math.min(maxBytes, part.size - offset);
   const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(room), 0, room, offset);
   return { data: buffer.subarray(0, bytesRead), offset: position, rotated, emptied, end };
 }

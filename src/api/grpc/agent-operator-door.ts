@@ -19,6 +19,10 @@ import type { TaskOperations } from "../../core/interfaces/task-operations.ts";
 import { type CopyServiceOptions, serveCopies } from "./copy-service.ts";
 import { serveHealth } from "./health-service.ts";
 import { type ImageServiceOptions, serveImages } from "./image-service.ts";
+import { encodeLogChunk } from "../../wire/log-chunk.ts";
+
+const readLog = { ...AgentOperatorServiceService.readLog, responseSerialize: encodeLogChunk };
+const readFile = { ...AgentOperatorServiceService.readFile, responseSerialize: encodeLogChunk };
 
 export interface AgentDoorOptions {
   /** Address to bind; default all. */
@@ -81,7 +85,7 @@ export async function openAgentDoor(options: AgentDoorOptions): Promise<AgentDoo
   };
   const address = hostPort(options.host ?? "0.0.0.0", options.port);
   const { port, close } = await openServer(address, options.security, (server) => {
-    server.addService(AgentOperatorServiceService, implementation as AgentOperatorServiceServer);
+    server.addService({ ...AgentOperatorServiceService, readLog, readFile }, implementation as AgentOperatorServiceServer);
     if (options.copies !== undefined) serveCopies(server, options.copies, clock);
     if (options.images !== undefined) serveImages(server, options.images, clock);
     if (readiness !== undefined) serveHealth(server, readiness, clock);

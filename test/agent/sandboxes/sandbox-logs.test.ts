@@ -159,3 +159,29 @@ async function openFiles(): Promise<string[]> {
   const numbers = await readdir("/proc/self/fd");
   return Promise.all(numbers.map((number) => readlink(`/proc/self/fd/${number}`).catch(() => "")));
 }
+
+test("a long log is sent in small chunks with their times, and its files are examined once for many of them", async (t) => {
+  await using w = await world();
+  const content = Buffer.from(Array.from({ length: 400_000 }, (_, index) => index).join("\n"));
+  await writeFile(w.stdout, content);
+  let examinations = 0;
+  const all = Array.from({ length: 30 }, (_, index) => ({ end: (index + 1) * 100_000, earliestMs: index, latestMs: index }));
+  const covering = (begin: number, end: number) => all.filter((span) => span.end > begin && span.end - 100_000 < end);
+  const times = { spans: async (_run, _stream, begin, end) => ((examinations += 1), covering(begin, end)) };
+  const logs = new SandboxLogs({ sandbox: () => w.directory, mayStillWrite: () => false, clock: w.clock, times });
+  const read = () => logs.read({ launchId: LAUNCH, stream: "stdout", offset: 0, follow: false, withTimes: true }, new AbortController().signal);
+  const chunks = await Array.fromAsync(read());
+  t.true(Buffer.concat(chunks.map(({ data }) => data)).equals(content));
+  for (const [index, { data, offset, times }] of chunks.entries()) {
+    t.deepEqual([offset, times.spans], [index * 65_536, covering(offset, offset + data.length)]);
+  }
+  t.is(examinations, 3);
+
+  // Stalled readers hold the memory for reading ahead, until they leave.
+  const stalled = Array.from({ length: 8 }, () => read()[Symbol.asyncIterator]());
+  for (const reader of [...stalled, ...stalled]) await reader.next();
+  const examinationsOfOneRead = async (): Promise<number> => ((examinations = 0), await Array.fromAsync(read()), examinations);
+  t.is(await examinationsOfOneRead(), chunks.length);
+  for (const reader of stalled) await reader.return();
+  t.is(await examinationsOfOneRead(), 3);
+});
