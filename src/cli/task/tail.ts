@@ -22,30 +22,39 @@ export const tailOption = {
   }),
 };
 
-/** First look at the end of a log: most lines of most logs. */
-const WINDOW = 64 * 1024;
+/** The first window has the last lines of most logs. Only one window is in memory at a time. */
+const FIRST_WINDOW_BYTES = 64 * 1024;
+const MAX_WINDOW_BYTES = 8 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
-/** Byte at which that begins; `read` gives the output from an offset on, which counts from the end when it is negative. */
-export async function startOf(tail: Tail, read: (offset: number) => AsyncIterable<LogPart>): Promise<number> {
+/** Gives the output from an offset on, which counts from the end when it is negative. */
+type Read = (offset: number) => AsyncIterable<LogPart>;
+
+/** Returns the offset at which the tail begins. It counts lines backward from the end of the log. A last line may lack its newline. */
+export async function startOf(tail: Tail, read: Read): Promise<number> {
   if ("bytes" in tail) return -tail.bytes;
-  for (let window = WINDOW; ; window *= 8) {
-    const parts: LogPart[] = [];
-    for await (const part of read(-window)) parts.push(part);
-    const begin = parts[0]?.offset ?? 0;
-    const data = Buffer.concat(parts.map((part) => part.data));
-    const at = lastLines(data, tail.lines);
-    if (at !== undefined || data.length < window) return begin + (at ?? 0);
+  let size = FIRST_WINDOW_BYTES;
+  let { begin, data } = await readWindow(read, -size);
+  if (tail.lines === 0) return begin + data.length;
+  let missing = tail.lines + (data.at(-1) === NEWLINE ? 1 : 0);
+  for (;;) {
+    for (let at = data.length; at > 0 && (at = data.lastIndexOf(NEWLINE, at - 1)) >= 0;) {
+      if (--missing === 0) return begin + at + 1;
+    }
+    if (data.length < size || begin === 0) return begin;
+    size = Math.min(size * 4, MAX_WINDOW_BYTES);
+    ({ begin, data } = await readWindow(read, Math.max(0, begin - size), begin));
   }
 }
 
-/** Where so many last lines begin; undefined when there are fewer. A last line may lack its end. */
-function lastLines(data: Buffer, lines: number): number | undefined {
-  if (lines === 0) return data.length;
-  let end = data.at(-1) === NEWLINE ? data.length - 1 : data.length;
-  for (let found = 0; found < lines; found++) {
-    end = end === 0 ? -1 : data.lastIndexOf(NEWLINE, end - 1);
-    if (end < 0) return undefined;
+/** The window begins after `offset` if rotation has deleted that part. A task that keeps writing cannot make it grow without a bound. */
+async function readWindow(read: Read, offset: number, end: number = Infinity): Promise<{ begin: number; data: Buffer }> {
+  const parts: Uint8Array[] = [];
+  let begin: number | undefined;
+  for await (const part of read(offset)) {
+    begin ??= part.offset;
+    parts.push(part.data.subarray(0, Math.max(0, end - part.offset)));
+    if (part.offset + part.data.length >= Math.min(end, begin + MAX_WINDOW_BYTES)) break;
   }
-  return end + 1;
+  return { begin: begin ?? 0, data: Buffer.concat(parts) };
 }
