@@ -6,6 +6,8 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { describeCommands } from "../../src/cli/completion/command-tree.ts";
+import { processIo } from "../../src/cli/io.ts";
 import { commitOf } from "./commit.ts";
 
 const root = join(import.meta.dirname, "../..");
@@ -48,7 +50,11 @@ const command = {
   // Source maps are read when MESARCH_DEBUG enables stack traces.
   sourcemap: true,
   sourcesContent: false,
-  define: { BUILD_COMMIT: JSON.stringify(commitOf(root) ?? "") },
+  define: {
+    BUILD_COMMIT: JSON.stringify(commitOf(root) ?? ""),
+    // A string, because JSON is parsed faster than JavaScript.
+    BUILT_COMMAND_TREE: JSON.stringify(JSON.stringify(await describeCommands({ ...processIo, env: {} }))),
+  },
   plugins: [http, inlined],
   logLevel: "warning",
 };

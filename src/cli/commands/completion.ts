@@ -3,12 +3,10 @@ import { Argument } from "commander";
 import { isPrintable, printable } from "../../util/base/printable.ts";
 import type { Define } from "../commands.ts";
 import { bashReply, parseBashLine } from "../completion/bash-words.ts";
+import { commandTree, MAX_DESCRIPTION_LENGTH } from "../completion/command-tree.ts";
 import { type Candidate, expectedAfter } from "../completion/expected.ts";
 import { scripts, type Shell } from "../completion/scripts.ts";
 import type { Io } from "../io.ts";
-import { defineProgram } from "../program.ts";
-
-const MAX_DESCRIPTION_LENGTH = 80;
 
 export const define: Define = (command, io) => {
   const shell = (): Argument => new Argument("<shell>", "the shell to print a script for").choices(Object.keys(scripts));
@@ -40,7 +38,7 @@ Add one of these lines to the shell's start-up file. mesarch must be on PATH.
 };
 
 async function complete(words: readonly string[], io: Io): Promise<readonly Candidate[] | "files"> {
-  const { what, lead, given } = expectedAfter(await defineProgram(words.slice(0, -1), io), words);
+  const { what, lead, given } = expectedAfter(await commandTree(words.slice(0, -1), io), words);
   if (what === "files") return what;
   const prefix = (words.at(-1) ?? "").slice(lead.length);
   let all: readonly Candidate[];

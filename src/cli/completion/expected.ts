@@ -1,6 +1,5 @@
 /** Decides what may come next on a command line, from the definitions of the commands. */
-import type { Command, Option } from "commander";
-import { nameOf } from "../options.ts";
+import type { CommandNode, OptionNode } from "./command-tree.ts";
 
 export interface Candidate {
   readonly value: string;
@@ -37,30 +36,30 @@ const KINDS: readonly (readonly [RegExp, Completion])[] = [
 ];
 
 /** `words` follow the program's name, and the last one is being completed. The command that they name must be defined. */
-export function expectedAfter(program: Command, words: readonly string[]): Expected {
+export function expectedAfter(program: CommandNode, words: readonly string[]): Expected {
   const given = new Map<string, string>();
   const result = (what: Completion, lead: string = ""): Expected => ({ what, lead, given });
   let command = program;
   let position = 0;
-  let pending: Option | undefined;
+  let pending: OptionNode | undefined;
   let takesOptions = true;
   for (const word of words.slice(0, -1)) {
-    const child = position === 0 ? command.commands.find((each) => each.name() === word || each.aliases().includes(word)) : undefined;
+    const child = position === 0 ? command.commands.find((each) => each.name === word || each.aliases.includes(word)) : undefined;
     if (pending !== undefined) {
-      given.set(pending.attributeName(), word);
+      given.set(pending.attribute, word);
       pending = undefined;
     } else if (takesOptions && word === "--") {
       takesOptions = false;
     } else if (takesOptions && /^-./.test(word)) {
       const { option, value } = optionIn(command, word);
-      if (option?.required === true && value === undefined) pending = option;
-      else if (option !== undefined && value !== undefined) given.set(option.attributeName(), value);
+      if (option?.requiresValue === true && value === undefined) pending = option;
+      else if (option !== undefined && value !== undefined) given.set(option.attribute, value);
     } else if (child !== undefined) {
       command = child;
     } else {
       position += 1;
       // The rest of the line belongs to the user's own command.
-      if (command.registeredArguments.at(-1)?.name() === "command" && position >= command.registeredArguments.length) return result("files");
+      if (command.arguments.at(-1)?.name === "command" && position >= command.arguments.length) return result("files");
     }
   }
   const last = words.at(-1) ?? "";
@@ -70,34 +69,29 @@ export function expectedAfter(program: Command, words: readonly string[]): Expec
     if (value === undefined) return result(optionsOf(command));
     return option === undefined ? result([]) : result(valuesOf(command, option), last.slice(0, last.length - value.length));
   }
-  if (command.name() === "help") return result(position === 0 ? [...commandsOf(program), { value: "exit-codes" }, { value: "environment" }] : []);
-  if (
-    position === 0 &&
-    command.commands.length > 0 &&
-    (command.registeredArguments.length === 0 || kindOf(command, argumentName(command, 0)) === undefined)
-  ) {
-    return result([...commandsOf(command), ...choicesOf(command.registeredArguments[0]?.argChoices)]);
+  if (command.name === "help") return result(position === 0 ? [...commandsOf(program), { value: "exit-codes" }, { value: "environment" }] : []);
+  if (position === 0 && command.commands.length > 0 && (command.arguments.length === 0 || kindOf(command, argumentName(command, 0)) === undefined)) {
+    return result([...commandsOf(command), ...choicesOf(command.arguments[0]?.choices)]);
   }
   const name = argumentName(command, position);
-  return result(kindOf(command, name) ?? choicesOf(command.registeredArguments[position]?.argChoices));
+  return result(kindOf(command, name) ?? choicesOf(command.arguments[position]?.choices));
 }
 
-function argumentName({ registeredArguments: all }: Command, position: number): string {
-  return (all[position] ?? all.find(({ variadic }) => variadic))?.name() ?? "";
+function argumentName({ arguments: all }: CommandNode, position: number): string {
+  return (all[position] ?? all.find(({ isVariadic }) => isVariadic))?.name ?? "";
 }
 
-function optionIn(command: Command, word: string): { readonly option: Option | undefined; readonly value: string | undefined } {
+function optionIn(command: CommandNode, word: string): { readonly option: OptionNode | undefined; readonly value: string | undefined } {
   const [, name = word, value] = /^([^=]+)=(.*)$/s.exec(word) ?? [];
   return { option: command.options.find(({ long, short }) => long === name || short === name), value };
 }
 
-function kindOf(command: Command, name: string): Completion | undefined {
-  const subject = `${nameOf(command)} ${name}`.replace(/^mesarch (?=\S+ )/, "");
+function kindOf(command: CommandNode, name: string): Completion | undefined {
+  const subject = `${command.path} ${name}`.replace(/^mesarch (?=\S+ )/, "");
   return KINDS.find(([pattern]) => pattern.test(subject))?.[1];
 }
 
-function valuesOf(command: Command, { long = "", flags }: Option): Completion {
-  const placeholder = /<([^<>]*)>/.exec(flags)?.[1] ?? "";
+function valuesOf(command: CommandNode, { long = "", placeholder }: OptionNode): Completion {
   if (/^(path|file|dir|directory)$/.test(placeholder)) return "files";
   const isChoice = /^[a-z-]+(\|[a-z-]+)+$/.test(placeholder) && long !== "--tail";
   return kindOf(command, long) ?? choicesOf(isChoice ? placeholder.split("|") : []);
@@ -107,16 +101,10 @@ function choicesOf(values: readonly string[] = []): Candidate[] {
   return values.map((value) => ({ value }));
 }
 
-function commandsOf(command: Command): Candidate[] {
-  return command
-    .createHelp()
-    .visibleCommands(command)
-    .map((each) => ({ value: each.name(), description: each.description() }));
+function commandsOf(command: CommandNode): Candidate[] {
+  return command.commands.flatMap(({ name, description, isHidden }) => (isHidden ? [] : [{ value: name, description }]));
 }
 
-function optionsOf(command: Command): Candidate[] {
-  return command
-    .createHelp()
-    .visibleOptions(command)
-    .flatMap(({ long, description }) => (long === undefined ? [] : [{ value: long, description }]));
+function optionsOf(command: CommandNode): Candidate[] {
+  return command.options.flatMap(({ long, description, isHidden }) => (long === undefined || isHidden ? [] : [{ value: long, description }]));
 }

@@ -1,9 +1,12 @@
 import { execFileSync } from "node:child_process";
+import { join } from "node:path";
 import test from "ava";
 import * as fc from "fast-check";
+import { root } from "../../../scripts/install/tools.ts";
 import { bashReply, parseBashLine } from "../../../src/cli/completion/bash-words.ts";
+import { commandTree } from "../../../src/cli/completion/command-tree.ts";
 import { expectedAfter } from "../../../src/cli/completion/expected.ts";
-import { defineProgram, runCli } from "../../../src/cli/program.ts";
+import { runCli } from "../../../src/cli/program.ts";
 import { Agents, Frameworks } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { FakeMaster } from "../../support/fakes/fake-master.ts";
 import { memoryIo } from "../../support/fakes/memory-io.ts";
@@ -33,6 +36,18 @@ test("commands, options and their choices are completed, but not hidden ones", a
   for (const [line, values] of Object.entries(cases)) t.deepEqual(await candidates(line), ["0", "values", ...values], line);
 });
 
+test("the built command completes the same words without loading the command that they name", async (t) => {
+  const recorder = `import { registerHooks } from "node:module"; registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) })`;
+  const node = ["--import", `data:text/javascript,${recorder}`, "--", join(root, "dist/src/cli/main.js")];
+  for (const line of ["service ", "data restore copy --"]) {
+    const args = [...node, "completion", "candidates", "fish", "--", "mesarch", ...line.split(" ")];
+    const [loaded, output] = execFileSync(process.execPath, args, { encoding: "utf8" }).split("values\n");
+    const values = output.trim().split("\n");
+    t.deepEqual(["0", "values", ...values.map((each) => each.split("\t")[0])], await candidates(line));
+    t.deepEqual(loaded.match(/(?<=\/bundle\/)(?:completion|service|data)(?=-\w+\.js)/g), ["completion"]);
+  }
+});
+
 test("each argument is completed with names of its kind", async (t) => {
   const cases = {
     task: ["task logs -f ", "task stats a ", "trace task ", "task exec -it "],
@@ -56,7 +71,7 @@ test("each argument is completed with names of its kind", async (t) => {
   for (const [kind, lines] of Object.entries(cases)) {
     for (const line of lines) {
       const words = line.split(" ");
-      t.is(expectedAfter(await defineProgram(words.slice(0, -1), memoryIo()), words).what, kind, line);
+      t.is(expectedAfter(await commandTree(words.slice(0, -1), memoryIo()), words).what, kind, line);
     }
   }
 });
