@@ -133,7 +133,9 @@ async function applyAll(client: Client, definitions: readonly JobDefinition[], i
   const isForPeople = client.config.output === "table" || client.config.output === "wide";
   const reports: ApplyReport[] = [];
   for (const { spec, disabled } of definitions) {
-    const reply = await api.call({ method: "PUT", path: `${JOBS}?${query}`, body: { ...spec, disabled } }).catch((error: unknown) => {
+    // A TLS handshake would cost more than the request, and applying a job twice changes nothing.
+    const request = { method: "PUT", path: `${JOBS}?${query}`, body: { ...spec, disabled }, reusesConnection: !isCreateOnly };
+    const reply = await api.call(request).catch((error: unknown) => {
       throw error instanceof MesarchError ? new MesarchError(error.code, `job ${spec.name}: ${error.message}`, { remedy: error.remedy }) : error;
     });
     const report = reply.body as ApplyReport;

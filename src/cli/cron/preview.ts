@@ -9,19 +9,27 @@ import { frameworkApi } from "../framework-api.ts";
 import type { SecretsFlags } from "../output/show-secrets.ts";
 
 const VERBS = { created: "create", updated: "update", unchanged: "unchanged" } as const;
+/** As many as the connections that a client keeps open. */
+const PREVIEWS_AT_ONCE = 4;
 
 /** Resolves with whether the file differs from the jobs of its owners. `definitions` has parents before their dependent jobs. */
 export async function previewJobs(client: Client, definitions: readonly JobDefinition[], { showSecrets }: SecretsFlags): Promise<boolean> {
   const api = frameworkApi(client, "cron");
   const listed = new Set(definitions.map(({ spec }) => spec.name));
-  const items: JobPreview[] = [];
-  for (const { spec, disabled } of definitions) {
+  const previewOf = async ({ spec, disabled }: JobDefinition): Promise<JobPreview> => {
     const query = new URLSearchParams({ dryRun: "true", showSecrets: String(showSecrets === true) });
     for (const parent of spec.parents ?? []) if (listed.has(parent)) query.append("planned", parent);
-    const call = { method: "POST", path: `/mesarch/v1/job-previews?${query}`, body: { ...spec, disabled }, isIdempotent: true } as const;
-    const preview = (await api.call(call).catch((error: unknown) => explain(spec.name, error))).body as JobPreview;
-    for (const warning of preview.warnings) client.note(`warning: job ${spec.name}: ${warning}`);
-    items.push(preview);
+    const call = { method: "POST", path: `/mesarch/v1/job-previews?${query}`, body: { ...spec, disabled }, isIdempotent: true, reusesConnection: true } as const;
+    return (await api.call(call).catch((error: unknown) => explain(spec.name, error))).body as JobPreview;
+  };
+  const items: JobPreview[] = [];
+  while (items.length < definitions.length) {
+    // The results are taken in the file's order, so that its first mistake is the one that is reported.
+    for (const result of await Promise.allSettled(definitions.slice(items.length, items.length + PREVIEWS_AT_ONCE).map(previewOf))) {
+      if (result.status === "rejected") throw result.reason;
+      for (const warning of result.value.warnings) client.note(`warning: job ${result.value.name}: ${warning}`);
+      items.push(result.value);
+    }
   }
   const owners = new Set(items.map(({ owner }) => owner));
   const deployed = (await api.call({ path: "/mesarch/v1/jobs" })).body as JobView[];

@@ -14,7 +14,8 @@ export function accessReader(operator: OperatorClient, identity: string | undefi
   const headers = { [CLIENT_HEADER]: "cron" };
   return async (request) => {
     try {
-      const { body } = await services.call({ method: "POST", path: SERVICE_ACCESS_PATH, headers, body: request, isIdempotent: true });
+      const call = { method: "POST", path: SERVICE_ACCESS_PATH, headers, body: request, isIdempotent: true, reusesConnection: true };
+      const { body } = await services.call(call);
       return body as ServiceAccess;
     } catch (cause) {
       return toMesarchError(cause);
