@@ -49,7 +49,11 @@ function choose<R extends Rule>(
 ): Checked<{ readonly rule: R; readonly alternatives: string[] }> {
   const tested = new Set(rules.flatMap((rule) => rule.claims.map(([name]) => name)));
   const values = new Map(tested.values().map((name) => [name, trustedValues(claims, name)]));
-  const matching = rules.filter((rule) => rule.claims.every(([name, pattern]) => values.get(name)!.some((each) => matchesWildcard(pattern, each))));
+  const sets = new Map(values.entries().map(([name, list]) => [name, new Set(list)]));
+  // Hundreds of rules may meet hundreds of groups, so a pattern without a wildcard is looked up.
+  const matches = ([name, pattern]: readonly [string, string]): boolean =>
+    pattern.includes("*") ? values.get(name)!.some((each) => matchesWildcard(pattern, each)) : sets.get(name)!.has(pattern);
+  const matching = rules.filter((rule) => rule.claims.every(matches));
   if (matching.length === 0) return refuse(`its claims match no rule: ${quote(JSON.stringify(Object.fromEntries(values)))}`);
   const names = [...new Set(matching.map(nameOf))];
   const rule = matching.find((each) => !wanted || nameOf(each) === wanted);
