@@ -88,6 +88,7 @@ export const BLOCKING_SITES: BlockingSites = {
     "src/agent/volumes/volume-set.ts": 4,
     "src/util/files/authorities-file.ts": 1,
     "src/util/files/disk-watch.ts": 1,
+    "src/util/files/read-bounded.ts": 3,
     "src/util/files/replace-file.ts": 3,
   },
 };

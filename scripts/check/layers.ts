@@ -177,7 +177,7 @@ export const layers: readonly Layer[] = [
     imports: ["util/base", "util/async", "util/programs", "util/files", "util/net", "core/model", "frameworks/routing"],
     types: ["telemetry", "sdk"],
   },
-  { path: "cli/config", imports: ["util/base", "util/text", "core/model"], types: ["master/etcd", "master", "agent", "telemetry"] },
+  { path: "cli/config", imports: ["util/base", "util/files", "util/text", "core/model"], types: ["master/etcd", "master", "agent", "telemetry"] },
   {
     path: "cli/dev",
     imports: [

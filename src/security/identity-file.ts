@@ -1,8 +1,8 @@
 /** Loads and saves identity files. */
-import { readFileSync } from "node:fs";
 import { MesarchError } from "../util/base/errors.ts";
 import { fileTrouble } from "../util/base/file-errors.ts";
 import { RecentResults } from "../util/base/recent-results.ts";
+import { readBoundedSync } from "../util/files/read-bounded.ts";
 import { replaceFile } from "../util/files/replace-file.ts";
 import { type Identity, identityText, readIdentity } from "./own-identity.ts";
 
@@ -13,7 +13,7 @@ const parsed = new RecentResults<ReturnType<typeof readIdentity>>(4);
 export function loadIdentity(path: string): Identity | undefined {
   let text: string;
   try {
-    text = readFileSync(path, "utf8");
+    text = readBoundedSync(path).toString();
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw new MesarchError("invalid", `the identity in ${path} cannot be read: ${fileTrouble(error)}`);

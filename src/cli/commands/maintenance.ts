@@ -1,7 +1,7 @@
 /** `mesarch maintenance`: shows and changes the maintenance schedule, and takes machines down and up. */
-import { readFile } from "node:fs/promises";
 import { MesarchError } from "../../util/base/errors.ts";
 import { parseDuration } from "../../util/base/units.ts";
+import { readBounded } from "../../util/files/read-bounded.ts";
 import type { AgentMaintenance, ScheduledMachine } from "../../wire/gen/mesarch/v1/maintenance.ts";
 import { Schedule } from "../../wire/gen/mesos/v1/maintenance/maintenance.ts";
 import { decodeJson } from "../../wire/json/index.ts";
@@ -146,7 +146,7 @@ function startOf(given: string): Date {
 
 async function readSchedule(file: string): Promise<Schedule> {
   try {
-    return decodeJson(Schedule, await readFile(file));
+    return decodeJson(Schedule, await readBounded(file));
   } catch (cause) {
     throw new MesarchError("invalid", `cannot read a schedule from ${file}: ${(cause as Error).message}`, { cause });
   }

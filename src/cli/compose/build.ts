@@ -5,7 +5,7 @@ import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import type { Draft } from "./draft.ts";
 import { defaultImageName, isTag } from "./image-names.ts";
 import { type Build, localArchiveOf } from "./local-images.ts";
-import { entriesOf, isNull, type Keys, type Report } from "./report.ts";
+import { entriesOf, entryOf, isNull, type Keys, type Report } from "./report.ts";
 import { localPath } from "./sources.ts";
 import { readText } from "./values.ts";
 
@@ -42,7 +42,7 @@ export function serviceContextsOf({ keys }: Draft): [context: string, entry: Fie
 
 function imageOfContext({ project }: Draft, entry: Field): string {
   const name = entry.string().slice(SERVICE.length);
-  const service = new Map(entriesOf(project.keys.require("services"))).get(name);
+  const service = entryOf(project.keys.require("services"), name);
   if (service === undefined) return entry.refuse(`there is no service ${name}`, "Correct the name.");
   const image = fieldAt(service, "image")?.string();
   if (image !== undefined && localArchiveOf(image) !== undefined) entry.refuse(`the image of ${name} is an archive`, "Name a service with build.");

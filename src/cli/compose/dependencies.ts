@@ -3,7 +3,6 @@ import type { Field } from "../../frameworks/common/documents/field.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import type { Draft } from "./draft.ts";
 import { addAlias } from "./networks.ts";
-import { entriesOf } from "./report.ts";
 import { idPartOf } from "./values.ts";
 
 type Drafts = ReadonlyMap<string, Draft>;
@@ -70,7 +69,7 @@ function edgesOf({ keys, links, project: { report } }: Draft, drafts: Drafts): E
         report.warn(field, `waits only until ${name} runs, because its healthcheck is disabled`, `Give ${name} a healthcheck.`);
       }
     });
-  for (const [name, field] of keys.read("depends_on", entriesOf) ?? []) report.attempt(() => readEntry(name, field));
+  for (const [name, field] of keys.entries("depends_on")) report.attempt(() => readEntry(name, field));
   keys.list("links", (entry) => {
     const [name = "", alias] = entry.string().split(":");
     const other = add(name, entry);

@@ -7,7 +7,7 @@ import type { LocalImage } from "./local-images.ts";
 import type { Mount } from "./mount.ts";
 import type { ProjectNetwork } from "./network-groups.ts";
 import type { ComposePort } from "./ports.ts";
-import { entriesOf, type Keys, type Report } from "./report.ts";
+import { entryOf, type Keys, type Report } from "./report.ts";
 import type { LocalFiles } from "./sources.ts";
 import type { Layout, Placement } from "./store-layout.ts";
 import { idPartOf } from "./values.ts";
@@ -146,7 +146,7 @@ export class Draft {
 
   /** Returns the entry `name` of a top-level section, such as `volumes`. */
   declared(section: string, reference: Field, name: string = reference.string()): Field {
-    const found = this.project.keys.read(section, (field) => new Map(entriesOf(field)).get(name));
+    const found = this.project.keys.read(section, (field) => entryOf(field, name));
     return found ?? reference.refuse(`${name} is not declared`, `Add it to the top-level ${section}.`);
   }
 }

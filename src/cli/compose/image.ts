@@ -85,7 +85,7 @@ function readAlternative(draft: Draft, name: string, policy: PullPolicy | undefi
   if (isUploadedImage(name) && localImages.has(name)) return report.warn(field, "has no effect", "The service uses the archive in image.");
   const isOptional = policy !== "build" && policy !== "never";
   // A build that may not be needed must not prevent the use of the registry's image.
-  const own = isOptional ? new Report() : report;
+  const own = isOptional ? new Report(Infinity) : report;
   const build = own.attempt(() => readBuild(draft, field, own));
   if (isOptional && own.errors.length > 0) report.warn(field, "has no effect", `It cannot be used: ${describeProblems(own.errors)[0]}`);
   else if (build !== undefined) setBuiltImage(draft, name, { kind: "build", build, isOptional });

@@ -8,7 +8,7 @@ import { readEnvFiles } from "./env-file.ts";
 import { interpolate, type Variables } from "./interpolate.ts";
 import { requireFile } from "./links.ts";
 import { merge, MERGE_TAGS } from "./merge.ts";
-import { entriesOf, type Report } from "./report.ts";
+import { entriesOf, entryOf, type Report } from "./report.ts";
 import { attemptRead, type LocalFiles, localPath, type SourceFile, type SourcePosition } from "./sources.ts";
 
 /** It also ends cycles. */
@@ -26,6 +26,9 @@ interface Scope {
 export class Loader {
   readonly #local: LocalFiles;
   readonly #report: Report;
+  /** By their paths. */
+  readonly #parsed = new Map<string, DocumentNode>();
+  readonly #baseDocuments = new Map<Variables, Map<string, Field | undefined>>();
   #referencedFiles = 0;
 
   constructor(local: LocalFiles, report: Report) {
@@ -52,7 +55,7 @@ export class Loader {
   }
 
   /** Returns the interpolated YAML documents of a file. */
-  documentsOf({ path, content }: SourceFile, { directory, variables }: Scope): Field[] {
+  documentsOf({ path, content, parsed }: SourceFile, { directory, variables }: Scope): Field[] {
     const locate = (position: Position | undefined): SourcePosition => ({ line: 1, column: 1, ...position, file: path, directory });
     const convert = (node: DocumentNode, name: string, keyPosition?: Position): DocumentNode => {
       // A block begins in the line after its key, but people look for the key.
@@ -71,14 +74,14 @@ export class Loader {
       return { ...node, position, value: this.#report.attemptInterpolation(() => interpolate(value, variables, field, this.#report)) ?? value };
     };
     try {
-      const root = parseDocument(content, MERGE_TAGS);
+      const root = this.#parsed.getOrInsertComputed(path, () => parsed ?? parseDocument(content, MERGE_TAGS));
       this.#report.spend(new Field({ ...root, position: locate(undefined) }), content.length + sizeOf(root));
       const documents = (root.kind === "list" ? root.items : [root]).map((node) => new Field(convert(node, "")));
       documents.find(({ node }) => node.kind !== "object")?.refuse("this is not a Compose file", "Begin it with services:.");
       return documents;
     } catch (error) {
       if (!(error instanceof DocumentError)) throw error;
-      this.#report.errors.push({ ...error.problem, position: locate(error.problem.position) });
+      this.#report.addError({ ...error.problem, position: locate(error.problem.position) });
       return [];
     }
   }
@@ -115,15 +118,20 @@ export class Loader {
     checkDepth(reference, scope);
     const [name, path] =
       reference.node.kind === "object" ? this.#report.object(reference, (keys) => [keys.require("service"), keys.get("file")] as const) : [reference];
-    const file = path && this.#referencedFile(path, scope, true);
-    const inner = { ...scope, directory: file === undefined ? scope.directory : dirname(file.path), depth: scope.depth + 1 };
-    const [source] = file === undefined ? [document] : this.documentsOf(file, inner);
+    const inner = { ...scope, directory: path === undefined ? scope.directory : dirname(localPath(path)), depth: scope.depth + 1 };
+    const source = path === undefined ? document : this.#baseDocument(path, scope, inner.directory);
     const services = source && fieldAt(source, "services");
-    const base = services && new Map(entriesOf(services)).get(name.string());
+    const base = services && entryOf(services, name.string());
     if (base === undefined) return name.refuse("names no service of that file", "Correct the name.");
     const extended = this.#extended(base, source!, inner);
     this.#report.spend(reference, extended === undefined ? 0 : sizeOf(extended));
     return merge(extended, service.node, ["services", ""]);
+  }
+
+  /** Reads the file that `extends` names once for each set of variables, however many services extend it. */
+  #baseDocument(path: Field, scope: Scope, directory: string): Field | undefined {
+    const read = (): Field | undefined => this.documentsOf(this.#referencedFile(path, scope, true), { ...scope, directory })[0];
+    return this.#baseDocuments.getOrInsertComputed(scope.variables, () => new Map()).getOrInsertComputed(localPath(path), read);
   }
 
   #referencedFile(field: Field, scope: Scope, isComposeFile: boolean): SourceFile {

@@ -12,10 +12,10 @@ import { keptImagePaths } from "../../frameworks/services/definitions/image-volu
 import type { Draft } from "./draft.ts";
 import type { Mount } from "./mount.ts";
 
-/** Call it when the other mounts have been added. */
-export function addAnonymousVolume(draft: Draft, { field, target }: Mount): void {
+/** Call it when the other mounts have been added. `otherTargets` are theirs. */
+export function addAnonymousVolume(draft: Draft, { field, target }: Mount, otherTargets: ReadonlySet<string>): void {
   const { deployed, project } = draft;
-  const outer = enclosingMount(target, new Set(targetsOf(draft).filter((other) => other !== target && !isAnonymous(draft, other))));
+  const outer = enclosingMount(target, otherTargets);
   const hasDataInOuter = outer !== undefined && deployed !== undefined && wasHidden(deployed, target) && hasWritableMount(deployed, outer);
   const volume = draft.volumes.find(({ containerPath }) => containerPath === outer);
   if (hasDataInOuter && volume !== undefined && ("hostPath" in volume || "sharedPath" in volume)) {
@@ -60,8 +60,8 @@ export function targetsOf({ mounts, parameters }: Draft): string[] {
   return [...new Set([...mounts, ...tmpfs].map(({ target }) => posix.resolve(target)))];
 }
 
-export function isAnonymous({ mounts, placements }: Draft, target: string): boolean {
-  return mounts.some((mount) => mount.target === target && mount.type === "volume" && mount.source === "" && !placements.has(mount));
+export function isAnonymous({ placements }: Draft, mount: Mount): boolean {
+  return mount.type === "volume" && mount.source === "" && !placements.has(mount);
 }
 
 /** Whether the service has this anonymous volume, and no storage of its own for it. */

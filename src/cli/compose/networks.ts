@@ -3,7 +3,7 @@ import type { Field } from "../../frameworks/common/documents/field.ts";
 import { readAlias } from "../../frameworks/services/definitions/ids.ts";
 import type { Draft, Project } from "./draft.ts";
 import { groupsOf, joinNetworks } from "./network-groups.ts";
-import { entriesOf, type Keys } from "./report.ts";
+import type { Keys } from "./report.ts";
 
 const USE_THE_NAME = "Use the service's name: the cluster chooses its address.";
 
@@ -18,7 +18,7 @@ export function readNetwork(draft: Draft): void {
   } else fields["networks"] = [{ name: project.network }];
   project.report.attempt(() => addAlias(draft, keys.self, draft.name));
   for (const key of ["container_name", "hostname"]) keys.read(key, (field) => field.isEmpty || addAlias(draft, field));
-  const networks = keys.read("networks", entriesOf) ?? [];
+  const networks = keys.entries("networks");
   const names = networks.map(([name]) => name);
   if (draft.network === "project") joinNetworks(draft, names);
   for (const [name, network] of networks) {

@@ -1,7 +1,6 @@
 /** The keys of a service that become options of `docker run`, and those that have no counterpart on a cluster. */
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import type { Draft } from "./draft.ts";
-import { entriesOf } from "./report.ts";
 
 /** Each option has the name of its key, with dashes, unless `OPTION_NAMES` has another. */
 const FLAGS = ["init", "privileged", "read_only", "oom_kill_disable"];
@@ -58,8 +57,8 @@ export function readParameters(draft: Draft): void {
   keys.list("extra_hosts", (entry) => add("add-host", entry, entry.string().replace(/[:=]/, "=")));
   keys.list("devices", (entry) => add("device", entry, deviceOf(draft, entry)));
   const { report } = draft.project;
-  for (const [name, field] of keys.read("sysctls", entriesOf) ?? []) report.attempt(() => add("sysctl", field, `${name}=${field.string()}`));
-  for (const [name, field] of keys.read("ulimits", entriesOf) ?? []) report.attempt(() => add("ulimit", field, `${name}=${ulimitOf(draft, field)}`));
+  for (const [name, field] of keys.entries("sysctls")) report.attempt(() => add("sysctl", field, `${name}=${field.string()}`));
+  for (const [name, field] of keys.entries("ulimits")) report.attempt(() => add("ulimit", field, `${name}=${ulimitOf(draft, field)}`));
   for (const [key, remedy] of Object.entries(UNSUPPORTED)) keys.unsupported(key, remedy);
   for (const [key, explanation] of Object.entries(WITHOUT_EFFECT)) keys.withoutEffect(key, explanation);
   // The first two concern only Docker's command line.

@@ -1,22 +1,44 @@
 /** Collects the problems of a Compose project, so that the user sees all of them in one run. */
 import { DocumentError, type Problem } from "../../frameworks/common/documents/document.ts";
 import { Field } from "../../frameworks/common/documents/field.ts";
+import { limits } from "../../frameworks/services/definitions/limits.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import { nearest } from "../../util/base/suggest.ts";
+import { abridge, MAX_LISTED_PROBLEMS } from "../../util/text/abridge.ts";
 import type { SourcePosition } from "./sources.ts";
 
 /** Variables, anchors, `extends`, `include` and env files can each multiply the size of a small file. */
 const MAX_EXPANDED_MIB = 32;
+/** The translation ends at this many errors, because a wrong file can have one in each line. */
+const MAX_ERRORS = 1_000;
+/** Twice what a definition can have, because an entry may replace one from an earlier file. */
+const MAX_LIST_ENTRIES = 2 * limits.entries;
+const FILE_ORDER = new Intl.Collator("en", { numeric: true });
 
 export class Report {
-  readonly errors: Problem[] = [];
+  readonly #errors: Problem[] = [];
+  readonly #maxErrors: number;
   readonly warnings: Problem[] = [];
   /** The first error of each value whose variables could not be replaced, by its location. */
   readonly #unresolved = new Map<string, Problem>();
   /** The first variable of each value that is not set, by the value's location. */
   readonly #unset = new Map<string, string>();
   #expanded = 0;
+
+  /** Pass `Infinity` if the errors will not refuse the project. */
+  constructor(maxErrors: number = MAX_ERRORS) {
+    this.#maxErrors = maxErrors;
+  }
+
+  get errors(): readonly Problem[] {
+    return this.#errors;
+  }
+
+  /** Too many errors end the translation immediately. */
+  addError(problem: Problem): void {
+    if (this.#errors.push(problem) >= this.#maxErrors) this.check();
+  }
 
   /** Counts text that the translation produces or reads again. Too much of it ends the translation immediately. */
   spend({ path, node }: Field, length: number): void {
@@ -33,7 +55,7 @@ export class Report {
       return read();
     } catch (error) {
       if (!(error instanceof DocumentError)) throw error;
-      this.errors.push(error.problem);
+      this.addError(error.problem);
       return undefined;
     }
   }
@@ -77,7 +99,7 @@ export class Report {
   /** Reads the entries of a list, and leaves out those that are refused. */
   list<T>(field: Field, read: (entry: Field) => T): NonNullable<T>[] {
     return field
-      .list(Infinity)
+      .list(MAX_LIST_ENTRIES)
       .map((entry) => this.attempt(() => read(entry)))
       .filter((each) => each !== undefined && each !== null);
   }
@@ -90,11 +112,20 @@ export class Report {
     return result;
   }
 
-  /** Throws "invalid" with all errors, if there are any. */
+  /** Throws "invalid" with the errors, if there are any. */
   check(): void {
     const lines = describeProblems(this.errors.map((problem) => this.#unresolved.get(locationOf(problem)) ?? problem));
     if (lines.length === 0) return;
-    throw new MesarchError("invalid", lines.length === 1 ? lines[0]! : [`there are ${lines.length} problems:`, ...lines].join("\n  "));
+    const heading = `there are ${this.#errors.length >= this.#maxErrors ? "at least " : ""}${lines.length} problems:`;
+    throw new MesarchError("invalid", lines.length === 1 ? lines[0]! : [heading, ...abridge(lines)].join("\n  "));
+  }
+
+  /** Returns a line for each warning. Each kind is abridged separately, so that a frequent one hides no other. */
+  describeWarnings(): string[] {
+    const kinds = Array.from(Map.groupBy(this.warnings, ({ remedy }) => remedy).values(), describeProblems);
+    const listed = kinds.flatMap((lines) => lines.slice(0, MAX_LISTED_PROBLEMS)).sort(FILE_ORDER.compare);
+    const omitted = kinds.map((lines) => lines.slice(MAX_LISTED_PROBLEMS)).filter((lines) => lines.length > 0);
+    return [...listed, ...omitted.map(([first, ...others]) => (others.length === 0 ? first! : `${first} (and ${others.length} more of this kind)`))];
   }
 }
 
@@ -128,6 +159,11 @@ export class Keys {
 
   list<T>(name: string, read: (entry: Field) => T): NonNullable<T>[] {
     return this.read(name, (field) => this.#report.list(field, read)) ?? [];
+  }
+
+  /** Reads a mapping of one service, whose keys the user chooses. */
+  entries(name: string): [name: string, value: Field][] {
+    return this.read(name, (field) => entriesOf(field, MAX_LIST_ENTRIES)) ?? [];
   }
 
   object<T>(name: string, read: (keys: Keys) => T): T | undefined {
@@ -169,9 +205,16 @@ export function isNull({ node }: Pick<Field, "node">): boolean {
 }
 
 /** Unlike `Field.entries`, this includes the entries without a value, as in `volumes: { data: }`. */
-export function entriesOf(field: Field): [name: string, value: Field][] {
-  if (field.node.kind !== "object") return field.entries(Infinity);
+export function entriesOf(field: Field, maxEntries: number = Infinity): [name: string, value: Field][] {
+  if (field.node.kind !== "object" || field.node.entries.size > maxEntries) return field.entries(maxEntries);
   return Array.from(field.node.entries, ([name, { value }]) => [name, new Field(value, `${field.path}.${name}`)]);
+}
+
+/** Returns one of `entriesOf`, in constant time. */
+export function entryOf(field: Field, name: string): Field | undefined {
+  if (field.node.kind !== "object") return new Map(entriesOf(field)).get(name);
+  const value = field.node.entries.get(name)?.value;
+  return value && new Field(value, `${field.path}.${name}`);
 }
 
 /** Returns one line for each problem, in the order of the files: `compose.yaml:4:5: services.web.build: …`. */
@@ -180,7 +223,7 @@ export function describeProblems(problems: readonly Problem[]): string[] {
     const location = locationOf({ position });
     return printable(`${[location, field, message].filter(Boolean).join(": ")}. ${remedy}`);
   });
-  return [...new Set(lines)].sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+  return [...new Set(lines)].sort(FILE_ORDER.compare);
 }
 
 function locationOf({ position }: Pick<Problem, "position">): string {

@@ -143,12 +143,14 @@ function validate({ keys: { self }, project }: Draft, definition: DocumentNode):
     refuseGaps(self, project.report, app);
     checkLaunchable(app, () => new Uint8Array());
   } catch (error) {
-    if (error instanceof DocumentError) project.report.errors.push(located(error.problem));
+    if (error instanceof DocumentError) project.report.addError(located(error.problem));
     else if (error instanceof MesarchError) project.report.refuse(self, error.message, error.remedy ?? "");
     else throw error;
   }
-  for (const warning of field.warnings)
-    (warning.position === undefined || warning.isAdvice ? project.report.warnings : project.report.errors).push(located(warning));
+  for (const warning of field.warnings) {
+    if (warning.position === undefined || warning.isAdvice) project.report.warnings.push(located(warning));
+    else project.report.addError(located(warning));
+  }
 }
 
 /** Reports each gap at the key from which it comes. Only `outbound` has a source outside `x-mesarch`. */

@@ -1,6 +1,6 @@
 /** The local files of a Compose project, and where in them a value was written. */
 import { isAbsolute, join } from "node:path";
-import type { Position } from "../../frameworks/common/documents/document.ts";
+import type { DocumentNode, Position } from "../../frameworks/common/documents/document.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 
@@ -33,6 +33,8 @@ export interface LocalFiles {
 export interface SourceFile {
   readonly path: string;
   readonly content: Uint8Array;
+  /** Set if the content has been parsed already. */
+  readonly parsed?: DocumentNode;
 }
 
 /** A value keeps its position when files are merged. */

@@ -109,7 +109,7 @@ function commonDurability({ report }: Project, { owner, guests }: Store, inactiv
   const values = fields.map(({ node, path }) => {
     const field = new Field(node, path);
     const value = report.attempt(() => readDurability(field));
-    report.errors.push(...field.warnings);
+    for (const problem of field.warnings) report.addError(problem);
     return JSON.stringify(value);
   });
   for (const [index, field] of fields.entries()) {

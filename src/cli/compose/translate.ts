@@ -18,7 +18,7 @@ import { readNetworks, warnUnlessIsolated } from "./network-groups.ts";
 import { checkFixedAddresses } from "./networks.ts";
 import { refuseOtherProject } from "./project-name.ts";
 import { planPorts } from "./publish.ts";
-import { describeProblems, entriesOf, Keys, Report } from "./report.ts";
+import { entriesOf, Keys, Report } from "./report.ts";
 import { readDeploy, translateService } from "./service.ts";
 import type { LocalFiles, SourceFile } from "./sources.ts";
 import { hasOldDefaults } from "./stable-addresses.ts";
@@ -67,7 +67,7 @@ export interface Translation extends Pick<Project, "httpPorts" | "localImages" |
   readonly warnings: readonly string[];
 }
 
-/** Throws "invalid" with all problems of the project. */
+/** Throws "invalid" with the problems of the project. */
 export function translateCompose(input: ComposeInput): Translation {
   const report = new Report();
   const { root, name, isNameChosen, variables } = load(input, report);
@@ -146,7 +146,7 @@ export function translateCompose(input: ComposeInput): Translation {
       active,
       input.repeatsDifferences === true ? [] : (input.deployed ?? []).filter(({ id }) => listed.has(basename(id))),
     ),
-    warnings: describeProblems(report.warnings),
+    warnings: report.describeWarnings(),
   };
 }
 
@@ -175,7 +175,7 @@ function load(input: ComposeInput, report: Report): LoadedFiles {
   const variables = loader.variables(directory, input.envFiles, input.environment);
   const scope = { directory, variables, depth: 0 };
   // The files can use the name as a variable, so a first pass finds it. The second one reports the problems.
-  const documents = input.files.flatMap((file) => new Loader(local, new Report()).documentsOf(file, scope));
+  const documents = input.files.flatMap((file) => new Loader(local, new Report(Infinity)).documentsOf(file, scope));
   const written = documents.flatMap((document) => fieldAt(document, "name") ?? []).at(-1);
   const given = input.projectName ?? (variables.get("COMPOSE_PROJECT_NAME") || report.attempt(() => written?.string()) || undefined);
   const chosen = given ?? input.directoryName;

@@ -13,6 +13,9 @@ import { isInside, keysIn, overlaps } from "./stores.ts";
 import { readMebibytes } from "./values.ts";
 import { mountTmpfsVolumes, readTmpfsOptions, type TmpfsOptions } from "./tmpfs-volumes.ts";
 
+/** `volumes_from` repeats mounts. Each adds about this much text to the definitions. */
+const MOUNT_COST = 200;
+
 interface VolumeSettings {
   readonly size?: number | undefined;
   /** The volume is a directory of this agent, which all instances of all its services share. */
@@ -53,6 +56,7 @@ export function readMounts(drafts: readonly Draft[]): void {
     const other = drafts.find((draft) => draft.name === name);
     if (other === undefined) return entry.refuse(`there is no active service ${name}`, "Correct the name, or enable its profile with --profile.");
     const mounts = complete(other).filter(({ type }) => type !== "tmpfs");
+    other.project.report.spend(entry, mounts.length * MOUNT_COST);
     const remedy = `List each VOLUME of its image that you need in the volumes of ${name}.`;
     if (mounts.length === 0) entry.refuse(`${name} lists no volumes`, remedy);
     other.project.report.warn(entry, `gives only the volumes that the file lists for ${name}`, remedy);

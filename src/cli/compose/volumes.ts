@@ -8,15 +8,16 @@ import { addLocalFiles } from "./files.ts";
 import { isWithin } from "./links.ts";
 import { filledTarget } from "./local-content.ts";
 import type { Mount } from "./mount.ts";
-import { addAnonymousVolume, isAnonymous, showImageVolumes } from "./nested-mounts.ts";
+import { addAnonymousVolume, isAnonymous, showImageVolumes, targetsOf } from "./nested-mounts.ts";
 import type { Placement } from "./store-layout.ts";
 import type { VolumeUse } from "./volume-uses.ts";
 
 export function addVolumes(draft: Draft): void {
   const { project, layout, fields } = draft;
-  const anonymous = draft.mounts.filter(({ target }) => isAnonymous(draft, target));
-  for (const mount of draft.mounts) if (!anonymous.includes(mount)) project.report.attempt(() => addMount(draft, mount));
-  for (const mount of anonymous) project.report.attempt(() => addAnonymousVolume(draft, mount));
+  const anonymous = draft.mounts.filter((mount) => isAnonymous(draft, mount));
+  for (const mount of draft.mounts) if (!isAnonymous(draft, mount)) project.report.attempt(() => addMount(draft, mount));
+  const otherTargets = new Set(targetsOf(draft)).difference(new Set(anonymous.map(({ target }) => target)));
+  for (const mount of anonymous) project.report.attempt(() => addAnonymousVolume(draft, mount, otherTargets));
   project.report.attempt(() => showImageVolumes(draft));
   if (layout === undefined) return;
   declareVolumes(draft, layout.volumes.length);

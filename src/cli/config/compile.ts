@@ -4,6 +4,7 @@ import { cleanText } from "../../util/base/clean-text.ts";
 import { envName, isBlank, kebab, type Declarations, type RawValue, type Read, type Values } from "./declare.ts";
 import { optionsOfDaemons, ownersOf } from "./owners.ts";
 import { suggestion } from "../../util/base/suggest.ts";
+import { abridge, MAX_LISTED_PROBLEMS } from "../../util/text/abridge.ts";
 import { isOfService, misspelledVariables, serviceVariables } from "./variables.ts";
 
 export interface ConfigFile {
@@ -36,7 +37,7 @@ export class ConfigError extends MesarchError {
   readonly problems: readonly string[];
 
   constructor(problems: readonly string[]) {
-    const lines = problems.map((problem) => `  ${problem}`).join("\n");
+    const lines = abridge(problems).map((problem) => `  ${problem}`).join("\n");
     super("invalid", `the configuration has ${problems.length === 1 ? "a problem" : `${problems.length} problems`}:\n${lines}`, {
       remedy: "Add --help to see the options with their units and defaults.",
     });
@@ -123,7 +124,9 @@ function unknownKeys(declarations: Declarations, settings: Settings, file: Confi
   const known = Object.keys(declarations).map(kebab);
   return [...settings.keys()]
     .filter((key) => !known.includes(key) && ownersOf(key).length === 0)
-    .map((key) => {
+    .map((key, index) => {
+      // The search for a similar name is slow, and the error omits this line.
+      if (index >= MAX_LISTED_PROBLEMS) return `${key}: unknown option`;
       const inSection = known.find((name) => key.endsWith(`-${name}`));
       const hint = inSection === undefined ? suggestion(key, [...known, ...optionsOfDaemons]) : ` (did you mean ${inSection}, outside of any section?)`;
       return `${key}: unknown option${hint} (file ${file!.path})`;

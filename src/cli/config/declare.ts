@@ -12,6 +12,7 @@ import { cleanText } from "../../util/base/clean-text.ts";
 import { accept, type Checked, refuse } from "../../core/model/checked.ts";
 import { suggestion } from "../../util/base/suggest.ts";
 import { formatBytes, formatDuration, parseBytes, parseDuration, parseNumber } from "../../util/base/units.ts";
+import { abridge } from "../../util/text/abridge.ts";
 
 /** What a value may be before it is read: text from a flag or the environment, anything from a file. */
 export type RawValue = unknown;
@@ -195,7 +196,7 @@ export function list<S extends Pick<TextSpec, "rewrite" | "check"> & Spec & { re
       const given = parts.flatMap((part) => part!.split(",")).map(cleanText).filter((part) => part !== "");
       const read = given.map((part) => readPart(spec, part));
       const problems = read.flatMap((part) => ("problem" in part ? [part.problem] : []));
-      return problems.length === 0 ? { value: read.flatMap((part) => ("value" in part ? [part.value] : [])) } : { problem: problems.join("; ") };
+      return problems.length === 0 ? { value: read.flatMap((part) => ("value" in part ? [part.value] : [])) } : { problem: abridge(problems).join("; ") };
     },
     (value) => value.join(","),
   );

@@ -1,9 +1,9 @@
 /** Configuration files: YAML, JSON or TOML, by extension, as editors of any system save them. */
-import { readFile } from "node:fs/promises";
 import { extname } from "node:path";
 import { visibleText } from "../../util/base/clean-text.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { valueLines } from "../../util/base/value-lines.ts";
+import { readBounded } from "../../util/files/read-bounded.ts";
 import { accept, type Checked, refuse } from "../../core/model/checked.ts";
 import type { ConfigFile } from "./compile.ts";
 import { UsageError } from "./usage-error.ts";
@@ -18,8 +18,7 @@ export async function readConfigFile(path: string): Promise<ConfigFile> {
   const unreadable = (error: unknown): never => {
     throw new UsageError(`the configuration file ${path} cannot be read: ${fileTrouble(error)}`);
   };
-  const bytes = await readFile(path).catch(unreadable);
-  if (bytes.length > MAX_BYTES) throw new UsageError(`${path} is too large for a configuration file (at most 1 MiB)`);
+  const bytes = await readBounded(path, MAX_BYTES).catch(unreadable);
   const parse = parsers[extname(path).toLowerCase()];
   if (parse === undefined) throw new UsageError(`${path}: the extension must be .yaml, .yml, .json or .toml`);
   const text = await decodeText(bytes).catch(unreadable);
@@ -95,7 +94,6 @@ const YAML_TROUBLE: Readonly<Record<string, string>> = {
   BAD_INDENT: "its indentation does not match the lines around it",
   BAD_SCALAR_START: "a value that begins with this character needs quotes",
   BLOCK_AS_IMPLICIT_KEY: 'a value that contains ": " needs quotes',
-  DUPLICATE_KEY: "the option is set twice",
   MISSING_CHAR: "a quotation mark, a bracket or a colon is missing",
   MULTIPLE_DOCS: 'a second document begins here ("---")',
   TAB_AS_INDENT: "it is indented with a tab: YAML requires spaces",
@@ -105,10 +103,19 @@ const YAML_TROUBLE: Readonly<Record<string, string>> = {
 async function parseYaml(source: string, refuse: Refuse): Promise<unknown> {
   const { isScalar, LineCounter, parseDocument, visit } = await import("yaml");
   const lines = new LineCounter();
-  const document = parseDocument(source, { lineCounter: lines, prettyErrors: false, logLevel: "error" });
+  // The parser's own search for repeated keys takes quadratic time.
+  const document = parseDocument(source, { lineCounter: lines, prettyErrors: false, logLevel: "error", uniqueKeys: false });
   const [error] = document.errors;
   if (error !== undefined) throw refuse(lines.linePos(error.pos[0]).line, YAML_TROUBLE[error.code] ?? "it does not fit the lines before it");
   visit(document, {
+    Map: (_, { items }) => {
+      const seen = new Set<unknown>();
+      for (const { key } of items) {
+        if (!isScalar(key)) continue;
+        if (seen.has(key.value)) throw refuse(lines.linePos(key.range?.[0] ?? 0).line, "the option is set twice");
+        seen.add(key.value);
+      }
+    },
     Scalar: (_, scalar) => {
       if (typeof scalar.value !== "string" && scalar.value !== null && scalar.source !== undefined) scalar.value = scalar.source;
     },

@@ -1,8 +1,8 @@
 /** Options whose value may be given as a file, as in Mesos: `--resources file:///etc/resources.json`. */
-import { readFile } from "node:fs/promises";
 import { cleanText } from "../../util/base/clean-text.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { valueLines } from "../../util/base/value-lines.ts";
+import { readBounded } from "../../util/files/read-bounded.ts";
 import { givenValue, type Sources } from "./compile.ts";
 import { type Declarations, fromHome, type Option, type Read } from "./declare.ts";
 import { decodeText, isStructured, NO_VALUE, parseJson } from "./file.ts";
@@ -25,7 +25,7 @@ export async function readOptionFiles(declarations: Declarations, sources: Sourc
 async function readOptionFile(option: Option<unknown>, path: string): Promise<Read<unknown>> {
   let text: string;
   try {
-    text = await decodeText(await readFile(path));
+    text = await decodeText(await readBounded(path));
   } catch (error) {
     return { problem: `${path} cannot be read: ${fileTrouble(error)}` };
   }

@@ -18,6 +18,10 @@ const ENTRY = /^(@[a-z]+|[\d*~][^\s:]*(?:[ \t]+\S+){4})[ \t]+(\S.*)$/;
 const ASSIGNMENT = /^([A-Za-z_][\w.-]*)[ \t]*=(.*)$/;
 /** These configure the cron daemon, not the command. */
 const DAEMON_VARIABLES = ["CRON_TZ", "MAILTO", "MAILFROM", "RANDOM_DELAY"];
+/** Each command repeats all variables above its entry, so a small file could have a huge translation. */
+const MAX_SCRIPT_LENGTH = 1024 * 1024;
+/** The length of a command without its entry's text and variables. */
+const COMMAND_LENGTH = 100;
 
 export interface CrontabAdvice {
   /** Every line is a command or a comment, so it can be pasted as a whole. */
@@ -30,7 +34,7 @@ export interface CrontabAdvice {
 export function crontabAdvice(path: string, content: Uint8Array): CrontabAdvice | undefined {
   // Cron accepts any encoding, and often only a comment is not UTF-8.
   const text = decodeTextLossily(content);
-  const { entries, unreadLines } = readCrontab(text);
+  const { entries, unreadLines, endLine } = readCrontab(text);
   if (entries.length === 0 || entries.length < unreadLines.length) return undefined;
   const isSystemPath = /\/etc\/crontab$|\/cron\.d\/[^/]+$/.test(resolve(path));
   const hasUsers = isSystemPath || entries.some(({ rest }) => /^(?:root|nobody|daemon|www-data)\s/.test(rest));
@@ -44,24 +48,34 @@ export function crontabAdvice(path: string, content: Uint8Array): CrontabAdvice 
   const notes = entries
     .filter(({ rest }) => rest.includes("\\\\"))
     .map(({ line }) => `# Line ${line}: a double backslash in its command becomes one, as in Debian's cron. Other cron programs may keep both.`);
+  if (endLine !== undefined) notes.push(`# The lines from ${endLine} on are left out, because the commands would exceed 1 MiB. Split the file.`);
   return { script, notes };
 }
 
-function readCrontab(text: string): { entries: Entry[]; unreadLines: number[] } {
+function readCrontab(text: string): { entries: Entry[]; unreadLines: number[]; endLine: number | undefined } {
   const entries: Entry[] = [];
   const unreadLines: number[] = [];
   const variables = new Map<string, string>();
+  let variablesLength = 0;
+  let scriptLength = 0;
+  let endLine: number | undefined;
   for (const [index, written] of text.split(/\r\n?|\n/).entries()) {
     const content = written.trimStart();
     if (content === "" || content.startsWith("#")) continue;
     const [, name, value] = ASSIGNMENT.exec(content) ?? [];
     const [, schedule, rest] = ENTRY.exec(content) ?? [];
+    if (name !== undefined) variablesLength += content.length;
+    else if (schedule !== undefined) scriptLength += COMMAND_LENGTH + variablesLength + content.length;
+    if (scriptLength > MAX_SCRIPT_LENGTH) {
+      endLine = index + 1;
+      break;
+    }
     if (name !== undefined) variables.set(name, value!.trim().replace(/^(["'])(.*)\1$/, "$2"));
     else if (schedule === undefined) unreadLines.push(index + 1);
     else entries.push({ line: index + 1, schedule: schedule.replace(/\s+/g, " "), rest: rest!, variables: new Map(variables) });
   }
   // A YAML file of jobs can have a crontab inside a command.
-  return { entries: /^\s{0,8}(?:- )?(?:name|jobs):/m.test(text) ? [] : entries, unreadLines };
+  return { entries: /^\s{0,8}(?:- )?(?:name|jobs):/m.test(text) ? [] : entries, unreadLines, endLine };
 }
 
 function commandOf({ line, schedule, rest, variables }: Entry, name: string, hasUsers: boolean): string {

@@ -1,6 +1,6 @@
 /** Builds the etcd connection options from the configuration. */
-import { readFile } from "node:fs/promises";
 import { MesarchError } from "../../util/base/errors.ts";
+import { readBounded } from "../../util/files/read-bounded.ts";
 import { ConfigError } from "../config/compile.ts";
 import type { EtcdConfig } from "../config/etcd-options.ts";
 import { trustHostAuthorities } from "../../util/net/host-trust.ts";
@@ -19,7 +19,7 @@ export async function etcdAccess(config: EtcdConfig): Promise<EtcdOptions> {
 
 /** Returns the configured endpoints, and those of the members file. A damaged file is ignored: the master writes it again. */
 export async function etcdEndpoints({ etcdEndpoints: configured, etcdMembersFile: path }: EtcdConfig): Promise<string[]> {
-  const lines = path === undefined ? [] : (await readFile(path, "utf8").catch(() => "")).split("\n");
+  const lines = path === undefined ? [] : (await readBounded(path).then(String, () => "")).split("\n");
   const scheme = configured[0]?.split(":")[0];
   return [...new Set([...configured, ...lines.filter((line) => line.startsWith(`${scheme}://`) && /^\w+:\/\/[^/\s]+:\d+$/.test(line))])];
 }

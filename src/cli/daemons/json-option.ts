@@ -1,6 +1,6 @@
 /** Reads options whose value is, as in Mesos, a path, a file:///path URL or inline JSON. */
-import { readFile } from "node:fs/promises";
 import { fileTrouble } from "../../util/base/file-errors.ts";
+import { readBounded } from "../../util/files/read-bounded.ts";
 import { decodeTextFile } from "../../util/text/decode-text-file.ts";
 import { ConfigError } from "../config/compile.ts";
 import { type ParseOptions, parseJson } from "../config/file.ts";
@@ -17,7 +17,7 @@ export async function loadJsonOption<T>(option: string, source: string, read: (v
 
 /** Returns the text of the file that an option names. Rejects with `ConfigError` if it cannot be read. */
 export async function loadFileOption(option: string, source: string): Promise<string> {
-  return readFile(optionPath(source))
+  return readBounded(optionPath(source))
     .then(decodeTextFile)
     .catch((error: unknown) => {
       throw new ConfigError([`${option}: ${optionPath(source)} cannot be read: ${fileTrouble(error)}`]);

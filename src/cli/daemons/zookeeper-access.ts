@@ -1,10 +1,10 @@
 /** Builds, from the configuration, the options for publishing masters in ZooKeeper. */
-import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { cleanText } from "../../util/base/clean-text.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { decodeTextFile } from "../../util/text/decode-text-file.ts";
 import { valueLines } from "../../util/base/value-lines.ts";
+import { readBounded } from "../../util/files/read-bounded.ts";
 import { ConfigError } from "../config/compile.ts";
 import { NO_VALUE } from "../config/file.ts";
 import type { MasterConfig } from "../config/master-options.ts";
@@ -32,7 +32,7 @@ export async function readZooKeeper(zk: string): Promise<Checked<ZooKeeperUrl>> 
   const read =
     path === undefined
       ? readZooKeeperUrl(zk)
-      : await readFile(path)
+      : await readBounded(path)
           .then(decodeTextFile)
           .then(urlInFile, (error: unknown) => refuse(fileTrouble(error)));
   return read.ok ? read : refuse(`zk: ${path === undefined ? "" : `${path} cannot be used: `}${read.error}`);

@@ -1,10 +1,11 @@
 /** Writes a host's files with their owners and modes. */
 import { randomBytes } from "node:crypto";
 import { constants, existsSync } from "node:fs";
-import { open, readFile, rename, rm } from "node:fs/promises";
+import { open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { MesarchError } from "../../util/base/errors.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
+import { readBounded } from "../../util/files/read-bounded.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { syncDirectory } from "../../util/files/replace-file.ts";
 import { type HostDaemon, USERS } from "./layout.ts";
@@ -97,7 +98,7 @@ async function setAccess(path: string, mode: number, ids: Account | undefined, f
 
 /** Returns undefined if the file does not exist. */
 export async function readText(path: string): Promise<string | undefined> {
-  return readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
+  return readBounded(path).then(String, (error: NodeJS.ErrnoException) => {
     if (error.code === "ENOENT") return undefined;
     throw new MesarchError("invalid", `${path} cannot be read: ${fileTrouble(error)}`);
   });

@@ -1,10 +1,13 @@
 /** Finds out which images of a project each build needs first. */
-import { readFile } from "node:fs/promises";
 import { isAbsolute, join } from "node:path";
 import { MesarchError } from "../../util/base/errors.ts";
+import { readBounded } from "../../util/files/read-bounded.ts";
 import { findByName, isSameImage, isTag } from "../compose/image-names.ts";
 import type { Build, BuiltImage, LocalImage } from "../compose/local-images.ts";
 import { imagesInDockerfile } from "./dockerfile.ts";
+
+/** A Dockerfile has a few KiB, or more if scripts are embedded in it. */
+const MAX_DOCKERFILE_BYTES = 16 * 1024 * 1024;
 
 export interface PlannedBuild {
   /** The names that the result gets. */
@@ -94,5 +97,5 @@ async function dockerfileOf({ context, options, dockerfile }: Build): Promise<st
   if (dockerfile !== undefined || !isAbsolute(context)) return dockerfile ?? "";
   const given = options.find((option) => option.startsWith("--file="))?.slice("--file=".length);
   const paths = given === undefined ? [join(context, "Dockerfile"), join(context, "Containerfile")] : [given];
-  return (await Promise.all(paths.map((path) => readFile(path, "utf8").catch(() => "")))).find((text) => text !== "") ?? "";
+  return (await Promise.all(paths.map((path) => readBounded(path, MAX_DOCKERFILE_BYTES).then(String, () => "")))).find((text) => text !== "") ?? "";
 }

@@ -11,6 +11,8 @@ export interface DockerfileImage {
 const FROM = /^FROM\s+(?:--\S+\s+)*(\S+)(?:\s+AS\s+(\S+))?$/i;
 const OTHER_SOURCE = /(?<=\s)--(?:from=|mount=(?:\S*,)?from=)([^\s,]+)/g;
 const VARIABLE = /\$(?:(\w+)|\{(\w+)(?::?([-+?])([^}]{0,512}))?\})/g;
+/** No image has such a long name. Each `ARG` could double the length of a value. */
+const MAX_WORD_LENGTH = 1_024;
 /** These frontends of BuildKit refuse additional contexts. */
 const OLD_SYNTAX = /^#\s*syntax\s*=.*:(?:1\.[0-3]\b|experimental)/im;
 
@@ -18,10 +20,14 @@ const OLD_SYNTAX = /^#\s*syntax\s*=.*:(?:1\.[0-3]\b|experimental)/im;
 export function imagesInDockerfile(text: string, args: ReadonlyMap<string, string>): DockerfileImage[] {
   const variables = new Map<string, string>();
   const expand = (word: string): string =>
-    word.replaceAll(/["']/g, "").replaceAll(VARIABLE, (_all, plain?: string, braced?: string, operator?: string, other: string = "") => {
-      const value = variables.get(plain ?? braced!) ?? "";
-      return operator === "+" ? value && other : value || (operator === "-" ? other : "");
-    });
+    word
+      .slice(0, MAX_WORD_LENGTH)
+      .replaceAll(/["']/g, "")
+      .replaceAll(VARIABLE, (_all, plain?: string, braced?: string, operator?: string, other: string = "") => {
+        const value = variables.get(plain ?? braced!) ?? "";
+        return operator === "+" ? value && other : value || (operator === "-" ? other : "");
+      })
+      .slice(0, MAX_WORD_LENGTH);
   const stages = new Set<string>();
   const names = new Map<string, string>();
   const use = (written: string): void => void (stages.has(expand(written).toLowerCase()) || names.set(written, expand(written)));

@@ -1,8 +1,8 @@
 /** Reads and validates the PEM files with which masters connect to etcd and ZooKeeper. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { certificatesIn } from "../../util/base/pem.ts";
+import { readBounded } from "../../util/files/read-bounded.ts";
 import type { ClientTls } from "../../core/model/access/client-tls.ts";
 
 export interface ClientTlsFiles {
@@ -19,7 +19,7 @@ export async function readClientTls(
   if (files.ca === undefined) return { problems: [] };
   const problems: string[] = [];
   const read = async (option: string, path: string, validate: (pem: Buffer) => string | undefined): Promise<Buffer> => {
-    const [pem, readError] = await readFile(path).then(
+    const [pem, readError] = await readBounded(path).then(
       (bytes) => [bytes, undefined] as const,
       (error: unknown) => [Buffer.alloc(0), fileTrouble(error)] as const,
     );

@@ -1,9 +1,9 @@
 /** Sets up a master's own identity and its authentication of callers, with the cluster's CA or with operator-provided certificates. */
-import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { systemClock } from "../../util/async/clock.ts";
 import { memoized } from "../../util/base/memoized.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
+import { readBounded } from "../../util/files/read-bounded.ts";
 import { ConfigError } from "../config/compile.ts";
 import type { MasterConfig } from "../config/master-options.ts";
 import type { Policy } from "../../core/authorization/policy.ts";
@@ -96,7 +96,7 @@ export async function masterSecurity(
 }
 
 export async function readAuthorityKey(path: string, option: string = "authority-key"): Promise<string> {
-  const text = await readFile(path, "utf8").catch((error: unknown) => {
+  const text = await readBounded(path).then(String, (error: unknown) => {
     throw new ConfigError([`${option}: ${path} cannot be read: ${fileTrouble(error)}`]);
   });
   // The whole text is the key, which may begin with "#". A file of comments or zeros is a placeholder that anyone can guess.

@@ -1,7 +1,7 @@
 /** Loads operator-provided certificates, and reloads them when they are renewed. */
-import { readFile } from "node:fs/promises";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { fileTrouble } from "../../util/base/file-errors.ts";
+import { readBounded } from "../../util/files/read-bounded.ts";
 import { ConfigError } from "../config/compile.ts";
 import { expiryWarnings, validities } from "../../master/etcd/expiry.ts";
 import type { TlsMaterial } from "../../core/interfaces/server-security.ts";
@@ -45,7 +45,7 @@ export function tlsExpiryWarnings({ cert, ca }: Pick<TlsMaterial, "cert" | "ca">
 }
 
 async function readPem(option: string, path: string, validate: (pem: Buffer) => string | undefined): Promise<string> {
-  const pem = await readFile(path).catch((error: unknown) => {
+  const pem = await readBounded(path).catch((error: unknown) => {
     throw new ConfigError([`${option}: ${path} cannot be read: ${fileTrouble(error)}`]);
   });
   const problem = validate(pem);

@@ -11,7 +11,7 @@ import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { readEnvFiles } from "../compose/env-file.ts";
 import type { Variables } from "../compose/interpolate.ts";
 import { MERGE_TAGS } from "../compose/merge.ts";
-import { describeProblems, Report } from "../compose/report.ts";
+import { Report } from "../compose/report.ts";
 import type { SourceFile } from "../compose/sources.ts";
 import { groupIdOf, translateCompose, type Translation } from "../compose/translate.ts";
 import { UsageError } from "../config/usage-error.ts";
@@ -50,7 +50,7 @@ export async function readDefinitionFiles(paths: readonly string[], flags: FileF
   if (isCompose(first, document) || files.slice(1).some((file) => isCompose(file, parse(file)))) {
     const inherited = Object.entries(io.env).filter((entry): entry is [string, string] => entry[1] !== undefined);
     const input = {
-      files,
+      files: files.with(0, { ...first, parsed: document }),
       envFiles,
       environment: new Map([...inherited, ...given]),
       read: readLocal,
@@ -132,7 +132,7 @@ function readDefinitionFile(
   // The framework gets JSON without the file's positions, so the definitions are checked here first.
   const problems = report.attempt(() => readDefinitions(node, { isStrict: true }).warnings) ?? [];
   report.check();
-  const warnings = [...describeProblems(report.warnings), ...problems.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`)];
+  const warnings = [...report.describeWarnings(), ...problems.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`)];
   return { kind: "definitions", document: plainValueOf(node), warnings, readerWarnings: problems.length };
 }
 

@@ -35,7 +35,9 @@ export function fillVariables(document: DocumentNode, file: string, variables: V
       if (isKey) return refuse("a variable cannot be part of a name", "Use variables only in values.");
       if (name === undefined) return refuse("a placeholder is malformed", "Write ${var.NAME}, with only letters, digits and underscores.");
       used.add(name);
-      return variables.get(name) ?? refuse(`the variable ${name} has no value`, `Add --var ${name}=VALUE or --env-file FILE.`);
+      const value = variables.get(name);
+      report.spend(new Field(node), value?.length ?? 0);
+      return value ?? refuse(`the variable ${name} has no value`, `Add --var ${name}=VALUE or --env-file FILE.`);
     });
   const fill = (given: DocumentNode): DocumentNode => {
     const node = { ...given, position: given.position && { ...given.position, file } };
