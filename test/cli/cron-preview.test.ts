@@ -21,7 +21,12 @@ async function serve(t) {
   const operator = { findFramework: async () => ({ url: `http://127.0.0.1:${server.address().port}`, principal: "" }) };
   const io = memoryIo();
   const client = { operator, io, config: { timeout: 60_000, output: "table" }, note: () => {} };
-  const preview = (names: string[]) => previewJobs(client, names.map((name) => ({ spec: { name } })), {});
+  const preview = (names: string[]) =>
+    previewJobs(
+      client,
+      names.map((name) => ({ spec: { name } })),
+      {},
+    );
   return { counts, operator, io, preview };
 }
 

@@ -19,7 +19,13 @@ export async function previewJobs(client: Client, definitions: readonly JobDefin
   const previewOf = async ({ spec, disabled }: JobDefinition): Promise<JobPreview> => {
     const query = new URLSearchParams({ dryRun: "true", showSecrets: String(showSecrets === true) });
     for (const parent of spec.parents ?? []) if (listed.has(parent)) query.append("planned", parent);
-    const call = { method: "POST", path: `/mesarch/v1/job-previews?${query}`, body: { ...spec, disabled }, isIdempotent: true, reusesConnection: true } as const;
+    const call = {
+      method: "POST",
+      path: `/mesarch/v1/job-previews?${query}`,
+      body: { ...spec, disabled },
+      isIdempotent: true,
+      reusesConnection: true,
+    } as const;
     return (await api.call(call).catch((error: unknown) => explain(spec.name, error))).body as JobPreview;
   };
   const items: JobPreview[] = [];
