@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { crontabAdvice } from "../../src/cli/cron/crontab.ts";
-import { loadFileOption } from "../../src/cli/daemons/json-option.ts";
+import { loadFileOption, loadJsonOption } from "../../src/cli/daemons/json-option.ts";
 import { imagesInDockerfile } from "../../src/cli/images/dockerfile.ts";
 import { runCli } from "../../src/cli/program.ts";
 import { readClientTls } from "../../src/cli/security/client-tls.ts";
@@ -50,6 +50,14 @@ test("an endless file is refused wherever a file can be named", async (t) => {
   }
   t.regex((await readClientTls("etcd", { ca: ENDLESS })).problems[0], message);
   t.throws(() => loadIdentity(ENDLESS), { message });
+});
+
+test("a file that a daemon reads again is parsed again only if its text has changed", async (t) => {
+  const path = file(t, "sso.yaml", "rules: [a]");
+  const load = () => loadJsonOption("sso", path, (value) => ({ ok: true, value }));
+  t.is(await load(), await load());
+  writeFileSync(path, "rules: [b]");
+  t.deepEqual(await load(), { rules: ["b"] });
 });
 
 test("a configuration with thousands of unknown options gets a short error", async (t) => {

@@ -2,6 +2,7 @@
 import { extname } from "node:path";
 import { visibleText } from "../../util/base/clean-text.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
+import { RecentResults } from "../../util/base/recent-results.ts";
 import { valueLines } from "../../util/base/value-lines.ts";
 import { readBounded } from "../../util/files/read-bounded.ts";
 import { accept, type Checked, refuse } from "../../core/model/checked.ts";
@@ -45,11 +46,19 @@ export interface ParseOptions {
   readonly isSecret?: boolean;
 }
 
+/** A daemon reads a few files again every 10 s, and parsing 100 KiB blocks its event loop for about 100 ms. */
+const parsedTexts = new RecentResults<Promise<Checked<unknown>>>(8);
+
 /**
  * Parses the value of an option, with every scalar as it is written. The format is YAML or TOML if `path` has that extension,
  * and otherwise JSON with comments. A text without a value is an error: a file is empty while it is being rewritten.
+ * The result is cached, so callers must not change it.
  */
-export async function parseJson(text: string, path = "", { isSecret = false }: ParseOptions = {}): Promise<Checked<unknown>> {
+export function parseJson(text: string, path = "", { isSecret = false }: ParseOptions = {}): Promise<Checked<unknown>> {
+  return parsedTexts.get([isSecret, extname(path), text].join("\0"), () => parseText(text, path, isSecret));
+}
+
+async function parseText(text: string, path: string, isSecret: boolean): Promise<Checked<unknown>> {
   const source = text.replace(/\r\n?/g, "\n");
   const parse = (looksLikeJson(source) ? undefined : parsers[extname(path).toLowerCase()]) ?? parsers[".json"]!;
   try {
