@@ -1,4 +1,4 @@
-/** Adds a limit on nesting, and conversions of 64-bit integers, to the reader of `@bufbuild/protobuf`. Every method throws for malformed input. */
+/** Adds a limit on nesting, conversions of 64-bit integers and two fast paths to the reader of `@bufbuild/protobuf`. Every method throws for malformed input. */
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 
 export { WireType } from "@bufbuild/protobuf/wire";
@@ -6,8 +6,19 @@ export { WireType } from "@bufbuild/protobuf/wire";
 /** The usual limit of protobuf implementations. */
 const MAX_DEPTH = 100;
 
+/** Node decodes a longer string faster than the base class does. */
+const SHORT_STRING_BYTES = 12;
+
 export class Reader extends BinaryReader {
+  readonly #input: Uint8Array;
+  /** The same bytes, created for the first long string. */
+  #buffer: Buffer | undefined;
   #depth: number = 0;
+
+  constructor(input: Uint8Array) {
+    super(input);
+    this.#input = input;
+  }
 
   /** Starts a message of `length` bytes, by default the whole input, and returns its end. Call `leave` afterwards. */
   enter(length: number | undefined): number {
@@ -25,6 +36,16 @@ export class Reader extends BinaryReader {
     return false;
   }
 
+  override string(): string {
+    const input = this.#input;
+    if (input[this.pos]! <= SHORT_STRING_BYTES) return super.string();
+    const length = this.uint32();
+    this.pos += length;
+    if (this.pos > this.len) throw new RangeError("premature EOF");
+    this.#buffer ??= Buffer.isBuffer(input) ? input : Buffer.from(input.buffer, input.byteOffset, input.length);
+    return this.#buffer.toString(undefined, this.pos - length, this.pos);
+  }
+
   override uint64(): bigint {
     return BigInt(super.uint64());
   }
@@ -35,7 +56,7 @@ export class Reader extends BinaryReader {
 
   /** Throws if a number cannot hold the value exactly. */
   uint64Number(): number {
-    return safeNumber(this.uint64());
+    return this.#input[this.pos]! < 0x80 ? this.#input[this.pos++]! : safeNumber(this.uint64());
   }
 
   /** Throws if a number cannot hold the value exactly. */
