@@ -107,7 +107,8 @@ function changed(ranges: Ranges, other: Pairs, change: (a: Pairs, b: Pairs) => P
 
 function inPieces(pairs: Pairs): Ranges {
   if (pairs.length === 0) return NO_RANGES;
-  if (pairs.length <= PIECE) return [pairs];
+  // The copy lacks the spare capacity that `push` has reserved.
+  if (pairs.length <= PIECE) return [pairs.slice()];
   const pieces: Pairs[] = [];
   // Half full, so that the next changes do not have to cut them again.
   for (let i = 0; i < pairs.length; i += PIECE / 2) pieces.push(pairs.slice(i, i + PIECE / 2));

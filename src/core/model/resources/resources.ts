@@ -47,7 +47,8 @@ export class Resources {
   readonly hasTraits: boolean;
 
   private constructor(entries: readonly ResourceEntry[]) {
-    this.entries = entries;
+    // The copy lacks the spare capacity that `push` has reserved.
+    this.entries = entries.slice();
     let reserved = false;
     let traits = false;
     for (const entry of entries) {
@@ -263,6 +264,7 @@ const textOf = memoized(({ entries }: Resources) => entries.map(entryText).join(
 
 /** The name of a range or a set that several of the parts have something of, so that their sum has less than they. */
 function countedTwice(parts: readonly ResourceEntry[], sums: readonly ResourceEntry[]): string | undefined {
+  if (sums.length === parts.length) return undefined;
   const left = new Map(sums.map((sum) => [identityText(sum), unitsIn(sum)]));
   for (const part of parts) {
     if ((part.kind === "scalar" && part.traits?.indivisible !== true) || isNothing(part)) continue;
