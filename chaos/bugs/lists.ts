@@ -10,6 +10,7 @@ import { clockBugs } from "./tests/clocks.ts";
 import { historyBugs } from "./tests/history.ts";
 import { homeBugs } from "./tests/homes.ts";
 import { idBugs } from "./tests/ids.ts";
+import { loadingBugs } from "./tests/loading.ts";
 import { machineBugs } from "./tests/machines.ts";
 import { restBugs } from "./tests/rest.ts";
 import { rollbackBugs } from "./tests/rollbacks.ts";
@@ -30,6 +31,6 @@ export const LISTS: Readonly<Record<string, readonly KnownBug[]>> = {
   room: [...roomBugs, ...homeBugs].map(byTest),
   history: historyBugs.map(byTest),
   clocks: clockBugs.map(byTest),
-  machines: [...machineBugs, ...taskOutputBugs, ...idBugs, ...secretBugs, ...traceBugs, ...rollbackBugs, ...teamBugs, ...restBugs].map(byTest),
+  machines: [machineBugs, taskOutputBugs, idBugs, secretBugs, traceBugs, rollbackBugs, teamBugs, restBugs, loadingBugs].flat().map(byTest),
   real: [...clusterBugs, ...frameworkBugs, ...userFrameworkBugs].map(byRealRun),
 };

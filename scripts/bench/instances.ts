@@ -1,4 +1,4 @@
-/** Measures what instances of services cost a secured master: their heap, their load from etcd, and a full garbage collection. */
+/** Measures what instances of services cost a secured master: their heap, their load from etcd, their first use, and a full garbage collection. */
 import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -34,6 +34,8 @@ export const instances: Benchmark = async (context) => {
     "heap for an instance, bytes": median(({ bytes }) => Math.round(bytes / count)),
     [`loading ${count}, ms`]: median((cost) => cost.load.ms),
     [`loading ${count}, processor ms`]: median((cost) => cost.load.processorMs),
+    "then reading each once, processor ms": median((cost) => cost.firstUse.processorMs),
+    "heap for an instance after that, bytes": median(({ bytesAfterUse }) => Math.round(bytesAfterUse / count)),
     "a full collection, ms": median(({ collections }) => collections.map(({ ms }) => ms)),
     "a full collection, processor ms": median(({ collections }) => collections.map(({ processorMs }) => processorMs)),
   };

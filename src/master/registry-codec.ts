@@ -5,7 +5,7 @@ import { readGrant } from "../core/model/access/caller.ts";
 import { isLaunchId } from "../core/model/ids.ts";
 import { checkTaskResources } from "../core/model/resources/task-resources.ts";
 import type { RowWrite } from "../core/interfaces/registry.ts";
-import type { Sealer, SplitInfo, TaskSeal } from "../core/interfaces/task-seal.ts";
+import type { Sealer, TaskSeal } from "../core/interfaces/task-seal.ts";
 import { CopyingReader } from "../wire/counting-reader.ts";
 import { encoded, type Encoder } from "../wire/encoded.ts";
 import { OperationRecord } from "../wire/gen/mesarch/v1/operations.ts";
@@ -31,8 +31,6 @@ import { QuotaRecord } from "../wire/gen/mesarch/v1/quota.ts";
 import { MaintenanceRecord } from "../wire/gen/mesarch/v1/maintenance.ts";
 
 const HEAD_KEY = "head";
-
-type OnSplit = (info: SplitInfo) => void;
 
 interface Codec<T> extends Encoder<T> {
   decode(reader: CopyingReader): T;
@@ -79,13 +77,30 @@ export function encodeChange(change: Change, seal?: Sealer): RowWrite {
 }
 
 /** Never throws: an invalid row is returned as foreign. */
-export function decodeRow({ key, value }: RowWrite, seal?: TaskSeal, onSplit?: OnSplit): DecodedRow {
+export function decodeRow({ key, value }: RowWrite, seal?: TaskSeal): DecodedRow {
   try {
     if (key === HEAD_KEY) return value === undefined ? foreign(key, "the head row was deleted") : { kind: "head", head: HeadRecord.decode(value) };
     const launchId = launchOfStateKey(key);
-    return launchId === undefined ? decodeChange(key, value, seal, onSplit) : decodeTaskState(key, launchId, value);
+    return launchId === undefined ? decodeChange(key, value, seal) : decodeTaskState(key, launchId, value);
   } catch (error) {
-    return foreign(key, `does not parse: ${String(error)}`);
+    return unparsable(key, error);
+  }
+}
+
+export function unparsable(key: string, error: unknown): ForeignRow {
+  return foreign(key, `does not parse: ${String(error)}`);
+}
+
+/**
+ * Checks a task's row as `decodeRow` does, but neither decrypts it nor copies its `bytes` fields, so the result must not be kept.
+ * Returns undefined if the row is invalid.
+ */
+export function peekTask(launchId: string, value: Uint8Array): TaskRecord | undefined {
+  try {
+    const record = TaskRecord.decode(value);
+    return matchesKey({ table: "tasks", id: launchId, record }) ? record : undefined;
+  } catch {
+    return undefined;
   }
 }
 
@@ -99,7 +114,7 @@ export function decodeCandidate(key: string, value: Uint8Array): CandidateRecord
   }
 }
 
-function decodeChange(key: string, value: Uint8Array | undefined, seal: TaskSeal | undefined, onSplit?: OnSplit): DecodedRow {
+function decodeChange(key: string, value: Uint8Array | undefined, seal: TaskSeal | undefined): DecodedRow {
   const slash = key.indexOf("/");
   const table = tableByPrefix.get(slash < 0 ? key : key.slice(0, slash));
   if (table === undefined) return foreign(key, "unknown kind of row");
@@ -107,7 +122,7 @@ function decodeChange(key: string, value: Uint8Array | undefined, seal: TaskSeal
   const record = value === undefined ? undefined : codecs[table].decode(new CopyingReader(value));
   const change = { table, id, record } as Change;
   if (!matchesKey(change)) return foreign(key, `not a valid row of the table "${table}" for this key`);
-  return { kind: "change", change: seal === undefined ? change : decryptSecrets(change, seal, onSplit) };
+  return { kind: "change", change: seal === undefined ? change : decryptSecrets(change, seal) };
 }
 
 function decodeTaskState(key: string, launchId: string, value: Uint8Array | undefined): DecodedRow {
@@ -162,9 +177,9 @@ function encryptSecrets(change: Change, seal: Sealer): Change {
   return mapTask(change, (task) => seal.sealed(task));
 }
 
-function decryptSecrets(change: Change, seal: TaskSeal, onSplit?: OnSplit): Change {
+function decryptSecrets(change: Change, seal: TaskSeal): Change {
   if (change.table === "storeEntries") return { ...change, record: change.record && seal.openedEntry(change.record) };
-  return mapTask(change, (task) => seal.opened(task, onSplit));
+  return mapTask(change, (task) => seal.opened(task));
 }
 
 /** Maps the task record of a change of the tasks or the history. Other changes are returned as they are. */

@@ -1,11 +1,10 @@
-/** Turns etcd's rows into changes of the tables: the writes of one revision, or all rows of a load. `registry-writer.ts` is the inverse. */
-import type { Row, RowWrite } from "../core/interfaces/registry.ts";
-import type { SplitInfo, TaskSeal } from "../core/interfaces/task-seal.ts";
-import { type Change, rowKey } from "../core/registry/change.ts";
-import { historyId, launchOfStateKey, withState } from "../core/registry/state-rows.ts";
+/** Turns etcd's writes of one revision into changes of the tables. `registry-writer.ts` is the inverse. */
+import type { RowWrite } from "../core/interfaces/registry.ts";
+import type { TaskSeal } from "../core/interfaces/task-seal.ts";
+import type { Change } from "../core/registry/change.ts";
+import { historyId, withState } from "../core/registry/state-rows.ts";
 import type { Tables } from "../core/registry/tables.ts";
 import type { HeadRecord, TaskRecord, TaskStateRecord } from "../wire/gen/mesarch/v1/registry.ts";
-import { packTask } from "./packed-task.ts";
 import { type DecodedRow, decodeRow, type ForeignRow } from "./registry-codec.ts";
 
 export interface DecodedRevision {
@@ -83,81 +82,7 @@ class RevisionBuilder {
   }
 }
 
-/** Fills empty tables. Rows must be added in key order, in which a state row follows its task. */
-export class RegistryLoader {
-  readonly #tables: Tables;
-  readonly #onForeign: (row: ForeignRow) => void;
-  readonly #seal: TaskSeal | undefined;
-  /** The task that was read last. It is applied once it is known whether it has a state row. */
-  #pending: TaskRecord | undefined;
-  #pendingKey = "";
-  #pendingInfo: SplitInfo | undefined;
-
-  constructor(tables: Tables, onForeign: (row: ForeignRow) => void, seal?: TaskSeal) {
-    this.#tables = tables;
-    this.#onForeign = onForeign;
-    this.#seal = seal;
-  }
-
-  add(row: Row): void {
-    // The pending task is applied before the next one is decoded, while its checked resources are still cached.
-    if (!row.key.startsWith(this.#pendingKey)) this.finish();
-    let split: SplitInfo | undefined;
-    const decoded = decodeRow(row, this.#seal, (info) => (split = info));
-    switch (decoded.kind) {
-      case "head":
-        this.#tables.head = decoded.head;
-        return;
-      case "change":
-        this.finish();
-        if (decoded.change.table !== "tasks") return this.#apply(decoded.change);
-        this.#pending = decoded.change.record;
-        this.#pendingKey = row.key;
-        this.#pendingInfo = split;
-        return;
-      case "taskState": {
-        const task = this.#takePending(decoded.launchId);
-        if (task === undefined) this.#onForeign({ kind: "foreign", key: row.key, reason: "the state of an unknown task" });
-        else this.#apply(changeOf(task, decoded.state!));
-        return;
-      }
-      case "foreign": {
-        // A task whose state row is invalid is ignored too: in its first state, it could be launched again. It is also
-        // reported, because operators delete the reported keys, and deleting only the state row would bring the task back.
-        const record = this.#takePending(launchOfStateKey(row.key));
-        const key = record && rowKey({ table: "tasks", id: record.launchId, record });
-        if (key !== undefined) this.#onForeign({ kind: "foreign", key, reason: "its state row is invalid" });
-        this.#onForeign(decoded);
-      }
-    }
-  }
-
-  /** Call it after the last row. */
-  finish(): void {
-    const record = this.#pending;
-    this.#pending = undefined;
-    if (record !== undefined) this.#apply({ table: "tasks", id: record.launchId, record });
-  }
-
-  #takePending(launchId: string | undefined): TaskRecord | undefined {
-    const task = this.#pending;
-    if (task === undefined || task.launchId !== launchId) return undefined;
-    this.#pending = undefined;
-    return task;
-  }
-
-  /** A change of the tasks is always that of the pending task. */
-  #apply(change: Change): void {
-    try {
-      if (change.table === "tasks") this.#tables.loadTask(change.record!, (task) => packTask(task, this.#pendingInfo));
-      else this.#tables.apply(change);
-    } catch (error) {
-      this.#onForeign({ kind: "foreign", key: rowKey(change), reason: String(error) });
-    }
-  }
-}
-
-function changeOf(stored: TaskRecord, state: TaskStateRecord): Change {
+export function changeOf(stored: TaskRecord, state: TaskStateRecord): Change {
   const task = withState(stored, state);
   const { history } = state;
   if (history === undefined) return { table: "tasks", id: task.launchId, record: task };

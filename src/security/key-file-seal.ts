@@ -1,12 +1,12 @@
 /** Encrypts the secrets of tasks with a key derived from the --authority-key file. */
 import { createHash, createSecretKey, hkdfSync, type KeyObject } from "node:crypto";
-import type { SplitInfo, TaskSeal } from "../core/interfaces/task-seal.ts";
+import type { TaskSeal } from "../core/interfaces/task-seal.ts";
 import { type StoreEntryRecord, type TaskRecord, TaskSecrets } from "../wire/gen/mesarch/v1/registry.ts";
 import { Credential, type Secret, type TaskInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { hasSecrets } from "../core/model/access/secrets.ts";
 import { mapFields } from "../core/model/map-fields.ts";
 import { decrypted, encrypted, deriveKey } from "./sealed.ts";
-import { encodeDefinition, splitInfo, withDefinition, withoutDefinition } from "./task-definition.ts";
+import { encodeDefinition, withDefinition, withoutDefinition } from "./task-definition.ts";
 
 /** The salt is fixed, not per cluster, because all masters need the same key before they have read the registry. */
 const SALT = Buffer.from("secrets of tasks");
@@ -37,6 +37,10 @@ export class KeyFileSeal implements TaskSeal {
     return new KeyFileSeal(await deriveKey(keyFile, SALT), previousKey);
   }
 
+  get hasPreviousKey(): boolean {
+    return this.#previousKey !== undefined;
+  }
+
   /** Derives a key for another purpose. A second derivation from the key file would slow down the master's start. */
   keyFor(purpose: string): Uint8Array {
     return new Uint8Array(hkdfSync("sha256", this.#key, "", purpose, 32));
@@ -53,8 +57,8 @@ export class KeyFileSeal implements TaskSeal {
     return sealed.info === undefined ? record : { ...record, ...sealed };
   }
 
-  opened(record: TaskRecord, onSplit?: (info: SplitInfo) => void): TaskRecord {
-    if (record.sealedDefinition !== undefined) return this.#openDefinition(record, record.sealedDefinition, onSplit);
+  opened(record: TaskRecord): TaskRecord {
+    if (record.sealedDefinition !== undefined) return this.#openDefinition(record, record.sealedDefinition);
     if (record.sealedSecrets === undefined) return record;
     const bytes = decrypted(record.sealedSecrets, this.#key);
     if (bytes === undefined) return record;
@@ -74,10 +78,9 @@ export class KeyFileSeal implements TaskSeal {
     return opened === undefined ? record : { ...record, ...opened, value: new Uint8Array(opened.value), sealedValue: undefined };
   }
 
-  #openDefinition(record: TaskRecord, sealed: Uint8Array, onSplit?: (info: SplitInfo) => void): TaskRecord {
+  #openDefinition(record: TaskRecord, sealed: Uint8Array): TaskRecord {
     const opened = this.#decryptWithEitherKey(sealed);
     if (opened === undefined) return record;
-    onSplit?.(splitInfo(record.info!, opened.value));
     const needsEncryption = opened.needsEncryption || undefined;
     // An older master that rewrites the row seals the empty secret of its placeholder command.
     return { ...withDefinition(record, opened.value), sealedDefinition: undefined, sealedSecrets: undefined, needsEncryption };

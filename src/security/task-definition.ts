@@ -1,5 +1,4 @@
 /** Splits a confidential task into the part that is encrypted and the part that every master can read (13.16). */
-import type { SplitInfo } from "../core/interfaces/task-seal.ts";
 import { OWNER_LABEL } from "../core/model/access/task-owner.ts";
 import { CopyingReader } from "../wire/counting-reader.ts";
 import { encoded } from "../wire/encoded.ts";
@@ -50,13 +49,6 @@ export function withDefinition(record: TaskRecord, bytes: Uint8Array): TaskRecor
     info: { ...record.info!, ...definitionOf(info!) },
     status: record.status?.message === PLACEHOLDER ? { ...record.status, message: status?.message } : record.status,
   };
-}
-
-/** `bytes` are from `encodeDefinition`, so they begin with the field `info`. */
-export function splitInfo(stored: TaskInfo, bytes: Uint8Array): SplitInfo {
-  const reader = new CopyingReader(bytes);
-  reader.uint32();
-  return { withoutDefinition: { ...stored, ...definitionOf({}) }, definition: reader.uncopied() };
 }
 
 /** The result has every field, so it replaces a whole definition when it is spread. */

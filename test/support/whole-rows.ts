@@ -3,7 +3,7 @@ import type { Row } from "../../src/core/interfaces/registry.ts";
 import type { Change } from "../../src/core/registry/change.ts";
 import { Tables } from "../../src/core/registry/tables.ts";
 import { encodeChange } from "../../src/master/registry-codec.ts";
-import { RegistryLoader } from "../../src/master/registry-reader.ts";
+import { RegistryLoader } from "../../src/master/registry-loader.ts";
 
 export function wholeRows(rows: readonly Row[]): Row[] {
   const isTask = ({ key }: Row): boolean => key.startsWith("t/") || key.startsWith("h/");

@@ -22,9 +22,9 @@ export const registryBugs: readonly PlantedBug[] = [
   },
   {
     name: "4.6 a load ignores the state row of a task",
-    file: "src/master/registry-reader.ts",
-    find: "else this.#apply(changeOf(task, decoded.state!));",
-    replace: "else this.#pending = task;",
+    file: "src/master/registry-loader.ts",
+    find: "this.#loadTask(task, row);",
+    replace: "this.#loadTask(task, undefined);",
     breaks: ["end"],
     seeds: 1,
   },

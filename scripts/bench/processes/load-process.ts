@@ -24,6 +24,9 @@ export interface LoadCost {
   readonly bytes: number;
   readonly load: Duration;
   readonly collections: readonly Duration[];
+  /** Reading every task once, which decrypts those that the load has left encrypted. */
+  readonly firstUse: Duration;
+  readonly bytesAfterUse: number;
 }
 
 const COLLECTIONS = 5;
@@ -45,8 +48,11 @@ async function measure(): Promise<LoadCost> {
   const collections: Duration[] = [];
   while (collections.length < COLLECTIONS) collections.push(await timed(collectGarbage));
   const { tasks } = follower.tables;
-  const opened = [...tasks.keys()].filter((launchId) => tasks.get(launchId)?.info?.container !== undefined);
-  return { tasks: opened.length, bytes, load, collections };
+  let opened = 0;
+  const firstUse = await timed(() => {
+    for (const launchId of tasks.keys()) if (tasks.get(launchId)?.info?.container !== undefined) opened += 1;
+  });
+  return { tasks: opened, bytes, load, collections, firstUse, bytesAfterUse: liveBytes() - before };
 }
 
 function liveBytes(): number {

@@ -20,7 +20,8 @@ import { QuotaTable } from "./tables/quota.ts";
 import { Rows } from "./tables/rows.ts";
 import { StoreEntryTable, StoreTable } from "./tables/stores.ts";
 import { RECENT_TASKS, resourcesOf, TaskTable } from "./tables/tasks.ts";
-import type { PackTask, TaskSummary } from "./task-summary.ts";
+import { mayFetchImages } from "./tables/upload-index.ts";
+import type { PackedTask, TaskSummary } from "./task-summary.ts";
 
 export { type AgentStanding, executorIdOf, isExecutor, taskIdOf };
 
@@ -29,6 +30,11 @@ const NOTHING_ON_AGENT: AgentAccount = new AgentIndex();
 const NOTHING_OF_FRAMEWORK: FrameworkAccount = new FrameworkIndex();
 
 type Apply = { readonly [T in TableName]: (id: string, record: RecordOf[T] | undefined) => RecordOf[T] | undefined };
+
+/** Whether the indexes read a part of this task that is encrypted if the task is confidential (4.7). */
+export function indexesReadDefinition(task: TaskRecord): boolean {
+  return isTerminal(task.latestState) || mayFetchImages(task);
+}
 
 export class Tables {
   meta: MetaRecord | undefined;
@@ -116,9 +122,11 @@ export class Tables {
     this.tasks = new TaskTable(this.agents, recentTasks);
   }
 
-  /** Adds a task of a load. It is packed immediately, so its objects do not outlive the young generation. */
-  loadTask(record: TaskRecord, pack: PackTask): void {
-    const packed = this.tasks.has(record.launchId) ? undefined : pack(record);
+  /**
+   * Adds a task of a load. It is packed immediately, so its objects do not outlive the young generation. With `packed`, the record may
+   * still be encrypted, unless `indexesReadDefinition`.
+   */
+  loadTask(record: TaskRecord, packed: PackedTask | undefined): void {
     if (packed === undefined) {
       this.apply({ table: "tasks", id: record.launchId, record });
       return this.tasks.keepUnpacked(record.launchId);

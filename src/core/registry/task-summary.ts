@@ -7,6 +7,8 @@
  * | what scans filter and sort by | the fields of its summary | none |
  * | its status | `lastStatus` | about 2 µs |
  * | everything | `record` | about 10 µs |
+ *
+ * A loaded task may still be encrypted. The first use of `record` or `instance` then decrypts it, which takes about four times as long.
  */
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -14,11 +16,14 @@ import { ownerOfTask, userOfTask } from "../model/access/task-owner.ts";
 import { instanceOf } from "../model/task-name.ts";
 import { isExecutor, taskIdOf } from "./indexes.ts";
 
+/** The fields of a status that a reconciliation repeats. None of them is encrypted. */
+export type ReconciledStatus = Pick<TaskStatus, "timestamp" | "executorId" | "healthy" | "checkStatus" | "labels" | "containerStatus">;
+
 /** An encoded task. Each call decodes new objects. */
 export interface PackedTask {
   readonly bytes: number;
   record(): TaskRecord;
-  status(): TaskStatus | undefined;
+  status(): ReconciledStatus | undefined;
 }
 
 /** Returns undefined for a task that should remain objects. */
@@ -38,14 +43,16 @@ export class TaskSummary {
   readonly isExecutor: boolean;
   readonly taskId: string;
   readonly name: string | undefined;
-  /** The name of the service's instance. */
-  readonly instance: string | undefined;
   readonly user: string | undefined;
   readonly owner: string | undefined;
+  /** False if the task is known to be confidential, and not encrypted with the previous key (13.16). */
+  readonly mayNeedEncryption: boolean;
   readonly #source: TaskRecord | PackedTask;
+  /** Null until the definition has been read. */
+  #instance: string | undefined | null;
 
   /**
-   * @param packed replaces `record`, which the summary then does not keep.
+   * @param packed replaces `record`, which the summary then does not keep. With it, `record` may still be encrypted.
    * @param shared returns an equal string that other summaries have too.
    */
   constructor(record: TaskRecord, packed?: PackedTask, shared: (text: string) => string = (text) => text) {
@@ -63,10 +70,17 @@ export class TaskSummary {
     this.isExecutor = isExecutor(record);
     this.taskId = taskIdOf(record);
     this.name = info?.name && shared(info.name);
-    this.instance = instanceOf(info);
+    this.#instance = record.sealedDefinition === undefined ? instanceOf(info) : null;
     this.user = user && shared(user);
     this.owner = owner && shared(owner);
+    this.mayNeedEncryption = record.confidential !== true || record.needsEncryption === true;
     this.#source = packed ?? record;
+  }
+
+  /** The name of the service's instance. */
+  get instance(): string | undefined {
+    if (this.#instance === null) this.#instance = instanceOf(this.record().info);
+    return this.#instance;
   }
 
   /** How many bytes `record` has to decode. */
@@ -80,7 +94,7 @@ export class TaskSummary {
     return "launchId" in source ? source : Object.assign(source.record(), { launchId: this.launchId });
   }
 
-  lastStatus(): TaskStatus | undefined {
+  lastStatus(): ReconciledStatus | undefined {
     return "launchId" in this.#source ? this.#source.status : this.#source.status();
   }
 }

@@ -15,7 +15,8 @@ import { afterLoss } from "../../core/master/state/set-back.ts";
 import type { RegistryPort, RevisionChanges } from "../../core/interfaces/registry.ts";
 import type { TaskSeal } from "../../core/interfaces/task-seal.ts";
 import { packTask } from "../packed-task.ts";
-import { decodeRevision, RegistryLoader } from "../registry-reader.ts";
+import { RegistryLoader } from "../registry-loader.ts";
+import { decodeRevision } from "../registry-reader.ts";
 
 /** The follower yields to the event loop after this long, so that a master that is catching up still sends heartbeats (3.14). */
 const TURN_MS = 20;

@@ -7,7 +7,7 @@ import { taskSource } from "../../../src/core/views/lists/sources.ts";
 import { UNFILTERED } from "../../../src/core/views/view-filter.ts";
 import { MAX_PACKED_BYTES, packTask } from "../../../src/master/packed-task.ts";
 import { encodeChange } from "../../../src/master/registry-codec.ts";
-import { RegistryLoader } from "../../../src/master/registry-reader.ts";
+import { RegistryLoader } from "../../../src/master/registry-loader.ts";
 import { KeyFileSeal } from "../../../src/security/key-file-seal.ts";
 import { ListTasks } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
@@ -77,7 +77,7 @@ test("4.7: the tasks that changed last, and large tasks, are not packed", (t) =>
 
 test("4.7: the first step after a load does not encode the large tasks again", (t) => {
   const tables = new Tables(0);
-  for (const serial of [1, 2, 3]) tables.loadTask(row(serial, "x".repeat(MAX_PACKED_BYTES)), packTask);
+  for (const serial of [1, 2, 3]) tables.loadTask(row(serial, "x".repeat(MAX_PACKED_BYTES)), undefined);
   tables.apply(changeOf(row(4)));
   const encoded = [];
   tables.tasks.packOldest((record) => (encoded.push(record.launchId), packTask(record)));

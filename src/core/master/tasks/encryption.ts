@@ -24,6 +24,7 @@ export function* launchesToCheck(tables: Tables): Generator<string, undefined> {
 /** Rewrites a task or its history entry, unless it is already encrypted with the current key. */
 export function encryptLaunch(state: MasterState, tx: Tx, launchId: string): void {
   const { tasks, history } = state.tables;
+  if (tasks.summary(launchId)?.mayNeedEncryption === false) return;
   const [live, entry] = [tasks.get(launchId), history.ofLaunch(launchId)];
   const stored = live ?? entry?.task;
   if (stored === undefined || !needsRewrite(stored) || !isConfidential(state, stored.frameworkId, stored.info)) return;

@@ -31,7 +31,7 @@ export class TaskTable {
   readonly uploads = new UploadIndex();
   /** The number of rows with the priority `batch`. */
   batchRows = 0;
-  /** The sum of the bytes that `get` has decoded, by which a step measures its work. */
+  /** The sum of the bytes that `get` has decoded, by which a step measures its work. Each decryption adds to it too. */
   decodedBytes = 0;
   readonly #rows = new OrderedRows<Row>();
   /** The ids of the rows that are still to be packed, least recently changed first. */

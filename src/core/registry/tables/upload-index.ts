@@ -36,11 +36,16 @@ export class UploadIndex {
   }
 }
 
+/** Reads no part of the definition. An agent refuses a task that follows a copy and has no volume. */
+export function mayFetchImages({ info, latestState }: TaskRecord): boolean {
+  if (latestState !== TaskState.TASK_RUNNING) return latestState === TaskState.TASK_STAGING || latestState === TaskState.TASK_STARTING;
+  return info?.resources.some(({ disk }) => disk?.persistence !== undefined) === true;
+}
+
 function digestsOf(record: TaskRecord | undefined): readonly string[] {
-  if (record?.info === undefined) return NONE;
+  if (record?.info === undefined || !mayFetchImages(record)) return NONE;
   const { info, latestState } = record;
-  const isStarting = latestState === TaskState.TASK_STAGING || latestState === TaskState.TASK_STARTING;
-  if (!isStarting && latestState !== TaskState.TASK_RUNNING) return NONE;
+  const isStarting = latestState !== TaskState.TASK_RUNNING;
   const instruction = instructionOf(info);
   const kept = instruction?.ok === true && instruction.value.action === "follow" ? instruction.value.images : undefined;
   if (kept === undefined && (info.container ?? info.executor?.container) === undefined) return NONE;

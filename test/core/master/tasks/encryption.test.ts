@@ -5,7 +5,7 @@ import { adopt } from "../../../../src/core/master/agents/settlement/adopt.ts";
 import { Tx } from "../../../../src/core/master/step/tx.ts";
 import { NEWEST_FORMAT } from "../../../../src/core/registry/formats.ts";
 import { Tables } from "../../../../src/core/registry/tables.ts";
-import { RegistryLoader } from "../../../../src/master/registry-reader.ts";
+import { RegistryLoader } from "../../../../src/master/registry-loader.ts";
 import { RegistryWriter } from "../../../../src/master/registry-writer.ts";
 import { KeyFileSeal } from "../../../../src/security/key-file-seal.ts";
 import { HeldTask } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
