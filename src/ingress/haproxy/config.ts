@@ -24,6 +24,8 @@ const RETRIES = 20;
 const HEADER_RESERVE = 4_096;
 /** Over HTTP/2, browsers send each cookie as a header of its own, and they keep about 180 for a domain. */
 const MAX_HEADERS = 256;
+/** HAProxy's limit also counts the headers that the ingress adds: those about the client, the request's id and its trace. */
+const MAX_ADDED_HEADERS = 16;
 /** The free memory that each thread keeps. The default is meant for buffers of 16 KiB. */
 const THREAD_CACHE_BYTES = 8 * 1024 * 1024;
 /** Most requests fit into this. */
@@ -76,7 +78,7 @@ global
   max-spread-checks 20s
   tune.bufsize ${bufferBytes(maxHeaderSize)}
   tune.maxrewrite ${HEADER_RESERVE}
-  tune.http.maxhdr ${MAX_HEADERS}
+  tune.http.maxhdr ${MAX_HEADERS + MAX_ADDED_HEADERS}
 ${ONE_STREAM_PER_CONNECTION}
 ${NO_CHROOT}
 .if version_atleast(3.0)

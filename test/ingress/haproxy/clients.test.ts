@@ -170,6 +170,17 @@ test("64 KiB of headers reach the service over HTTP/1 and HTTP/2, and the limit 
   t.is(await generous.get("a.test", larger), "web");
 });
 
+test("a request may have 256 header fields besides those that the ingress adds", async (t) => {
+  const rig = await openRig(t);
+  await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+  // With host, connection and content-length.
+  const withFields = (count) => ({ "content-length": 0, ...Object.fromEntries(Array.from({ length: count - 3 }, (_, i) => [`h${i}`, "x"])) });
+  for (const method of ["GET", "POST"]) {
+    t.is(await rig.get("a.test", { method, headers: withFields(256) }), "web");
+    t.is(await rig.get("a.test", { method, headers: withFields(300) }), 400);
+  }
+});
+
 test("a service gets the address of an IPv6 client", async (t) => {
   const rig = await openRig(t, { ip: "::1" });
   await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
