@@ -117,7 +117,9 @@ async function updateApps(context: ApiContext, request: ApiRequest, id: string |
   const definitions = await readBody(context, request, { id, kind: "app", isPartial: isPartial(request), document });
   const created = definitions.apps.find((app) => isAbsent(app.id));
   if (mustExist && created !== undefined) throw notFound(created.id);
-  const result = await applyAs(context, request.user, definitions, changeOptions(request));
+  // As with `service rollback`, a stored version keeps its `allowFrom` and `outbound` on a cluster without isolation.
+  const isRollback = definitions.rollbacks?.size === definitions.apps.length;
+  const result = await applyAs(context, request.user, definitions, { ...changeOptions(request), ...(isRollback && { isBeforeIsolation: true }) });
   return deployed(result, id !== undefined && created !== undefined ? 201 : 200, definitions.warnings);
 }
 

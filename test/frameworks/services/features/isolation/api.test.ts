@@ -86,6 +86,17 @@ test("a cluster that lacks isolation refuses a new allowFrom or outbound in ever
   t.regex((await call(APPLY, contained("/open", { allowFrom: ["/reports"] }))).message, /allowFrom would have no effect/);
 });
 
+test("Marathon's API rolls a list of apps back to a stored outbound: false on a cluster that lacks isolation", async (t) => {
+  const { context, queries } = await startApi(t);
+  const call = clientOf({ ...context, lacksIsolation: async () => true });
+  const { version } = await call(`${APPLY}?beforeIsolation=true`, contained("/db", { outbound: false }));
+  await call(APPLY, contained("/db", { mem: 64 }));
+  const added = contained("/other", { outbound: false });
+  t.regex((await call("PUT /v2/apps?force=true", [added, { id: "/db", version }])).message, /^\/other: outbound.* would have no effect/);
+  t.is((await call("PUT /v2/apps?force=true", [{ id: "/db", version }])).message, undefined);
+  t.false(queries.definition("/db").app.outbound);
+});
+
 test("apply warns if a service has more kinds of clients than its policy holds", async (t) => {
   const call = await startShop(t);
   const apps = Array.from({ length: 260 }, (_, i) => contained(`/p${i}/web`));
