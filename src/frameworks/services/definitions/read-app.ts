@@ -28,7 +28,7 @@ import { readTemplates } from "./templates.ts";
 
 /** Marathon adds these to its responses, which people save and post again. */
 export const READ_ONLY: readonly string[] = [
-  ...["version", "versionInfo", "deployments", "tasks", "taskStats", "lastTaskFailure", "readinessCheckResults"],
+  ...["version", "versionInfo", "deployments", "tasks", "taskStats", "tasksStats", "lastTaskFailure", "readinessCheckResults"],
   ...["tasksStaged", "tasksRunning", "tasksHealthy", "tasksUnhealthy", "owner", "labelRoutes", "imageDigest", "opensAllPorts"],
 ];
 const AMOUNT = { max: 1e12 } as const;
