@@ -9,10 +9,11 @@ import {
   type TrackerCall,
   WritePipeline,
 } from "../../sdk/index.ts";
+import { Fifo } from "../../util/async/fifo.ts";
 import type { Log } from "./framework.ts";
 import { RoleSubscriptions } from "./role-subscriptions.ts";
-import { TURN_MS } from "./steps.ts";
-import { chargeWrite } from "./turns.ts";
+import { inOneStep, runToEnd, type Steps, TURN_MS } from "./steps.ts";
+import { chargeWrite, holdChanges } from "./turns.ts";
 
 export interface InverseOfferResponse {
   readonly type: "acceptInverseOffers" | "declineInverseOffers";
@@ -30,12 +31,17 @@ export interface ExecutorMessage {
 export type Call = TrackerCall | InverseOfferResponse | ExecutorMessage | { readonly type: "addRole" | "removeRole"; readonly role: string };
 
 export interface Output<Event> {
-  /** Each inner list is atomic if it fits one write of the store. */
-  readonly writes: readonly (readonly PipelineChange[])[];
+  /** Each list is atomic if it fits one write of the store. After a command, the runner may pause between the lists. */
+  readonly writes: Iterable<readonly PipelineChange[]>;
   readonly calls: readonly Call[];
   readonly events: readonly Event[];
   /** When to call `take` again, on the scale of `Clock.now`. */
   readonly wakeAt: number | undefined;
+}
+
+/** An output whose writes are in the pipeline. */
+interface QueuedOutput<Event> extends Pick<Output<Event>, "calls" | "events"> {
+  readonly bytes: number;
 }
 
 export interface Machine<Event> {
@@ -80,8 +86,12 @@ export class MachineRunner<Event> {
   readonly #options: RunnerOptions<Event>;
   readonly #pipeline: WritePipeline;
   readonly #roles: RoleSubscriptions;
+  /** The events whose causes are stored. All outputs share the queue, so that a pause keeps their order. */
+  readonly #unpublished: Fifo<Event> = new Fifo();
   readonly #stopped = Promise.withResolvers<void>();
   #isStopped = false;
+  /** Set while a command is paused. The machine gets no other input, and gives no output, until it resolves. */
+  #paused: PromiseWithResolvers<void> | undefined;
   #scheduledFlush: Promise<boolean> | undefined;
   #cancelTimer: () => void = () => {};
   #cancelUsageRefresh: (() => void) | undefined;
@@ -118,7 +128,13 @@ export class MachineRunner<Event> {
    *
    * @param needsSpace whether to refuse the command while the store is nearly full.
    */
-  async command<T>(run: () => T, needsSpace: boolean = false): Promise<T> {
+  command<T>(run: () => T, needsSpace: boolean = false): Promise<T> {
+    return this.commandInSteps(inOneStep(run), needsSpace);
+  }
+
+  /** Like `command`, but the event loop runs between the steps. To the machine it is still one input, with one output. */
+  async commandInSteps<T>(steps: Steps<T>, needsSpace: boolean = false): Promise<T> {
+    while (this.#paused !== undefined) await this.#paused.promise;
     if (this.#isStopped) throw this.#unavailable();
     if (this.#pipeline.pendingBytes > MAX_PENDING_BYTES) {
       throw new MesarchError("exhausted", "too many changes are waiting to be stored", { remedy: "Check the masters and etcd, and try again." });
@@ -127,27 +143,45 @@ export class MachineRunner<Event> {
       this.#refreshUsageWhileFull();
       throw new MesarchError("exhausted", "the framework's store is nearly full", { remedy: "Remove definitions that are no longer needed." });
     }
-    let result: T;
+    const withOutput = this.#withOutput(steps);
+    let step: ReturnType<typeof withOutput.next>;
     try {
-      result = run();
+      const pace = pacer(this.#options.clock);
+      while ((step = withOutput.next()).done !== true) {
+        const nextTurn = pace();
+        if (nextTurn === undefined) continue;
+        if (this.#paused === undefined) holdChanges((this.#paused = Promise.withResolvers()).promise);
+        await nextTurn;
+        if (this.#isStopped) throw this.#unavailable();
+      }
     } catch (error) {
       // Any other error is a bug that may have left the state half changed. The next term loads the stored state.
       if (!(error instanceof MesarchError)) this.#stop({ error });
       throw error;
+    } finally {
+      this.#paused?.resolve();
+      this.#paused = undefined;
     }
-    // The output is taken immediately, so that it has no writes of another caller's command.
-    const pendingBefore = this.#pipeline.pendingBytes;
-    const stored = this.#flushNow();
-    chargeWrite(this.#pipeline.pendingBytes - pendingBefore, stored);
+    const { result, output } = step.value;
+    const stored = this.#release(output);
+    chargeWrite(output?.bytes ?? 0, stored);
     if (!(await stored)) throw this.#unavailable();
     return result;
   }
 
+  /** Calls `run` when no command is half done. That is immediately, unless one is paused. */
+  async betweenCommands<T>(run: () => T): Promise<T> {
+    while (this.#paused !== undefined) await this.#paused.promise;
+    return run();
+  }
+
   /** Passes the result of background work to the machine. Unlike a command, it is never refused, and an error stops the framework. */
   input(run: () => void): void {
-    if (this.#isStopped) return;
-    this.guard(run);
-    void this.flush();
+    void this.betweenCommands(() => {
+      if (this.#isStopped) return;
+      this.guard(run);
+      void this.flush();
+    });
   }
 
   /** Runs work that has no caller to receive an error, such as a timer's. An error stops the framework instead of the process. */
@@ -163,7 +197,8 @@ export class MachineRunner<Event> {
   flush(): Promise<boolean> {
     this.#scheduledFlush ??= new Promise<void>((resolve) => this.#options.clock.after(0, resolve)).then(() => {
       this.#scheduledFlush = undefined;
-      return this.#flushNow();
+      // The output of a paused command must not be taken in parts.
+      return this.#paused?.promise.then(() => this.flush()) ?? this.#release(runToEnd(this.#queueOutput()));
     });
     return this.#scheduledFlush;
   }
@@ -189,6 +224,7 @@ export class MachineRunner<Event> {
     for await (const event of this.#term.session.events) {
       // One event can have the offers of a thousand agents.
       for (const part of event.type === "offers" ? event.offers.map((offer) => ({ ...event, offers: [offer] })) : [event]) {
+        while (this.#paused !== undefined) await this.#paused.promise;
         if (this.#isStopped) return;
         this.#machine.handle(part);
         void this.flush();
@@ -197,19 +233,49 @@ export class MachineRunner<Event> {
     }
   }
 
-  async #flushNow(): Promise<boolean> {
-    if (this.#isStopped) return false;
+  /** The output is taken before any other input, so that it has no writes of another caller's command. */
+  *#withOutput<T>(command: Steps<T>): Steps<{ readonly result: T; readonly output: QueuedOutput<Event> | undefined }> {
+    const result = yield* command;
+    return { result, output: yield* this.#queueOutput() };
+  }
+
+  /** Returns undefined if the runner has stopped. */
+  *#queueOutput(): Steps<QueuedOutput<Event> | undefined> {
+    if (this.#isStopped) return undefined;
     try {
       const { writes, calls, events, wakeAt } = this.#machine.take(this.#pipeline.pendingBytes);
       const { clock } = this.#options;
       this.#cancelTimer();
       if (wakeAt !== undefined && wakeAt <= clock.now()) void this.flush();
       else if (wakeAt !== undefined) this.#cancelTimer = clock.after(wakeAt - clock.now(), () => void this.flush());
+      let bytes = 0;
+      for (const changes of writes) {
+        yield;
+        const pendingBefore = this.#pipeline.pendingBytes;
+        this.#pipeline.write(changes).catch(() => {});
+        bytes += this.#pipeline.pendingBytes - pendingBefore;
+      }
+      return { calls, events, bytes };
+    } catch (error) {
+      this.#stop({ error });
+      return undefined;
+    }
+  }
+
+  /** Makes the calls and publishes the events once the writes are stored. Resolves with whether they were. */
+  async #release(output: QueuedOutput<Event> | undefined): Promise<boolean> {
+    if (output === undefined) return false;
+    const { calls, events } = output;
+    try {
       // A failure also rejects the last write, which waits for all earlier ones. Batches resume from it in their order.
-      for (const changes of writes) this.#pipeline.write(changes).catch(() => {});
       await this.#pipeline.write([]);
       if (calls.length > 0) this.#sending = this.#sending.then(() => this.#sendAll(calls));
-      for (const event of events) this.#options.onEvent(event);
+      for (const event of events) this.#unpublished.push(event);
+      for (const pace = pacer(this.#options.clock); this.#unpublished.length > 0;) {
+        this.#options.onEvent(this.#unpublished.shift()!);
+        const nextTurn = pace();
+        if (nextTurn !== undefined) await nextTurn;
+      }
       this.#refreshUsageWhileFull();
       return true;
     } catch (error) {

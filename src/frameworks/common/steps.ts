@@ -12,3 +12,19 @@ export function runToEnd<Result>(steps: Steps<Result>): Result {
     if (step.done === true) return step.value;
   }
 }
+
+/** Like `Array.from`, with a step for each item. */
+export function* mapInSteps<Item, Result>(items: Iterable<Item>, transform: (item: Item) => Result): Steps<Result[]> {
+  const results: Result[] = [];
+  for (const item of items) {
+    results.push(transform(item));
+    yield;
+  }
+  return results;
+}
+
+/** Makes one step of work that is always short. */
+// oxlint-disable-next-line require-yield -- a pause would gain nothing
+export function* inOneStep<Result>(run: () => Result): Steps<Result> {
+  return run();
+}

@@ -4,6 +4,8 @@
  * A request needs a turn to begin, and another one after each `takeTurn`. A turn lasts until the request waits for I/O. If `ads` sends 40
  * large documents and `pay` one small one, the turns go: 4 ms of ads' first document, pay's document, 4 ms more of ads' first, and so on.
  *
+ * A long command is paused too, but no change gets a turn meanwhile. So a check and a command in the same turn see the same state.
+ *
  * The current request is kept in an `AsyncLocalStorage`, so that routes and commands need not pass it on.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
@@ -24,6 +26,7 @@ const MAX_PAUSE_MS = 1_000;
 
 /** The reads and the changes of a principal are two callers, so that reads never wait for the store. */
 interface Caller {
+  readonly isReader: boolean;
   readonly writes: WriteBudget;
   /** The requests that wait for their first turn, and those that wait for a further one. */
   readonly starting: (() => void)[];
@@ -37,6 +40,7 @@ interface CurrentRequest {
   readonly clock: Clock;
   takeTurn(): Promise<void>;
   chargeWrite(bytes: number, stored: Promise<unknown>): void;
+  holdChanges(done: Promise<void>): void;
 }
 
 const currentRequest = new AsyncLocalStorage<CurrentRequest>();
@@ -65,6 +69,11 @@ export function chargeWrite(bytes: number, stored: Promise<unknown>): void {
   currentRequest.getStore()?.chargeWrite(bytes, stored);
 }
 
+/** Gives turns only to reads until `done`, which must not reject. That time counts as a turn of the current request's caller. */
+export function holdChanges(done: Promise<void>): void {
+  currentRequest.getStore()?.holdChanges(done);
+}
+
 export function isRead({ method }: Pick<ApiRequest, "method">): boolean {
   return method === "GET" || method === "HEAD";
 }
@@ -75,6 +84,7 @@ export class Turns {
   /** The callers with waiting requests, in the order of their turns. `serveApi` bounds the number of requests. */
   readonly #waiting: Set<Caller> = new Set();
   #isRoundScheduled: boolean = false;
+  #holds: number = 0;
   #cancelTimer: () => void = () => {};
 
   constructor(clock: Clock) {
@@ -89,6 +99,7 @@ export class Turns {
       clock: this.#clock,
       takeTurn: () => this.#wait(caller, caller.resuming).then(() => throwIfEnded(request)),
       chargeWrite: (bytes, stored) => void (isRead(request) || this.#chargeWrite(caller, bytes, stored)),
+      holdChanges: (done) => void this.#holdChanges(caller, done),
     };
     caller.requests += 1;
     await this.#wait(caller, caller.starting, () => (caller.bodyBytes += bodyBytes));
@@ -123,7 +134,7 @@ export class Turns {
     if (known !== undefined) return known;
     this.#forgetIdleCallers();
     const writes = new WriteBudget(principal !== "");
-    const caller: Caller = { writes, starting: [], resuming: [], requests: 0, bodyBytes: 0, pausedUntil: -Infinity };
+    const caller: Caller = { isReader: isRead(request), writes, starting: [], resuming: [], requests: 0, bodyBytes: 0, pausedUntil: -Infinity };
     this.#callers.set(key, caller);
     return caller;
   }
@@ -142,6 +153,15 @@ export class Turns {
     this.#schedule();
   }
 
+  async #holdChanges(caller: Caller, done: Promise<void>): Promise<void> {
+    const startedAt = this.#clock.now();
+    this.#holds += 1;
+    await done;
+    this.#holds -= 1;
+    pauseAfterTurn(caller, startedAt, this.#clock.now());
+    this.#schedule();
+  }
+
   #wait(caller: Caller, queue: (() => void)[], onTurn?: () => void): Promise<void> {
     return new Promise((resolve) => {
       queue.push(() => {
@@ -156,7 +176,7 @@ export class Turns {
   #schedule(): void {
     if (this.#isRoundScheduled) return;
     this.#cancelTimer();
-    const waitMs = Math.min(...this.#waiting.values().map(readyAt)) - this.#clock.now();
+    const waitMs = Math.min(...this.#waiting.values().map((caller) => this.#readyAt(caller))) - this.#clock.now();
     if (waitMs <= 0) this.#scheduleRound();
     else if (waitMs < Infinity) this.#cancelTimer = this.#clock.after(waitMs, () => this.#schedule());
   }
@@ -175,7 +195,7 @@ export class Turns {
         const now = this.#clock.now();
         const isLast = turn === MAX_TURNS_PER_ROUND;
         endsAt ??= now + TURN_MS;
-        if (previous !== undefined) previous.pausedUntil = now + Math.min(MAX_PAUSE_MS, now - previousAt - LONG_TURN_MS);
+        if (previous !== undefined) pauseAfterTurn(previous, previousAt, now);
         previous = isLast || now >= endsAt ? undefined : this.#giveTurn(now);
         previousAt = now;
         if (!isLast) return;
@@ -187,7 +207,7 @@ export class Turns {
 
   /** Returns the caller that got the turn, if any was ready. */
   #giveTurn(now: number): Caller | undefined {
-    const caller = this.#waiting.values().find((each) => readyAt(each) <= now);
+    const caller = this.#waiting.values().find((each) => this.#readyAt(each) <= now);
     if (caller === undefined) return undefined;
     const proceed = caller.resuming.shift() ?? caller.starting.shift()!;
     proceed();
@@ -195,11 +215,16 @@ export class Turns {
     if (caller.resuming.length + caller.starting.length > 0) this.#waiting.add(caller);
     return caller;
   }
+
+  #readyAt({ isReader, resuming, bodyBytes, pausedUntil, writes }: Caller): number {
+    if (this.#holds > 0 && !isReader) return Infinity;
+    if (resuming.length === 0 && bodyBytes >= MAX_BODY_BYTES_IN_PROGRESS) return Infinity;
+    return Math.max(pausedUntil, writes.availableAt);
+  }
 }
 
-function readyAt({ resuming, bodyBytes, pausedUntil, writes }: Caller): number {
-  if (resuming.length === 0 && bodyBytes >= MAX_BODY_BYTES_IN_PROGRESS) return Infinity;
-  return Math.max(pausedUntil, writes.availableAt);
+function pauseAfterTurn(caller: Caller, startedAt: number, now: number): void {
+  caller.pausedUntil = Math.max(caller.pausedUntil, now + Math.min(MAX_PAUSE_MS, now - startedAt - LONG_TURN_MS));
 }
 
 /** The client is gone, or its credentials were revoked. */

@@ -20,13 +20,25 @@ export const JOURNAL_PREFIX = "journal/";
  */
 const MARK = "failure/.journal";
 
-/** Returns the changes with their journal, or unchanged if one write holds them or the journal would need more than `freeBytes`. */
-export function withJournal(changes: readonly PipelineChange[], freeBytes: number): readonly PipelineChange[] {
-  const values = changes.map(({ value }) => (value === null || value === undefined ? undefined : Buffer.from(value)));
-  const bytes = changes.reduce((sum, { key }, index) => sum + changeBytes({ key, value: values[index] }), 0);
-  if (changes.length <= storeLimits.writeChanges && bytes <= storeLimits.writeBytes) return changes;
-  const entries = changes.map(({ key, secret }, index): Entry => [key, values[index]?.toBase64() ?? null, secret === true]);
-  const journal = Buffer.from(JSON.stringify(entries));
+/**
+ * Yields the changes with their journal, in lists that each take little time. The journal is left out if one write holds the changes, or
+ * if it would need more than `freeBytes`.
+ */
+export function* withJournal(changes: readonly PipelineChange[], freeBytes: number): Generator<readonly PipelineChange[], void> {
+  const chunks = chunksOf(changes);
+  const encoded: Buffer[] = [];
+  let bytes = 0;
+  for (const chunk of chunks) {
+    const values = chunk.map(({ value }) => (value === null || value === undefined ? undefined : Buffer.from(value)));
+    bytes += chunk.reduce((sum, { key }, index) => sum + changeBytes({ key, value: values[index] }), 0);
+    if (chunks.length === 1 && bytes <= storeLimits.writeBytes) return yield changes;
+    const entries = chunk.map(({ key, secret }, index): Entry => [key, values[index]?.toBase64() ?? null, secret === true]);
+    // The entries of all chunks form one JSON array.
+    encoded.push(Buffer.from(`${encoded.length === 0 ? "[" : ","}${JSON.stringify(entries).slice(1, -1)}`));
+    yield [];
+  }
+  if (encoded.length === 0) return;
+  const journal = Buffer.concat([...encoded, Buffer.from("]")]);
   const { valueBytes } = storeLimits;
   const parts = Array.from({ length: Math.ceil(journal.length / valueBytes) }, (_, index) => ({
     key: `${JOURNAL_PREFIX}${String(index).padStart(6, "0")}`,
@@ -35,8 +47,13 @@ export function withJournal(changes: readonly PipelineChange[], freeBytes: numbe
   }));
   const overhead = (parts.length + 1 + changes.length) * storeLimits.entryOverheadBytes;
   // A write that does not fit would end the term, and a full store must still let its owners remove services.
-  if (journal.length + bytes + overhead > freeBytes) return changes;
-  return [...parts, { key: MARK, value: "{}" }, ...changes, ...deletionOf(parts)];
+  if (journal.length + bytes + overhead > freeBytes) return yield* chunks;
+  yield* [...parts.map((part) => [part]), [{ key: MARK, value: "{}" }], ...chunks, deletionOf(parts)];
+}
+
+function chunksOf(changes: readonly PipelineChange[]): (readonly PipelineChange[])[] {
+  const size = storeLimits.writeChanges;
+  return Array.from({ length: Math.ceil(changes.length / size) }, (_, index) => changes.slice(index * size, (index + 1) * size));
 }
 
 /** Call it if the store has a journal, and load the state afterwards. */

@@ -1,15 +1,20 @@
 /** Gives a feature's code outside the machine access to the state. It checks no permissions. */
 import type { Clock } from "../../sdk/index.ts";
 import { Wakeup } from "../../util/async/wakeup.ts";
+import type { Steps } from "../common/steps.ts";
 import type { State } from "./machine/state.ts";
 
 export interface MachineAccess {
   /** An error in one of its timers ends the term. */
   readonly clock: Clock;
-  /** Runs a function that stores nothing. */
+  /** Runs a function that stores nothing. A large command may have changed only some of its services so far. */
   readonly read: <T>(run: (state: State) => T) => T;
+  /** Like `read`, but it waits for the end of such a command. */
+  readonly readBetweenCommands: <T>(run: (state: State) => T) => Promise<T>;
   /** Resolves when the function's effect is stored. */
   readonly command: <T>(run: (state: State) => T, needsSpace?: boolean) => Promise<T>;
+  /** Like `command`, for one whose work grows with its request. */
+  readonly commandInSteps: <T>(run: (state: State) => Steps<T>, needsSpace?: boolean) => Promise<T>;
   /** Each is called when the state may have changed. */
   readonly watchers: Set<() => void>;
 }

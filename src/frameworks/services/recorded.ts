@@ -1,6 +1,8 @@
 /** Wraps the commands of users, so that their entries in the history of changes are stored with their effects (31.3). */
+import { historyLimits } from "../../core/model/change-history.ts";
 import { sameBytes, sameContent } from "../../util/base/same-content.ts";
 import { type ChangeDescription, historyWrites } from "../common/change-history.ts";
+import { mapInSteps, type Steps } from "../common/steps.ts";
 import { keys, secretName } from "./machine/records.ts";
 import type { State } from "./machine/state.ts";
 import { volumesOf } from "./machine/volumes/storage-changes.ts";
@@ -21,9 +23,26 @@ export function recorded<T>(describe: Describe, run: Run<T>): Run<T> {
   };
 }
 
+/** Like `recorded`, for a command in steps. */
+export function recordedInSteps<T>(describe: (state: State) => Steps<readonly ChangeDescription[]>, run: Run<Steps<T>>): Run<Steps<T>> {
+  return function* (state) {
+    const [earlier, changes] = [state.writes.length, yield* describe(state)];
+    const result = yield* run(state);
+    if (state.writes.length > earlier) yield* recordInSteps(state, changes);
+    return result;
+  };
+}
+
 /** For a command whose effect is not a write. */
 export function record(state: State, changes: readonly ChangeDescription[]): void {
   for (const write of historyWrites(changes)) state.writes.push(write);
+}
+
+function* recordInSteps(state: State, changes: readonly ChangeDescription[]): Steps<void> {
+  for (let first = 0; first < changes.length; first += historyLimits.entriesPerRow) {
+    record(state, changes.slice(first, first + historyLimits.entriesPerRow));
+    yield;
+  }
 }
 
 /** `copyId` is a new service that gets the data. Both services have an entry then. */
@@ -73,11 +92,11 @@ function ownerOf(state: State, id: string): string {
 }
 
 /** For a command that changes definitions. Each service that it really changes gets an entry. */
-export function recordedChange(verb: string, { authorized }: ChangeOptions, run: Run<ChangeResult>): Run<ChangeResult> {
-  return (state) => {
+export function recordedChange(verb: string, { authorized }: ChangeOptions, run: Run<Steps<ChangeResult>>): Run<Steps<ChangeResult>> {
+  return function* (state) {
     const earlier = state.writes.length;
     const groups = (authorized?.groups ?? []).map(({ id }) => ({ id, before: state.groups.get(id) }));
-    const result = run(state);
+    const result = yield* run(state);
     // The result of a repeated request also lists what its first copy has changed.
     const written = new Set(state.writes.slice(earlier).map(({ key }) => key));
     const changed = result.changes.filter(({ id, action }) => action !== "none" && written.has(keys.service(id)));
@@ -89,7 +108,7 @@ export function recordedChange(verb: string, { authorized }: ChangeOptions, run:
       const action = `group.${after === undefined ? "remove" : before === undefined ? "create" : "update"}`;
       return [{ action, subject: id, owner: (before ?? after)!.owner.principal, fields }];
     });
-    record(state, [...changed.map((change) => describeChange(state, verb, change)), ...ofGroups]);
+    yield* recordInSteps(state, [...(yield* mapInSteps(changed, (change) => describeChange(state, verb, change))), ...ofGroups]);
     return result;
   };
 }

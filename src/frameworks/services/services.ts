@@ -8,6 +8,7 @@ import type { Framework } from "../common/framework.ts";
 import { loadStore } from "../common/load-store.ts";
 import { MachineRunner, type Output } from "../common/machine-runner.ts";
 import { withRecordFormat } from "../common/record-format.ts";
+import { inOneStep, type Steps } from "../common/steps.ts";
 import { LINEAGE_LENGTH } from "../routing/feed.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
 import { CURRENT_SERVICES_FEATURE } from "../../core/model/releases.ts";
@@ -133,7 +134,9 @@ export class Services {
     this.machine = {
       clock: guardedClock(this.#clock, (run) => this.#runner.guard(run)),
       read: (run) => machine.command(now(), run),
+      readBetweenCommands: (run) => this.#runner.betweenCommands(() => machine.command(now(), run)),
       command: (run, needsSpace) => this.#command(run, needsSpace),
+      commandInSteps: (run, needsSpace) => this.#commandInSteps(run, needsSpace),
       watchers: new Set(),
     };
     this.#lookups = new TaskLookups({
@@ -181,7 +184,7 @@ export class Services {
     return this.#change(
       "scale",
       options,
-      (state) => commands.scale(state, id, instances, options),
+      (state) => inOneStep(() => commands.scale(state, id, instances, options)),
       instances > (this.queries.definition(id)?.app.instances ?? 0),
     );
   }
@@ -193,7 +196,7 @@ export class Services {
 
   /** Without a version, returns to the last other one that had a ready instance. */
   rollback(id: string, version?: string, options: commands.RollbackOptions = {}): Promise<ChangeResult> {
-    return this.#change("rollback", options, (state) => commands.rollback(state, id, version, options));
+    return this.#change("rollback", options, (state) => inOneStep(() => commands.rollback(state, id, version, options)));
   }
 
   /** Removes a service, or a group with everything below it. Their persistent volumes are kept. */
@@ -203,7 +206,7 @@ export class Services {
 
   /** Defines a removed service again, with its volumes. `version` is that of its removal. */
   restore(id: string, version: string, options: ChangeOptions = {}): Promise<ChangeResult> {
-    return this.#change("restore", options, (state) => restore(state, id, version, options));
+    return this.#change("restore", options, (state) => inOneStep(() => restore(state, id, version, options)));
   }
 
   /** Destroys the kept volumes of a removed service. */
@@ -317,16 +320,22 @@ export class Services {
     return (): void => void this.#listeners.delete(listener);
   }
 
-  #change(verb: string, options: ChangeOptions, run: (state: State) => ChangeResult, needsSpace: boolean = false): Promise<ChangeResult> {
-    return this.#command(recordedChange(verb, options, run), needsSpace);
+  #change(verb: string, options: ChangeOptions, run: (state: State) => Steps<ChangeResult>, needsSpace: boolean = false): Promise<ChangeResult> {
+    return this.#commandInSteps(recordedChange(verb, options, run), needsSpace);
   }
 
   #command<T>(run: (state: State) => T, needsSpace: boolean = false): Promise<T> {
-    return this.#runner.command(() => {
-      const result = this.#machine.command(this.#now(), run);
-      this.#hasCommand = true;
-      return result;
-    }, needsSpace);
+    return this.#commandInSteps((state) => inOneStep(() => run(state)), needsSpace);
+  }
+
+  #commandInSteps<T>(run: (state: State) => Steps<T>, needsSpace: boolean = false): Promise<T> {
+    return this.#runner.commandInSteps(this.#stepsOf(run), needsSpace);
+  }
+
+  *#stepsOf<T>(run: (state: State) => Steps<T>): Steps<T> {
+    const result = yield* this.#machine.command(this.#now(), run);
+    this.#hasCommand = true;
+    return result;
   }
 
   #handle(event: SchedulerEvent): void {
@@ -344,9 +353,9 @@ export class Services {
     for (const taskId of abandoned) this.#options.log.warn("a task belongs to no service, and is left running", { taskId });
     for (const taskId of lookups) void this.#lookups.lookUp(taskId);
     const { bytes, maxBytes } = this.#term.store.usage;
-    const changes = this.#hasCommand ? withJournal(writes, maxBytes - bytes - pendingBytes) : writes;
+    const lists = this.#hasCommand ? withJournal(writes, maxBytes - bytes - pendingBytes) : [writes];
     this.#hasCommand = false;
-    return { writes: [changes], calls, events, wakeAt: wakeAt === undefined ? undefined : this.#clock.now() + Math.ceil(wakeAt - this.#now()) };
+    return { writes: lists, calls, events, wakeAt: wakeAt === undefined ? undefined : this.#clock.now() + Math.ceil(wakeAt - this.#now()) };
   }
 
   #publish(event: ServicesEvent): void {

@@ -1,7 +1,7 @@
 import test from "ava";
 import { DocumentError, type DocumentNode } from "../../../src/frameworks/common/documents/document.ts";
 import { Field } from "../../../src/frameworks/common/documents/field.ts";
-import { parseDocument } from "../../../src/frameworks/common/documents/parse.ts";
+import { parseDocument, parseDocumentInSteps } from "../../../src/frameworks/common/documents/parse.ts";
 
 function plain(node: DocumentNode): unknown {
   if (node.kind === "object") return Object.fromEntries(Array.from(node.entries, ([key, { value }]) => [key, plain(value)]));
@@ -68,4 +68,9 @@ test("a field that is not read gives a warning with its position and the nearest
     remedy: "Did you mean instances?",
   };
   t.deepEqual(root.warnings, [warning]);
+});
+
+test("JSON is parsed in steps, so that a large document does not block the event loop", (t) => {
+  const apps = Array.from({ length: 500 }, (_, index) => ({ id: `s${index}` }));
+  t.true([...parseDocumentInSteps(JSON.stringify({ apps }))].length >= apps.length);
 });

@@ -23,7 +23,7 @@ function framework() {
   const queued: string[] = [];
   const value = new Uint8Array(256 * KIB);
   const write = (principal: string) => serve(principal, () => runner.command(() => writes.push([{ key: `key${queued.push(principal)}`, value }])));
-  return { turns, time, serve, store, write, queued };
+  return { turns, time, runner, serve, store, write, queued };
 }
 
 async function settle(): Promise<void> {
@@ -45,6 +45,26 @@ test("a caller's request is served while the first of another caller's large doc
   await begun.promise;
   await Promise.all([serve("pay", () => log.push("pay")), ...documents]);
   t.deepEqual(log, ["begin", "pay", "end", "begin", "end"]);
+});
+
+test("while a command is paused, reads get turns and changes do not, and its caller then pauses for as long", async (t) => {
+  const { time, runner, serve } = framework();
+  const log: string[] = [];
+  const begun = Promise.withResolvers<void>();
+  function* command() {
+    begun.resolve();
+    for (let i = 0; i < 100; i += 1) yield time.advance(1);
+    log.push("end");
+  }
+  const long = serve("ads", () => runner.commandInSteps(command()));
+  await begun.promise;
+  const next = serve("ads", () => log.push("next"));
+  await Promise.all([long, serve("pay", () => log.push("change")), serve("pay", () => log.push("read"), { method: "GET" })]);
+  await settle();
+  t.deepEqual(log, ["read", "end", "change"]);
+  time.advance(100);
+  await next;
+  t.is(log.at(-1), "next");
 });
 
 test("many long responses to one caller get no more turns than one response to another", async (t) => {

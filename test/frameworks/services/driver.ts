@@ -1,9 +1,11 @@
 /** Runs the services machine in the harness. A takeover can interrupt any output. */
 import assert from "node:assert/strict";
+import { isGeneratorObject } from "node:util/types";
 import { listedVolumes } from "../../../src/core/copies/listing.ts";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { taskView } from "../../../src/core/views/records.ts";
 import type { Call, InverseOfferResponse } from "../../../src/frameworks/common/machine-runner.ts";
+import { runToEnd, type Steps } from "../../../src/frameworks/common/steps.ts";
 import { features } from "../../../src/frameworks/services/assembly/features.ts";
 import { apply, type ApplyOptions } from "../../../src/frameworks/services/machine/commands/apply.ts";
 import type { LookupResult } from "../../../src/frameworks/services/machine/instances/orphan-state.ts";
@@ -23,6 +25,11 @@ export type { SimulatedTask };
 
 /** A task takes this long for each change of its state. */
 const TICK_MS = 250;
+
+/** Runs a command to its end, whether it has steps or not. */
+export function completed<T>(result: T | Steps<T>): T {
+  return isGeneratorObject(result) ? runToEnd(result as Steps<T>) : (result as T);
+}
 
 /** A task's command decides what it does: `crash` exits after it has started, `exit 0` finishes, `sick` never becomes healthy, and any other works. */
 export class SimulatedCluster extends Harness<Uint8Array> {
@@ -68,14 +75,14 @@ export class SimulatedCluster extends Harness<Uint8Array> {
   }
 
   /** Returns undefined if the framework crashed before it could answer. */
-  tryCommand<T>(run: (state: State) => T): T | undefined {
+  tryCommand<T>(run: (state: State) => T | Steps<T>): T | undefined {
     const { machine } = this;
-    const result = machine.command(this.now, run);
+    const result = machine.command(this.now, (state) => completed(run(state)));
     this.#carryOut(machine.take(this.now));
     return machine === this.machine ? result : undefined;
   }
 
-  command<T>(run: (state: State) => T): T {
+  command<T>(run: (state: State) => T | Steps<T>): T {
     return this.tryCommand(run)!;
   }
 

@@ -28,15 +28,15 @@ export function* parseDocumentInSteps(content: string | Uint8Array, yamlTags?: r
       remedy: "Remove the lines with ```.",
     });
   }
-  const json = /^(?:[{[]|\/[/*])/.test(text.trimStart()) ? parseJsonUnlessYaml(text) : undefined;
+  const json = /^(?:[{[]|\/[/*])/.test(text.trimStart()) ? yield* parseJsonUnlessYaml(text) : undefined;
   if (json !== undefined) return json;
   checkSize(text.length, documentLimits.yamlBytes, "Split it into smaller documents, or write it as JSON, which may be larger.");
   return yield* parseYaml(text, yamlTags);
 }
 
-function parseJsonUnlessYaml(text: string): DocumentNode | undefined {
+function* parseJsonUnlessYaml(text: string): Steps<DocumentNode | undefined> {
   try {
-    return parseJson(text);
+    return yield* parseJson(text);
   } catch (error) {
     const position = error instanceof DocumentError ? error.problem.position : undefined;
     const rest =

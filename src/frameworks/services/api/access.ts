@@ -4,7 +4,8 @@ import { definitionWithoutSecrets } from "../../../core/model/redaction/definiti
 import type { OutputStream } from "../../../core/model/last-output.ts";
 import { MesarchError, type OwnedTarget, type Owner, type User } from "../../../sdk/index.ts";
 import type { RequestTrace } from "../../common/framework.ts";
-import { takeTurn } from "../../common/turns.ts";
+import type { Steps } from "../../common/steps.ts";
+import { inTurns, takeTurn } from "../../common/turns.ts";
 import type { SnapshotCache } from "../../common/waiting/snapshot.ts";
 import { type App, isStateful, roleOf } from "../definitions/app.ts";
 import { differences } from "../definitions/difference.ts";
@@ -14,16 +15,16 @@ import type { Definitions } from "../definitions/read-definitions.ts";
 import { launchRequestOf } from "../launch/task-info.ts";
 import type { ApplyOptions, Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, ServiceChange } from "../views.ts";
-import type { apply } from "../machine/commands/apply.ts";
+import { apply } from "../machine/commands/apply.ts";
 import { admitChanges, confineDefinitions, type NamedTarget, requireProject } from "./deploy-scope.ts";
 import { servicesWithin, withoutHiddenNames } from "./hidden-names.ts";
-import { ownersAffectedBy } from "./id-owners.ts";
+import { affectedOwnersInSteps } from "./id-owners.ts";
 import { refuseUnenforcedFields } from "./unenforced-fields.ts";
 
 export interface ApiContext {
   readonly services: Services;
   /** Refuses ids whose names would clash. */
-  readonly names: { checkFree(ids: readonly string[], creator: string): void; warningsOf(ids: readonly string[]): string[] };
+  readonly names: { checkFree(ids: readonly string[], creator: string): Steps<void>; warningsOf(ids: readonly string[]): Steps<string[]> };
   /** Without it, waiting instances have only the task tracker's reason. */
   readonly cluster?: SnapshotCache;
   /** Whether the cluster needs isolation to protect a service, and has none. Rejects if the masters do not respond. */
@@ -112,7 +113,7 @@ export async function applyAs(
   user: User,
   given: Definitions,
   options: Omit<ApplyOptions, "owner">,
-  run?: typeof apply,
+  run: typeof apply = apply,
 ): Promise<ChangeResult> {
   const { services, names } = context;
   const { project } = user;
@@ -121,7 +122,7 @@ export async function applyAs(
     throw new MesarchError("invalid", "the root group cannot have dependencies", { remedy: "Move them to its services or groups." });
   }
   const own = project === undefined ? { principal: user.principal } : requireProject(services.queries, project);
-  const owners = ownersAffectedBy(services.queries, definitions);
+  const owners = await inTurns(affectedOwnersInSteps(services.queries, definitions));
   await requireAll(
     user,
     "change",
@@ -132,19 +133,20 @@ export async function applyAs(
   }
   const authorized = new Set([own, ...owners].map(({ principal }) => principal));
   const written = [...definitions.apps, ...definitions.groups].flatMap(({ id, dependencies }) => [id, ...dependencies]);
-  const result = await commandAs(context, user, written, options, (checked) => {
+  const ids = definitions.apps.map(({ id }) => id);
+  const checkAndRun: typeof apply = function* (...args) {
     // Another tenant may have taken one of the ids or their groups while this request waited for its turn.
-    if (ownersAffectedBy(services.queries, definitions).some(({ principal }) => !authorized.has(principal))) {
+    if ((yield* affectedOwnersInSteps(services.queries, definitions)).some(({ principal }) => !authorized.has(principal))) {
       throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });
     }
-    names.checkFree(
-      definitions.apps.map(({ id }) => id),
-      own.principal,
-    );
+    yield* names.checkFree(ids, own.principal);
+    return yield* run(...args);
+  };
+  const result = await commandAs(context, user, written, options, (checked) => {
     const owner = checked.owners?.values().find(({ principal }) => principal === own.principal) ?? own;
-    return services.apply(definitions, { ...options, ...checked, owner }, run);
+    return services.apply(definitions, { ...options, ...checked, owner }, checkAndRun);
   });
-  return { ...result, warnings: [...result.warnings, ...names.warningsOf(definitions.apps.map(({ id }) => id))] };
+  return { ...result, warnings: [...result.warnings, ...(await inTurns(names.warningsOf(ids)))] };
 }
 
 /** Runs a command on an existing service or group, as far as the caller may. */
@@ -216,10 +218,11 @@ async function commandAs(
     const withoutImageVolumes = await withoutRightToReserve(context, user, planned);
     const owners = await authorize(context, user, planned);
     const redacted = await unreadableServices(user, planned);
-    await takeTurn();
     // The command fails if its effects are no longer those of the dry run.
-    const commit = (): Promise<ChangeResult> =>
-      run({ ...options, ...rights, trace: context.trace, authorized: planned, owners, withoutImageVolumes, deferLaunchCheck: () => {} });
+    const commit = async (): Promise<ChangeResult> => {
+      await takeTurn();
+      return run({ ...options, ...rights, trace: context.trace, authorized: planned, owners, withoutImageVolumes, deferLaunchCheck: () => {} });
+    };
     // A dry run precedes the upload of the images.
     const uploads = options.dryRun === true ? undefined : context.uploads;
     const result = await (uploads?.withImagesOf(planned.changes, project?.owner ?? user.principal, project?.id, commit) ?? commit());

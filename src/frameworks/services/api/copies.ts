@@ -5,6 +5,7 @@ import { type ApiRequest, MesarchError, type User } from "../../../sdk/index.ts"
 import { documentOf } from "../../common/documents/document.ts";
 import { Field } from "../../common/documents/field.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
+import { takeTurn } from "../../common/turns.ts";
 import type { MoveRequest } from "../copy-views.ts";
 import { readId, ROOT } from "../definitions/ids.ts";
 import { stagingAppOf } from "../definitions/staging.ts";
@@ -74,6 +75,8 @@ async function authorize(context: ApiContext, user: User, name: string, newId: s
       throw new MesarchError("conflict", `${newId} already exists`, { remedy: "Use another id." });
   }
   const options = { author: authorOf(user), isAdmin: await isAdmin(user) };
+  // No command is paused in a turn, so the caller's command can follow `confirm` immediately.
+  await takeTurn();
   const confirm = (): void => {
     if (facts() === before) return;
     throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });

@@ -4,7 +4,7 @@ import type { VolumeProtection } from "../../../core/model/volumes/volume-protec
 import type { ApiRequest, ApiResponse, User } from "../../../sdk/index.ts";
 import { sameContent } from "../../../util/base/same-content.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
-import type { Steps } from "../../common/steps.ts";
+import { mapInSteps, type Steps } from "../../common/steps.ts";
 import { inTurns } from "../../common/turns.ts";
 import type { CopyRecommendation } from "../definitions/durability.ts";
 import { resolveId } from "../definitions/ids.ts";
@@ -194,7 +194,7 @@ export async function report(
   const withBackups = deploymentId === undefined ? [] : changes.flatMap(({ id, after }) => (after?.durability?.backup === undefined ? [] : [id]));
   const probed = withBackups.filter((id) => services.queries.service(id)?.volumeBackups?.some(({ probe }) => probe !== undefined));
   const { volumeRetentionMs } = services.queries;
-  const routes = deploymentId === undefined ? [] : changes.flatMap(({ id }) => services.queries.routes(id));
+  const routes = deploymentId === undefined ? [] : (await inTurns(mapInSteps(changes, ({ id }) => services.queries.routes(id)))).flat();
   const hostPaths = changes.flatMap((change) => {
     const policy = services.queries.forecastPolicy(change);
     return policy === undefined ? [] : [`${change.id}: ${policy}`];

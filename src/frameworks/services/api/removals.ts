@@ -1,6 +1,7 @@
 /** Lists, restores and purges removed services, as far as the caller may. */
 import { definitionWithoutSecrets } from "../../../core/model/redaction/definitions.ts";
 import { MesarchError, type User } from "../../../sdk/index.ts";
+import { runToEnd } from "../../common/steps.ts";
 import type { App } from "../definitions/app.ts";
 import { parentOf, resolveId } from "../definitions/ids.ts";
 import type { RemovalRecord } from "../machine/records.ts";
@@ -64,7 +65,7 @@ export async function restoreAs(
   }
   // The owner gets the volumes back even if an uploaded image was lost, and can then upload another.
   return changeAs({ ...context, uploads: undefined }, user, [app.id], options, (checked) => {
-    names.checkFree([app.id], principal);
+    runToEnd(names.checkFree([app.id], principal));
     return services.restore(app.id, version, checked);
   });
 }

@@ -2,9 +2,11 @@
 import { asAuthor, authorOf } from "../../../core/model/access/holder.ts";
 import { isUploadedImage, uploadedDigestOf } from "../../../core/model/images/uploaded-images.ts";
 import type { Owner } from "../../../sdk/index.ts";
+import type { ChangeDescription } from "../../common/change-history.ts";
 import { Field } from "../../common/documents/field.ts";
 import { parseDocumentInSteps } from "../../common/documents/parse.ts";
 import { json, type Routes } from "../../common/routes.ts";
+import type { Steps } from "../../common/steps.ts";
 import { authorizeTransfer, newOwnerIn } from "../../common/transfers.ts";
 import { inTurns, takeTurn } from "../../common/turns.ts";
 import { flag } from "../api/requests.ts";
@@ -15,8 +17,8 @@ import { imageReferencesOf } from "../definitions/image-references.ts";
 import { launchRequestOf } from "../launch/task-info.ts";
 import { copySecrets, type OwnedName, planTransfer, transfer } from "../machine/commands/transfer.ts";
 import { secretName } from "../machine/records.ts";
-import { currentVersion } from "../machine/state.ts";
-import { type Describe, recorded } from "../recorded.ts";
+import { currentVersion, type State } from "../machine/state.ts";
+import { recordedInSteps } from "../recorded.ts";
 
 /** The body of the request: what the project's jobs use. */
 export type JobNeeds = Readonly<Record<"secrets" | "images", readonly OwnedName[]>>;
@@ -36,7 +38,7 @@ export const transferRoutes: Routes<ImagesContext> = {
     const [{ machine }, { user }, to] = [context.services, request, await newOwnerIn(request)];
     const needs = readNeeds(new Field(await inTurns(parseDocumentInSteps(request.body))));
     const wanted = { id: resolveId(name), to, secrets: needs.secrets.map((each) => ({ ...each, name: secretName(each.name) })) };
-    const plan = machine.read((state) => planTransfer(state, wanted));
+    const plan = await machine.commandInSteps((state) => planTransfer(state, wanted));
     const [isDryRun, isPreparation] = [flag(request, "dryRun"), flag(request, "prepare")];
     const reservedFor = isDryRun || isPreparation ? [] : plan.reservedFor;
     const owners = new Map<string, Owner>();
@@ -52,25 +54,27 @@ export const transferRoutes: Routes<ImagesContext> = {
     const uploaded = [...references, ...needs.images].filter((each) => isUploadedImage(each.name));
     const images = uploaded.map(({ owner, name: reference }) => ({ owner, digest: uploadedDigestOf(reference) ?? "" }));
     if (context.uploads !== undefined) await copyImages(context.uploads, images, to, wanted.id);
-    const onSecrets: Describe = (state) =>
-      Array.from(planTransfer(state, wanted).secrets.keys(), (subject) => ({ action: "secret.set", subject, owner: to }));
+    function* onSecrets(state: State): Steps<ChangeDescription[]> {
+      const { secrets } = yield* planTransfer(state, wanted);
+      return Array.from(secrets.keys(), (subject) => ({ action: "secret.set", subject, owner: to }));
+    }
     // Both owners get an entry.
-    const onTransfer: Describe = (state) => [
-      ...onSecrets(state),
-      ...plan.services.flatMap(({ record }) =>
+    function* onTransfer(state: State): Steps<ChangeDescription[]> {
+      const ofServices = plan.services.flatMap(({ record }) =>
         [record.owner.principal, to].map((owner) => ({ action: "service.transfer", subject: record.id, owner })),
-      ),
-    ];
+      );
+      return [...(yield* onSecrets(state)), ...ofServices];
+    }
     if (isPreparation)
       return machine
-        .command(
-          recorded(onSecrets, (state) => copySecrets(state, wanted)),
+        .commandInSteps(
+          recordedInSteps(onSecrets, (state) => copySecrets(state, wanted)),
           true,
         )
         .then(() => json(report));
     const options = { owners, isAdmin: true, author: authorOf(user), caller: asAuthor(user), trace: context.trace };
-    const { deploymentId } = await machine.command(
-      recorded(onTransfer, (state) => transfer(state, wanted, reservedFor, options)),
+    const { deploymentId } = await machine.commandInSteps(
+      recordedInSteps(onTransfer, (state) => transfer(state, wanted, reservedFor, options)),
       true,
     );
     return json({ ...report, deploymentId });

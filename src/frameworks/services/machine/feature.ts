@@ -3,6 +3,7 @@
  * in the order of assembly/features.ts, and do no I/O. A feature keeps its state in `state.of(ItsClass)`.
  */
 import type { SchedulerEvent, TaskChange } from "../../../sdk/index.ts";
+import type { Steps } from "../../common/steps.ts";
 import type { Route } from "../definitions/routes.ts";
 import type { ChangeOptions, Notice, ServiceView, Waiting } from "../views.ts";
 import type { Edit, Proposed } from "./changes/proposal.ts";
@@ -55,7 +56,7 @@ export interface ChangeOrigin {
 
 interface ChangeHooks {
   /** Adjusts the edits of a command, or throws to refuse it. It changes no state. */
-  admit(state: State, edits: readonly Edit[], admission: Admission): readonly Edit[];
+  admit(state: State, edits: readonly Edit[], admission: Admission): Steps<readonly Edit[]>;
   /** Throws to refuse a change that the caller may make. It changes no state. */
   check(change: Proposed): void;
   /** Runs before the service is stored with these further indexes. A new service has no version yet. */

@@ -5,7 +5,7 @@ import { apply } from "../../../../src/frameworks/services/machine/commands/appl
 import { move, purgeCopy, recover } from "../../../../src/frameworks/services/machine/commands/copy-commands.ts";
 import { MesarchError } from "../../../../src/sdk/index.ts";
 import { CopyCluster, SECOND, VOLUME } from "../machine/volumes/copies/copy-cluster.ts";
-import { clientOf, idle, userOf } from "./in-process.ts";
+import { clientOf, FREE_NAMES, idle, userOf } from "./in-process.ts";
 
 /** The service /web belongs to alice. */
 function start(fields: object = {}) {
@@ -19,7 +19,7 @@ function start(fields: object = {}) {
       cluster.command((state) => command(state, ...args));
   const machine = { read: (view) => cluster.command(view) };
   const services = { queries, machine, apply: shell(apply), move: shell(move), recover: shell(recover), purgeCopy: shell(purgeCopy) };
-  const context = { services, names: { checkFree: () => {}, warningsOf: () => [] }, signal: new AbortController().signal };
+  const context = { services, names: FREE_NAMES, signal: new AbortController().signal };
   return { cluster, queries, context, call: clientOf(context) };
 }
 

@@ -1,6 +1,7 @@
 /** The API of the services framework without a server or masters. */
 import { EventEmitter, on } from "node:events";
 import type { ExecutionContext } from "ava";
+import { inOneStep } from "../../../../src/frameworks/common/steps.ts";
 import { handleRequest } from "../../../../src/frameworks/services/assembly/endpoints.ts";
 import { features } from "../../../../src/frameworks/services/assembly/features.ts";
 import { ServiceNames } from "../../../../src/frameworks/services/features/names/dns/service-names.ts";
@@ -9,6 +10,9 @@ import { MemoryStore, MesarchError, type User } from "../../../../src/sdk/index.
 
 /** The permissions of these principals on the services of others. Any other principal is a tenant. */
 const RIGHTS = { admin: ["view", "stop", "change", "readSecrets"], editor: ["view", "stop", "change"], operator: ["view", "stop"], viewer: ["view"] };
+
+/** Stands in for `ServiceNames` where no names clash. */
+export const FREE_NAMES = { checkFree: () => inOneStep(() => {}), warningsOf: () => inOneStep(() => []) };
 
 /** The principal `ci` has a deploy token for the admin's /shop, so the masters deny it everything. */
 export function userOf(principal: string): User {

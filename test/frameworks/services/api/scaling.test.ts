@@ -1,7 +1,7 @@
 import test from "ava";
 import { apply } from "../../../../src/frameworks/services/machine/commands/apply.ts";
 import { SimulatedCluster } from "../driver.ts";
-import { clientOf, idle, startApi } from "./in-process.ts";
+import { clientOf, FREE_NAMES, idle, startApi } from "./in-process.ts";
 
 for (const [route, body] of [
   ["PUT /v2/groups/shop", { scaleBy: 2 }],
@@ -11,7 +11,7 @@ for (const [route, body] of [
     const cluster = new SimulatedCluster(1);
     const call = clientOf({
       services: { queries: cluster.machine.queries, apply: async (given, options) => cluster.command((state) => apply(state, given, options)) },
-      names: { checkFree: () => {}, warningsOf: () => [] },
+      names: FREE_NAMES,
     });
     const stepsAfter = async (target: string, content: unknown): Promise<number> => {
       t.is((await call(target, content, "")).message, undefined);

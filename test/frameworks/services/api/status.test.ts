@@ -3,7 +3,7 @@ import test from "ava";
 import { apply } from "../../../../src/frameworks/services/machine/commands/apply.ts";
 import { kill, killAndScale, remove } from "../../../../src/frameworks/services/machine/commands/commands.ts";
 import { SimulatedCluster } from "../driver.ts";
-import { clientOf, send } from "./in-process.ts";
+import { clientOf, FREE_NAMES, send } from "./in-process.ts";
 
 const PROBED = { portDefinitions: [{ name: "http" }], readinessChecks: [{ name: "probe", portName: "http" }] };
 
@@ -15,7 +15,7 @@ function start(agents = 2) {
     apply: async (definitions, options) => cluster.command((state) => apply(state, definitions, options)),
     subscribe: (listener) => (cluster.events.forEach(listener), () => {}),
   };
-  const context = { services, names: { checkFree: () => {}, warningsOf: () => [] }, signal: new AbortController().signal };
+  const context = { services, names: FREE_NAMES, signal: new AbortController().signal };
   const pass = (task) => {
     cluster.report(task, { checkStatus: { http: { statusCode: 200 } } });
     cluster.run(0);

@@ -12,6 +12,7 @@ import { Users } from "../../../../src/sdk/index.ts";
 import { AuthorizeResponse } from "../../../../src/wire/gen/mesarch/v1/delegation.ts";
 import { SimulatedCluster } from "../driver.ts";
 import { CopyCluster, VOLUME as COPIED_VOLUME } from "../machine/volumes/copies/copy-cluster.ts";
+import { FREE_NAMES } from "./in-process.ts";
 
 const ADMIN = { kind: "admin", principal: "root" };
 const ANN = { kind: "framework", principal: "shop", holder: "ann", roles: ["shop", "batch"], users: ["web"] };
@@ -40,13 +41,13 @@ function start(cluster = new SimulatedCluster(2)) {
     get queries() {
       return cluster.machine.queries;
     },
-    machine: { read: (run) => cluster.machine.command(cluster.now, run), command },
+    machine: { read: (run) => cluster.machine.command(cluster.now, run), command, commandInSteps: command },
     apply: bound((state, all, options) => apply(state, all, options)),
     scale: bound(commands.scale),
     putSecret: bound(putSecret),
     startOneOff: bound(startOneOff),
   };
-  const context = { services, names: { checkFree: () => {}, warningsOf: () => [] }, signal: new AbortController().signal };
+  const context = { services, names: FREE_NAMES, signal: new AbortController().signal };
   const userOf = (grant) => {
     const authorize = (request) => delegation.authorize(request, { kind: "framework", principal: "services" }, async () => grant);
     return new Users({ operator: { authorize }, keepsRights: true, acceptsDeployers: true }).authenticate({ authorization: "Bearer token" });

@@ -4,7 +4,7 @@ import { apply } from "../../../../src/frameworks/services/machine/commands/appl
 import { ListQuery } from "../../../../src/wire/gen/mesarch/v1/lists.ts";
 import { updateQuotaRequest } from "../../../../src/sdk/operator/quota.ts";
 import { SimulatedCluster } from "../driver.ts";
-import { clientOf } from "./in-process.ts";
+import { clientOf, FREE_NAMES } from "./in-process.ts";
 
 export const SMALL = { resources: "cpus:2;mem:1024;disk:1024;ports:[31000-31009]" };
 
@@ -18,7 +18,7 @@ export function start(agents: readonly object[] = [SMALL]) {
     maintenance: { agents: async () => query("listAgentMaintenance", { agentId: "" }).agents },
   };
   const services = { queries: cluster.machine.queries, apply: async (all, options) => cluster.command((state) => apply(state, all, options)) };
-  const names = { checkFree: () => {}, warningsOf: () => [] };
+  const names = FREE_NAMES;
   const snapshots = { read: () => readSnapshot(source), rolesWithQuota: async () => (await source.quotas()).map(({ role }) => role) };
   const call = clientOf({ services, names, cluster: snapshots, signal: new AbortController().signal });
   return {

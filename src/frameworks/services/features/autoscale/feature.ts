@@ -1,4 +1,5 @@
 /** Connects autoscaling to the core: the counts that users ask for, and the views. */
+import { mapInSteps } from "../../../common/steps.ts";
 import type { Feature } from "../../machine/feature.ts";
 import { currentVersion } from "../../machine/state.ts";
 import { Autoscaled } from "./machine/autoscale-state.ts";
@@ -6,8 +7,8 @@ import { autoscaleNotices, autoscaleView, isGrowing } from "./machine/autoscale-
 import { checkAutoscaled, countWarnings, withAutoscaledCount } from "./machine/requested-counts.ts";
 
 export const autoscale: Feature = {
-  admit(state, edits, { warnings }) {
-    const adjusted = edits.map((edit) => withAutoscaledCount(state, edit));
+  *admit(state, edits, { warnings }) {
+    const adjusted = yield* mapInSteps(edits, (edit) => withAutoscaledCount(state, edit));
     warnings.push(...adjusted.flatMap(countWarnings));
     return adjusted;
   },

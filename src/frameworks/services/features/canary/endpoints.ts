@@ -6,6 +6,7 @@ import { report } from "../../api/native.ts";
 import { changeOptions } from "../../api/requests.ts";
 import { resolveId } from "../../definitions/ids.ts";
 import { promote } from "./review.ts";
+import { inOneStep } from "../../../common/steps.ts";
 import { recordedChange } from "../../recorded.ts";
 
 export const canaryRoutes: Routes<ApiContext> = {
@@ -14,7 +15,7 @@ export const canaryRoutes: Routes<ApiContext> = {
     const version = request.query.get("version");
     if (!version) throw new MesarchError("invalid", "the parameter version is missing", { remedy: "Set it to the service's runVersion." });
     const result = await changeAs(context, request.user, [id], changeOptions(request), (options) =>
-      context.services.machine.command(recordedChange("promote", options, (state) => promote(state, id, version, options))),
+      context.services.machine.commandInSteps(recordedChange("promote", options, (state) => inOneStep(() => promote(state, id, version, options)))),
     );
     return report(context, request, result);
   },

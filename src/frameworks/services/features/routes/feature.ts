@@ -1,5 +1,6 @@
 /** Connects routes to the core: their admission, the routing table, the waits for ingresses, and certificates. */
 import { MesarchError } from "../../../../sdk/index.ts";
+import { mapInSteps } from "../../../common/steps.ts";
 import type { Feature, SecretChange } from "../../machine/feature.ts";
 import { parseTaskId } from "../../machine/instances/task-ids.ts";
 import { keys, parseRecord } from "../../machine/records.ts";
@@ -61,10 +62,10 @@ export const routes: Feature = {
     return reviewIngresses(state);
   },
 
-  admit(state, edits, { options, ownerOf, warnings }) {
+  *admit(state, edits, { options, ownerOf, warnings }) {
     const admission = new RouteAdmission(state, edits, options);
-    const admitted = edits.map((edit) => ({ ...edit, app: edit.app && admission.admit(edit.app, ownerOf(edit.id)) }));
-    warnings.push(...admission.warnings, ...edits.flatMap((edit) => checkRepeatedCalls(state, edit)));
+    const admitted = yield* mapInSteps(edits, (edit) => ({ ...edit, app: edit.app && admission.admit(edit.app, ownerOf(edit.id)) }));
+    warnings.push(...admission.warnings, ...(yield* mapInSteps(edits, (edit) => checkRepeatedCalls(state, edit))).flat());
     return admitted;
   },
   deploymentFields: (state, service, change, { rollbackTo, author }) => ({ released: releasedAfter(state, service, change, rollbackTo, author) }),

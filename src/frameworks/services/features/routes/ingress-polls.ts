@@ -16,7 +16,8 @@ export async function pollRoutingTable(machine: MachineAccess, request: FeedRequ
   await storeReport(machine, request, signal);
   const differs = (state: State): boolean => received?.feed !== state.settings.idPrefix || received.revision !== state.of(RoutingState).log.revision;
   await until(machine, differs, POLL_MS, signal);
-  return machine.read((state) => feedPage(state, received, request.tracesRequests));
+  // A command may move a protected route to another service, and no table may lack it.
+  return machine.readBetweenCommands((state) => feedPage(state, received, request.tracesRequests));
 }
 
 /** No table waits for the store. If the write fails, the next term creates another key. */

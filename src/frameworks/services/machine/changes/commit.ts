@@ -1,5 +1,6 @@
 /** Carries out a change of definitions as one deployment. */
 import type { Owner } from "../../../../sdk/index.ts";
+import { mapInSteps, runToEnd, type Steps } from "../../../common/steps.ts";
 import type { App } from "../../definitions/app.ts";
 import type { Action, ChangeOptions, ChangeResult, ServiceChange } from "../../views.ts";
 import { saveHome } from "../instances/home-records.ts";
@@ -48,30 +49,41 @@ interface NextDeployment {
   readonly abandoned: string | undefined;
 }
 
-/** Throws before it changes anything. */
+/** Like `changeInSteps`, without pauses. */
 export function change(state: State, request: Request, options: ChangeOptions): ChangeResult {
-  const proposal = propose(state, { ...request, edits: request.edits.map((edit) => unlessRepeated(state, edit, options)) }, options);
-  const result = { ...proposal, changes: proposal.changes.map((proposed) => changeView(state, proposed)) };
+  return runToEnd(changeInSteps(state, request, options));
+}
+
+/** Throws before it changes anything. Between the steps, the state may be read but not changed, and each service is either old or new. */
+export function* changeInSteps(state: State, request: Request, options: ChangeOptions): Steps<ChangeResult> {
+  const proposal = yield* propose(state, { ...request, edits: request.edits.map((edit) => unlessRepeated(state, edit, options)) }, options);
+  const result = { ...proposal, changes: yield* mapInSteps(proposal.changes, (proposed) => changeView(state, proposed)) };
   if (options.dryRun === true) return result;
-  const changes = withEarlierEffects(state, result.changes, options);
+  const changes = yield* withEarlierEffects(state, result.changes, options);
   storeReceipt(state, result.changes, options);
   for (const [id, group] of request.groups ?? []) {
     const record = group && { ...group, owner: state.groups.get(id)?.owner ?? request.owner! };
     setGroup(state, id, record);
     if (record === undefined) state.delete(keys.group(id));
     else state.put(record.owner.principal, keys.group(id), record);
+    yield;
   }
   stopAbandonedDependents(state, proposal.changes);
   returnPreviousSecrets(state, proposal.changes);
+  yield;
   const deploymentId = state.newId();
   // A large change takes several writes. With dependencies first, no prefix of them starts a service too early.
-  for (const proposed of proposal.changes)
+  for (const proposed of proposal.changes) {
     commit(state, proposed, { id: deploymentId, version: proposal.version, requestId: options.requestId }, request.owner, options);
+    yield;
+  }
   for (const { id, edit, runVersion } of proposal.changes) {
     if (edit.image?.digest !== undefined) pinVersion(state, state.services.get(id)!, runVersion, edit.image.digest);
+    yield;
   }
   for (const proposed of proposal.changes.filter(({ action }) => action !== "none")) {
     recordEvent(state, state.services.get(proposed.id)!, { kind: "rollout", message: summarizeChange(proposed), author: options.author });
+    yield;
   }
   const deployment = state.rollouts.deployments.get(deploymentId);
   const definitionVersions = Object.fromEntries(proposal.changes.map(({ id }) => [id, definitionVersionOf(state.services.get(id)!)]));

@@ -1,6 +1,7 @@
 /** Checks a change of definitions and works out its effects, without changing any state. */
 import { MesarchError, type Owner } from "../../../../sdk/index.ts";
 import { sameContent } from "../../../../util/base/same-content.ts";
+import { mapInSteps, type Steps } from "../../../common/steps.ts";
 import { type App, type Group, isStep } from "../../definitions/app.ts";
 import { claimedInstances } from "../../definitions/autoscale.ts";
 import { differences, needsRestart } from "../../definitions/difference.ts";
@@ -101,14 +102,14 @@ export class DeploymentConflictError extends MesarchError {
   }
 }
 
-export function propose(state: State, request: Request, options: ChangeOptions): Proposal {
+export function* propose(state: State, request: Request, options: ChangeOptions): Steps<Proposal> {
   const version = new Date(Math.max(Math.floor(state.now), state.lastVersionAt + 1)).toISOString();
   const groups = request.groups ?? new Map<string, Group | undefined>();
   const assignPorts = servicePortAssigner(
     state,
     request.edits.flatMap(({ app }) => app ?? []),
   );
-  const completed = [...request.edits, ...bystanders(state, request)].map((requested) => {
+  const completed = yield* mapInSteps([...request.edits, ...bystanders(state, request)], (requested) => {
     const edit = withInheritedMounts(state, withDataDefaults(state, requested, options), options);
     const service = state.services.get(edit.id);
     return { ...edit, app: edit.app && withServicePorts(assignPorts(edit.app, service && currentVersion(service).app)) };
@@ -116,8 +117,9 @@ export function propose(state: State, request: Request, options: ChangeOptions):
   const edits = withKeptProtections(state, withFormerHomes(state, completed, request, options), options);
   const ownerOf = (id: string): string => (state.services.get(id)?.record.owner ?? request.owner!).principal;
   const admission: Admission = { options, ownerOf, warnings: [] };
-  const admitted = state.features.reduce<readonly Edit[]>((result, feature) => feature.admit?.(state, result, admission) ?? result, edits);
-  const changes = admitted.map((edit) => {
+  let admitted = edits;
+  for (const feature of state.features) if (feature.admit !== undefined) admitted = yield* feature.admit(state, admitted, admission);
+  const changes = yield* mapInSteps(admitted, (edit) => {
     const service = state.services.get(edit.id);
     const change = effectOf(service, withImageDigest(service, edit), version);
     return hasIdleDefault(change) ? effectOf(service, { ...change.edit, app: { ...change.after!, imageVolumes: undefined } }, version) : change;
@@ -125,9 +127,11 @@ export function propose(state: State, request: Request, options: ChangeOptions):
   if (request.needsEffect === true) requireEffect(changes);
   const overlay: Overlay = { apps: new Map(changes.map(({ id, after }) => [id, after])), groups };
   checkNames(state, overlay);
+  yield;
   const order = dependencyOrder(state, overlay, overlay.apps.keys());
   changes.sort((a, b) => order.get(a.id)! - order.get(b.id)!);
   repeatSteps(state, changes, overlay, version);
+  yield;
   const proposal = {
     deploymentId: undefined,
     version,
@@ -147,17 +151,19 @@ export function propose(state: State, request: Request, options: ChangeOptions):
       ),
     ],
   };
+  yield;
   options.admit?.(proposal);
+  yield;
   if (options.project !== undefined) requireProtections(state, options.project, changes);
   if (options.authorized !== undefined && !sameContent(targetsOf(proposal), targetsOf(options.authorized))) {
     throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });
   }
-  for (const change of changes) checkRunnable(state, change, change.owner ?? request.owner!, options);
-  for (const change of changes) for (const feature of state.features) feature.check?.(change);
+  yield* mapInSteps(changes, (change) => checkRunnable(state, change, change.owner ?? request.owner!, options));
+  yield* mapInSteps(changes, (change) => state.features.forEach((feature) => feature.check?.(change)));
   checkGuests(state, changes, request.owner);
-  for (const change of changes) checkImageData(state, change);
+  yield* mapInSteps(changes, (change) => checkImageData(state, change));
   if (options.force !== true) checkLocks(state, changes);
-  checkCapacity(state, changes, groups, request.owner, options.isAdmin === true);
+  yield* checkCapacity(state, changes, groups, request.owner, options.isAdmin === true);
   checkRoles(state, changes, request.owner);
   return proposal;
 }
@@ -288,7 +294,13 @@ export function onlyGivesUp(change: ServiceChange): boolean {
   return onlyScalesDown(change) || onlyRemovesRoutes(change);
 }
 
-function checkCapacity(state: State, changes: readonly Proposed[], groups: Overlay["groups"], creator: Owner | undefined, isAdmin: boolean): void {
+function* checkCapacity(
+  state: State,
+  changes: readonly Proposed[],
+  groups: Overlay["groups"],
+  creator: Owner | undefined,
+  isAdmin: boolean,
+): Steps<void> {
   const growth = new Usage();
   for (const change of changes) {
     const { action, owner, before, after } = change;
@@ -297,6 +309,7 @@ function checkCapacity(state: State, changes: readonly Proposed[], groups: Overl
     const everyHost = Number(after.everyHost === true) - Number(before?.everyHost === true);
     const bytes = onlyGivesUp(change) ? 0 : storedBytes(after);
     growth.add((owner ?? creator!).principal, { objects: before === undefined ? 1 : 0, instances, bytes, everyHost });
+    yield;
   }
   for (const [id, group] of groups) {
     const old = state.groups.get(id);

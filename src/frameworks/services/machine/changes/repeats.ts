@@ -2,6 +2,7 @@
  * Recognizes a request that a client sends again because the response was lost. It changes nothing twice, and reports what the request
  * did the first time. A service's deployment has the id of its request. A removed service may be gone, so a receipt lists those.
  */
+import { mapInSteps, type Steps } from "../../../common/steps.ts";
 import { differences } from "../../definitions/difference.ts";
 import type { ChangeOptions, ServiceChange } from "../../views.ts";
 import { parseRecord } from "../records.ts";
@@ -40,14 +41,14 @@ export function removedEarlier(state: State, { caller, author = "", requestId }:
 }
 
 /** Adds the effects of an earlier copy of the request to its changes. Call it before they are committed. */
-export function withEarlierEffects(state: State, changes: readonly ServiceChange[], options: ChangeOptions): ServiceChange[] {
+export function* withEarlierEffects(state: State, changes: readonly ServiceChange[], options: ChangeOptions): Steps<ServiceChange[]> {
   const listed = new Set(changes.map(({ id }) => id));
   const gone = removedEarlier(state, options).filter((id) => !listed.has(id));
   return [
-    ...changes.map((change) => {
+    ...(yield* mapInSteps(changes, (change) => {
       const service = change.action === "none" ? changedBy(state, change.id, options.requestId) : undefined;
       return service === undefined ? change : { ...change, ...effectOn(service) };
-    }),
+    })),
     ...gone.map((id): ServiceChange => ({ id, action: "stop", owner: undefined, before: undefined, after: undefined, differences: [] })),
   ];
 }

@@ -1,5 +1,6 @@
 /** Creates and updates the services and groups of a document. It throws before it changes anything. The caller checks permissions. */
 import { MesarchError, type Owner } from "../../../../sdk/index.ts";
+import { mapInSteps, type Steps } from "../../../common/steps.ts";
 import type { App, Group } from "../../definitions/app.ts";
 import { ancestorsOf, ROOT } from "../../definitions/ids.ts";
 import type { Definitions, GroupUpdate } from "../../definitions/read-definitions.ts";
@@ -7,7 +8,7 @@ import type { ChangeOptions, ChangeResult } from "../../views.ts";
 import { removalOf } from "./commands.ts";
 import { confirmDefinition } from "../tasks/orphan-replacement.ts";
 import { currentVersion, isRemoving, type State } from "../state.ts";
-import { change } from "../changes/commit.ts";
+import { changeInSteps } from "../changes/commit.ts";
 import type { Edit } from "../changes/proposal.ts";
 import { countAfter } from "../changes/scaling.ts";
 import { runsWithWithdrawnValue } from "../secrets/released-secrets.ts";
@@ -28,7 +29,7 @@ export interface ApplyOptions extends ChangeOptions {
   readonly usesKeptVolumes?: ((app: App) => boolean) | undefined;
 }
 
-export function apply(state: State, { apps, groups, rollbacks, scalings, uncounted }: Definitions, options: ApplyOptions): ChangeResult {
+export function* apply(state: State, { apps, groups, rollbacks, scalings, uncounted }: Definitions, options: ApplyOptions): Steps<ChangeResult> {
   const taken = options.createOnly === true ? [...apps, ...groups].find(({ id }) => id !== ROOT && state.tree.has(id)) : undefined;
   if (taken !== undefined) throw new MesarchError("conflict", `${taken.id} already exists`, { remedy: "Update it, or use another id." });
   const listed = new Set([...[...apps, ...groups].map(({ id }) => id), ...(options.spared ?? [])].flatMap((id) => [id, ...ancestorsOf(id)]));
@@ -49,12 +50,12 @@ export function apply(state: State, { apps, groups, rollbacks, scalings, uncount
     uncounted?.has(id) === false && rollbacks?.has(id) !== true ? instances : undefined;
   const withData = (edit: Edit): Edit =>
     options.usesKeptVolumes?.(edit.app!) === true ? withKeptVolumes(state, edit, options.owner.principal, options.isAdmin === true) : edit;
-  const edits = [...apps.map((app) => withData({ ...editOf(app), namedCount: namedCountOf(app) })), ...removal.edits];
+  const edits = [...(yield* mapInSteps(apps, (app) => withData({ ...editOf(app), namedCount: namedCountOf(app) }))), ...removal.edits];
   const defined = groups.map(({ id, dependencies, omitted = [] }): [string, Group | undefined] => {
     const kept = omitted.includes("dependencies") && options.prune !== true ? state.groups.get(id)?.dependencies : undefined;
     return [id, { id, dependencies: kept ?? dependencies }];
   });
-  const result = change(state, { edits, groups: new Map([...defined, ...removal.groups]), owner: options.owner }, options);
+  const result = yield* changeInSteps(state, { edits, groups: new Map([...defined, ...removal.groups]), owner: options.owner }, options);
   if (options.dryRun !== true) for (const { id } of apps) confirmDefinition(state, id);
   return result;
 }

@@ -1,10 +1,11 @@
 /** The commands of users. Each throws `MesarchError` before it changes anything. Permissions are checked by the caller. */
 import { MesarchError } from "../../../../sdk/index.ts";
+import type { Steps } from "../../../common/steps.ts";
 import type { App } from "../../definitions/app.ts";
 import { ROOT } from "../../definitions/ids.ts";
 import { limits } from "../../definitions/limits.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange } from "../../views.ts";
-import { change } from "../changes/commit.ts";
+import { change, changeInSteps } from "../changes/commit.ts";
 import type { Edit } from "../changes/proposal.ts";
 import { changedBy, removedEarlier } from "../changes/repeats.ts";
 import { countAfter } from "../changes/scaling.ts";
@@ -32,12 +33,12 @@ export function scale(state: State, id: string, instances: number, options: Chan
 }
 
 /** Restarts a service, or all services below a group in the order of their dependencies. An empty id must not restart everything. */
-export function restart(state: State, id: string, options: ChangeOptions): ChangeResult {
+export function restart(state: State, id: string, options: ChangeOptions): Steps<ChangeResult> {
   const below = id !== ROOT && state.tree.has(id) ? [...state.tree.subtree(id)] : [];
   const ids = below.filter((each) => state.services.has(each) && !isRemoving(state.services.get(each)!));
   if (ids.length === 0) throw notFound("service", id);
   const edits = ids.map((each): Edit => ({ id: each, app: appOf(state, each), runVersion: "new", image: options.images?.get(each) }));
-  return change(state, { edits }, options);
+  return changeInSteps(state, { edits }, options);
 }
 
 export interface RollbackOptions extends ChangeOptions {
@@ -71,14 +72,14 @@ export function rollback(state: State, id: string, version: string | undefined, 
 }
 
 /** Removes a service, or a group with everything below it. Their persistent volumes are kept. */
-export function remove(state: State, id: string, options: ChangeOptions): ChangeResult {
-  if (state.tree.has(id)) return change(state, removalOf(state, state.tree.subtree(id)), options);
+export function remove(state: State, id: string, options: ChangeOptions): Steps<ChangeResult> {
+  if (state.tree.has(id)) return changeInSteps(state, removalOf(state, state.tree.subtree(id)), options);
   if (removedEarlier(state, options).length === 0) throw notFound("service or group", id);
-  return change(state, { edits: [] }, options);
+  return changeInSteps(state, { edits: [] }, options);
 }
 
 /** Returns the deployment's services to their definitions before it, and removes those that it created. */
-export function cancelDeployment(state: State, deploymentId: string, options: ChangeOptions): ChangeResult {
+export function cancelDeployment(state: State, deploymentId: string, options: ChangeOptions): Steps<ChangeResult> {
   const edits = servicesOf(state, deploymentId).map((service): Edit => {
     const { id } = service.record;
     const { previousVersion } = service.record.deployment!;
@@ -86,14 +87,14 @@ export function cancelDeployment(state: State, deploymentId: string, options: Ch
     const restores = isRemoving(service) ? removalKeyOf(service) : undefined;
     return { id, restores, app: previous?.app, runVersion: previous?.runVersion, isRollback: true };
   });
-  return change(state, { edits, needsEffect: true }, { ...options, force: true });
+  return changeInSteps(state, { edits, needsEffect: true }, { ...options, force: true });
 }
 
 /**
  * Ends the deployment without a rollback. Definitions stay, and instances keep their versions. No service can join a deployment, so
  * the caller's authorization of a dry run stays valid.
  */
-export function endDeployment(state: State, deploymentId: string, { dryRun, author }: ChangeOptions): ChangeResult {
+export function* endDeployment(state: State, deploymentId: string, { dryRun, author }: ChangeOptions): Steps<ChangeResult> {
   const services = servicesOf(state, deploymentId).filter(isDeploying);
   const held = services.find((service) => isHeldBack(state, service));
   if (held !== undefined) {
@@ -113,6 +114,7 @@ export function endDeployment(state: State, deploymentId: string, { dryRun, auth
     updateService(state, service, { deployment: { ...service.record.deployment!, isHalted: true } });
     recordEvent(state, service, { kind: "rollout", message: "cancelled the rollout", author });
     state.dirty.add(service);
+    yield;
   }
   return { ...result, deploymentId };
 }
@@ -139,13 +141,13 @@ export function kill(state: State, taskIds: readonly string[], wipe: boolean): I
 }
 
 /** Stops instances without replacing them. Their services have that many fewer instances afterwards. */
-export function killAndScale(state: State, taskIds: readonly string[], options: ChangeOptions): ChangeResult {
+export function killAndScale(state: State, taskIds: readonly string[], options: ChangeOptions): Steps<ChangeResult> {
   const edits = [...Map.groupBy(instancesOf(state, taskIds), ({ service }) => service)].map(([service, instances]): Edit => {
     const { id, indexes } = service.record;
     const dropped = new Set(instances.map(({ record }) => record.index)).intersection(new Set(indexes));
     return { id, app: { ...appOf(state, id), instances: indexes.length - dropped.size }, dropped: [...dropped], setsCount: true };
   });
-  return change(state, { edits }, options);
+  return changeInSteps(state, { edits }, options);
 }
 
 /** Launches the instances that wait for their backoff. */

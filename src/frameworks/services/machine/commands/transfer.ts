@@ -1,12 +1,13 @@
 /** Gives a project to another owner, with its groups, secrets and volumes. The caller checks permissions, and obtains the new rights. */
 import { MesarchError, type Owner } from "../../../../sdk/index.ts";
+import { mapInSteps, type Steps } from "../../../common/steps.ts";
 import { claimedInstances } from "../../definitions/autoscale.ts";
 import { isWithin, ROOT } from "../../definitions/ids.ts";
 import { isProjectSecret } from "../../definitions/privileges.ts";
 import { routesOf } from "../../definitions/routes.ts";
 import type { ChangeOptions, ChangeResult } from "../../views.ts";
 import { countCurrent, setGroup } from "../changes/catalog.ts";
-import { change } from "../changes/commit.ts";
+import { changeInSteps } from "../changes/commit.ts";
 import type { Edit } from "../changes/proposal.ts";
 import { storeHistory } from "../history/history.ts";
 import { saveHome } from "../instances/home-records.ts";
@@ -44,7 +45,7 @@ export interface TransferPlan {
 }
 
 /** Throws if the project cannot be transferred now. It changes nothing. */
-export function planTransfer(state: State, request: TransferRequest): TransferPlan {
+export function* planTransfer(state: State, request: TransferRequest): Steps<TransferPlan> {
   const { id, to } = request;
   if (id === ROOT || !state.tree.has(id))
     throw new MesarchError("not_found", `there is no project ${id.slice(0, 256)}`, { remedy: "See mesarch service list." });
@@ -53,14 +54,14 @@ export function planTransfer(state: State, request: TransferRequest): TransferPl
     .filter(({ record }) => record.owner.principal !== to);
   const owners = new Set(services.map(({ record }) => record.owner.principal));
   const removals = [...state.volumes.removals.values()].filter(({ record }) => isWithin(record.app.id, id) && owners.has(record.owner.principal));
-  for (const service of services) checkService(state, service, id);
+  yield* mapInSteps(services, (service) => checkService(state, service, id));
   for (const feature of state.features) feature.checkTransfer?.(state, new Set(services), to);
-  const secrets = secretsToCopy(state, request, services);
+  const secrets = yield* secretsToCopy(state, request, services);
   const growth = new Usage();
   for (const service of services) growth.add(to, { objects: 1, instances: claimedInstances(currentVersion(service).app), bytes: bytesOf(service) });
   for (const value of secrets.values()) growth.add(to, { objects: 1, bytes: value.length });
   state.usage.check(growth, { ...state.settings, capacity: UNLIMITED }, true);
-  change(state, { edits: restartsOf(services) }, { dryRun: true, force: true, isAdmin: true, deferLaunchCheck: () => {} });
+  yield* changeInSteps(state, { edits: restartsOf(services) }, { dryRun: true, force: true, isAdmin: true, deferLaunchCheck: () => {} });
   const volumes = [...services, ...removals].flatMap((holder) => [...holder.volumes.values()]);
   return { services, removals, secrets, reservedFor: [...new Set(volumes.map(labelledOwnerOf))] };
 }
@@ -69,19 +70,20 @@ export function planTransfer(state: State, request: TransferRequest): TransferPl
 const UNLIMITED = { objects: Infinity, instances: Infinity, bytes: Infinity, everyHost: Infinity };
 
 /** The earlier owner keeps its secrets, because other services and jobs may use them. */
-export function copySecrets(state: State, request: TransferRequest): void {
-  for (const [name, value] of planTransfer(state, request).secrets) putSecret(state, request.to, name, value);
+export function* copySecrets(state: State, request: TransferRequest): Steps<void> {
+  const { secrets } = yield* planTransfer(state, request);
+  yield* mapInSteps(secrets, ([name, value]) => putSecret(state, request.to, name, value));
 }
 
 /** `options.owners` has the new owner of each service. The instances are replaced, because a task's owner and user cannot change. */
-export function transfer(state: State, request: TransferRequest, reservedFor: readonly string[], options: ChangeOptions): ChangeResult {
+export function* transfer(state: State, request: TransferRequest, reservedFor: readonly string[], options: ChangeOptions): Steps<ChangeResult> {
   const { id, to } = request;
-  const plan = planTransfer(state, request);
+  const plan = yield* planTransfer(state, request);
   const isAuthorized = ({ record }: Service): boolean => options.owners?.has(record.id) === true;
   if (!plan.services.every(isAuthorized) || !new Set(plan.reservedFor).isSubsetOf(new Set(reservedFor)))
     throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });
-  copySecrets(state, request);
-  for (const service of plan.services) transferService(state, service, options.owners!.get(service.record.id)!);
+  yield* copySecrets(state, request);
+  yield* mapInSteps(plan.services, (service) => transferService(state, service, options.owners!.get(service.record.id)!));
   const [first = { principal: to }] = options.owners?.values() ?? [];
   for (const removal of plan.removals) {
     saveRemoval(state, { ...removal.record, owner: options.owners!.get(removal.record.app.id) ?? first });
@@ -93,7 +95,7 @@ export function transfer(state: State, request: TransferRequest, reservedFor: re
     setGroup(state, group.id, record);
     state.put(to, keys.group(group.id), record);
   }
-  return change(state, { edits: restartsOf(plan.services) }, { ...options, force: true, deferLaunchCheck: () => {} });
+  return yield* changeInSteps(state, { edits: restartsOf(plan.services) }, { ...options, force: true, deferLaunchCheck: () => {} });
 }
 
 function restartsOf(services: readonly Service[]): Edit[] {
@@ -117,13 +119,13 @@ function checkService(state: State, service: Service, project: string): void {
 }
 
 /** Those that a stored version or a job uses, and those that are named after the project. The new owner must have no other value. */
-function secretsToCopy(state: State, { id, to, secrets: ofJobs }: TransferRequest, services: readonly Service[]): Map<string, Uint8Array> {
+function* secretsToCopy(state: State, { id, to, secrets: ofJobs }: TransferRequest, services: readonly Service[]): Steps<Map<string, Uint8Array>> {
   const owners = new Set(services.map(({ record }) => record.owner.principal));
   const named = [...owners].flatMap((owner) =>
     [...(state.secrets.get(owner)?.keys() ?? [])].filter((name) => isProjectSecret(id, name)).map((name) => ({ owner, name })),
   );
   const copies = new Map<string, Uint8Array>();
-  for (const { owner, name } of [...named, ...services.flatMap(secretsOf), ...ofJobs]) {
+  for (const { owner, name } of [...named, ...(yield* mapInSteps(services, secretsOf)).flat(), ...ofJobs]) {
     const value = state.secrets.get(owner)?.get(name);
     if (value === undefined) continue;
     const present = state.secrets.get(to)?.get(name) ?? copies.get(name);

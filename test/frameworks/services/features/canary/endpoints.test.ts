@@ -1,5 +1,6 @@
 /** The permissions to promote a canary, and to change the field with a deploy token. */
 import test from "ava";
+import { runToEnd } from "../../../../../src/frameworks/common/steps.ts";
 import { clientOf, idle, startApi } from "../../api/in-process.ts";
 import { CANARY, World } from "./world.ts";
 
@@ -17,7 +18,9 @@ test("a promotion needs the right to change the service, which a deploy token ha
   const setOwner = (principal) => (service.record = { ...service.record, owner: { principal } });
   setOwner("admin");
   world.command((state) => state.groups.set("/shop", { ...state.groups.get("/shop"), owner: service.record.owner }));
-  const call = clientOf({ services: { queries: world.machine.queries, machine: { command: async (run) => world.machine.command(world.now, run) } } });
+  const call = clientOf({
+    services: { queries: world.machine.queries, machine: { commandInSteps: async (run) => runToEnd(world.machine.command(world.now, run)) } },
+  });
   const promote = (id, principal, query = "") =>
     call(`POST /mesarch/v1/promote${id}?version=${world.service(id).runVersion}${query}`, undefined, principal);
 

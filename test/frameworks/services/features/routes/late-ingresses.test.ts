@@ -122,7 +122,7 @@ test("a new ingress gets its first table when it is stored, or after 5 s", async
   const clock = new ManualClock();
   const writes = [];
   const read = (run) => site.machine.command(site.now, run);
-  const machine = { clock, read, command: () => new Promise((resolve) => writes.push(resolve)), watchers: new Set() };
+  const machine = { clock, read, readBetweenCommands: read, command: () => new Promise((resolve) => writes.push(resolve)), watchers: new Set() };
   const served = [];
   for (const host of ["a", "b", "c"]) {
     void pollRoutingTable(machine, { id: host, host, httpPort: 80, httpsPort: 443 }, new AbortController().signal).then(() => served.push(host));

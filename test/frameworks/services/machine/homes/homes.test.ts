@@ -357,7 +357,7 @@ test("the homes of removed services are bounded, and do not pass to another owne
     const service = state.services.get("/web")!;
     const logs = { ...service.homes.get(0)!, paths: [{ path: "/logs", isVolume: false }], since: state.now };
     for (let index = 1; index <= MAX_REMEMBERED_HOMES; index++) saveHome(state, service, { ...logs, index });
-    remove(state, "/web", {});
+    return remove(state, "/web", {});
   });
   t.deepEqual([homeKeys(cluster).length, cluster.store.has("home//web@0")], [MAX_REMEMBERED_HOMES, true]);
   cluster.setReachable(cluster.home, false);

@@ -7,7 +7,7 @@ import { TaskState } from "../../../../../src/sdk/index.ts";
 import { startApi } from "../../api/in-process.ts";
 import { start } from "../../api/with-master.ts";
 import { definitions } from "../../definitions.ts";
-import { SimulatedCluster } from "../../driver.ts";
+import { completed, SimulatedCluster } from "../../driver.ts";
 
 const MINUTE = 60_000;
 const DAY = 86_400_000;
@@ -26,7 +26,7 @@ function removed(fields = {}, settings = {}, pauseMs = MINUTE, principal = "") {
   cluster.apply({ ...sized(), ...fields }, { owner: { principal } });
   cluster.run(MINUTE);
   const volumes = mounted(cluster);
-  cluster.machine.command(cluster.now, (state) => remove(state, "/web", {}));
+  cluster.machine.command(cluster.now, (state) => completed(remove(state, "/web", {})));
   if (pauseMs > 0) cluster.run(pauseMs);
   return { cluster, volumes };
 }

@@ -2,7 +2,7 @@ import test from "ava";
 import * as commands from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { purge, restore, wipe } from "../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
 import { destroyVolumeOperation, growVolumeOperation, reserveOperation, TaskState } from "../../../../../src/sdk/index.ts";
-import { SimulatedCluster } from "../../driver.ts";
+import { completed, SimulatedCluster } from "../../driver.ts";
 
 const MINUTE = 60_000;
 const DAY = 86_400_000;
@@ -49,7 +49,7 @@ for (const pauseMs of [0, MINUTE]) {
   test(`a service can start empty ${pauseMs} ms after its removal, and either can be restored`, (t) => {
     const cluster = running();
     const first = mounted(cluster);
-    cluster.machine.command(cluster.now, (state) => commands.remove(state, "/web", {}));
+    cluster.machine.command(cluster.now, (state) => completed(commands.remove(state, "/web", {})));
     if (pauseMs > 0) cluster.run(pauseMs);
     t.regex(cluster.apply(sized(100), { force: true }).warnings[0]!, /starts without the data/);
     cluster.run(MINUTE);

@@ -4,6 +4,7 @@ import type { App } from "../../../definitions/app.ts";
 import { type BackupChoice, isBackupId } from "../../../definitions/backup.ts";
 import type { Definitions } from "../../../definitions/read-definitions.ts";
 import type { ChangeOptions, ChangeResult } from "../../../views.ts";
+import type { Steps } from "../../../../common/steps.ts";
 import { apply, type ApplyOptions } from "../../../machine/commands/apply.ts";
 import { liveService } from "../../../machine/commands/commands.ts";
 import { predatesRestore } from "../../../machine/instances/task-ids.ts";
@@ -58,9 +59,9 @@ export function cancelRestore(state: State, id: string, index: number, { author 
 }
 
 /** Like `apply`, but the new instances that have a backup start with its data. Restores that have not finished begin again. */
-export function applyFromBackup(state: State, definitions: Definitions, from: BackupChoice, given: ApplyOptions): ChangeResult {
+export function* applyFromBackup(state: State, definitions: Definitions, from: BackupChoice, given: ApplyOptions): Steps<ChangeResult> {
   const options = { ...given, usesKeptVolumes: (app: App) => app.durability?.backup === undefined && given.usesKeptVolumes?.(app) === true };
-  const planned = apply(state, definitions, { ...options, dryRun: true });
+  const planned = yield* apply(state, definitions, { ...options, dryRun: true });
   const apps = planned.changes.flatMap(({ after }) => (after?.durability?.backup === undefined ? [] : [after]));
   if (apps.length === 0)
     throw new MesarchError("invalid", "no service has durability.backup", { remedy: "Add it, with the repository to restore from." });
@@ -80,7 +81,7 @@ export function applyFromBackup(state: State, definitions: Definitions, from: Ba
   if (options.dryRun === true) return { ...planned, warnings: [...planned.warnings, ...warnings] };
 
   const { requestId } = options;
-  const result = apply(state, definitions, { ...options, fromBackup: from });
+  const result = yield* apply(state, definitions, { ...options, fromBackup: from });
   for (const entry of unfinished) {
     if (requestId === undefined || entry.record.restore!.requestId !== requestId) beginRestore(state, entry, from, requestId);
   }

@@ -6,6 +6,7 @@ import { isStateful } from "../../../definitions/app.ts";
 import type { Definitions } from "../../../definitions/read-definitions.ts";
 import { tokenRefusal } from "../../../machine/changes/project-protections.ts";
 import type { Proposed } from "../../../machine/changes/proposal.ts";
+import type { Steps } from "../../../../common/steps.ts";
 import { apply, type ApplyOptions } from "../../../machine/commands/apply.ts";
 import { isRemoving, type Service, type State } from "../../../machine/state.ts";
 import type { VolumeHolder } from "../../../machine/volumes/volume-state.ts";
@@ -41,15 +42,15 @@ function lacksData({ volumes, lostVolumes }: VolumeHolder, index: number): boole
 }
 
 /** Like `apply`, but without kept volumes and probes. A deploy token's services keep their probes, because the backups are the owner's. */
-export function applyEmpty(state: State, definitions: Definitions, given: ApplyOptions): ChangeResult {
+export function* applyEmpty(state: State, definitions: Definitions, given: ApplyOptions): Steps<ChangeResult> {
   const options = { ...given, startsEmpty: true, usesKeptVolumes: undefined };
   const probes = definitions.apps.flatMap(({ id }) => probesOf(state, id));
   if (options.project !== undefined) {
     const held = probes.find(({ record }) => record.attempt?.probe === "found" || record.attempt?.probe === "failed");
     if (held !== undefined) throw tokenRefusal(options.project, `start ${held.record.serviceId} without its backups`);
-    return apply(state, definitions, options);
+    return yield* apply(state, definitions, options);
   }
-  const result = apply(state, definitions, options);
+  const result = yield* apply(state, definitions, options);
   if (options.dryRun !== true) for (const { record } of probes) cancelRestore(state, record.serviceId, record.index, options);
   return result;
 }

@@ -2,6 +2,7 @@
 import { isIP } from "node:net";
 import { MesarchError } from "../../../../../sdk/index.ts";
 import { tenantLabel } from "../../../../common/search-domain.ts";
+import { mapInSteps, type Steps } from "../../../../common/steps.ts";
 import type { Network } from "../../../definitions/app.ts";
 import { taskName } from "../../../launch/task-info.ts";
 import { tenantOf } from "../../../launch/tenant.ts";
@@ -75,9 +76,10 @@ export class ServiceNames {
    * Throws "conflict" if one of these services would take the name of another, as `/web.shop` would that of `/shop/web`.
    * `creator` is the owner of those that are new.
    */
-  checkFree(ids: readonly string[], creator: string): void {
+  *checkFree(ids: readonly string[], creator: string): Steps<void> {
     const claimed = new Map<string, string>();
     for (const id of ids) {
+      yield;
       const name = taskName(id);
       const holder = claimed.get(name) ?? this.#idOf(name) ?? id;
       if (holder !== id) throw new MesarchError("conflict", `${id} would have the same DNS name as ${holder}`, { remedy: "Choose another id." });
@@ -121,13 +123,20 @@ export class ServiceNames {
   }
 
   /** Warns about each service that is not listed under its label in Mesos-DNS. The other service may be another tenant's, so it is not named. */
-  warningsOf(ids: readonly string[]): string[] {
-    return [...Map.groupBy(ids, (id) => mesosDnsLabel(taskName(id)))].flatMap(([label, claimants]) => {
-      const holder = this.#holderOf(label);
-      return claimants
-        .filter((id) => id !== holder && this.#idsByLabel.get(label)?.has(id) === true)
-        .map((id) => `The Mesos-DNS name ${label} does not lead to ${id}, because another service has it too. Choose another id if clients use it.`);
-    });
+  *warningsOf(ids: readonly string[]): Steps<string[]> {
+    const labels = yield* mapInSteps(ids, (id) => mesosDnsLabel(taskName(id)));
+    const warnings = yield* mapInSteps(
+      Map.groupBy(ids, (_, index) => labels[index]!),
+      ([label, claimants]) => {
+        const holder = this.#holderOf(label);
+        return claimants
+          .filter((id) => id !== holder && this.#idsByLabel.get(label)?.has(id) === true)
+          .map(
+            (id) => `The Mesos-DNS name ${label} does not lead to ${id}, because another service has it too. Choose another id if clients use it.`,
+          );
+      },
+    );
+    return warnings.flat();
   }
 
   /** A service that a restore of etcd has lost keeps its names while its instances run, unless a defined service has them. */

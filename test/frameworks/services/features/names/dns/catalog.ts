@@ -1,4 +1,5 @@
 /** The names of a changing set of services. Each service has one ready instance. */
+import { runToEnd } from "../../../../../../src/frameworks/common/steps.ts";
 import { resolve } from "../../../../../../src/frameworks/services/features/names/dns/answers.ts";
 import { Discovery } from "../../../../../../src/frameworks/services/features/names/dns/discovery.ts";
 import { ServiceNames } from "../../../../../../src/frameworks/services/features/names/dns/service-names.ts";
@@ -17,7 +18,7 @@ export class Catalog {
     const ports = [{ name: "http_api", protocol: "tcp", hostPort: 31_000 }];
     const instance = { index: 0, phase: "running", isReady, hold, hostAddress, addresses: [], ports };
     const createdAt = isReleased ? undefined : new Date(this.#created).toISOString();
-    this.names.checkFree([id], principal);
+    runToEnd(this.names.checkFree([id], principal));
     this.#services.set(id, { owner: { principal }, app: { networks: [], aliases }, instance, createdAt });
     this.#listener({ type: "service", change: "defined", id });
     return hostAddress;

@@ -1,4 +1,5 @@
 import test from "ava";
+import { runToEnd } from "../../../../../../src/frameworks/common/steps.ts";
 import { Catalog } from "./catalog.ts";
 
 const CONFLICT = { code: "conflict", message: /would overlap with those of another owner/ };
@@ -16,7 +17,7 @@ for (const ids of [
       t.throws(() => catalog.define(second, "ads"), CONFLICT);
       catalog.takeOver();
       t.throws(() => catalog.define(second, "ads"), CONFLICT);
-      t.notThrows(() => catalog.names.checkFree([second], "pay"));
+      t.notThrows(() => runToEnd(catalog.names.checkFree([second], "pay")));
       catalog.remove(first);
       t.is(catalog.define(second, "ads"), await catalog.query(`${second.slice(1).split("/").reverse().join(".")}.services.mesarch`));
     });

@@ -1,5 +1,6 @@
 /** Which names exist, and which service they lead to. */
 import test from "ava";
+import { runToEnd } from "../../../../../../src/frameworks/common/steps.ts";
 import { resolve } from "../../../../../../src/frameworks/services/features/names/dns/answers.ts";
 import { Discovery } from "../../../../../../src/frameworks/services/features/names/dns/discovery.ts";
 import { mesosDnsLabel } from "../../../../../../src/frameworks/services/features/names/dns/mesos-dns-names.ts";
@@ -11,7 +12,7 @@ test("a grouped service has the names of Mesos-DNS, with dashes for dots and und
   t.is(await catalog.query("web-v2-shop-prod.marathon.mesos"), address);
   for (const name of ["_web-v2-shop-prod._tcp", "_http-api._web-v2-shop-prod._tcp", "_http_api._web.v2.shop.prod._tcp"])
     t.is(await catalog.query(`${name}.marathon.mesos`, "SRV"), "31000", name);
-  t.deepEqual(catalog.names.warningsOf(["/prod/shop/web.v2"]), []);
+  t.deepEqual(runToEnd(catalog.names.warningsOf(["/prod/shop/web.v2"])), []);
   catalog.remove("/prod/shop/web.v2");
   t.is(await catalog.query("web-v2-shop-prod.marathon.mesos"), "NXDOMAIN");
 });
@@ -32,7 +33,7 @@ test("a later service of another tenant gets a warning instead of the Mesos-DNS 
     catalog.takeOver();
     t.is(await catalog.query("my-web-shop.marathon.mesos"), address);
     t.deepEqual(
-      catalog.names.warningsOf(ids).map((warning) => warning.match(/\/[^,]+/g).join()),
+      runToEnd(catalog.names.warningsOf(ids)).map((warning) => warning.match(/\/[^,]+/g).join()),
       later,
     );
   }

@@ -10,6 +10,7 @@ import { putSecret } from "../../../../../../src/frameworks/services/machine/sec
 import { serviceProblems } from "../../../../../../src/frameworks/services/problems.ts";
 import { MesarchError } from "../../../../../../src/sdk/index.ts";
 import { definitions } from "../../../definitions.ts";
+import { completed } from "../../../driver.ts";
 import { VOLUME } from "../copies/copy-cluster.ts";
 import { guest } from "../copies/guest-cluster.ts";
 import { HOURLY, Violation, type World } from "./world.ts";
@@ -83,7 +84,7 @@ export class User {
     const kept = this.#kept(version);
     const document = definitions(this.#file(world.areCopiesOff ? 0 : 1));
     this.#bringBack(version, (state) => {
-      apply(state, document, { ...APPLY, usesKeptVolumes: () => true });
+      completed(apply(state, document, { ...APPLY, usesKeptVolumes: () => true }));
       const { volumes } = state.services.get("/web");
       if (kept.some(({ index, token }) => volumes.get(index)?.token !== token))
         throw new Violation("I65", "the service is applied without its kept volumes");
@@ -289,7 +290,7 @@ export class User {
   /** Runs a command that may give the index other data, or destroy these volumes. It has effect even if its reply is lost. */
   #change(run, destroyed: readonly string[] = [], isForAll: boolean = false): void {
     this.#world.command((state) => {
-      run(state);
+      completed(run(state));
       this.#world.noteChoice(isForAll);
       for (const id of destroyed) this.#world.requested.add(id);
     });
