@@ -65,7 +65,11 @@ export async function addPauses({ findings }: Run, phase: string, leader: Master
     ...(step === undefined ? [] : [`step ${round(step.ms)} ms (${step.of})`]),
     ...(runtime === undefined
       ? []
-      : [`stall ${runtime.longestStallMs} ms`, `collection ${runtime.longestCollectionMs} ms; heap ${runtime.heapMb} of ${runtime.heapLimitMb} MB`]),
+      : [
+          `stall ${runtime.longestStallMs} ms (${runtime.stallProcessorMs} ms of it computing)`,
+          `computing ${runtime.longestBusyMs} ms`,
+          `collection ${runtime.longestCollectionMs} ms; heap ${runtime.heapMb} of ${runtime.heapLimitMb} MB`,
+        ]),
   ];
   findings.add({ name: "  the leader's longest", value: pauses.join(", ") || "no answer" }, { [`${phase}_leader`]: { ...runtime, step } });
 }

@@ -1,5 +1,5 @@
 /** Measures the JavaScript runtime of this process: its heap, and the pauses that could make a master look hung. */
-import { monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks";
+import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
@@ -8,14 +8,20 @@ export interface RuntimeStats {
   readonly heapLimitMb: number;
   /** The longest wait of a timer, in wall-clock time. Heartbeats wait as long. */
   readonly longestStallMs: number;
+  /** The main thread's processor time during that stall. For the rest of it, the thread waited for a core, a disk or another thread. */
+  readonly stallProcessorMs: number;
+  /** The most processor time between two runs of the timer. Without other load, a stall would take about that long. */
+  readonly longestBusyMs: number;
   /** The longest pause for garbage collection, in wall-clock time. */
   readonly longestCollectionMs: number;
 }
 
 const RESOLUTION_MS = 50;
 
-const delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
-let longestCollectionMs = 0;
+const NO_PAUSES = { longestStallMs: 0, stallProcessorMs: 0, longestBusyMs: 0, longestCollectionMs: 0 };
+
+let pauses = { ...NO_PAUSES };
+let isMeasuring = false;
 
 /** Runs a full garbage collection, which can take long enough to cost a leader its leadership. */
 export function collectGarbage(): void {
@@ -25,19 +31,24 @@ export function collectGarbage(): void {
 
 /** The maxima cover the time since the previous call. The first call starts the measurement. */
 export function runtimeStats(): RuntimeStats {
-  if (delays.enable()) {
-    new PerformanceObserver((list) => {
-      for (const { duration } of list.getEntries()) longestCollectionMs = Math.max(longestCollectionMs, duration);
-    }).observe({ type: "gc" });
-  }
+  if (!isMeasuring) startMeasuring();
   const heap = getHeapStatistics();
-  const stats = {
-    heapMb: Math.round(heap.used_heap_size / 2 ** 20),
-    heapLimitMb: Math.round(heap.heap_size_limit / 2 ** 20),
-    longestStallMs: Math.max(0, Math.round(delays.max / 1e6 - RESOLUTION_MS)),
-    longestCollectionMs: Math.round(longestCollectionMs),
-  };
-  delays.reset();
-  longestCollectionMs = 0;
+  const stats = { heapMb: Math.round(heap.used_heap_size / 2 ** 20), heapLimitMb: Math.round(heap.heap_size_limit / 2 ** 20), ...pauses };
+  pauses = { ...NO_PAUSES };
   return stats;
+}
+
+function startMeasuring(): void {
+  isMeasuring = true;
+  new PerformanceObserver((list) => {
+    for (const { duration } of list.getEntries()) pauses.longestCollectionMs = Math.max(pauses.longestCollectionMs, Math.round(duration));
+  }).observe({ type: "gc" });
+  let [ranAt, used] = [performance.now(), process.threadCpuUsage()];
+  setInterval(() => {
+    const { user, system } = process.threadCpuUsage(used);
+    const [stallMs, busyMs] = [Math.round(performance.now() - ranAt - RESOLUTION_MS), Math.round((user + system) / 1_000)];
+    [ranAt, used] = [performance.now(), process.threadCpuUsage()];
+    if (stallMs > pauses.longestStallMs) Object.assign(pauses, { longestStallMs: stallMs, stallProcessorMs: busyMs });
+    pauses.longestBusyMs = Math.max(pauses.longestBusyMs, busyMs);
+  }, RESOLUTION_MS).unref();
 }
