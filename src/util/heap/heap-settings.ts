@@ -29,6 +29,9 @@ const IDLE_GROWTH_PERCENT = 10;
 /** A larger heap keeps its settings when idle, because compacting it would pause the daemon for too long. */
 const MAX_IDLE_BYTES = 100 * MIB;
 
+/** V8's default. */
+const V8_REDUCER_COLLECTIONS = 2;
+
 /** Node gives V8 this many background threads, however few cores the host has. */
 const V8_THREADS = 4;
 
@@ -67,6 +70,12 @@ function savingSettings(busyGrowthPercent: (heap: HeapState) => number): Setting
     {
       flag: (heap) => `--incremental-marking-soft-trigger=${earlyCollectionPercent(heap)}`,
       overriddenBy: [...overriddenBy, "incremental-marking-soft-trigger"],
+    },
+    // When a process becomes quiet, V8's memory reducer compacts its whole heap in one pause. For 450 MB that took over a second,
+    // four times as long as any other collection. `--no-memory-reducer` would be read only at startup.
+    {
+      flag: (heap) => `--memory-reducer-gc-count=${liveBytes(heap) > MAX_IDLE_BYTES ? 0 : V8_REDUCER_COLLECTIONS}`,
+      overriddenBy: ["memory-reducer", "memory-reducer-gc-count"],
     },
   ];
 }

@@ -47,6 +47,11 @@ test("an idle master saves memory, unless its heap is large", (t) => {
   t.deepEqual(flags({ activity: "settling", tasks: 100_000 }), flags({ tasks: 100_000 }));
 });
 
+test("V8 does not compact a large heap when its daemon becomes quiet", (t) => {
+  const reducer = "--memory-reducer-gc-count";
+  t.deepEqual([flags({})[reducer], flags({ tasks: 50_000 })[reducer], flags({ survivedBytes: 400 * MIB })[reducer]], ["2", "0", "0"]);
+});
+
 test("an option that the operator gave to Node is not overridden, in any spelling", (t) => {
   const omitted = (option) => Object.keys(flags({})).filter((name) => !(name in flags({}, [option])));
   t.deepEqual(omitted("--max-old-space-size=8192"), []);
