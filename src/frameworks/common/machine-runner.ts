@@ -44,6 +44,11 @@ interface QueuedOutput<Event> extends Pick<Output<Event>, "calls" | "events"> {
   readonly bytes: number;
 }
 
+interface Outcome<Result, Event> {
+  readonly result: Result;
+  readonly output: QueuedOutput<Event> | undefined;
+}
+
 export interface Machine<Event> {
   handle(event: SchedulerEvent): void;
   callFailed(call: TrackerCall, error: unknown): void;
@@ -129,11 +134,17 @@ export class MachineRunner<Event> {
    * @param needsSpace whether to refuse the command while the store is nearly full.
    */
   command<T>(run: () => T, needsSpace: boolean = false): Promise<T> {
-    return this.commandInSteps(inOneStep(run), needsSpace);
+    // It is never paused: background work cannot hold the turns of changes, whose checks would then be stale when their commands run.
+    const whole = inOneStep(() => runToEnd(this.#withOutput(inOneStep(run))));
+    return this.#run(whole, needsSpace);
   }
 
-  /** Like `command`, but the event loop runs between the steps. To the machine it is still one input, with one output. */
-  async commandInSteps<T>(steps: Steps<T>, needsSpace: boolean = false): Promise<T> {
+  /** Like `command`, but the event loop runs between the steps. To the machine it is still one input, with one output. Call it in a request. */
+  commandInSteps<T>(steps: Steps<T>, needsSpace: boolean = false): Promise<T> {
+    return this.#run(this.#withOutput(steps), needsSpace);
+  }
+
+  async #run<T>(withOutput: Steps<Outcome<T, Event>>, needsSpace: boolean): Promise<T> {
     while (this.#paused !== undefined) await this.#paused.promise;
     if (this.#isStopped) throw this.#unavailable();
     if (this.#pipeline.pendingBytes > MAX_PENDING_BYTES) {
@@ -143,7 +154,6 @@ export class MachineRunner<Event> {
       this.#refreshUsageWhileFull();
       throw new MesarchError("exhausted", "the framework's store is nearly full", { remedy: "Remove definitions that are no longer needed." });
     }
-    const withOutput = this.#withOutput(steps);
     let step: ReturnType<typeof withOutput.next>;
     try {
       const pace = pacer(this.#options.clock);
@@ -169,15 +179,23 @@ export class MachineRunner<Event> {
     return result;
   }
 
-  /** Calls `run` when no command is half done. That is immediately, unless one is paused. */
-  async betweenCommands<T>(run: () => T): Promise<T> {
+  /** Like `#betweenCommands`, but it rejects once the runner has stopped, because a command may then remain half done. */
+  readBetweenCommands<T>(run: () => T): Promise<T> {
+    return this.#betweenCommands(() => {
+      if (this.#isStopped) throw this.#unavailable();
+      return run();
+    });
+  }
+
+  /** Calls `run` when no command is paused. Usually that is immediately. */
+  async #betweenCommands<T>(run: () => T): Promise<T> {
     while (this.#paused !== undefined) await this.#paused.promise;
     return run();
   }
 
   /** Passes the result of background work to the machine. Unlike a command, it is never refused, and an error stops the framework. */
   input(run: () => void): void {
-    void this.betweenCommands(() => {
+    void this.#betweenCommands(() => {
       if (this.#isStopped) return;
       this.guard(run);
       void this.flush();
@@ -195,11 +213,13 @@ export class MachineRunner<Event> {
 
   /** Takes the machine's output in the next turn of the event loop. Resolves with whether it was stored. */
   flush(): Promise<boolean> {
-    this.#scheduledFlush ??= new Promise<void>((resolve) => this.#options.clock.after(0, resolve)).then(() => {
-      this.#scheduledFlush = undefined;
+    this.#scheduledFlush ??= new Promise<void>((resolve) => this.#options.clock.after(0, resolve)).then(() =>
       // The output of a paused command must not be taken in parts.
-      return this.#paused?.promise.then(() => this.flush()) ?? this.#release(runToEnd(this.#queueOutput()));
-    });
+      this.#betweenCommands(() => {
+        this.#scheduledFlush = undefined;
+        return this.#release(runToEnd(this.#queueOutput()));
+      }),
+    );
     return this.#scheduledFlush;
   }
 
@@ -220,11 +240,15 @@ export class MachineRunner<Event> {
   }
 
   async #readEvents(): Promise<void> {
-    const pace = pacer(this.#options.clock);
+    let pace = pacer(this.#options.clock);
     for await (const event of this.#term.session.events) {
       // One event can have the offers of a thousand agents.
       for (const part of event.type === "offers" ? event.offers.map((offer) => ({ ...event, offers: [offer] })) : [event]) {
-        while (this.#paused !== undefined) await this.#paused.promise;
+        while (this.#paused !== undefined) {
+          await this.#paused.promise;
+          // The events get a whole turn before the next long command.
+          pace = pacer(this.#options.clock);
+        }
         if (this.#isStopped) return;
         this.#machine.handle(part);
         void this.flush();
@@ -234,7 +258,7 @@ export class MachineRunner<Event> {
   }
 
   /** The output is taken before any other input, so that it has no writes of another caller's command. */
-  *#withOutput<T>(command: Steps<T>): Steps<{ readonly result: T; readonly output: QueuedOutput<Event> | undefined }> {
+  *#withOutput<T>(command: Steps<T>): Steps<Outcome<T, Event>> {
     const result = yield* command;
     return { result, output: yield* this.#queueOutput() };
   }

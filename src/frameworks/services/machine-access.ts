@@ -9,11 +9,11 @@ export interface MachineAccess {
   readonly clock: Clock;
   /** Runs a function that stores nothing. A large command may have changed only some of its services so far. */
   readonly read: <T>(run: (state: State) => T) => T;
-  /** Like `read`, but it waits for the end of such a command. */
+  /** Like `read`, but it waits for the end of such a command. It rejects if the framework has stopped. */
   readonly readBetweenCommands: <T>(run: (state: State) => T) => Promise<T>;
   /** Resolves when the function's effect is stored. */
   readonly command: <T>(run: (state: State) => T, needsSpace?: boolean) => Promise<T>;
-  /** Like `command`, for one whose work grows with its request. */
+  /** Like `command`, for one whose work grows with its request. Background work must not use it. */
   readonly commandInSteps: <T>(run: (state: State) => Steps<T>, needsSpace?: boolean) => Promise<T>;
   /** Each is called when the state may have changed. */
   readonly watchers: Set<() => void>;

@@ -134,7 +134,7 @@ export class Services {
     this.machine = {
       clock: guardedClock(this.#clock, (run) => this.#runner.guard(run)),
       read: (run) => machine.command(now(), run),
-      readBetweenCommands: (run) => this.#runner.betweenCommands(() => machine.command(now(), run)),
+      readBetweenCommands: (run) => this.#runner.readBetweenCommands(() => machine.command(now(), run)),
       command: (run, needsSpace) => this.#command(run, needsSpace),
       commandInSteps: (run, needsSpace) => this.#commandInSteps(run, needsSpace),
       watchers: new Set(),
@@ -325,7 +325,11 @@ export class Services {
   }
 
   #command<T>(run: (state: State) => T, needsSpace: boolean = false): Promise<T> {
-    return this.#commandInSteps((state) => inOneStep(() => run(state)), needsSpace);
+    return this.#runner.command(() => {
+      const result = this.#machine.command(this.#now(), run);
+      this.#hasCommand = true;
+      return result;
+    }, needsSpace);
   }
 
   #commandInSteps<T>(run: (state: State) => Steps<T>, needsSpace: boolean = false): Promise<T> {

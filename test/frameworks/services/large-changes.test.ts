@@ -2,6 +2,7 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import test, { type ExecutionContext } from "ava";
 import { feedPage } from "../../../src/frameworks/services/features/routes/machine/feed-pages.ts";
+import { apply } from "../../../src/frameworks/services/machine/commands/apply.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import { MemoryStore, systemClock } from "../../../src/sdk/index.ts";
 import { idle, startApi } from "./api/in-process.ts";
@@ -70,4 +71,19 @@ test("a term that ends while a command is paused stores nothing of it (18.13)", 
   for (const endTerm of teardowns) endTerm();
   await t.throwsAsync(applied, { code: "unavailable" });
   t.deepEqual((await start(t, store)).queries.serviceIds(), []);
+});
+
+test("an ingress gets no table of a command that has failed halfway (18.13)", async (t) => {
+  const services = await start(t);
+  let isDue = false;
+  const failed = services.machine.commandInSteps(function* (state) {
+    const steps = apply(state, SHOP, OPTIONS);
+    while (state.services.size < COUNT / 2) yield void steps.next();
+    for (; !isDue; yield);
+    throw new Error("a bug");
+  });
+  await untilHalfDone(services);
+  const page = services.machine.readBetweenCommands((state) => feedPage(state, undefined));
+  isDue = true;
+  await Promise.all([t.throwsAsync(page, { code: "unavailable" }), t.throwsAsync(failed), t.throwsAsync(services.done)]);
 });
