@@ -24,7 +24,7 @@ export const restBugs: readonly TestBug[] = [
     ...TESTS,
     name: "the interval after a rest lengthens a master's timeout",
     file: "src/core/election/heartbeats.ts",
-    find: 'if (this.pace === "resting") return;',
+    find: 'if (this.pace === "resting") return this.#forgetIntervals();',
     replace: "",
     title: "a longer timeout",
   },

@@ -31,6 +31,8 @@ export interface HeardHeartbeat {
 
 /** The number of intervals between heartbeats that are kept for their 99th percentile. */
 const MAX_INTERVALS = 100;
+/** The number of intervals of the default length that one rest lasts. */
+const INTERVALS_PER_REST = 10;
 /** The number of earlier incarnations that are remembered for each name. */
 const MAX_REPLACED = 16;
 /** Names beyond those of the candidates belong to masters that are about to enqueue. They are bounded, because a sender chooses its name. */
@@ -71,10 +73,16 @@ export class Peer implements PeerFacts {
   }
 
   addInterval(ms: number): void {
-    if (this.pace === "resting") return;
+    if (this.pace === "resting") return this.#forgetIntervals();
     const dropped = this.#intervals.push(ms) > MAX_INTERVALS ? this.#intervals.shift()! : Infinity;
     // Usually one short interval replaces another, which leaves the percentile as it is.
     if (Math.max(ms, dropped) >= (this.#slowIntervalMs ?? 0)) this.#slowIntervalMs = undefined;
+  }
+
+  /** A rest is no interval. It displaces old ones nevertheless, or a standby that was slow at its start would keep a long timeout. */
+  #forgetIntervals(): void {
+    this.#intervals.splice(0, INTERVALS_PER_REST);
+    this.#slowIntervalMs = undefined;
   }
 }
 

@@ -265,6 +265,8 @@ export class Watchtower implements AsyncDisposable {
     this.#closedAt.delete(beat.incarnation);
     const queued = this.#queued(beat.master, beat.incarnation, beat.candidateKey);
     if (queued !== undefined) this.#options.onPeer(asQueued(beat, queued), queued.record);
+    // An alert master already counts this one's silence, so the next interval may be too late (2.24).
+    if (queued !== undefined && heartbeat.pace === "alert" && this.#lastSent.pace === "resting") this.beat();
     this.#afterHeartbeat();
   }
 

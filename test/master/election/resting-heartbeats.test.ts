@@ -1,18 +1,25 @@
 /** Standbys of an idle cluster send few heartbeats (2.24), and a failure of the leader is noticed as quickly as ever. */
 import test from "ava";
+import { Verdict_Kind } from "../../../src/wire/gen/mesarch/v1/peers.ts";
 import { Masters } from "../masters.ts";
 
 class Overheard extends Masters {
   sent = new Map();
   /** The heartbeats of these masters have no pace. */
   unaware = new Set();
+  /** The masters that any heartbeat has called silent. */
+  accused = new Set();
+  latencyMs = 0;
 
   linksOf(process, address) {
     const links = super.linksOf(process, address);
     const broadcast = links.broadcast.bind(links);
     links.broadcast = (beat) => {
       this.sent.set(beat.master, (this.sent.get(beat.master) ?? 0) + 1);
-      broadcast(this.unaware.has(beat.master) ? { ...beat, pace: undefined } : beat);
+      for (const { candidateKey, kind } of beat.verdicts) if (kind === Verdict_Kind.KIND_SILENT) this.accused.add(/m\d/.exec(candidateKey)[0]);
+      const send = () => broadcast(this.unaware.has(beat.master) ? { ...beat, pace: undefined } : beat);
+      if (this.latencyMs === 0) send();
+      else this.clock.after(this.latencyMs, send);
     };
     return links;
   }
@@ -108,3 +115,32 @@ test("2.24 a master that has rested, and has had to wake several times, is not g
   masters.freeze("m2");
   t.true((await masters.timeUntilLeading("m3")) <= 400);
 });
+
+test("2.24 a standby that was slow before a long rest delays the failover after a crash by at most 400 ms", async (t) => {
+  await using masters = await idle();
+  masters.unaware.add("m1");
+  for (let count = 0; count < 3; count += 1) {
+    await masters.run(300);
+    masters.freeze("m2");
+    await masters.run(280);
+    masters.thaw("m2");
+  }
+  masters.unaware.clear();
+  await masters.run(15_000);
+  masters.freeze("m2");
+  masters.kill("m1");
+  t.true((await masters.timeUntilLeading("m3")) <= 400);
+});
+
+for (const phaseMs of [0, 200, 400, 600, 800]) {
+  test(`2.24 a distant standby wakes in time ${phaseMs} ms into a rest, although two intervals count as silence`, async (t) => {
+    await using masters = new Overheard();
+    masters.latencyMs = 60;
+    await masters.start(["m1", "m2", "m3"], { heartbeatMs: 200 });
+    await masters.run(5_000 + phaseMs);
+    masters.cut("m1", "m2");
+    masters.accused.clear();
+    await masters.run(2_000);
+    t.deepEqual([...masters.accused].sort(), ["m1", "m2"]);
+  });
+}
