@@ -154,11 +154,6 @@ export class Heartbeats {
     return this.holderOf(suspect) ?? (this.#isReplaced(suspect) ? "replacement" : "nothing");
   }
 
-  hasStuckLeader(): boolean {
-    for (const peer of this.#peers.values()) if (peer.stuckSince !== undefined) return true;
-    return false;
-  }
-
   #isReplaced({ master, incarnation }: Suspect | HeardHeartbeat): boolean {
     return this.#replaced.get(master)?.includes(incarnation) === true;
   }

@@ -200,7 +200,7 @@ export class Suspicion implements OwnFacts {
 
   /** Whether a leader reports an overdue transaction. This master then sends more barriers, to prove that the store works (2.11). */
   leaderStuck(): boolean {
-    return this.#heartbeats.hasStuckLeader();
+    return this.#others.some((suspect) => this.#heartbeats.holderOf(suspect)?.stuckSince !== undefined);
   }
 
   /** For how long that master has been silent. Undefined if it has never been heard. */

@@ -303,3 +303,11 @@ test("2.24 a resting voter's objection counts for as long as its rest is accepte
   s.provedDead(950, "m1", m1.incarnation);
   t.deepEqual([deposes(s, 950, m1), deposes(s, 1_000, m1)], [false, true]);
 });
+
+test("2.11 a leader that has died while it was stuck no longer counts once its key is gone", (t) => {
+  const s = trio();
+  s.heard(600, beat(m1, {}, { stuckMs: 600 }));
+  t.true(s.leaderStuck());
+  s.candidatesAre(700, [m2, m3]);
+  t.false(s.leaderStuck());
+});
