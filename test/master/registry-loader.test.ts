@@ -2,6 +2,7 @@
 import test from "ava";
 import type { Row } from "../../src/core/interfaces/registry.ts";
 import type { TaskSeal } from "../../src/core/interfaces/task-seal.ts";
+import { begin, continueResponse } from "../../src/core/master/operator/query-responses.ts";
 import { encryptLaunch } from "../../src/core/master/tasks/encryption.ts";
 import { INSTANCE_LABEL } from "../../src/core/model/labels.ts";
 import { copyLabel } from "../../src/core/model/volumes/copy-labels.ts";
@@ -77,6 +78,16 @@ test("4.7: the decryption for a search counts as work of its step", (t) => {
   const { tables } = load([rowOf(instance())]);
   t.is(tables.tasks.summary(ID)!.instance, "/web #0");
   t.true(tables.tasks.decodedBytes > 0);
+});
+
+test("4.7, 13.9: a part of a response decrypts few tasks, even if all are hidden from its caller", (t) => {
+  const { tables, opened } = load(Array.from({ length: 400 }, (_, i) => rowOf({ ...instance(), launchId: String(i).padStart(32, "0") })));
+  const state = { tables, policy: {}, answers: new Map(), leadership: { electedAtMs: 1 } };
+  const parts: { rows: number; decrypted: number }[] = [];
+  const tx = { send: ({ rows }) => parts.push({ rows: rows.length, decrypted: opened.splice(0).length }) };
+  begin(state as never, tx as never, { token: 1, caller: { kind: "framework", principal: "other" }, question: { about: "tasks" } } as never);
+  while (state.answers.size > 0) continueResponse(state as never, tx as never, { token: 1, isEnough: false } as never);
+  t.deepEqual(parts, [128, 128, 128, 16].map((decrypted) => ({ rows: 0, decrypted })));
 });
 
 test("4.7, 4.6: a loaded task has the state of its state row, with the ids that this row omits", (t) => {

@@ -13,6 +13,8 @@ const ROWS = 250;
 const FIRST_ROWS = 50;
 const BYTES = 128 * 1024;
 const MAX_SCANNED = 1_000;
+/** A task that is hidden from the caller adds no row and no bytes, but may have to be decrypted (4.7). */
+const MAX_DECODED_BYTES = 512 * 1024;
 
 export function begin(state: MasterState, tx: Tx, { token, caller, question }: Extract<Input, { kind: "rowsWanted" }>): void {
   const filter = viewFilterFor(state.tables, state.policy, caller);
@@ -30,7 +32,9 @@ function sendNextPart(state: MasterState, tx: Tx, token: Token, maxRows: number)
   if (answer === undefined) return;
   const rows: Row[] = [];
   let bytes = 0;
-  for (let scanned = 0; scanned < MAX_SCANNED && rows.length < maxRows && bytes < BYTES; scanned++) {
+  const { tasks } = state.tables;
+  const decodedLimit = tasks.decodedBytes + MAX_DECODED_BYTES;
+  for (let scanned = 0; scanned < MAX_SCANNED && rows.length < maxRows && bytes < BYTES && tasks.decodedBytes < decodedLimit; scanned++) {
     const { done, value } = answer.next();
     if (done === true) {
       state.answers.delete(token);
