@@ -87,7 +87,10 @@ test("4.7, 13.9: a part of a response decrypts few tasks, even if all are hidden
   const tx = { send: ({ rows }) => parts.push({ rows: rows.length, decrypted: opened.splice(0).length }) };
   begin(state as never, tx as never, { token: 1, caller: { kind: "framework", principal: "other" }, question: { about: "tasks" } } as never);
   while (state.answers.size > 0) continueResponse(state as never, tx as never, { token: 1, isEnough: false } as never);
-  t.deepEqual(parts, [128, 128, 128, 16].map((decrypted) => ({ rows: 0, decrypted })));
+  t.deepEqual(
+    parts,
+    [128, 128, 128, 16].map((decrypted) => ({ rows: 0, decrypted })),
+  );
 });
 
 test("4.7, 4.6: a loaded task has the state of its state row, with the ids that this row omits", (t) => {

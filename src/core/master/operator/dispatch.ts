@@ -3,7 +3,16 @@ import type { RoleViews } from "../../../wire/gen/mesarch/v1/quota.ts";
 import { denial } from "../../authorization/policy.ts";
 import { listChanges } from "../../views/change-history.ts";
 import { credentialPage } from "../../views/credentials.ts";
-import { type Asker, listTasks, type OperatorAnswer, type OperatorCall, type Refusal, read, searchTask, snapshotEvents } from "../../views/queries.ts";
+import {
+  type Asker,
+  listTasks,
+  type OperatorAnswer,
+  type OperatorCall,
+  type Refusal,
+  read,
+  searchTask,
+  snapshotEvents,
+} from "../../views/queries.ts";
 import { isSearch, search } from "../../views/lists/search.ts";
 import { runQuery } from "../../views/mesos/queries.ts";
 import { fillRolesPage } from "../../views/quota.ts";
