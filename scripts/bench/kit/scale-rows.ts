@@ -66,8 +66,9 @@ export async function addPauses({ findings }: Run, phase: string, leader: Master
     ...(runtime === undefined
       ? []
       : [
-          `stall ${runtime.longestStallMs} ms (${runtime.stallProcessorMs} ms of it computing)`,
-          `computing ${runtime.longestBusyMs} ms`,
+          `stall ${runtime.longestStallMs} ms`,
+          // The masters of `--against` do not report these.
+          ...(runtime.longestBusyMs === undefined ? [] : [`${runtime.stallProcessorMs} ms of it computing`, `computing ${runtime.longestBusyMs} ms`]),
           `collection ${runtime.longestCollectionMs} ms; heap ${runtime.heapMb} of ${runtime.heapLimitMb} MB`,
         ]),
   ];
