@@ -112,7 +112,7 @@ test("a frequent warning is abridged, and hides no other", (t) => {
   t.true(warnings.some((line) => line.includes("/srv is a path on whichever host")));
 });
 
-test("the translation of a crontab is bounded, and says where it ends", (t) => {
+test("the translation of a crontab is bounded, and names the line at which it ends", (t) => {
   const { script, notes } = crontabAdvice("crontab", Buffer.from(`A=${"x".repeat(100_000)}\n${"* * * * * date\n".repeat(100)}`));
   t.is(script.match(/^mesarch cron add/gm).length, 10);
   t.regex(notes.join(), /The lines from 12 on are left out/);

@@ -1,4 +1,4 @@
-/** What completion needs to know of the commands, as plain data. Loading the code of a command takes several times as long as the rest. */
+/** Describes the commands as plain data, for completion. Loading the code of a command takes several times as long as the rest. */
 import type { Command } from "commander";
 import { commands } from "../commands.ts";
 import type { Io } from "../io.ts";

@@ -188,7 +188,7 @@ export class MachineRunner<Event> {
   }
 
   /** Calls `run` when no command is paused. Usually that is immediately. */
-  async #betweenCommands<T>(run: () => T): Promise<T> {
+  async #betweenCommands<T>(run: () => T | Promise<T>): Promise<T> {
     while (this.#paused !== undefined) await this.#paused.promise;
     return run();
   }

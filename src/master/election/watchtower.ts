@@ -68,7 +68,7 @@ export class Watchtower implements AsyncDisposable {
   readonly #probes: DeathProbes;
   readonly #timer: Timer;
   #candidates: readonly KnownCandidate[] = [];
-  /** By incarnation of a candidate, when a link to it closed: the first sign of its death, until it is heard again. */
+  /** When a link to a candidate closed, by incarnation. That is the first sign of its death, and its next heartbeat deletes the entry. */
   readonly #closedAt = new Map<string, number>();
   #lastVerdicts = "";
   #lastSent: { readonly state?: OwnState; readonly pace: Pace; readonly sentAt: number } = { pace: "alert", sentAt: -Infinity };

@@ -1,4 +1,4 @@
-/** What runs between paused commands. Only the work of a test moves its clock. */
+/** Tests the work that runs between paused commands. Only the work of a test moves its clock. */
 import { EventEmitter, on } from "node:events";
 import test, { type ExecutionContext } from "ava";
 import { MachineRunner } from "../../../src/frameworks/common/machine-runner.ts";
