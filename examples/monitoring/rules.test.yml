@@ -15,7 +15,7 @@ tests:
           - exp_labels: { job: mesarch, kind: disk, subject: "h1:/", severity: warning }
             exp_annotations:
               summary: "h1:/ has a problem of the kind disk; mesarch status shows its cause and the next step"
-              runbook_url: "docs/reference/conditions.md"
+              runbook_url: "docs/reference/conditions.md#kinds"
   - name: missing and failing backups are reported, unless they were turned off
     interval: 1m
     input_series:

@@ -196,7 +196,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.subject }} has a problem of the kind {{ $labels.kind }}; mesarch status shows its cause and the next step"
-          runbook_url: docs/reference/conditions.md
+          runbook_url: docs/reference/conditions.md#kinds
       - alert: MesarchProcessBusy
         expr: nodejs_eventloop_delay_max_seconds{job=~".*mesarch.*"} > 0.5
         # Through a collector, a single pause is visible for up to three minutes.
