@@ -209,9 +209,9 @@ guide("apps/priorities.md", async (page) => {
   await page.run("mesarch role priority spark batch", /spark/);
   await page.run("mesarch role priority ROLE inherit", /spark have the priority normal/, { values: { ROLE: "spark" } });
   return [
+    "mesarch run --priority batch --revocable-cpus --cpus 2 -- ./simulate",
     "spark-submit --conf spark.mesos.role=spark --conf spark.executor.cores=2 …",
     "mesarch service apply web.yaml",
-    "mesarch run --priority batch --revocable-cpus --cpus 2 -- ./simulate",
   ];
 });
 

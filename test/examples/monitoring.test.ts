@@ -14,7 +14,6 @@ import { serveMetrics } from "../../src/telemetry/metrics/prometheus-server.ts";
 import { LogRecorder } from "../../src/telemetry/recorder.ts";
 import { observeRuntime } from "../../src/telemetry/metrics/runtime.ts";
 import { Prometheus } from "../support/monitoring/prometheus.ts";
-import { eventually } from "../support/time/eventually.ts";
 
 const root = join(import.meta.dirname, "../..");
 const folder = join(root, "examples/monitoring");
@@ -33,6 +32,7 @@ function metrics(): Metrics {
   const all = new Metrics(Object.values(declarations));
   observeRuntime(all.instruments);
   all.instruments.leaderStatus.observe((report) => report(1));
+  all.instruments.leaderAvailable.observe((report) => report(1));
   all.instruments.launches.add(7);
   return all;
 }
@@ -86,6 +86,5 @@ test.skipIf(Prometheus.missing)("Prometheus scrapes the page and evaluates the r
   serveMetrics({ host: "127.0.0.1", port: page }, () => prometheusPage(all, {}), new LogRecorder());
   await using prometheus = await Prometheus.scrape([`127.0.0.1:${page}`]);
   await prometheus.until('mesarch_launches_total{job="mesarch"} == 7');
-  // A scrape that times out marks the series as stale until the next one.
-  t.like(await eventually("the recorded series", async () => (await prometheus.query("job:mesarch_leader_available:max"))[0]), { value: 1 });
+  t.like(await prometheus.query("job:mesarch_leader_available:max"), [{ value: 1 }]);
 });
