@@ -2,7 +2,7 @@
  * The cluster as operators see it: their questions, answered from tables, so that a standby answers from its fold; and
  * from the leader's own state where that knows more (streams, offers).
  */
-import type { ListTasks, OperatorEvent, OperatorRequest, OperatorResponse, Status, Tasks } from "../../wire/gen/mesarch/v1/operator.ts";
+import type { OperatorEvent, OperatorRequest, OperatorResponse, Status } from "../../wire/gen/mesarch/v1/operator.ts";
 import { cleanText } from "../../util/base/clean-text.ts";
 import type { Caller } from "../model/access/caller.ts";
 import { assignedUser, denial, type Policy } from "../authorization/policy.ts";
@@ -20,7 +20,7 @@ import { viewFilterFor, isSummaryVisible, isTaskVisible } from "./view-filter.ts
 import { withVisibleResources } from "./visible-resources.ts";
 import { quotaViews } from "./quota.ts";
 import { storeView } from "./stores.ts";
-import { fillTasksPage, tasksPage } from "./task-list.ts";
+import { tasksPage } from "./task-list.ts";
 import { operationsPage } from "./operations.ts";
 
 export { agentView, frameworkView, taskView } from "./records.ts";
@@ -187,15 +187,6 @@ function actionOf(call: OperatorCall, { project }: Caller): "dumpRegistry" | "vi
 export function* searchTask(tables: Tables, id: string, { policy, caller }: Asker): Generator<undefined, OperatorAnswer | Refusal> {
   const filter = viewFilterFor(tables, policy, caller);
   return refusal(denial(policy, caller, "viewCluster")) ?? taskAnswer(tables, yield* find.searchTask(tables, id, (record) => isTaskVisible(filter, record)), id);
-}
-
-/** Answers `listTasks` as `read` does, over several steps: a page can have thousands of tasks, and each may have to be decrypted (4.7). */
-export function* listTasks(tables: Tables, request: ListTasks, { policy, caller }: Asker): Generator<undefined, OperatorAnswer | Refusal> {
-  const refused = refusal(denial(policy, caller, "viewCluster"));
-  if (refused !== undefined) return refused;
-  const page: Tasks = { tasks: [], truncated: false };
-  yield* fillTasksPage(page, tables, request, viewFilterFor(tables, policy, caller));
-  return { $case: "tasks", value: page };
 }
 
 function taskAnswer(tables: Tables, found: find.Found, id: string): OperatorAnswer | Refusal {

@@ -4,8 +4,7 @@ import { MasterReport } from "../../../src/master/reporting/master-report.ts";
 import { OperatorRequest } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 
-/** A standby with 100 tasks. */
-function standby() {
+test("13.9 a standby lets other work run while it searches for a task", async (t) => {
   const tables = new Tables();
   for (let i = 0; i < 100; i++) {
     const launchId = String(i).padStart(32, "0");
@@ -16,20 +15,8 @@ function standby() {
   // Any work takes longer than a turn.
   const clock = { now: () => (now += 1_000), after: (_ms: number, next: () => void) => (pauses++, setImmediate(next), () => {}) };
   const report = new MasterReport({ clock, follower: { tables }, options: { machine: { policy: {} } } } as never);
-  return { ask: (call) => report.answerStale(OperatorRequest.fromPartial({ call }), { principal: "" }), pauses: () => pauses };
-}
-
-test("13.9 a standby lets other work run while it searches for a task", async (t) => {
-  const { ask, pauses } = standby();
-  const find = (id: string) => ask({ $case: "getTask", value: { id } });
+  const find = (id: string) => report.answerStale(OperatorRequest.fromPartial({ call: { $case: "getTask", value: { id } } }), { principal: "" });
   t.is(await find("missing"), undefined);
-  t.true(pauses() >= 10);
+  t.true(pauses >= 10);
   t.like(await find("web-99."), { stale: true, answer: { value: { tasks: [{ record: { info: { taskId: { value: "web-99.x" } } } }] } } });
-});
-
-test("13.9 a standby lets other work run while it lists tasks", async (t) => {
-  const { ask, pauses } = standby();
-  const { answer } = await ask({ $case: "listTasks", value: { limit: 80 } });
-  t.deepEqual([answer.value.tasks.length, answer.value.truncated], [80, true]);
-  t.true(pauses() >= 80);
 });

@@ -1,21 +1,14 @@
 /** Handles the calls of the gRPC operator service: answers queries, and translates commands for the command table. */
+import type { Tasks } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { RoleViews } from "../../../wire/gen/mesarch/v1/quota.ts";
 import { denial } from "../../authorization/policy.ts";
 import { listChanges } from "../../views/change-history.ts";
 import { credentialPage } from "../../views/credentials.ts";
-import {
-  type Asker,
-  listTasks,
-  type OperatorAnswer,
-  type OperatorCall,
-  type Refusal,
-  read,
-  searchTask,
-  snapshotEvents,
-} from "../../views/queries.ts";
+import { type Asker, type OperatorAnswer, type OperatorCall, type Refusal, read, searchTask, snapshotEvents } from "../../views/queries.ts";
 import { isSearch, search } from "../../views/lists/search.ts";
 import { runQuery } from "../../views/mesos/queries.ts";
 import { fillRolesPage } from "../../views/quota.ts";
+import { fillTasksPage } from "../../views/task-list.ts";
 import { viewFilterFor } from "../../views/view-filter.ts";
 import { afterwards, inSteps, withResult } from "../state/in-steps.ts";
 import { type MasterState, wallClock } from "../state/state.ts";
@@ -36,7 +29,11 @@ export function call(state: MasterState, tx: Tx, input: Extract<Input, { kind: "
   if (asked?.$case === "listChanges")
     return respondInSteps(state, tx, token, listChanges(state.tables, asked.value, { policy: state.policy, caller }));
   if (asked?.$case === "explainOffers") return respondInSteps(state, tx, token, explainOffers(state, tx.now, asked.value, caller));
-  if (asked?.$case === "listTasks") return respondInSteps(state, tx, token, listTasks(state.tables, asked.value, { policy: state.policy, caller }));
+  if (asked?.$case === "listTasks" && denial(state.policy, caller, "viewCluster") === undefined) {
+    const page: Tasks = { tasks: [], truncated: false };
+    inSteps(state, tx, fillTasksPage(page, state.tables, asked.value, viewFilterFor(state.tables, state.policy, caller)), () => {});
+    return afterwards(state, tx, (last) => respond(state, last, token, { $case: "tasks", value: page }));
+  }
   if (asked?.$case === "listRoles") {
     const denied = denial(state.policy, caller, "viewCluster");
     if (denied !== undefined) return respond(state, tx, token, { refused: "refused", message: denied });
