@@ -7,7 +7,7 @@
 # etcd has no TLS here. It is on a network of its own, which the agent and its tasks do not join.
 
 x-mesarch: &mesarch
-  image: mesarch:0.9.0
+  image: mesarch:0.10.0
   pull_policy: never
   networks: [cluster]
   environment:

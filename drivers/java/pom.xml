@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>mesarch</groupId>
   <artifactId>mesarch-mesos-driver</artifactId>
-  <version>0.9.0</version>
+  <version>0.10.0</version>
   <description>Replaces the native classes of the Mesos jar with clients of mesarch's HTTP API</description>
 
   <properties>
