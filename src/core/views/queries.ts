@@ -2,7 +2,7 @@
  * The cluster as operators see it: their questions, answered from tables, so that a standby answers from its fold; and
  * from the leader's own state where that knows more (streams, offers).
  */
-import type { OperatorEvent, OperatorRequest, OperatorResponse, Status } from "../../wire/gen/mesarch/v1/operator.ts";
+import type { ListTasks, OperatorEvent, OperatorRequest, OperatorResponse, Status } from "../../wire/gen/mesarch/v1/operator.ts";
 import { cleanText } from "../../util/base/clean-text.ts";
 import type { Caller } from "../model/access/caller.ts";
 import { assignedUser, denial, type Policy } from "../authorization/policy.ts";
@@ -20,7 +20,7 @@ import { viewFilterFor, isSummaryVisible, isTaskVisible } from "./view-filter.ts
 import { withVisibleResources } from "./visible-resources.ts";
 import { quotaViews } from "./quota.ts";
 import { storeView } from "./stores.ts";
-import { tasksPage } from "./task-list.ts";
+import { presentTasksPage, tasksPage } from "./task-list.ts";
 import { operationsPage } from "./operations.ts";
 
 export { agentView, frameworkView, taskView } from "./records.ts";
@@ -187,6 +187,12 @@ function actionOf(call: OperatorCall, { project }: Caller): "dumpRegistry" | "vi
 export function* searchTask(tables: Tables, id: string, { policy, caller }: Asker): Generator<undefined, OperatorAnswer | Refusal> {
   const filter = viewFilterFor(tables, policy, caller);
   return refusal(denial(policy, caller, "viewCluster")) ?? taskAnswer(tables, yield* find.searchTask(tables, id, (record) => isTaskVisible(filter, record)), id);
+}
+
+/** Answers `listTasks` as `read` does, over several turns of a standby. */
+export function* listTasks(tables: Tables, request: ListTasks, { policy, caller }: Asker): Generator<undefined, OperatorAnswer | Refusal> {
+  const filter = viewFilterFor(tables, policy, caller);
+  return refusal(denial(policy, caller, "viewCluster")) ?? { $case: "tasks", value: yield* presentTasksPage(tables, request, filter) };
 }
 
 function taskAnswer(tables: Tables, found: find.Found, id: string): OperatorAnswer | Refusal {

@@ -15,7 +15,7 @@ import { drainStateOf } from "../registry/agent-maintenance.ts";
 import { totalOf } from "../registry/agent-total.ts";
 import { holdsAnything } from "../registry/held-maintenance.ts";
 import type { Tables } from "../registry/tables.ts";
-import { concluded, shownState, shownStates } from "../registry/task-view.ts";
+import { type AgentRows, concluded, shownState, shownStates } from "../registry/task-view.ts";
 import { agentDetails, frameworkDetails, taskDetails } from "./details.ts";
 import { downAgents } from "./down-agents.ts";
 import { faultsOf } from "./faults.ts";
@@ -33,8 +33,13 @@ const MAX_VERSIONS = 16;
 /** The name of a framework is repeated for each of its tasks. */
 const MAX_NAME_LENGTH = 256;
 
+/** The rows that a task's view reads, besides the task's own. */
+interface TaskContext extends AgentRows {
+  readonly frameworks: { get(id: string): FrameworkRecord | undefined };
+}
+
 /** @param past it is in history; what has ended otherwise only waits to be forgotten. */
-export function taskView(tables: Tables, record: TaskRecord, past = false): TaskView {
+export function taskView(tables: TaskContext, record: TaskRecord, past = false): TaskView {
   const agent = tables.agents.get(record.agentId);
   const shown = past ? (record.latestState as TaskState) : shownState(tables, record).state;
   return {

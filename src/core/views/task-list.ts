@@ -1,8 +1,10 @@
 /** Lists of tasks for operators, newest launch first: what a list costs does not grow with the cluster (13.9). */
 import type { ListTasks, Tasks } from "../../wire/gen/mesarch/v1/operator.ts";
+import type { AgentRecord, FrameworkRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { launchesInOrder } from "./launch-order.ts";
 import { type ViewFilter, isSummaryVisible } from "./view-filter.ts";
 import type { Tables } from "../registry/tables.ts";
+import type { TaskSummary } from "../registry/task-summary.ts";
 import { taskView } from "./records.ts";
 import { isSettled, shownState } from "../registry/task-view.ts";
 
@@ -20,9 +22,42 @@ export function tasksPage(tables: Tables, request: ListTasks, sight: ViewFilter)
 
 /** Fills an empty page, and yields before each task that it examines. The tables may change at each yield. */
 export function* fillTasksPage(page: Tasks, tables: Tables, request: ListTasks, sight: ViewFilter): Generator<undefined, void> {
+  page.truncated = yield* chooseTasks(tables, request, sight, (task, isPast) => page.tasks.push(taskView(tables, task.record(), isPast)));
+}
+
+/**
+ * Returns the page of the tables as they are before the first yield (I24). It takes references to all its rows at once, and then
+ * yields before each task that it decodes, and perhaps decrypts (4.7).
+ */
+export function* presentTasksPage(tables: Tables, request: ListTasks, sight: ViewFilter): Generator<undefined, Tasks> {
+  const chosen: [task: TaskSummary, isPast: boolean][] = [];
+  const rows = { agents: new Map<string, AgentRecord | undefined>(), frameworks: new Map<string, FrameworkRecord | undefined>() };
+  const page: Tasks = { tasks: [], truncated: false };
+  function* choose(): Generator<undefined, void> {
+    page.truncated = yield* chooseTasks(tables, request, sight, (task, isPast) => {
+      chosen.push([task, isPast]);
+      rows.agents.set(task.agentId, tables.agents.get(task.agentId));
+      rows.frameworks.set(task.frameworkId, tables.frameworks.get(task.frameworkId));
+    });
+  }
+  for (const _ of choose());
+  for (const [task, isPast] of chosen) {
+    yield;
+    page.tasks.push(taskView(rows, task.record(), isPast));
+  }
+  return page;
+}
+
+/** Passes each task of the page to `take`, and returns whether the page is truncated. */
+function* chooseTasks(
+  tables: Tables,
+  request: ListTasks,
+  sight: ViewFilter,
+  take: (task: TaskSummary, isPast: boolean) => void,
+): Generator<undefined, boolean> {
   const { frameworkId, agentId, finished, limit: asked } = request;
   const limit = Math.min(asked === 0 ? DEFAULT_TASKS : asked, MOST_TASKS);
-  let hidden = 0;
+  let [taken, hidden] = [0, 0];
   for (const launchId of candidates(tables, request)) {
     yield;
     const live = tables.tasks.summary(launchId);
@@ -32,11 +67,12 @@ export function* fillTasksPage(page: Tasks, tables: Tables, request: ListTasks, 
     if (agentId !== "" && task.agentId !== agentId) continue;
     if (!finished && isSettled(shownState(tables, task))) continue;
     const isVisible = isSummaryVisible(sight, task);
-    if (!isVisible) hidden += 1;
-    page.truncated = isVisible ? page.tasks.length === limit : hidden > MOST_HIDDEN;
-    if (page.truncated) return;
-    if (isVisible) page.tasks.push(taskView(tables, task.record(), live === undefined));
+    if (isVisible) taken += 1;
+    else hidden += 1;
+    if (taken > limit || hidden > MOST_HIDDEN) return true;
+    if (isVisible) take(task, live === undefined);
   }
+  return false;
 }
 
 /** Launch ids, newest first, from the narrowest index that covers the request. */

@@ -22,7 +22,7 @@ import { agentConditions } from "../../core/views/agent-conditions.ts";
 import { withDisks, withExpiredCertificates } from "../../core/views/faults.ts";
 import { isSearch, search } from "../../core/views/lists/search.ts";
 import { readOnlyWarning, warning, type WarningKind } from "../../core/views/overview.ts";
-import { answerFromTables, type Asker, type OperatorAnswer, searchTask, status as statusOf } from "../../core/views/queries.ts";
+import { answerFromTables, type Asker, listTasks, type OperatorAnswer, searchTask, status as statusOf } from "../../core/views/queries.ts";
 import { hostOf, httpText } from "../../core/model/network/host-port.ts";
 import type { StoreSize } from "../../core/interfaces/registry.ts";
 import { MAKE_ROOM } from "../../core/interfaces/store-errors.ts";
@@ -239,15 +239,16 @@ export class MasterReport {
   /** @param obstacle why nobody is going to lead, if something is known to be in the way. */
   async answerStale(request: OperatorRequest, caller: Caller, obstacle?: string): Promise<OperatorResponse | undefined> {
     const { follower, options } = this.#options;
+    // The tables can change while the answer is built.
+    const [epoch, revision] = [follower.tables.head?.epoch, follower.shownRevision];
     const answer = await this.#fromTables(request, { policy: options.machine.policy, caller });
     if (answer === undefined) return undefined;
-    const epoch = follower.tables.head?.epoch;
     if (answer.$case === "status") {
       const outage = this.#outage(obstacle);
       answer.value.warnings.push(...outage);
       answer.value.faults?.warnings.push(...warningsOf("noLeader", outage));
     }
-    return { epoch: epoch === undefined ? undefined : { ...epoch }, revision: follower.shownRevision, stale: true, answer };
+    return { epoch: epoch === undefined ? undefined : { ...epoch }, revision, stale: true, answer };
   }
 
   async #fromTables(request: OperatorRequest, asker: Asker): Promise<OperatorAnswer | undefined> {
@@ -256,6 +257,10 @@ export class MasterReport {
       const found = await runInTurns(clock, TURN_MS, searchTask(follower.tables, request.call.value.id, asker));
       // The leader may know a task that this copy lacks.
       return "refused" in found ? undefined : found;
+    }
+    if (request.call?.$case === "listTasks" && request.call.value.query === undefined) {
+      const page = await runInTurns(clock, TURN_MS, listTasks(follower.tables, request.call.value, asker));
+      return "refused" in page ? undefined : page;
     }
     if (!isSearch(request.call)) return answerFromTables(follower.tables, undefined, request, asker);
     const outcome = await runInTurns(clock, TURN_MS, search(follower.tables, request.call, asker));
